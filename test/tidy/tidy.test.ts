@@ -54,7 +54,7 @@ const isTest = (path: string) =>
   /(\.test|-suite)\.tsx?$/.test(path) || /^(packages|apps)\/[^/]+\/test\//.test(path);
 const workspace = (path: string) => /^(packages|apps)\/[^/]+/.exec(path)?.[0];
 
-/** design: what may import what. `types` may be imported as types alone. */
+/** What may import what. `types` may be imported as types alone. */
 const ARROWS: Record<string, { readonly values: readonly string[]; readonly types: readonly string[] }> = {
   'packages/base': { values: [], types: [] },
   'packages/contract': { values: ['base'], types: [] },
@@ -93,7 +93,7 @@ const EXCEPTIONS = new Set([
   'apps/cli sdk:Balancer', // says which instances the SDK would call, and why
 ]);
 
-test('imports follow the arrows of the design', () => {
+test('imports follow the arrows of docs/architecture.md', () => {
   const wrong: string[] = [];
   for (const { path, imports } of sources) {
     const own = workspace(path);

@@ -77,7 +77,7 @@ export async function connectTo(spec: ConnectSpec, globals: Globals, io: Io): Pr
   };
 }
 
-/** Clients of etcd never ping oftener, whatever they are told (reference 6.4). */
+/** Clients of etcd never ping oftener, whatever they are told (docs/etcd-behaviour.md#64-limits-and-keepalive). */
 const KEEPALIVE_MIN_MS = 10_000;
 
 /** An endpoint without a scheme is TLS where certificates, or no plain transport, are asked for. */

@@ -1,7 +1,7 @@
 import { printableLines } from '@muster/base';
 import { ERRORS, GrpcCode, KvError } from '@muster/contract';
 
-/** etcdctl's exit codes (reference 5.1). */
+/** etcdctl's exit codes (docs/etcd-behaviour.md#51-global-behaviour). */
 export const Exit = {
   SUCCESS: 0,
   ERROR: 1,
@@ -40,7 +40,7 @@ function camel(name: string): string {
 
 /**
  * What etcdctl prints for a failed call: the text alone where its client has it in its table, else the text with the
- * gRPC code before it (reference 3.2).
+ * gRPC code before it (docs/etcd-behaviour.md#32-untranslated-errors).
  */
 export function errorText(thrown: unknown): string {
   return printableLines(textOf(thrown));

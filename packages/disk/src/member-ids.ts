@@ -1,4 +1,4 @@
-/** Ids as etcd computes them (reference 2.12), so that an operator's notes stay true. */
+/** Ids as etcd computes them (docs/etcd-behaviour.md#212-cluster-api), so that an operator's notes stay true. */
 import { createHash } from 'node:crypto';
 
 /** First 8 bytes, big-endian, of SHA-1 over the sorted peer URLs and the cluster token, or at run time the time. */

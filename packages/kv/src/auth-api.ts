@@ -10,8 +10,8 @@ export type Permission = {
 };
 
 /**
- * Users, roles and credentials (reference 2.14). Passwords are hashed by whoever receives them; what is replicated,
- * and `hashedPassword`, is bcrypt's text.
+ * Users, roles and credentials (docs/etcd-behaviour.md#214-auth). Passwords are hashed by whoever receives them; what
+ * is replicated, and `hashedPassword`, is bcrypt's text.
  */
 export interface AuthApi {
   authEnable(options?: CallOptions): Promise<WithHeader<unknown>>;

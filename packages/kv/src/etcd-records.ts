@@ -1,4 +1,7 @@
-/** The records of etcd's backend (reference 1.3, 2.1): revisions with their key-values, leases, alarms. */
+/**
+ * The records of etcd's backend (docs/etcd-behaviour.md#21-revision-model): revisions with their key-values, leases,
+ * alarms.
+ */
 import { hex } from '@muster/base';
 import { ByteWriter } from './byte-codec.ts';
 import {

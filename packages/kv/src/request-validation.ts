@@ -1,6 +1,6 @@
 /**
- * The checks that need nothing but the request (reference 2.2 to 2.6), for whoever takes requests in. They are not
- * repeated when a command is applied, because a limit may differ between members and the outcome must not.
+ * The checks that need nothing but the request (docs/etcd-behaviour.md#2-semantics), for whoever takes requests in.
+ * They are not repeated when a command is applied, because a limit may differ between members and the outcome must not.
  */
 import { binaryString } from '@muster/base';
 import { KvError } from '@muster/contract';

@@ -40,8 +40,8 @@ type PlannedOp =
   | { readonly type: 'txn'; readonly txn: PlannedTxn };
 
 /**
- * Chooses the path and checks everything on it that could fail (reference 2.6), so that executing it cannot. Throws
- * with nothing changed.
+ * Chooses the path and checks everything on it that could fail (docs/etcd-behaviour.md#26-txn), so that executing it
+ * cannot. Throws with nothing changed.
  */
 export function* planTxn(store: MvccStore, request: TxnRequest): Steps<PlannedTxn> {
   const planned = yield* planWithin(store, request, new IntervalSet(), { keys: 0 });

@@ -73,7 +73,7 @@ export type WatchStats = {
 };
 
 /**
- * Hands the events of applied revisions to watchers (etcd's watch, reference section 2.8).
+ * Hands the events of applied revisions to watchers (docs/etcd-behaviour.md#28-watch).
  *
  * Watchers of one range with equal options are a group. A synced group gets one batch object per revision, shared by
  * all its sinks. A watcher whose sink is full is a cursor and nothing else; after `resume` it is refilled, in slices

@@ -1,4 +1,7 @@
-/** The rules of users, roles and permissions (reference 2.14) once more, as plainly as they can be said. */
+/**
+ * The rules of users, roles and permissions (docs/etcd-behaviour.md#214-auth) once more, as plainly as they can be
+ * said.
+ */
 import type { ErrorCode } from '@muster/contract';
 import type { Permission } from '../src/auth-api.ts';
 import type { Command } from '../src/commands.ts';

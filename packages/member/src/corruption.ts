@@ -25,9 +25,9 @@ export type CorruptionOptions = {
 };
 
 /**
- * Compares what the members hold (reference 8.6). The leader hashes its key space and asks the others for theirs at the
- * same revision; whoever differs from the most is given the alarm CORRUPT, which stops writes. Hashes count only where
- * the compact revision is the same: then they depend on the data alone.
+ * Compares what the members hold (docs/etcd-behaviour.md#86-corrupt). The leader hashes its key space and asks the
+ * others for theirs at the same revision; whoever differs from the most is given the alarm CORRUPT, which stops writes.
+ * Hashes count only where the compact revision is the same: then they depend on the data alone.
  */
 export class CorruptionMonitor {
   readonly #member: Member;

@@ -194,8 +194,9 @@ export class LocalCalls {
   }
 
   /**
-   * Throws what keeps this member from answering at all: a learner serves nothing but what is `forLearners` (reference
-   * 8.3), and who wants a leader is told at once that there is none. The server's own housekeeping is always served.
+   * Throws what keeps this member from answering at all: a learner serves nothing but what is `forLearners`
+   * (docs/etcd-behaviour.md#83-learners), and who wants a leader is told at once that there is none. The server's own
+   * housekeeping is always served.
    */
   admit(options: CallOptions, forLearners = false): void {
     if (options.internal) return;

@@ -16,8 +16,8 @@ export type ClusterView = {
 };
 
 /**
- * etcd's `strict-reconfig-check` (reference 8.4): refuses what would leave the cluster without a majority of members that
- * run. Each throws the `KvError` that etcd answers.
+ * etcd's `strict-reconfig-check` (docs/etcd-behaviour.md#84-reconfiguration-checks): refuses what would leave the
+ * cluster without a majority of members that run. Each throws the `KvError` that etcd answers.
  */
 export function checkAdd(view: ClusterView, isLearner: boolean): void {
   const voters = votersOf(view);

@@ -11,8 +11,8 @@ const TOUCH_MS = 1000;
 type Token = { readonly username: string; usedMs: number; placedMs: number };
 
 /**
- * Tokens that a log entry installed on every member (reference 2.14): in memory alone, so that a restart forgets them,
- * and good for a time after their last use on this member.
+ * Tokens that a log entry installed on every member (docs/etcd-behaviour.md#214-auth): in memory alone, so that a
+ * restart forgets them, and good for a time after their last use on this member.
  */
 export class SimpleTokens {
   readonly #clock: Clock;

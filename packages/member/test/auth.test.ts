@@ -141,7 +141,7 @@ describe('calls', () => {
     ]);
   });
 
-  test('each take the right that the table of the reference says', async (t) => {
+  test('each take the right listed in docs/etcd-behaviour.md#12-services', async (t) => {
     expectMarks(t, 'member: refusal-checked-against-the-newest-rights');
     const cluster = await cluster3(11);
     const [a] = cluster.members as [SimMember];

@@ -3,7 +3,10 @@ import { area, type Conformance } from '../suite.ts';
 
 const { cases, add } = area('cluster');
 
-/** Reference sections 2.9, 2.12, 2.13 and 8.5. */
+/**
+ * See docs/etcd-behaviour.md#29-hash-and-hashkv, docs/etcd-behaviour.md#212-cluster-api,
+ * docs/etcd-behaviour.md#213-maintenance-api and docs/etcd-behaviour.md#85-nospace.
+ */
 export const clusterCases = cases;
 
 add(

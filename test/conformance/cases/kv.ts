@@ -4,7 +4,10 @@ import { area, joined } from '../suite.ts';
 
 const { cases, add } = area('kv');
 
-/** Reference sections 2.1, 2.3, 2.4 and 2.5. */
+/**
+ * See docs/etcd-behaviour.md#21-revision-model, docs/etcd-behaviour.md#23-put, docs/etcd-behaviour.md#24-size-limits
+ * and docs/etcd-behaviour.md#25-deleterange.
+ */
 export const kvCases = cases;
 
 add('a fresh store stands at revision 1; the first write is 2', { fresh: true }, async (c) => {

@@ -3,7 +3,7 @@ import { area } from '../suite.ts';
 
 const { cases, add } = area('lease');
 
-/** Reference section 2.10. */
+/** See docs/etcd-behaviour.md#210-lease. */
 export const leaseCases = cases;
 
 add('grant: at least two seconds, and the answer says what was granted', async (c) => {

@@ -5,7 +5,7 @@ import { area, type Conformance } from '../suite.ts';
 
 const { cases, add } = area('txn');
 
-/** Reference section 2.6, and 2.1 on inner headers. */
+/** See docs/etcd-behaviour.md#26-txn, and docs/etcd-behaviour.md#21-revision-model on inner headers. */
 export const txnCases = cases;
 
 const txn = (success: RequestOp[], failure: RequestOp[] = [], compare: Compare[] = []): TxnRequest => ({

@@ -1,6 +1,6 @@
 /**
  * The same requests to the real etcd and to this gateway over the state machine in memory: the answers must be the same but
- * for ids, terms and what the reference's decision table says. Needs Debian's etcd-server; fails without it in CI.
+ * for ids, terms and docs/compatibility.md#differences. Needs Debian's etcd-server; fails without it in CI.
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
@@ -54,7 +54,7 @@ describe('etcd and this gateway', { skip: etcdBinary === undefined }, () => {
     await etcd?.stop();
   });
 
-  test('the examples of the reference', async () => {
+  test('the examples of docs/etcd-behaviour.md#42-responses', async () => {
     const kv = (name: string) => `/v3/kv/${name}`;
     await compareAll([
       [kv('range'), '{"key":"Zm9v"}'],

@@ -1,4 +1,4 @@
-/** Who may do what (reference 1.2, column Auth; 2.14). The same rules where requests come in and where they apply. */
+/** Who may do what (docs/etcd-behaviour.md#214-auth). The same rules where requests come in and where they apply. */
 import { assertNever, hex, mark, utf8TextOrUndefined } from '@muster/base';
 import { idToHex, KvError } from '@muster/contract';
 import type { Command } from '../commands.ts';

@@ -31,9 +31,9 @@ export type AuthResult =
   | { readonly type: 'authenticate'; readonly token: string };
 
 /**
- * Users and roles as they are replicated (reference 2.14): in memory, and in table `auth`. Every change moves the
- * authentication revision by one; what finds nothing to change leaves it. Rights are gathered once per user and
- * revision.
+ * Users and roles as they are replicated (docs/etcd-behaviour.md#214-auth): in memory, and in table `auth`. Every
+ * change moves the authentication revision by one; what finds nothing to change leaves it. Rights are gathered once per
+ * user and revision.
  */
 export class AuthStore {
   readonly #engine: Engine;

@@ -16,8 +16,8 @@ import {
 } from './queue.ts';
 
 /**
- * etcd's lock and election services over any store (reference 2.11). Errors are those of the calls inside, and
- * SESSION_EXPIRED and ELECTION_*; on the wire `grpcCodeOfRecipe` says their code.
+ * etcd's lock and election services over any store (docs/etcd-behaviour.md#211-lock-and-election). Errors are those of
+ * the calls inside, and SESSION_EXPIRED and ELECTION_*; on the wire `grpcCodeOfRecipe` says their code.
  *
  * A caller gives up through `signal` alone: its reason is what the call rejects with when that is a `KvError`, CANCELED
  * otherwise. The call then settles once its key is gone again. With a `clock` one who has left is noticed also when the

@@ -9,8 +9,9 @@ import { CLIENT_LIMITS } from './limits.ts';
 import type { Tokens } from './tokens.ts';
 
 /**
- * Whether a call may be sent again when nobody knows what became of it (reference 6.3): `repeatable` calls change
- * nothing, or the same thing twice; `once` is sent again only when it cannot have been received.
+ * Whether a call may be sent again when nobody knows what became of it
+ * (docs/etcd-behaviour.md#63-balancing-and-retries): `repeatable` calls change nothing, or the same thing twice; `once`
+ * is sent again only when it cannot have been received.
  */
 export type Repeat = 'repeatable' | 'once';
 

@@ -1,4 +1,4 @@
-/** What every call of etcd's has on the wire (reference 1.1), frame by frame. */
+/** What every call of etcd's has on the wire (docs/etcd-behaviour.md#11-transport-facts), frame by frame. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { constants } from 'node:http2';

@@ -40,7 +40,10 @@ const NO_WATCH_ID = -1n;
 /** Watches on one stream; more are refused. */
 const WATCHES_MAX = 100_000;
 
-/** Many watches over one stream, created, cancelled and asked for progress by requests (reference 2.8). */
+/**
+ * Many watches over one stream, created, cancelled and asked for progress by requests
+ * (docs/etcd-behaviour.md#28-watch).
+ */
 export class WatchSession implements StreamSession {
   readonly #with: WatchSessionOptions;
   readonly #watchers = new Map<bigint, Watcher>();
