@@ -23,7 +23,7 @@ import {
   decodeCall,
   encodeAnswer,
   encodeCall,
-} from '../../packages/member/src/leader-calls.ts';
+} from '../../packages/member/src/requests/member-call-codec.ts';
 import { configOutcome } from './config.ts';
 import { boltFile, command, image, leaderAnswer, leaderCall } from './examples.ts';
 import { joined, mutateBytes, randomBytes } from './mutate.ts';

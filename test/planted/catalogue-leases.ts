@@ -1,7 +1,7 @@
 /** Leases, and the locks and elections that are made of them. */
 import type { Planted } from './planted.ts';
 
-const LESSOR = 'packages/member/src/lessor.ts';
+const LESSOR = 'packages/member/src/leases/lessor.ts';
 const QUEUE = 'packages/kv/src/recipes/queue.ts';
 
 export const LEASES: readonly Planted[] = [

@@ -1,8 +1,8 @@
 /** Between raft and the state: applying, proposing, images, queues. */
 import type { Planted } from './planted.ts';
 
-const APPLY_LOOP = 'packages/member/src/apply-loop.ts';
-const PROPOSER = 'packages/member/src/proposer.ts';
+const APPLY_LOOP = 'packages/member/src/apply/apply-loop.ts';
+const PROPOSER = 'packages/member/src/requests/proposer.ts';
 const MEMBER_TS = 'packages/member/src/member.ts';
 
 export const MEMBER: readonly Planted[] = [
@@ -105,7 +105,7 @@ export const MEMBER: readonly Planted[] = [
     source: 'Ongaro, thesis, section 5.1: a snapshot is durable before the log is discarded',
     edits: [
       {
-        file: 'packages/member/src/log-keeper.ts',
+        file: 'packages/member/src/replication/log-keeper.ts',
         find: 'const flushed = this.#engine.flushedTag;',
         replace: 'const flushed = Math.max(this.#engine.flushedTag, log.lastIndex - 1);',
       },
@@ -118,7 +118,7 @@ export const MEMBER: readonly Planted[] = [
     source: 'Raft, section 7: lastIncludedIndex is of the entry that the snapshot ends with',
     edits: [
       {
-        file: 'packages/member/src/snapshotter.ts',
+        file: 'packages/member/src/replication/image-sender.ts',
         find: '{ ...message, snapshot: image.meta }, image.name,',
         replace: 'message, image.name,',
       },
@@ -139,7 +139,7 @@ export const MEMBER: readonly Planted[] = [
       'TigerBeetle, TIGER_STYLE: everything has a limit; Huang et al., "Metastable Failures in the Wild" (OSDI 2022)',
     edits: [
       {
-        file: 'packages/member/src/pending.ts',
+        file: 'packages/member/src/requests/pending.ts',
         find: '      this.take(write.sequence);\n      count++;',
         replace: '      count++;',
       },
@@ -152,7 +152,7 @@ export const MEMBER: readonly Planted[] = [
     source: 'TigerBeetle, TIGER_STYLE: everything has a limit',
     edits: [
       {
-        file: 'packages/member/src/pending.ts',
+        file: 'packages/member/src/requests/pending.ts',
         find: 'return this.#bySequence.size >= this.#countMax || this.#bytes',
         replace: 'return this.#bytes',
       },

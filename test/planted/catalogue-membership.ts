@@ -91,7 +91,7 @@ export const MEMBERSHIP: readonly Planted[] = [
     source: 'etcd-io/etcd#13196: removed members came back after a restart',
     edits: [
       {
-        file: 'packages/member/src/raft-state.ts',
+        file: 'packages/member/src/replication/recovery.ts',
         find: 'const meta = stored ? decodeRaftMeta(stored) : seed(options, machine);',
         replace:
           'const found = stored ? decodeRaftMeta(stored) : seed(options, machine);\n  const first = options.initialMembers.map((member) => member.id);\n  const meta = first.length > 0 ? { ...found, confState: { ...EMPTY_CONF_STATE, voters: first } } : found;',

@@ -47,7 +47,7 @@ export const READS: readonly Planted[] = [
     source: 'Jepsen, etcd and Consul (2014); etcd-io/etcd#741: reads from a deposed leader',
     edits: [
       {
-        file: 'packages/member/src/local-calls.ts',
+        file: 'packages/member/src/api/calls.ts',
         find: 'if (!serializable) await this.barrier(options);',
         replace: 'if (!serializable && !this.member.isLeader) await this.barrier(options);',
       },
@@ -60,7 +60,7 @@ export const READS: readonly Planted[] = [
     source: 'Ongaro, thesis, section 6.4, step 4',
     edits: [
       {
-        file: 'packages/member/src/read-barrier.ts',
+        file: 'packages/member/src/requests/read-barrier.ts',
         find: 'if (index <= applied) this.#complete(round.waiters, undefined);',
         replace: 'if (index <= applied + 1) this.#complete(round.waiters, undefined);',
       },

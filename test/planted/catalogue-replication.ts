@@ -202,7 +202,7 @@ export const REPLICATION: readonly Planted[] = [
     source: 'etcd raft, ReportSnapshot: without it the follower is probed no more',
     edits: [
       {
-        file: 'packages/member/src/snapshotter.ts',
+        file: 'packages/member/src/replication/image-sender.ts',
         find: 'this.#clock.schedule(backoffDelayMs(RETRY, failures, this.#prng), () => this.#report(to, false));',
         replace: '',
       },

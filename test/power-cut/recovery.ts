@@ -14,7 +14,7 @@ import { decodeRaftMeta, RAFT_META_KEY, type Wal, type WalContents } from '@must
 import type { Entry } from '@muster/raft';
 import { called } from '../../packages/disk/src/fs.ts';
 import { SnapshotParser } from '../../packages/disk/src/snapshot-format.ts';
-import { applyAll, openRaftState } from '../../packages/member/src/raft-state.ts';
+import { applyAll, openRaftState } from '../../packages/member/src/replication/recovery.ts';
 
 /** Below the directory that is recorded, so that its own name is, too. */
 export const DATA_DIR = 'data';

@@ -3,7 +3,7 @@ import { MemoryEngine, StateMachine } from '@muster/kv';
 import type { Entry } from '@muster/raft';
 import { decodeEntry, FRAME_HEADER_BYTES, frameBytes, RECORD } from '../../packages/disk/src/wal/record.ts';
 import { parseSegmentName, SEGMENT_HEADER_BYTES } from '../../packages/disk/src/wal/segment.ts';
-import { applyAll, openRaftState } from '../../packages/member/src/raft-state.ts';
+import { applyAll, openRaftState } from '../../packages/member/src/replication/recovery.ts';
 import type { Recording } from './recording.ts';
 import { entryHash, type Founder, memberInfo } from './recovery.ts';
 

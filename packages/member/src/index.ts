@@ -1,11 +1,11 @@
-export type { AuthPorts, PasswordHasher, SignedTokens, TokenClaims } from './auth-ports.ts';
-export { CorruptionMonitor, type CorruptionOptions } from './corruption.ts';
+export type { AuthPorts, PasswordHasher, SignedTokens, TokenClaims } from './api/auth-ports.ts';
+export { LocalApi } from './api/local-api.ts';
+export type { Observation } from './counters.ts';
 export { DEFAULT_LIMITS, type MemberLimits } from './limits.ts';
-export { LocalApi } from './local-api.ts';
 export { Member } from './member.ts';
 export type { MemberLog } from './member-log.ts';
-export type { MemberCounters, MemberOptions, MembershipPolicy } from './member-options.ts';
-export { REMOVED_TEXT } from './membership.ts';
+export { REMOVED_TEXT } from './membership/membership.ts';
+export type { MemberCounters, MemberOptions, MembershipPolicy } from './options.ts';
 export {
   type PeerEvent,
   type PeerMessage,
@@ -17,6 +17,6 @@ export {
   type WalContents,
   WalError,
 } from './ports.ts';
-export { decodeRaftMeta, encodeRaftMeta, RAFT_META_KEY } from './raft-meta.ts';
-export { isUnfilled } from './raft-state.ts';
-export type { Observation } from './tallies.ts';
+export { decodeRaftMeta, encodeRaftMeta, RAFT_META_KEY } from './replication/raft-meta.ts';
+export { isUnfilled } from './replication/recovery.ts';
+export { CorruptionMonitor, type CorruptionOptions } from './upkeep/corruption.ts';

@@ -2,12 +2,12 @@ import type { Clock } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Command, Origin } from '@muster/kv';
 import type { RaftNode } from '@muster/raft';
-import { outcomeError } from './apply-loop.ts';
-import type { LeaderAnswer, LeaderCall } from './leader-calls.ts';
-import type { LeaderLink } from './leader-link.ts';
-import { confChangeSteps } from './membership.ts';
-import type { Proposer, WriteDone } from './proposer.ts';
-import type { ReadBarrier } from './read-barrier.ts';
+import { outcomeError } from './apply/apply-loop.ts';
+import { confChangeSteps } from './membership/membership.ts';
+import type { LeaderAnswer, LeaderCall } from './requests/member-call-codec.ts';
+import type { LeaderLink } from './requests/member-calls.ts';
+import type { Proposer, WriteDone } from './requests/proposer.ts';
+import type { ReadBarrier } from './requests/read-barrier.ts';
 
 type Done = (error: KvError | undefined) => void;
 

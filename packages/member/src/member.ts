@@ -19,35 +19,35 @@ import {
   type SnapshotMeta,
   type SoftState,
 } from '@muster/raft';
-import type { Admission } from './admission.ts';
-import { ApplyEffects } from './apply-effects.ts';
-import { ApplyLoop } from './apply-loop.ts';
-import { Compactions } from './compactions.ts';
-import type { EngineGate } from './engine-gate.ts';
-import type { StoreEpoch } from './epoch.ts';
-import type { HandOver } from './hand-over.ts';
-import { hashed } from './hashing.ts';
-import type { Installer } from './installer.ts';
+import { ApplyLoop } from './apply/apply-loop.ts';
+import { Compactions } from './apply/compactions.ts';
+import { ApplyEffects } from './apply/effects.ts';
+import type { EngineGate } from './apply/engine-gate.ts';
+import type { Installer } from './apply/image-installer.ts';
+import { SimpleTokens, TOKEN_TTL_SECONDS } from './apply/simple-tokens.ts';
+import { Tallies } from './counters.ts';
 import { Intake } from './intake.ts';
-import type { LeaderAnswer, LeaderCall } from './leader-calls.ts';
-import type { LeaderLink } from './leader-link.ts';
-import { LeaderWatchdog } from './leader-watchdog.ts';
-import type { Lessor } from './lessor.ts';
+import type { Lessor } from './leases/lessor.ts';
 import { checkLimits, DEFAULT_LIMITS, type MemberLimits } from './limits.ts';
-import type { LogKeeper } from './log-keeper.ts';
-import type { MemberCounters, MemberOptions } from './member-options.ts';
 import { MemberParts } from './member-parts.ts';
-import { Membership } from './membership.ts';
+import type { Admission } from './membership/admission.ts';
+import { LeaderWatchdog } from './membership/leader-watchdog.ts';
+import { Membership } from './membership/membership.ts';
+import type { Publisher } from './membership/publisher.ts';
+import type { MemberCounters, MemberOptions } from './options.ts';
 import { peerEvents } from './peer-events.ts';
-import { Persister } from './persister.ts';
-import type { Proposer, WriteDone } from './proposer.ts';
-import type { Publisher } from './publisher.ts';
-import { openRaft, openRaftState, type RaftStart, startAlone } from './raft-state.ts';
-import { ReadBarrier } from './read-barrier.ts';
-import { SimpleTokens, TOKEN_TTL_SECONDS } from './simple-tokens.ts';
-import type { Snapshotter } from './snapshotter.ts';
+import type { HandOver } from './replication/hand-over.ts';
+import type { Snapshotter } from './replication/image-sender.ts';
+import type { LogKeeper } from './replication/log-keeper.ts';
+import { Persister } from './replication/persister.ts';
+import { openRaft, openRaftState, type RaftStart, startAlone } from './replication/recovery.ts';
+import type { LeaderAnswer, LeaderCall } from './requests/member-call-codec.ts';
+import type { LeaderLink } from './requests/member-calls.ts';
+import type { Proposer, WriteDone } from './requests/proposer.ts';
+import { ReadBarrier } from './requests/read-barrier.ts';
 import { makeHub, openMachine } from './state.ts';
-import { Tallies } from './tallies.ts';
+import type { StoreEpoch } from './upkeep/epoch.ts';
+import { hashed } from './upkeep/hashing.ts';
 
 /**
  * One cluster member: drives raft and the replicated state over its ports. Everything happens in one loop, the pump:

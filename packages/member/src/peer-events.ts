@@ -1,11 +1,11 @@
 import { mark } from '@muster/base';
 import { decodeConfChange, type NodeId, type RaftNode } from '@muster/raft';
-import type { Admission } from './admission.ts';
-import type { HandOver } from './hand-over.ts';
-import type { Installer } from './installer.ts';
-import type { LeaderLink } from './leader-link.ts';
-import type { Membership } from './membership.ts';
+import type { Installer } from './apply/image-installer.ts';
+import type { Admission } from './membership/admission.ts';
+import type { Membership } from './membership/membership.ts';
 import type { PeerEvent, PeerMessage } from './ports.ts';
+import type { HandOver } from './replication/hand-over.ts';
+import type { LeaderLink } from './requests/member-calls.ts';
 
 /** Who takes what comes from the other members. Raft hears nothing before this member is admitted. */
 export function peerEvents(to: {

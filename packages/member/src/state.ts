@@ -1,6 +1,6 @@
 import { type ResponseHeader, StateMachine, WatchHub } from '@muster/kv';
 import { DEFAULT_LIMITS } from './limits.ts';
-import type { MemberOptions } from './member-options.ts';
+import type { MemberOptions } from './options.ts';
 
 /** The replicated state as the engine holds it. Also after an installed snapshot: then a new one replaces the old. */
 export function openMachine(options: MemberOptions): StateMachine {

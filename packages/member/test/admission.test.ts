@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, ManualClock, utf8 } from '@muster/base';
 import type { NodeId } from '@muster/raft';
-import { Admission } from '../src/admission.ts';
 import type { PeerTransport } from '../src/index.ts';
-import { encodeAnswer } from '../src/leader-calls.ts';
+import { Admission } from '../src/membership/admission.ts';
+import { encodeAnswer } from '../src/requests/member-call-codec.ts';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';
 
 test('one that joins goes by the members that there are, not by those of when it asked', async () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, utf8 } from '@muster/base';
 import type { Member } from '../src/index.ts';
-import { decodeRaftMeta, RAFT_META_KEY } from '../src/raft-meta.ts';
+import { decodeRaftMeta, RAFT_META_KEY } from '../src/replication/raft-meta.ts';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';
 
 test('entries that come in one turn with an image are written to the log behind it', async (t) => {

@@ -8,7 +8,7 @@ import {
   type MemberLimits,
   type MemberOptions,
 } from '../src/index.ts';
-import { decodeRaftMeta, RAFT_META_KEY } from '../src/raft-meta.ts';
+import { decodeRaftMeta, RAFT_META_KEY } from '../src/replication/raft-meta.ts';
 import { PausableClock } from './pausable-clock.ts';
 import { simAuth } from './sim-auth.ts';
 import { SimDisk, SimNetwork, SimSnapshots, SimTransport, SimWal } from './sim-ports.ts';

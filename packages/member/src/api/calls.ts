@@ -1,0 +1,407 @@
+import { EMPTY_BYTES, mark, type Steps } from '@muster/base';
+import { epochOf, KvError } from '@muster/contract';
+import type {
+  ApplyOutcome,
+  AuthStore,
+  CallOptions,
+  Command,
+  Origin,
+  StateMachine,
+  WatchHandle,
+  WatchRequest,
+  WatchSink,
+  WithHeader,
+} from '@muster/kv';
+import { checkRead } from '@muster/kv';
+import { NONE } from '@muster/raft';
+import { reasonAgainstWatch, watchReason } from '../apply/watch-rights.ts';
+import type { Member } from '../member.ts';
+import type { LeaderAnswer, LeaderCall } from '../requests/member-call-codec.ts';
+import type { WriteDone } from '../requests/proposer.ts';
+import { AuthGate } from './auth-gate.ts';
+import type { SignedTokens } from './auth-ports.ts';
+import { lateWatch } from './late-watch.ts';
+
+/** Times that a write is proposed again because rights changed between its check and its apply. */
+const OLD_REVISION_RETRIES = 3;
+
+const tooMany = () => new KvError('TOO_MANY_REQUESTS');
+
+/** What a read comes to when it has to begin again. */
+const REPLACED = Symbol('replaced');
+
+/** Throws what keeps a caller from something. */
+export type Check = (auth: AuthStore, origin: Origin) => void;
+
+type ApplyResult = Extract<ApplyOutcome, { result: unknown }>['result'];
+export type Result<T extends ApplyResult['type']> = Extract<ApplyResult, { type: T }>;
+
+/** What every call of `LocalApi` is made of: a header, a read barrier, a replicated command, a call to the leader. */
+export class LocalCalls {
+  readonly member: Member;
+  readonly gate: AuthGate;
+
+  constructor(member: Member, signedTokens?: SignedTokens) {
+    this.member = member;
+    this.gate = new AuthGate(member, signedTokens, (options) => this.barrier(options));
+  }
+
+  /** A watch that may not be is told so by a lone `canceled`, as every refused watch. */
+  watch(request: WatchRequest, sink: WatchSink, options: CallOptions): WatchHandle {
+    const { hub } = this.member;
+    try {
+      this.admit(options);
+      this.#requireNews(options);
+    } catch (error) {
+      return hub.refuse(sink, KvError.from(error).message);
+    }
+    const refused = (error: unknown) => hub.refuse(sink, watchReason(error));
+    try {
+      const origin = this.gate.identify(options);
+      if (!(origin instanceof Promise) && this.#reasonAgainst(origin, request) === undefined) {
+        return this.#startWatch(request, sink, options, origin);
+      }
+      return lateWatch(
+        this.#lateOrigin(request, options, origin).then(
+          (settled) => () => {
+            // Rights may have gone again since they were judged, when there was no watch yet to take them from.
+            const reason = this.#reasonAgainst(settled, request);
+            if (reason !== undefined) mark('member: rights-gone-while-a-watch-waited');
+            if (reason !== undefined) return hub.refuse(sink, reason);
+            return this.#startWatch(request, sink, options, settled);
+          },
+          (error) => () => refused(error),
+        ),
+      );
+    } catch (error) {
+      return refused(error);
+    }
+  }
+
+  #reasonAgainst(origin: Origin, { key, rangeEnd = EMPTY_BYTES }: WatchRequest): string | undefined {
+    return reasonAgainstWatch(this.member.machine.auth, origin, { key, rangeEnd });
+  }
+
+  /** Rights may have been given that this member has not heard of yet. Rejects when the watch may not be. */
+  async #lateOrigin(
+    request: WatchRequest,
+    options: CallOptions,
+    identified: Origin | Promise<Origin>,
+  ): Promise<Origin> {
+    const { key, rangeEnd } = request;
+    return this.permit(options, (auth, origin) => checkRead(auth, origin, key, rangeEnd), identified);
+  }
+
+  #startWatch(request: WatchRequest, sink: WatchSink, options: CallOptions, origin: Origin): WatchHandle {
+    const { hub, watchdog } = this.member;
+    const { certificateName, source } = options;
+    // Users may come to count while it lasts: then it is this user's.
+    const isNamed = origin === 'anonymous' && certificateName !== undefined;
+    const holder: Origin = isNamed ? { username: certificateName, authRevision: 0 } : origin;
+    if (!options.requireLeader) return hub.watch(request, sink, holder, source);
+    return watchdog.watch((what, into) => hub.watch(what, into, holder, source), request, sink);
+  }
+
+  /**
+   * Resolves with who calls once `check` lets it pass. What this member knows may be old: it refuses only after it has
+   * caught up with the cluster.
+   */
+  async permit(
+    options: CallOptions,
+    check: Check,
+    identified: Origin | Promise<Origin> = this.gate.identify(options),
+  ): Promise<Origin> {
+    const origin = identified instanceof Promise ? await identified : identified;
+    try {
+      return await this.#checked(options, origin, check);
+    } catch (error) {
+      if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
+    }
+    mark('member: refusal-checked-against-the-newest-rights');
+    await this.barrier(options);
+    return this.#checked(options, origin, check);
+  }
+
+  /**
+   * Behind a read barrier. `read` runs in the turn of `check`: nothing is applied between the two. What is long gives
+   * way (`inSlices`).
+   */
+  async permitRead<T>(
+    options: CallOptions,
+    serializable: boolean,
+    check: Check,
+    read: () => T | Promise<T | typeof REPLACED>,
+  ): Promise<T> {
+    const identified = this.gate.identify(options);
+    const origin = identified instanceof Promise ? await identified : identified;
+    if (!serializable) await this.barrier(options);
+    for (;;) {
+      if (this.member.slices.spent) await this.#turn(options);
+      let now = this.gate.again(origin, options);
+      // Rights may change again while a token is looked at.
+      while (now instanceof Promise) now = this.gate.again(await now, options);
+      check(this.member.machine.auth, now);
+      const answer = read();
+      const settled = answer instanceof Promise ? await answer : answer;
+      if (settled !== REPLACED) return settled;
+      mark('member: read-begins-again-in-another-state');
+    }
+  }
+
+  /** Reads that became possible at once are done a few in a turn of the event loop. */
+  #turn({ caller }: CallOptions): Promise<void> {
+    const { slices, limits } = this.member;
+    if (slices.size >= limits.pendingReadsMax) throw new KvError('TOO_MANY_REQUESTS');
+    return slices.turn(caller);
+  }
+
+  /** Reads in steps, a slice at once and the others in later turns. `REPLACED` when an image took the place of the state. */
+  inSlices<T extends object>(
+    options: CallOptions,
+    stepsOf: (machine: StateMachine) => Steps<T>,
+  ): WithHeader<T> | Promise<WithHeader<T> | typeof REPLACED> {
+    const steps = this.#wanted(options, stepsOf);
+    const answer = this.member.slices.run(steps, options.caller, tooMany);
+    return answer as WithHeader<T> | Promise<WithHeader<T> | typeof REPLACED>;
+  }
+
+  *#wanted<T extends object>(
+    { caller, signal }: CallOptions,
+    stepsOf: (machine: StateMachine) => Steps<T>,
+  ): Steps<WithHeader<T> | typeof REPLACED> {
+    const { machine } = this.member;
+    const steps = stepsOf(machine);
+    let heldBytes = 0;
+    try {
+      for (;;) {
+        const step = steps.next();
+        if (step.done) return this.withHeader(step.value);
+        if (step.value !== undefined) caller?.hold?.((heldBytes += step.value));
+        yield;
+        if (this.member.machine !== machine) return REPLACED;
+        if (caller?.over || signal?.aborted) throw new KvError('CANCELED');
+      }
+    } finally {
+      steps.return(undefined as never);
+    }
+  }
+
+  async #checked(options: CallOptions, before: Origin, check: Check): Promise<Origin> {
+    let now = this.gate.again(before, options);
+    while (now instanceof Promise) now = this.gate.again(await now, options);
+    check(this.member.machine.auth, now);
+    return now;
+  }
+
+  /**
+   * Throws what keeps this member from answering at all: a learner serves nothing but what is `forLearners`
+   * (docs/etcd-behaviour.md#83-learners), and who wants a leader is told at once that there is none. The server's own
+   * housekeeping is always served.
+   */
+  admit(options: CallOptions, forLearners = false): void {
+    if (options.internal) return;
+    if (!forLearners && this.member.isLearner) throw new KvError('LEARNER_UNSUPPORTED');
+    this.requireLeader(options);
+    if (options.epoch !== undefined) this.#requireEpoch(options.epoch);
+  }
+
+  /** Throws NO_LEADER when the caller wants a leader and there is none. */
+  requireLeader({ requireLeader }: CallOptions): void {
+    const { soft } = this.member;
+    if (requireLeader && soft.leader === NONE) this.#refuseUnlessElecting(requireLeader);
+  }
+
+  /** The same for who wants to hear what is new: a member with a full disk passes renewals on, and learns nothing. */
+  #requireNews({ requireLeader }: CallOptions): void {
+    if (requireLeader && !this.member.isFollowing) this.#refuseUnlessElecting(requireLeader);
+  }
+
+  #refuseUnlessElecting(requireLeader: true | 'lasting'): void {
+    if (requireLeader === true || this.member.watchdog.lost) throw new KvError('NO_LEADER');
+  }
+
+  #requireEpoch(asked: string): void {
+    const epoch = epochOf(this.member.header(undefined));
+    if (asked === epoch) return;
+    throw new KvError('FOREIGN_EPOCH', { detail: `the request is for store ${asked}, this is ${epoch}` });
+  }
+
+  withHeader<T extends object>(result: T): WithHeader<T> {
+    const revision = (result as { revision?: number }).revision ?? this.member.machine.currentRevision;
+    return { ...result, header: this.member.header(revision) };
+  }
+
+  async barrier(options: CallOptions): Promise<void> {
+    this.admit(options);
+    return new Promise((resolve, reject) => {
+      const stop = onAbort(options.signal, reject);
+      this.member.read(options.timeoutMs, (error) => {
+        stop();
+        if (error) reject(error);
+        else resolve();
+      });
+    });
+  }
+
+  async write<T extends ApplyResult['type']>(
+    command: Command,
+    options: CallOptions,
+    type: T,
+  ): Promise<Result<T>> {
+    if (!this.member.machine.quotaAllows(command)) {
+      await this.#writer(command, options);
+      await this.#refuseForSpace(options);
+    }
+    return this.replicate(command, options, type);
+  }
+
+  /** etcd's rule: whoever meets the quota raises the alarm for itself, and the alarm stops writes everywhere. */
+  async #refuseForSpace(options: CallOptions): Promise<never> {
+    const memberId = this.member.id;
+    const raised = this.member.machine.alarms().some((a) => a.memberId === memberId && a.alarm === 'nospace');
+    if (!raised) {
+      mark('member: quota-raises-its-alarm');
+      await this.replicate(
+        { type: 'alarm', action: 'activate', memberId, alarm: 'nospace' },
+        { ...options, internal: true },
+        'alarm',
+      );
+    }
+    throw new KvError('NO_SPACE');
+  }
+
+  /**
+   * Replicates a command in the name of whoever calls. It is judged here, so that what may not be does not reach the log,
+   * and again where it is applied.
+   */
+  async replicate<T extends ApplyResult['type']>(
+    command: Command,
+    options: CallOptions,
+    type: T,
+  ): Promise<Result<T>> {
+    this.admit(options);
+    for (let retries = 0; ; retries++) {
+      const writer = this.#writer(command, options);
+      const origin = writer instanceof Promise ? await writer : writer;
+      try {
+        return await this.#submit(command, options, type, origin);
+      } catch (error) {
+        if (retries === OLD_REVISION_RETRIES || !this.#mayKnowBetter(error, origin, options)) throw error;
+        mark('member: write-judged-again-by-newer-rights');
+      }
+    }
+  }
+
+  /**
+   * Whether a write was refused for what this member knew of its caller and by now knows better: nothing was changed. A
+   * signed token is refused at the next look, for it names its revision.
+   */
+  #mayKnowBetter(error: unknown, origin: Origin, { token, certificateName }: CallOptions): boolean {
+    if (!(error instanceof KvError)) return false;
+    if (typeof origin === 'object') return error.code === 'AUTH_OLD_REVISION';
+    const hasCredential = token !== undefined || certificateName !== undefined;
+    return origin === 'anonymous' && error.code === 'USER_EMPTY' && hasCredential;
+  }
+
+  /** A promise only where it takes one: writes of one caller keep their order. */
+  #writer(command: Command, options: CallOptions): Origin | Promise<Origin> {
+    const { machine } = this.member;
+    const origin = this.gate.identify(options);
+    if (!(origin instanceof Promise) && machine.refusalFor(command, origin) === undefined) return origin;
+    const check: Check = (_, now) => {
+      const refusal = this.member.machine.refusalFor(command, now);
+      if (refusal) throw refusal;
+    };
+    return this.permit(options, check, origin);
+  }
+
+  #submit<T extends ApplyResult['type']>(
+    command: Command,
+    options: CallOptions,
+    type: T,
+    origin: Origin,
+  ): Promise<Result<T>> {
+    return new Promise((resolve, reject) => {
+      const stop = onAbort(options.signal, reject);
+      let over = false;
+      const done: WriteDone = (outcome, error) => {
+        stop();
+        if (over) return tellTookPlace(outcome, options);
+        over = true;
+        if (error) reject(error);
+        else if (!outcome) reject(new KvError('INTERNAL', { detail: 'a write ended without an outcome' }));
+        else if ('error' in outcome) {
+          tellTookPlace(outcome, options);
+          reject(outcome.error);
+        } else if (outcome.result.type !== type) {
+          reject(new KvError('INTERNAL', { detail: `${command.type} answered ${outcome.result.type}` }));
+        } else if ('lateReads' in outcome.result && outcome.result.lateReads.length > 0) {
+          resolve(this.#withReads(outcome.result, options) as Promise<Result<T>>);
+        } else resolve(outcome.result as Result<T>);
+      };
+      const wantsLate = options.tookPlace !== undefined;
+      this.member.submit(command, options.timeoutMs, done, origin, options.caller?.connection, wantsLate);
+    });
+  }
+
+  /**
+   * Reads what the answer to a write that has just taken place lacks when its turn comes. To be called in the turn in which
+   * the write was applied: what the reads see stays from then on.
+   */
+  async #withReads(result: Result<'txn' | 'deleteRange'>, options: CallOptions): Promise<typeof result> {
+    const { machine, slices } = this.member;
+    const reads = machine.readLate(result.lateReads);
+    reads.next();
+    try {
+      if (slices.spent) await slices.turn(options.caller);
+      const isSame = this.member.machine === machine;
+      const read = isSame ? await this.inSlices(options, () => ending(reads, result)) : REPLACED;
+      if (read !== REPLACED) return result;
+      mark('member: image-ends-the-reads-of-a-transaction');
+      throw new KvError('TIMEOUT', { detail: 'the write took place, what it read is not known' });
+    } catch (error) {
+      if (result.type === 'txn') options.tookPlace?.(result.txn);
+      throw error;
+    } finally {
+      reads.return();
+    }
+  }
+
+  async callLeader<T extends 'keepAlive' | 'timeToLive' | 'learnerReady'>(
+    call: LeaderCall,
+    options: CallOptions,
+    type: T,
+  ): Promise<Extract<LeaderAnswer, { type: T }>> {
+    this.admit(options);
+    return new Promise((resolve, reject) => {
+      const stop = onAbort(options.signal, reject);
+      this.member.callLeader(call, options.timeoutMs, (answer, error) => {
+        stop();
+        if (error) reject(error);
+        else if (answer?.type !== type)
+          reject(new KvError('INTERNAL', { detail: `${type} answered ${answer?.type}` }));
+        else resolve(answer as Extract<LeaderAnswer, { type: T }>);
+      });
+    });
+  }
+}
+
+function tellTookPlace(outcome: ApplyOutcome | undefined, { tookPlace }: CallOptions): void {
+  if (outcome === undefined) return;
+  const result = 'error' in outcome ? outcome.applied : outcome.result;
+  if (result?.type === 'txn') tookPlace?.(result.txn);
+}
+
+function* ending<T>(steps: Steps<void>, result: T): Steps<T> {
+  yield* steps;
+  return result;
+}
+
+/** Rejects when the caller gives up; returns how to stop listening. */
+function onAbort(signal: AbortSignal | undefined, reject: (error: KvError) => void): () => void {
+  if (!signal) return () => {};
+  const abort = () => reject(new KvError('CANCELED'));
+  if (signal.aborted) abort();
+  else signal.addEventListener('abort', abort, { once: true });
+  return () => signal.removeEventListener('abort', abort);
+}

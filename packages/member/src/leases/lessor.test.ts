@@ -1,0 +1,176 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { expectMarks, ManualClock } from '@muster/base';
+import { KvError } from '@muster/contract';
+import { type Command, MemoryEngine, StateMachine } from '@muster/kv';
+import { DEFAULT_LIMITS } from '../limits.ts';
+import { Lessor } from './lessor.ts';
+
+type Proposal = { readonly command: Command; readonly done: (error: KvError | undefined) => void };
+
+/** A lessor whose proposals wait until they are applied one by one, as a log would. */
+function harness() {
+  const clock = new ManualClock();
+  const machine = new StateMachine(new MemoryEngine(), { minLeaseTtlSeconds: 1 });
+  const { leases } = machine;
+  const log: Proposal[] = [];
+  const lessor = new Lessor({
+    clock,
+    leases: () => leases,
+    propose: (command, done) => log.push({ command, done }),
+    limits: DEFAULT_LIMITS,
+    electionTimeoutMs: 1000,
+  });
+  const applyNext = () => {
+    const { command, done } = log.shift() as Proposal;
+    machine.apply(command);
+    done(undefined);
+  };
+  const pass = (ms: number) => {
+    for (let left = ms; left > 0; left -= 100) {
+      clock.advance(Math.min(100, left));
+      lessor.tick(100);
+    }
+  };
+  return { clock, leases, log, lessor, applyNext, pass };
+}
+
+describe('lessor', () => {
+  test('the leader lists leases by what is left of them, another member by id', () => {
+    const { leases, lessor, clock } = harness();
+    for (const [id, ttl] of [
+      [1n, 100],
+      [2n, 50],
+      [3n, 40],
+    ] as const)
+      leases.grant(id, ttl);
+    const ids = [1n, 2n, 3n];
+    assert.deepEqual(lessor.byExpiry(ids), ids);
+    lessor.promote();
+    assert.deepEqual(lessor.byExpiry(ids), [3n, 2n, 1n]);
+    clock.advance(20_000);
+    lessor.renew(3n, () => {});
+    assert.deepEqual(lessor.byExpiry(ids), [2n, 3n, 1n]);
+  });
+
+  test('skipped time is gone for every lease, and a renewal gives it back', () => {
+    const { leases, lessor, log, applyNext } = harness();
+    leases.grant(1n, 10);
+    leases.grant(2n, 30);
+    lessor.promote();
+    assert.deepEqual(lessor.skip(8000), []);
+    lessor.renew(1n, () => {});
+    assert.equal(lessor.remainingSeconds(2n), 23);
+    assert.deepEqual(lessor.skip(9000), []);
+    assert.deepEqual(lessor.skip(20_000), [1n, 2n]);
+    lessor.tick(1000);
+    while (log.length > 0) applyNext();
+    assert.deepEqual(leases.list(), []);
+  });
+
+  test('very many leases cost nothing while none of them has anything to do', () => {
+    const { lessor, pass } = harness();
+    lessor.promote();
+    for (let id = 1n; id <= 200_000n; id++) lessor.onGranted(id, 1_000_000);
+    lessor.onGranted(0n, 5);
+    const before = process.cpuUsage();
+    pass(60_000);
+    const { user, system } = process.cpuUsage(before);
+    assert.equal(lessor.expiredTotal, 1);
+    assert.ok(user + system < 600_000, `600 looks took ${(user + system) / 1000} ms`);
+  });
+
+  test('a checkpoint never lands behind the renewal that undoes the one before', (t) => {
+    expectMarks(t, 'member: renewal-takes-a-checkpoint-back', 'member: rest-of-a-lease-checkpointed');
+    const { leases, log, lessor, applyNext, pass } = harness();
+    leases.grant(1n, 60);
+    lessor.promote();
+    pass(DEFAULT_LIMITS.leaseCheckpointMs);
+    assert.equal(log.length, 1, 'time that ran without renewal is checkpointed');
+    applyNext();
+    assert.ok((leases.get(1n)?.remainingTtlSeconds ?? 0) > 0);
+    let renewed = 0;
+    pass(DEFAULT_LIMITS.leaseCheckpointMs - 100);
+    lessor.renew(1n, (ttl) => {
+      renewed = ttl;
+    });
+    // The next checkpoint falls due while the renewal is on its way through the log.
+    pass(500);
+    while (log.length > 0) applyNext();
+    assert.equal(renewed, 60);
+    assert.equal(
+      leases.get(1n)?.remainingTtlSeconds,
+      0,
+      'a leader that takes over now would give the renewed lease less than its time',
+    );
+  });
+
+  test('a lease whose time is over is not renewed, whether its end is on its way or only due', (t) => {
+    expectMarks(t, 'member: renewal-comes-too-late');
+    const { leases, log, lessor, applyNext, clock } = harness();
+    leases.grant(1n, 5);
+    lessor.promote();
+    clock.advance(6000);
+    const answers: number[] = [];
+    const renew = () => lessor.renew(1n, (ttl) => answers.push(ttl));
+    renew();
+    lessor.tick(100);
+    assert.equal(log.length, 1, 'the end is on its way');
+    renew();
+    applyNext();
+    lessor.onRevoked(1n);
+    renew();
+    assert.deepEqual(answers, [0, 0, 0]);
+  });
+
+  test('an end that did not reach the log is proposed again', (t) => {
+    expectMarks(t, 'member: revoke-proposed-again');
+    const { leases, log, lessor, pass } = harness();
+    leases.grant(1n, 5);
+    lessor.promote();
+    pass(6100);
+    assert.equal(log.length, 1);
+    log.shift()?.done(new KvError('TIMEOUT'));
+    pass(100);
+    assert.deepEqual(log.shift()?.command, { type: 'leaseRevoke', id: 1n });
+    log.shift()?.done(new KvError('LEASE_NOT_FOUND'));
+    pass(100);
+    assert.equal(log.length, 0, 'one that is gone is not ended again');
+  });
+
+  /** A renewal that waits for the log to take a checkpoint back. */
+  function waitingRenewal() {
+    const made = harness();
+    made.leases.grant(1n, 60);
+    made.lessor.promote();
+    made.pass(DEFAULT_LIMITS.leaseCheckpointMs);
+    made.applyNext();
+    const answers: (number | string)[] = [];
+    made.lessor.renew(1n, (ttl, error) => answers.push(error?.code ?? ttl));
+    assert.deepEqual([made.log.length, answers], [1, []]);
+    return { ...made, answers };
+  }
+
+  test('one that loses its lead meanwhile says so: it knows nothing of time any more', (t) => {
+    expectMarks(t, 'member: leadership-lost-during-a-renewal');
+    const { lessor, applyNext, answers } = waitingRenewal();
+    lessor.demote();
+    applyNext();
+    assert.deepEqual(answers, ['LEADER_CHANGED']);
+  });
+
+  test('a lease that ends meanwhile is not brought back', (t) => {
+    expectMarks(t, 'member: lease-ends-during-its-renewal');
+    const { log, lessor, pass, applyNext, answers } = waitingRenewal();
+    pass(60_000);
+    assert.deepEqual(
+      log.map(({ command }) => command.type),
+      ['leaseCheckpoint', 'leaseRevoke'],
+    );
+    applyNext();
+    assert.deepEqual(answers, [0]);
+    applyNext();
+    lessor.onRevoked(1n);
+    assert.equal(lessor.remainingSeconds(1n), -1);
+  });
+});

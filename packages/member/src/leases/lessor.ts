@@ -1,0 +1,266 @@
+import { assert, type Clock, mark } from '@muster/base';
+import { KvError } from '@muster/contract';
+import type { Command, LeaseTable } from '@muster/kv';
+import type { MemberLimits } from '../limits.ts';
+
+type Deadline = {
+  readonly id: bigint;
+  expiresMs: number;
+  checkpointDueMs: number;
+  /** A checkpoint of less than the full time was proposed since the last renewal, applied or not. */
+  checkpointed: boolean;
+  /** Renewals that take a checkpoint back first and have not got that into the log yet. */
+  renewing: number;
+  /** A revoke is on its way: the lease is over. */
+  revoking: boolean;
+};
+
+/** Deadlines are kept by quarters of a second, so that a tick looks at those alone that may have something to do. */
+const SLOT_MS = 250;
+/** A checkpoint that cannot be made now is thought of again after so long. */
+const POSTPONED_MS = 1000;
+/** Of a long lease's time so much may be given anew by a next leader. */
+const UNCHECKED_SHARE = 0.01;
+
+const slotOf = (atMs: number): number => Math.floor(atMs / SLOT_MS);
+
+/** Leases that are put in order for a list: a millisecond or two. */
+const SORTED_MAX = 10_000;
+
+/**
+ * Time for leases, on the leader only. Followers and the applied state know no clock: an expiry enters the log as a
+ * revoke. A new leader gives every lease its remaining (checkpointed) or full time plus one election timeout, so
+ * that no lease ends early because of a leader change (etcd does the same). `propose` must be bound to this leadership:
+ * what a deposed leader concluded about time must never reach the log through another one.
+ */
+export class Lessor {
+  readonly #clock: Clock;
+  readonly #leases: () => LeaseTable;
+  readonly #propose: (command: Command, done: (error: KvError | undefined) => void) => void;
+  readonly #limits: MemberLimits;
+  readonly #extensionMs: number;
+  readonly #deadlines = new Map<bigint, Deadline>();
+  /** By when they are to be looked at. One that was renewed or revoked since is passed over then. */
+  readonly #slots = new Map<number, Deadline[]>();
+  /** The first slot that may hold any. */
+  #slot = 0;
+  /** Of leases that are over and wait for their turn to be revoked. */
+  readonly #over = new Set<Deadline>();
+  #primary = false;
+  #revokeBudget = 0;
+  #checkpointing = false;
+  expiredTotal = 0;
+  renewedTotal = 0;
+
+  constructor(options: {
+    readonly clock: Clock;
+    readonly leases: () => LeaseTable;
+    readonly propose: (command: Command, done: (error: KvError | undefined) => void) => void;
+    readonly limits: MemberLimits;
+    readonly electionTimeoutMs: number;
+  }) {
+    this.#clock = options.clock;
+    this.#leases = options.leases;
+    this.#propose = options.propose;
+    this.#limits = options.limits;
+    this.#extensionMs = options.electionTimeoutMs;
+  }
+
+  get primary(): boolean {
+    return this.#primary;
+  }
+
+  /** This member leads and has applied an entry of its own term: the lease table is the current one. */
+  promote(): void {
+    this.#primary = true;
+    this.#clear();
+    for (const lease of this.#leases().list()) {
+      if (lease.remainingTtlSeconds > 0) mark('member: new-leader-goes-by-a-checkpoint');
+      const seconds = lease.remainingTtlSeconds > 0 ? lease.remainingTtlSeconds : lease.ttlSeconds;
+      this.#start(lease.id, seconds * 1000 + this.#extensionMs);
+    }
+  }
+
+  demote(): void {
+    this.#primary = false;
+    this.#clear();
+  }
+
+  /** Keeps the deadlines in step with what was applied. */
+  onGranted(id: bigint, ttlSeconds: number): void {
+    if (this.#primary) this.#start(id, ttlSeconds * 1000);
+  }
+
+  onRevoked(id: bigint): void {
+    this.#deadlines.delete(id);
+  }
+
+  /**
+   * Restarts a lease's time; answers its granted seconds, or 0 when it is unknown or over. The caller has confirmed
+   * leadership. A checkpoint of less time is taken back first: a next leader must not go by it.
+   */
+  renew(id: bigint, done: (ttlSeconds: number, error: KvError | undefined) => void): void {
+    assert(this.#primary, 'only the leader renews leases');
+    const lease = this.#leases().get(id);
+    const deadline = this.#deadlines.get(id);
+    const now = this.#clock.nowMs();
+    if (deadline && (deadline.revoking || deadline.expiresMs <= now)) mark('member: renewal-comes-too-late');
+    if (!lease || !deadline || deadline.revoking || deadline.expiresMs <= now) return done(0, undefined);
+    const finish = () => {
+      const current = this.#deadlines.get(id);
+      if (!this.#primary) {
+        mark('member: leadership-lost-during-a-renewal');
+        return done(0, new KvError('LEADER_CHANGED'));
+      }
+      if (current?.revoking) mark('member: lease-ends-during-its-renewal');
+      if (!current || current.revoking) return done(0, undefined);
+      this.#start(id, lease.ttlSeconds * 1000);
+      this.renewedTotal++;
+      done(lease.ttlSeconds, undefined);
+    };
+    if (lease.remainingTtlSeconds === 0 && !deadline.checkpointed) return finish();
+    const command: Command = { type: 'leaseCheckpoint', checkpoints: [{ id, remainingTtlSeconds: 0 }] };
+    mark('member: renewal-takes-a-checkpoint-back');
+    // Until it is applied no further checkpoint may be made: that one would come behind it.
+    deadline.renewing++;
+    this.#propose(command, (error) => {
+      deadline.renewing--;
+      if (error) done(0, error);
+      else finish();
+    });
+  }
+
+  /** Whole seconds left, floored; -1 when unknown. */
+  remainingSeconds(id: bigint): number {
+    const deadline = this.#deadlines.get(id);
+    if (!deadline) return -1;
+    return Math.max(0, Math.floor((deadline.expiresMs - this.#clock.nowMs()) / 1000));
+  }
+
+  /** Those that end soonest first, where this member knows; very many are left as they come. */
+  byExpiry(ids: readonly bigint[]): readonly bigint[] {
+    if (!this.#primary || ids.length > SORTED_MAX) return ids;
+    const ends = ids.map((id) => ({ id, atMs: this.#deadlines.get(id)?.expiresMs ?? 0 }));
+    return ends.sort((a, b) => a.atMs - b.atMs).map(({ id }) => id);
+  }
+
+  /** Takes time away from every lease. Returns those that are over by that, and are yet to be revoked. */
+  skip(ms: number): readonly bigint[] {
+    const over: bigint[] = [];
+    this.#slots.clear();
+    for (const [id, deadline] of this.#deadlines) {
+      deadline.expiresMs -= ms;
+      deadline.checkpointDueMs -= ms;
+      this.#file(deadline);
+      if (deadline.expiresMs <= this.#clock.nowMs()) over.push(id);
+    }
+    return over;
+  }
+
+  /** Proposes what has fallen due. `sinceLastMs` feeds the revoke budget. */
+  tick(sinceLastMs: number): void {
+    if (!this.#primary) return;
+    const max = this.#limits.leaseRevokesPerSecondMax;
+    this.#revokeBudget = Math.min(max, this.#revokeBudget + (max * sinceLastMs) / 1000);
+    const now = this.#clock.nowMs();
+    const due = this.#look(now);
+    if (due.length > 0) this.#checkpoint(due, now);
+    for (const deadline of this.#over) {
+      if (this.#revokeBudget < 1) break;
+      this.#over.delete(deadline);
+      if (this.#isCurrent(deadline)) this.#expire(deadline);
+    }
+  }
+
+  /** Notes what is over; returns what is to be checkpointed now. */
+  #look(now: number): Deadline[] {
+    const most = this.#checkpointing ? 0 : this.#limits.leaseCheckpointBatchMax;
+    const due: Deadline[] = [];
+    const early: Deadline[] = [];
+    const last = slotOf(now);
+    for (; this.#slot <= last; this.#slot++) {
+      const deadlines = this.#slots.get(this.#slot) ?? [];
+      this.#slots.delete(this.#slot);
+      for (const deadline of deadlines) {
+        if (!this.#isCurrent(deadline)) continue;
+        if (deadline.expiresMs <= now) this.#over.add(deadline);
+        else if (deadline.checkpointDueMs > now) early.push(deadline);
+        else if (deadline.renewing === 0 && due.length < most) due.push(deadline);
+        else {
+          deadline.checkpointDueMs = now + POSTPONED_MS;
+          early.push(deadline);
+        }
+      }
+    }
+    this.#slot = last;
+    for (const deadline of early) this.#file(deadline);
+    return due;
+  }
+
+  #isCurrent(deadline: Deadline): boolean {
+    return !deadline.revoking && this.#deadlines.get(deadline.id) === deadline;
+  }
+
+  #expire(deadline: Deadline): void {
+    const { id } = deadline;
+    this.#revokeBudget--;
+    this.expiredTotal++;
+    deadline.revoking = true;
+    this.#propose({ type: 'leaseRevoke', id }, (error) => {
+      // Whatever went wrong, the lease is over: it is proposed again unless it is gone.
+      if (error && error.code !== 'LEASE_NOT_FOUND' && this.#deadlines.get(id) === deadline) {
+        mark('member: revoke-proposed-again');
+        deadline.revoking = false;
+        this.#over.add(deadline);
+      }
+    });
+  }
+
+  #checkpoint(due: readonly Deadline[], now: number): void {
+    mark('member: rest-of-a-lease-checkpointed');
+    this.#checkpointing = true;
+    const checkpoints = due.map((deadline) => {
+      const leftMs = deadline.expiresMs - now;
+      deadline.checkpointDueMs = now + this.#uncheckedMs(leftMs);
+      deadline.checkpointed = true;
+      this.#file(deadline);
+      return { id: deadline.id, remainingTtlSeconds: Math.ceil(leftMs / 1000) };
+    });
+    this.#propose({ type: 'leaseCheckpoint', checkpoints }, () => {
+      this.#checkpointing = false;
+    });
+  }
+
+  /** A lease has so much time from now on. */
+  #start(id: bigint, forMs: number): void {
+    const now = this.#clock.nowMs();
+    const deadline: Deadline = {
+      id,
+      expiresMs: now + forMs,
+      checkpointDueMs: now + this.#uncheckedMs(forMs),
+      checkpointed: false,
+      renewing: 0,
+      revoking: false,
+    };
+    this.#deadlines.set(id, deadline);
+    this.#file(deadline);
+  }
+
+  #uncheckedMs(leftMs: number): number {
+    return Math.max(this.#limits.leaseCheckpointMs, leftMs * UNCHECKED_SHARE);
+  }
+
+  #file(deadline: Deadline): void {
+    const slot = Math.max(this.#slot, slotOf(Math.min(deadline.expiresMs, deadline.checkpointDueMs)));
+    const others = this.#slots.get(slot);
+    if (others) others.push(deadline);
+    else this.#slots.set(slot, [deadline]);
+  }
+
+  #clear(): void {
+    this.#deadlines.clear();
+    this.#slots.clear();
+    this.#over.clear();
+    this.#slot = slotOf(this.#clock.nowMs());
+  }
+}

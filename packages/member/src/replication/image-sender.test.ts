@@ -1,0 +1,49 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { expectMarks, ManualClock, Prng } from '@muster/base';
+import { EMPTY_CONF_STATE, type NodeId } from '@muster/raft';
+import type { PeerTransport, SnapshotStore } from '../ports.ts';
+import { Snapshotter } from './image-sender.ts';
+import { encodeRaftMeta } from './raft-meta.ts';
+
+const meta = { index: 50, term: 3, confState: { ...EMPTY_CONF_STATE, voters: [1n] } };
+
+test('peers that ask while an image is made share it; one that fails is told of later each time', (t) => {
+  expectMarks(t, 'member: peers-share-an-image', 'member: image-not-sent');
+  const clock = new ManualClock();
+  const made: Parameters<SnapshotStore['create']>[0][] = [];
+  const sent: [to: NodeId, name: string, index: number][] = [];
+  const reports: [to: NodeId, ok: boolean][] = [];
+  const snapshotter = new Snapshotter({
+    store: {
+      create: (done) => void made.push(done),
+      prune: () => {},
+    } as Partial<SnapshotStore> as SnapshotStore,
+    transport: {
+      sendSnapshot(to, { snapshot }, name, done) {
+        sent.push([to, name, snapshot.index]);
+        done(to === 3n ? new Error('not connected') : undefined);
+      },
+    } as PeerTransport,
+    clock,
+    prng: new Prng(1),
+    log: () => {},
+    keep: 2,
+    report: (to, ok) => reports.push([to, ok]),
+  });
+  const message = { type: 'snapshot', from: 1n, term: 3, snapshot: { ...meta, index: 40 } } as const;
+  for (const to of [2n, 3n]) snapshotter.send({ ...message, to });
+  assert.deepEqual([made.length, snapshotter.holdIndex()], [1, 0]);
+  made[0]?.(undefined, { name: 'one', raftMeta: encodeRaftMeta(meta) });
+  assert.deepEqual(sent, [
+    [2n, 'one', 50],
+    [3n, 'one', 50],
+  ]);
+  assert.deepEqual(reports, [[2n, true]]);
+  clock.advance(10_000);
+  assert.deepEqual(reports, [
+    [2n, true],
+    [3n, false],
+  ]);
+  assert.deepEqual([snapshotter.sent, snapshotter.failed], [1, 1]);
+});

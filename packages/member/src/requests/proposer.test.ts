@@ -1,0 +1,207 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { expectMarks, ManualClock, utf8 } from '@muster/base';
+import type { Command } from '@muster/kv';
+import type { ConfChangeResult, RaftNode } from '@muster/raft';
+import { DEFAULT_LIMITS, type MemberLimits } from '../limits.ts';
+import { Proposer } from './proposer.ts';
+
+const command: Command = { type: 'put', put: { key: utf8('k'), value: utf8('v') } };
+
+test('writes whose time is over do not stay queued while nobody leads', () => {
+  const clock = new ManualClock();
+  const raft = { id: 1n, term: 3, role: 'follower' } as RaftNode;
+  const proposer = new Proposer({
+    raft,
+    clock,
+    limits: { ...DEFAULT_LIMITS, pendingMax: 10 },
+    firstSequence: 0,
+    beforeChange: () => {},
+  });
+  const errors: (string | undefined)[] = [];
+  for (let round = 0; round < 20; round++) {
+    for (let i = 0; i < 10; i++)
+      proposer.submit(command, 100, undefined, (_outcome, error) => errors.push(error?.code));
+    clock.advance(100);
+    proposer.expire(clock.nowMs());
+  }
+  assert.equal(errors.length, 200);
+  assert.ok(errors.every((code) => code === 'TIMEOUT'));
+  assert.equal(proposer.queued, 0);
+});
+
+test('what a leader concluded in its term is refused once it leads in another, or not at all', (t) => {
+  expectMarks(t, 'member: conclusion-of-a-former-leader-dropped');
+  const clock = new ManualClock();
+  const raft = { id: 1n, term: 3, role: 'leader' };
+  const node = { ...raft, propose: () => ({ accepted: true }) as const };
+  const proposer = new Proposer({
+    raft: node as unknown as RaftNode,
+    clock,
+    limits: DEFAULT_LIMITS,
+    firstSequence: 0,
+    beforeChange: () => {},
+  });
+  const errors: string[] = [];
+  const submit = () =>
+    proposer.submit(command, 5000, undefined, (_outcome, error) => errors.push(error?.code ?? 'ok'), {
+      onlyInTerm: node.term,
+    });
+  submit();
+  node.term = 5;
+  proposer.proposeQueued();
+  assert.deepEqual(errors, ['LEADER_CHANGED'], 'it was still queued');
+  submit();
+  proposer.proposeQueued();
+  node.role = 'follower';
+  node.term = 6;
+  proposer.onNewTerm(6);
+  assert.deepEqual(errors, ['LEADER_CHANGED', 'LEADER_CHANGED'], 'it was proposed and lost');
+  assert.equal(proposer.queued + proposer.pending, 0);
+});
+
+/** A proposer before a raft that answers as told and notes how many commands came in each batch. */
+function before(answer: () => ConfChangeResult, limits: Partial<MemberLimits> = {}) {
+  const clock = new ManualClock();
+  const batches: number[] = [];
+  const raft = {
+    id: 1n,
+    term: 3,
+    role: 'leader',
+    propose: (datas: readonly Uint8Array[]) => {
+      batches.push(datas.length);
+      return answer();
+    },
+  };
+  const proposer = new Proposer({
+    raft: raft as unknown as RaftNode,
+    clock,
+    limits: { ...DEFAULT_LIMITS, ...limits },
+    firstSequence: 0,
+    beforeChange: () => {},
+  });
+  const errors: string[] = [];
+  const submit = (timeoutMs = 5000) =>
+    proposer.submit(command, timeoutMs, undefined, (_outcome, error) => errors.push(error?.code ?? 'ok'));
+  return { clock, batches, proposer, errors, submit };
+}
+
+test('a batch is no larger than its bounds, and all that waits goes in one turn', () => {
+  const byCount = before(() => ({ accepted: true }), { proposalBatchMax: 2 });
+  for (let i = 0; i < 5; i++) byCount.submit();
+  byCount.proposer.proposeQueued();
+  assert.deepEqual(byCount.batches, [2, 2, 1]);
+  const byBytes = before(() => ({ accepted: true }), { proposalBatchBytesMax: 1 });
+  for (let i = 0; i < 3; i++) byBytes.submit();
+  byBytes.proposer.proposeQueued();
+  assert.deepEqual(byBytes.batches, [1, 1, 1]);
+});
+
+test('what the leader has no room for is refused, and what waits for room is bounded', () => {
+  const { proposer, errors, submit } = before(() => ({ accepted: false, reason: 'overloaded' }), {
+    pendingMax: 2,
+  });
+  assert.deepEqual([submit(), submit(), submit()], [true, true, false]);
+  assert.deepEqual(errors, ['TOO_MANY_REQUESTS']);
+  proposer.proposeQueued();
+  assert.deepEqual(errors, ['TOO_MANY_REQUESTS', 'TOO_MANY_REQUESTS', 'TOO_MANY_REQUESTS']);
+  assert.deepEqual([proposer.queued, proposer.pending, proposer.failed], [0, 0, 3]);
+});
+
+test('what was refused for a transfer goes again in its order, what is over by then does not', () => {
+  let transferring = true;
+  const { clock, batches, proposer, errors, submit } = before(() =>
+    transferring ? { accepted: false, reason: 'transferring' } : { accepted: true },
+  );
+  submit(100);
+  submit();
+  proposer.proposeQueued();
+  assert.deepEqual([batches, proposer.queued], [[2], 2]);
+  clock.advance(100);
+  proposer.expire(clock.nowMs());
+  transferring = false;
+  proposer.proposeQueued();
+  assert.deepEqual([batches, errors, proposer.pending], [[2, 1], ['TIMEOUT'], 1]);
+});
+
+test('a small write passes large ones that wait for room, but none of its own connection', (t) => {
+  expectMarks(t, 'member: large-write-lets-others-pass');
+  const proposed: number[][] = [];
+  const node = {
+    id: 1n,
+    term: 3,
+    role: 'leader',
+    propose: (data: readonly Uint8Array[]) => {
+      proposed.push(data.map((one) => one.length));
+      return { accepted: true } as const;
+    },
+  };
+  const proposer = new Proposer({
+    raft: node as unknown as RaftNode,
+    clock: new ManualClock(),
+    limits: { ...DEFAULT_LIMITS, largeFromBytes: 1000, largeBytesMax: 1500 },
+    firstSequence: 0,
+    beforeChange: () => {},
+  });
+  const put = (bytes: number, owner?: string) =>
+    proposer.submit(
+      { type: 'put', put: { key: utf8('k'), value: new Uint8Array(bytes) } },
+      5000,
+      undefined,
+      () => {},
+      { owner },
+    );
+  const sizes = () => proposed.splice(0).map((batch) => batch.map((bytes) => Math.floor(bytes / 100)));
+  for (const owner of ['a', 'b', 'c', 'c']) put(1000, owner);
+  put(200, 'c');
+  put(300, 'd');
+  put(400);
+  proposer.proposeQueued();
+  assert.deepEqual(sizes(), [[10, 10, 3, 4]]);
+  assert.equal(proposer.takeRoom(), false);
+  proposer.proposeQueued();
+  assert.deepEqual(sizes(), []);
+  proposer.complete(1, { revision: 2, events: [], result: { type: 'noop' } });
+  assert.deepEqual([proposer.takeRoom(), proposer.takeRoom()], [true, false]);
+  proposer.proposeQueued();
+  assert.deepEqual(sizes(), [[10]]);
+  for (const sequence of [2, 3])
+    proposer.complete(sequence, { revision: 2, events: [], result: { type: 'noop' } });
+  proposer.proposeQueued();
+  assert.deepEqual(sizes(), [[10, 2]]);
+  assert.equal(proposer.queued, 0);
+});
+
+test('who wants to hear of a late outcome does, for as long as there can be one', (t) => {
+  expectMarks(t, 'member: write-applied-after-its-deadline');
+  const { clock, proposer } = before(() => ({ accepted: true }));
+  const heard: string[] = [];
+  const submit = (name: string, wantsLate: boolean) =>
+    proposer.submit(
+      command,
+      100,
+      undefined,
+      (_outcome, error) => heard.push(`${name} ${error?.code ?? 'applied'}`),
+      { wantsLate },
+    );
+  const expire = () => {
+    clock.advance(100);
+    proposer.expire(clock.nowMs());
+    return heard.splice(0);
+  };
+  submit('a', true);
+  submit('b', false);
+  proposer.proposeQueued();
+  submit('never proposed', true);
+  assert.deepEqual(expire(), ['a TIMEOUT', 'b TIMEOUT', 'never proposed TIMEOUT']);
+  const complete = (sequence: number) =>
+    proposer.complete(sequence, { revision: 2, events: [], result: { type: 'noop' } });
+  for (const sequence of [1, 1, 2, 3]) complete(sequence);
+  assert.deepEqual(heard.splice(0), ['a applied']);
+  submit('c', true);
+  proposer.proposeQueued();
+  expire();
+  proposer.onNewTerm(4);
+  complete(4);
+  assert.deepEqual(heard, [], 'what a new term has passed over is never applied, and forgotten');
+});
