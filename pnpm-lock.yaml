@@ -445,6 +445,9 @@ importers:
       istanbul-reports:
         specifier: ^3.2.0
         version: 3.2.0
+      rolldown:
+        specifier: ^1.4.0
+        version: 1.4.0
       valibot:
         specifier: ^1.6.0
         version: 1.6.0(typescript@7.0.2)
