@@ -3,12 +3,11 @@ import type { IncomingMessage } from 'node:http';
 import { type GoawayReason, WATCH_PROTOCOL } from '@muster/contract';
 import { Hono } from 'hono';
 import type { WebSocket } from 'ws';
-import { Observers } from '../watch/observers.ts';
-import { WatchGateway } from '../watch/watch-gateway.ts';
 import { ClusterWatch } from './cluster-state.ts';
 import { V1Context, type V1Deps } from './context.ts';
 import { loadDocument, type OpenApiDocument } from './document.ts';
 import { requireQueryKey } from './keys.ts';
+import { Observers } from './observers.ts';
 import { answerMember, OtherObservers } from './other-observers.ts';
 import { Registry } from './registry.ts';
 import { V1Router } from './router.ts';
@@ -39,6 +38,7 @@ import {
 } from './routes/services.ts';
 import { batch, txn } from './routes/txn.ts';
 import { makeValidators, type Validators } from './validate.ts';
+import { WatchGateway } from './watch/watch-gateway.ts';
 
 export type { V1Deps, V1Log } from './context.ts';
 

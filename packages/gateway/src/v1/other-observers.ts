@@ -1,6 +1,6 @@
 /** What the gateways of the other members know of observers. */
 import { utf8, utf8Text } from '@muster/base';
-import type { ObserverQuestion, ObserverReport, Observers } from '../watch/observers.ts';
+import type { ObserverQuestion, ObserverReport, Observers } from './observers.ts';
 
 /**
  * Puts a question to the gateways of all other members. One that does not answer in time, or knows no such question, answers

@@ -2,10 +2,10 @@
 import { type BudgetShare, type Holder, type Timer, Turns } from '@muster/base';
 import type { GapReason, KvError, StreamFrame } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import type { ClusterWatch } from '../v1/cluster-state.ts';
-import type { V1Context } from '../v1/context.ts';
-import { type Cursor, formatCursor } from '../v1/cursors.ts';
-import { problemOf } from '../v1/errors.ts';
+import type { ClusterWatch } from '../cluster-state.ts';
+import type { V1Context } from '../context.ts';
+import { type Cursor, formatCursor } from '../cursors.ts';
+import { problemOf } from '../errors.ts';
 import type { EncodedRevision } from './encode.ts';
 import type { Selection } from './selection.ts';
 import { type Outlet, Subscription } from './subscription.ts';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StreamFrame } from '@muster/contract';
 import type { EtcdApi, WatchSink } from '@muster/kv';
-import type { StoreApi } from '../../test/store-api.ts';
-import { serveV1, testV1, Watcher } from '../../test/v1-harness.ts';
+import type { StoreApi } from '../../../test/store-api.ts';
+import { serveV1, testV1, Watcher } from '../../../test/v1-harness.ts';
 
 const EPOCH = 'abcdef0123456789';
 

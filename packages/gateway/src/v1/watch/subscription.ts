@@ -2,10 +2,10 @@
 import { type BudgetShare, type Holder, slicesOf, type Turns } from '@muster/base';
 import { type GapReason, KvError } from '@muster/contract';
 import type { CallOptions, KeyValue, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
-import { revisionOf, type V1Context } from '../v1/context.ts';
-import { type Cursor, formatCursor } from '../v1/cursors.ts';
-import { cancelReason } from '../v1/long-poll.ts';
-import { scan } from '../v1/scan.ts';
+import { revisionOf, type V1Context } from '../context.ts';
+import { type Cursor, formatCursor } from '../cursors.ts';
+import { cancelReason } from '../long-poll.ts';
+import { scan } from '../scan.ts';
 import { type EncodedRevision, encodeBatch, jsonArrays } from './encode.ts';
 import type { Selection } from './selection.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ByteBudget, ManualClock, utf8 } from '@muster/base';
 import { KvError, type StreamFrame } from '@muster/contract';
-import { type TestV1, testV1 } from '../../test/v1-harness.ts';
+import { type TestV1, testV1 } from '../../../test/v1-harness.ts';
 
 const EPOCH = 'abcdef0123456789';
 const put = ({ api }: TestV1, key: string, value = 'v') => api.put({ key: utf8(key), value: utf8(value) });

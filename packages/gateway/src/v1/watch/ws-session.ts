@@ -14,14 +14,14 @@ import {
 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import type { RawData, WebSocket } from 'ws';
-import { holderOf } from '../middleware/request-body.ts';
-import { textFrame } from '../outbox/framing.ts';
-import { Outbox, type Outboxes } from '../outbox/outbox.ts';
-import type { ClusterWatch } from '../v1/cluster-state.ts';
-import { revisionOf, type V1Context } from '../v1/context.ts';
-import { socketToken } from '../v1/credentials.ts';
-import { problemOf } from '../v1/errors.ts';
-import type { ObserverClient, Observers } from './observers.ts';
+import { holderOf } from '../../middleware/request-body.ts';
+import { textFrame } from '../../outbox/framing.ts';
+import { Outbox, type Outboxes } from '../../outbox/outbox.ts';
+import type { ClusterWatch } from '../cluster-state.ts';
+import { revisionOf, type V1Context } from '../context.ts';
+import { socketToken } from '../credentials.ts';
+import { problemOf } from '../errors.ts';
+import type { ObserverClient, Observers } from '../observers.ts';
 import { makeSubscription, type SessionHooks, type SocketSubscription } from './ws-subscription.ts';
 
 /** Silence of this many heartbeats ends a connection. */

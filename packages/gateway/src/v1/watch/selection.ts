@@ -1,15 +1,9 @@
 /** What a subscription selects, and how its items and events are written. */
 import { DEFAULT_NAMESPACE, type Instance, type KvSelection, type ServiceSelection } from '@muster/contract';
 import type { Event, KeyValue, WatchFilter } from '@muster/kv';
-import { entryOf, keyName } from '../v1/entries.ts';
-import {
-  type InstanceFilter,
-  instanceName,
-  instanceOf,
-  matchesFilter,
-  serviceSpan,
-} from '../v1/instances.ts';
-import { base64Bytes, intervalSpan, type KeySpan, prefixSpan, textBytes } from '../v1/keys.ts';
+import { entryOf, keyName } from '../entries.ts';
+import { type InstanceFilter, instanceName, instanceOf, matchesFilter, serviceSpan } from '../instances.ts';
+import { base64Bytes, intervalSpan, type KeySpan, prefixSpan, textBytes } from '../keys.ts';
 
 /** A selection of keys in the store. Selections of equal `span`, `filters` and `prevKv` share upstream batches. */
 export type Selection = {

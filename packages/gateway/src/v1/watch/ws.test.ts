@@ -4,7 +4,7 @@ import { after, test } from 'node:test';
 import { utf8 } from '@muster/base';
 import { CloseCode, KvError, type ServerFrame } from '@muster/contract';
 import { WebSocket } from 'ws';
-import { putJson, serveV1, type TestOptions, type TestServer, Watcher } from '../../test/v1-harness.ts';
+import { putJson, serveV1, type TestOptions, type TestServer, Watcher } from '../../../test/v1-harness.ts';
 
 const servers: TestServer[] = [];
 after(() => Promise.all(servers.map((server) => server.stop())));
