@@ -1,77 +1,74 @@
-/** Every bound of the gateway, in one place. All of them are configuration; these are the defaults. */
+/** The gateway's configurable limits. Each is a maximum unless it says otherwise. */
 import { assert } from '@muster/base';
 
 export type GatewayLimits = {
-  /** One request body, in bytes. etcd's own request limit of 1.5 MiB, in base64 within JSON. */
+  /** One request body. The default fits etcd's request limit of 1.5 MiB, encoded as base64 in JSON. */
   readonly bodyBytes: number;
-  /** One value under `/v1`, raw, in bytes. */
+  /** One raw value under `/v1`. */
   readonly valueBytes: number;
-  /** One key, in bytes. */
   readonly keyBytes: number;
-  /** Request line and headers together, in bytes. */
+  /** The request line and the headers together. */
   readonly headerBytes: number;
-  /** Milliseconds for a request's headers to arrive. */
+  /** The time in which a request's headers must arrive. */
   readonly headersTimeoutMs: number;
-  /** Milliseconds for a whole request to arrive. */
+  /** The time in which a request's body must arrive. */
   readonly requestTimeoutMs: number;
   /** Open TCP connections. */
   readonly connections: number;
   /** Open WebSockets. */
   readonly sockets: number;
-  /** Open SSE and ndjson streams, and held long polls, together. */
+  /** Open SSE streams, ndjson streams and long polls together. */
   readonly streams: number;
-  /** One WebSocket frame from a client, in bytes. */
+  /** One WebSocket frame from a client. */
   readonly frameBytes: number;
-  /** One WebSocket frame to a client, in bytes, before it is cut in parts. A single event is never cut. */
+  /** Larger frames to a client are split into parts. A single event is never split. */
   readonly outFrameBytes: number;
-  /** Subscriptions on one WebSocket; etcd watches on one `/v3` socket. */
+  /** Subscriptions on one `/v1` WebSocket, or watches on one `/v3` WebSocket. */
   readonly subscriptionsPerSocket: number;
-  /** Subscriptions of clients that call services, in the table of who has seen what. */
+  /** Entries in the table that tracks which callers of a service have seen a change. */
   readonly observers: number;
-  /** Revisions that a subscription may have unacknowledged, at most and when it does not say. */
+  /** Unacknowledged revisions per subscription. */
   readonly credit: number;
   readonly creditDefault: number;
-  /** Bytes that may wait in a socket's or stream's send buffer before reading for it stops. */
+  /** When the send buffer of a socket or stream holds this much, backpressure sets in. */
   readonly bufferedBytes: number;
-  /** Frames a client may send that are not yet handled; more closes its socket. */
+  /** Frames that a client may send before it gets `welcome`. One more closes its socket. */
   readonly pendingFrames: number;
-  /** Entries on a page: at most and when it does not say. */
   readonly pageItems: number;
   readonly pageItemsDefault: number;
-  /** Bytes of keys and values on a page, about: one that is reached ends the page. */
+  /** A page ends once its keys and values reach this size. */
   readonly pageBytes: number;
-  /** Bytes of keys and values read in one call while a page or a snapshot is put together, about. */
+  /** The target size of one slice, that is, one range call of a scan for a page or a snapshot. */
   readonly sliceBytes: number;
-  /** Keys in the first such call, before it is known how large they are. */
+  /** Keys in the first slice, which is read before the size of the values is known. */
   readonly sliceItemsFirst: number;
-  /** Keys read in one turn while a page, a snapshot or a `delimiter` listing is put together. */
+  /** Keys in any one slice. */
   readonly scanItems: number;
-  /** Keys one `delimiter`, `services` or selection request may go through before it is refused. */
+  /** Keys that one listing may scan before it is refused. */
   readonly scanItemsTotal: number;
-  /** Operations and compares of one txn, each; etcd's `--max-txn-ops`. */
+  /** Operations or compares in one transaction (etcd's `--max-txn-ops`). */
   readonly txnOps: number;
   /** Lease ids in one keepalive batch. */
   readonly keepaliveIds: number;
-  /** Seconds that a long poll may be held. */
   readonly longPollSeconds: number;
-  /** Milliseconds between bookmarks; either side closes after 2.5 times this much silence. */
+  /** The interval between bookmarks. Either side closes after 2.5 intervals of silence. */
   readonly heartbeatMs: number;
-  /** Milliseconds over which clients spread their reconnects after a `goaway`. */
+  /** The period over which clients spread their reconnects after a `goaway`. */
   readonly goawayJitterMs: number;
-  /** Milliseconds a request may take when it does not say (`X-Timeout`), and at most. */
+  /** The deadline of a request without `X-Timeout`. */
   readonly deadlineMs: number;
   readonly deadlineMaxMs: number;
-  /** Seconds of an instance's lease: when it does not say, at least, and at most. */
+  /** The TTL of a registration that does not specify one. */
   readonly instanceTtlSeconds: number;
   readonly instanceTtlMinSeconds: number;
   readonly instanceTtlMaxSeconds: number;
   /** Attempts of a compare-and-set before a conflict is reported. */
   readonly casAttempts: number;
-  /** Revisions behind which a `coalesce: key` subscription gets a snapshot instead of history. */
+  /** A `coalesce: key` subscription that is further behind than this gets a snapshot instead of history. */
   readonly replayRevisions: number;
-  /** Times that one snapshot is begun again when compaction overtakes it. */
+  /** Attempts at a watch's snapshot, which starts over when a compaction overtakes it. */
   readonly snapshotAttempts: number;
-  /** Milliseconds between two looks at the cluster's state while somebody watches it. */
+  /** The interval at which the cluster's state is polled while a client watches it. */
   readonly clusterPollMs: number;
 };
 
@@ -100,7 +97,7 @@ export const DEFAULT_LIMITS: GatewayLimits = {
   pageItemsDefault: 1000,
   pageBytes: 8 * MIB,
   sliceBytes: 1 * MIB,
-  // Nobody knows yet how large they are: eight may be twelve megabytes.
+  // Eight values of the maximum size are already 12 MiB.
   sliceItemsFirst: 8,
   scanItems: 1000,
   scanItemsTotal: 100_000,
@@ -120,7 +117,7 @@ export const DEFAULT_LIMITS: GatewayLimits = {
   clusterPollMs: 1000,
 };
 
-/** The defaults with some of them replaced, checked against each other. */
+/** Merges `overrides` into the defaults. Throws if a limit is not a positive integer or contradicts another. */
 export function gatewayLimits(overrides: Partial<GatewayLimits> = {}): GatewayLimits {
   const limits = { ...DEFAULT_LIMITS, ...overrides };
   for (const [name, value] of Object.entries(limits)) {

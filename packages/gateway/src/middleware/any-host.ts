@@ -1,11 +1,11 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 
-/** Most hosts there are, told without parsing. */
+/** Matches ordinary hosts, so that they need no parsing. */
 const USUAL = /^[\w.-]+(?::\d{1,4})?$/;
 
 /**
- * Whether the host of a request is none that a URL can have. Go's servers take `#initially=[10.0.0.1:2379]`, which etcd's
- * client 3.5.0 sends, and lists of addresses; what makes a URL of each request does not.
+ * Whether the `Host` header is invalid in a URL. Go's servers accept lists of addresses and
+ * `#initially=[10.0.0.1:2379]`, which etcd's client 3.5.0 sends, but hono builds a URL for every request.
  */
 export function hasOddHost({ headers }: IncomingMessage): boolean {
   const { host } = headers;
@@ -16,7 +16,7 @@ export function hasOddHost({ headers }: IncomingMessage): boolean {
 
 const replaced = new WeakSet<IncomingHttpHeaders>();
 
-/** Only for a request that has been judged: nobody else will know the host. */
+/** Call this only after `PageGuard` has checked the request, because the original host is lost. */
 export function replaceHost({ headers }: IncomingMessage): void {
   replaced.add(headers);
   headers.host = 'localhost';

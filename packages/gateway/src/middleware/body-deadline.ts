@@ -2,9 +2,9 @@ import type { IncomingMessage } from 'node:http';
 import type { Clock } from '@muster/base';
 
 /**
- * Ends connections whose request body does not arrive in time. Node's own `requestTimeout` cannot be used: the body
- * of a watch stays open as long as the watch. Two generations instead of a timer each: a body gets at least the
- * timeout and at most twice that.
+ * Closes connections whose request body does not arrive in time. Node's `requestTimeout` is unsuitable, because a watch
+ * keeps its body open. Two generations of requests replace a timer per request, so a body gets between one and two
+ * timeouts.
  */
 export class BodyDeadline {
   readonly #clock: Clock;
@@ -23,7 +23,7 @@ export class BodyDeadline {
     if (!this.#sweeping) this.#schedule();
   }
 
-  /** The request is over. One that was answered before its body was complete stays under watch. */
+  /** Call this when the response has ended. If the body is still arriving, its deadline stays in force. */
   settle(req: IncomingMessage): void {
     if (!req.complete && !req.socket.destroyed) return;
     if (!this.#young.delete(req)) this.#old.delete(req);

@@ -7,13 +7,13 @@ const REFUSAL =
   'CommonName of client sending a request against gateway will be ignored and not used as expected\n';
 
 /**
- * etcd's refusal under `/v3`: over gRPC the name in a client's certificate is its user, here it would not be, so that a
- * caller with one is told instead of being taken for nobody. Only while users count, and for verified certificates.
+ * With authentication on, refuses `/v3` requests whose verified client certificate has a common name, as etcd does.
+ * Over gRPC that name is the user; here it would be ignored silently. The check returns the error text, if any.
  */
 export function commonNameCheck(authEnabled: () => boolean): CommonNameCheck {
   const named = new WeakMap<Socket, boolean>();
   return (socket) => {
-    // HTTP/2 may show another object in the place of the TLS socket.
+    // Under HTTP/2 this may be a proxy object instead of the TLS socket.
     const { authorized } = socket as Partial<TLSSocket>;
     if (authorized !== true || !authEnabled()) return undefined;
     let has = named.get(socket);
@@ -26,7 +26,7 @@ export function commonNameCheck(authEnabled: () => boolean): CommonNameCheck {
 }
 
 function hasName(socket: TLSSocket): boolean {
-  // Without a certificate node answers an empty object, whatever its types say.
+  // Without a certificate Node returns an empty object, despite its types.
   const subject: { readonly CN?: string | readonly string[] } | undefined =
     socket.getPeerCertificate().subject;
   return (subject?.CN ?? '').length > 0;

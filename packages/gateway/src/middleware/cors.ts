@@ -1,20 +1,17 @@
 /**
- * CORS: what browsers let the pages do that `PageGuard` let through. Others never get here. Under etcd's paths the three
- * headers are etcd's own; elsewhere browsers also learn which of Muster's headers they may read.
+ * CORS headers for the pages that `PageGuard` has admitted. etcd's paths get etcd's three headers; other paths also
+ * list the response headers that scripts may read.
  */
 import type { MiddlewareHandler } from 'hono';
 
-/** Name, value, name, value: as node's `writeHead` takes them. */
+/** Alternating names and values, as Node's `writeHead` takes them. */
 export type RawHeaders = readonly string[];
 
 const METHODS = 'POST, GET, OPTIONS, PUT, DELETE';
 const HEADERS = 'accept, content-type, authorization';
 const NONE: RawHeaders = [];
 
-/**
- * Returns the headers for an answer to a page of `origin`, `undefined` for a program. As in etcd every answer has them
- * where `everyone` may call.
- */
+/** Returns a function from a request's `Origin` to CORS headers. With `everyone`, all responses get them. */
 export function etcdCors(everyone: boolean): (origin: string | undefined) => RawHeaders {
   const headersFor = (origin: string): RawHeaders => [
     'Access-Control-Allow-Headers',
@@ -29,7 +26,7 @@ export function etcdCors(everyone: boolean): (origin: string | undefined) => Raw
   return (origin) => (origin === undefined ? NONE : [...headersFor(origin), 'Vary', 'Origin']);
 }
 
-/** For answers that only the server's own pages may show, as images and in frames. */
+/** Keeps pages of other origins from embedding the response as an image or in a frame. */
 export const NOT_EMBEDDED: RawHeaders = [
   'Cross-Origin-Resource-Policy',
   'same-origin',
@@ -37,7 +34,7 @@ export const NOT_EMBEDDED: RawHeaders = [
   'SAMEORIGIN',
 ];
 
-/** Headers of `/v1` answers that scripts in a browser may read. */
+/** Response headers of `/v1` that scripts in a browser may read. */
 const EXPOSED_HEADERS: readonly string[] = [
   'ETag',
   'Link',
@@ -60,22 +57,19 @@ const EXPOSED_HEADERS: readonly string[] = [
 const REST_METHODS = 'GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS';
 const PREFLIGHT_SECONDS = 600;
 
-/**
- * What a browser asks before a request that a form could not send. A page that may call may send whatever headers it
- * wants to: tracing adds its own.
- */
+/** Answers a preflight request. An admitted page may send any header, because tracing libraries add their own. */
 export function preflightHeaders(asked: Headers): RawHeaders {
   const headers = asked.get('access-control-request-headers');
   return [
     ...(headers === null ? [] : ['Access-Control-Allow-Headers', headers]),
-    // Chromium before 142 asks so for pages of the internet that call this machine or the local network.
+    // Chromium before 142 asks for this when a public page calls localhost or the local network.
     ...(asked.has('access-control-request-private-network')
       ? ['Access-Control-Allow-Private-Network', 'true']
       : []),
   ];
 }
 
-/** For Muster's own paths. */
+/** CORS for Muster's own paths. */
 export function restCors(everyone: boolean): MiddlewareHandler {
   return async function restCors(c, next) {
     const origin = everyone ? '*' : c.req.header('origin');

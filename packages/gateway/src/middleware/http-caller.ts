@@ -2,11 +2,11 @@ import type { ServerResponse } from 'node:http';
 import type { BudgetShare, Holder } from '@muster/base';
 import type { Caller } from '@muster/kv';
 
-/** Who waits for an answer over HTTP: what is read for it counts for him, and once he is gone nothing more is. */
+/** A client that awaits an HTTP response. Its reads are charged to its budget and stop when it disconnects. */
 export class HttpCaller implements Caller {
   readonly connection: object;
   readonly address: string;
-  /** The server held too much for this client. */
+  /** Set when the client was cut off for exceeding its budget. */
   cut = false;
   readonly #res: Pick<ServerResponse, 'destroyed'>;
   readonly #share: BudgetShare;

@@ -3,19 +3,19 @@ import type { BudgetShare, ByteBudget, Clock } from '@muster/base';
 import type { Context } from 'hono';
 import { holderOf } from './request-body.ts';
 
-/** The time between two looks. What a server can say in it is little beside its budget. */
+/** The polling interval. The server can write only a small part of its budget in this time. */
 const LOOK_MS = 100;
-/** Requests that hold no more are not counted: an open one takes as much anyway. */
+/** Buffers up to this size are not charged: any open request costs as much. */
 const SHORT_BYTES = 1024;
 
-/** From this look on the pieces of a body are counted. */
+/** The poll at which counting of a body's chunks starts. */
 const COUNTED_FROM = 10;
 /**
- * Looks at which a client is asked whether it is still there, in pairs: only the second write to somebody who has gone
- * fails. Go's clients take no more than five.
+ * The polls at which a client is probed. They come in pairs, because only the second write to a closed connection
+ * fails. Go's clients accept at most five interim responses.
  */
 const ASKED_AT: ReadonlySet<number> = new Set([20, 25, 100, 105]);
-/** Who sends so many pieces of so few bytes each is asked. Others are read fast, and some of them take no questions. */
+/** Only clients that send this many tiny chunks are probed, because some clients reject interim responses. */
 const CRUMBS = 100;
 const CRUMB_BYTES = 16;
 
@@ -29,9 +29,8 @@ type Open = {
 };
 
 /**
- * Counts what lies in Node's buffers for requests that stay open: answers that clients do not take, and bodies that
- * nobody reads. It looks instead of listening, because answers are written in many ways, and nearly all are gone
- * before the next look.
+ * Charges clients for what Node buffers for their open requests: unread responses and unread bodies. It polls, because
+ * responses are written in many ways and nearly all are finished before the next poll.
  */
 export class OpenRequests {
   readonly #clock: Clock;
@@ -48,7 +47,7 @@ export class OpenRequests {
     this.#add(req, res, false);
   }
 
-  /** One that counts its answers itself. HTTP/2 goes on taking in what it does not read, as much as a window has. */
+  /** A stream accounts for its own output. Its unread input is charged here: HTTP/2 buffers a whole window. */
   addStream(req: IncomingMessage, res: ServerResponse): void {
     this.#add(req, res, true);
   }
@@ -70,7 +69,7 @@ export class OpenRequests {
 
   #look(res: ServerResponse, open: Open): void {
     const { req } = open;
-    // One that waited behind another when their connection ended hears of nothing.
+    // A pipelined request that is still queued gets no `close` event when its connection ends.
     if (req.socket.destroyed) return this.#remove(res);
     if (++open.looks === COUNTED_FROM) countPieces(open);
     if (ASKED_AT.has(open.looks)) askWhetherThere(open, res);
@@ -86,7 +85,7 @@ export class OpenRequests {
 }
 
 function countPieces(open: Open): void {
-  // To listen to a body that nobody reads yet would begin to read it.
+  // A `data` listener would start consuming a body that no handler reads yet.
   if (open.req.complete || open.req.readableFlowing !== true) return;
   open.req.on('data', (piece: Buffer) => {
     open.pieces++;
@@ -95,23 +94,22 @@ function countPieces(open: Open): void {
 }
 
 /**
- * The end of a connection comes behind all that was sent before it, and a body in chunks of a byte takes minutes to read.
- * What is written to a client who has gone comes back as an error at once, and clients pass over 102 (Processing). At a
- * 100 (Continue) that it has not asked for undici's `fetch` gives up: `findings/undici-unexpected-continue.sh`.
+ * Detects a disconnected client. Its EOF comes only after the buffered body, which takes minutes to read in one-byte
+ * chunks, but a write fails at once. Clients ignore 102 (Processing), whereas undici's `fetch` fails on an unexpected
+ * 100 (Continue): see `findings/undici-unexpected-continue.sh`.
  */
 function askWhetherThere({ req, pieces, bytes }: Open, res: ServerResponse): void {
   if (pieces < CRUMBS || bytes > pieces * CRUMB_BYTES) return;
   if (!req.complete && !res.headersSent && req.httpVersion === '1.1') res.writeProcessing();
 }
 
-/** Ends what carries the answer: of HTTP/2 its stream alone. */
+/** Aborts a response by destroying its HTTP/2 stream or its HTTP/1.1 connection. */
 export function cutAnswer(req: IncomingMessage, res: ServerResponse): void {
   const { stream } = res as unknown as { readonly stream?: { destroy(): void } };
   if (stream === undefined) req.socket.destroy();
   else stream.destroy();
 }
 
-/** The same of hono's context. */
 export function cutAnswerIn(c: Context): void {
   const { incoming, outgoing } = (c.env ?? {}) as { incoming?: IncomingMessage; outgoing?: ServerResponse };
   if (incoming !== undefined && outgoing !== undefined) cutAnswer(incoming, outgoing);

@@ -1,7 +1,7 @@
 /**
- * Which web pages may use the server. A browser lets every page send requests to every host, this machine's included,
- * and open WebSockets to it; all that the page cannot do is read some of the answers. So the server has to look, before
- * anything is carried out. Programs say nothing of an origin and are left alone.
+ * Decides which web pages may use the server. A browser lets any page send requests and open WebSockets to any host,
+ * including localhost; it only hides some responses. So the server must check the origin before it acts. Clients other
+ * than browsers send no origin and pass.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP, type Socket } from 'node:net';
@@ -9,45 +9,42 @@ import type { RefusalReason, Refusals } from '@muster/base';
 import { isEncrypted } from './source.ts';
 
 export type PageRules = {
-  /** Origins whose pages may call, `scheme://host:port` as browsers write them; `*` is every one. */
+  /** Allowed origins, as `scheme://host:port` in the browsers' spelling. `*` allows all. */
   readonly origins: readonly string[];
-  /** Host names that are answered without TLS; none or `*` is every one, but see `loopbackOnly`. */
+  /** Host names allowed without TLS. `*` allows all, and so does an empty list unless `loopbackOnly` is set. */
   readonly hosts: readonly string[];
-  /**
-   * Nobody but this machine reaches the server: pages of this machine may call, and every host name that is not listed
-   * is a page that had its own name point here (DNS rebinding).
-   */
+  /** The server listens on loopback only: local pages are allowed, and unlisted hosts count as DNS rebinding. */
   readonly loopbackOnly: boolean;
-  /** The URLs at which clients reach the members: their pages may call each other's servers. */
+  /** The members' client URLs. A page served by one member may call the others. */
   readonly memberUrls: () => readonly string[];
 };
 
 export type PageRefusal = {
   readonly status: 403 | 421;
   readonly reason: Extract<RefusalReason, 'origin' | 'host'>;
-  /** One line for people, which names the flag that mends it. */
+  /** A one-line explanation that names the flag to change. */
   readonly text: string;
 };
 
-/** Where a browser shows an answer within the page that wants it. */
+/** The values of `Sec-Fetch-Dest` for which the response is shown inside the requesting page. */
 const FRAMES = new Set(['iframe', 'frame', 'embed', 'object']);
-/** What a page may put into a refusal. */
+/** An error message quotes at most this many characters of a header. */
 const QUOTED_MAX = 255;
 
 const OWN_PAGES: PageRules = { origins: [], hosts: [], loopbackOnly: false, memberUrls: () => [] };
 
 export class PageGuard {
-  /** Whether every page may call: the answers say so, too. */
+  /** Whether all origins are allowed. */
   readonly everyone: boolean;
   readonly #rules: PageRules;
   readonly #origins: ReadonlySet<string>;
   readonly #hosts: ReadonlySet<string>;
   readonly #everyHost: boolean;
   readonly #refusals: Refusals | undefined;
-  /** The last name that was welcome: mostly there is one. */
+  /** Caches the last accepted host, since most servers are reached under one name. */
   #knownHost: string | undefined;
 
-  /** Without rules the server's own pages may call, under every host name. */
+  /** By default only the server's own pages are allowed, under any host name. */
   constructor(given: Partial<PageRules> = {}, refusals?: Refusals) {
     const rules = { ...OWN_PAGES, ...given };
     this.#rules = rules;
@@ -58,14 +55,14 @@ export class PageGuard {
     this.#everyHost = rules.hosts.includes('*') || (rules.hosts.length === 0 && !rules.loopbackOnly);
   }
 
-  /** `undefined` where the request is welcome. */
+  /** Returns `undefined` if the request is allowed. */
   judge(headers: IncomingHttpHeaders, socket: Socket | undefined): PageRefusal | undefined {
     return this.#judgeHost(headers, socket) ?? this.#judgeOrigin(headers, socket);
   }
 
   /**
-   * Whether a page that embeds the answer is one that may call. Without TLS browsers say so at most in the referrer,
-   * which a page can leave out; but they obey who is told to be the only one.
+   * Whether a page that embeds the response is known to be allowed. Without TLS only the referrer tells, and a page can
+   * omit it. If this is false, the response should carry `NOT_EMBEDDED`, which browsers enforce.
    */
   isEmbedderKnown(headers: IncomingHttpHeaders, socket: Socket | undefined): boolean {
     if (this.everyone || (headers.origin ?? headers['sec-fetch-site']) !== undefined) return true;
@@ -78,7 +75,7 @@ export class PageGuard {
     this.#refusals?.add(reason, text.trim(), { origin, host, address: socket?.remoteAddress });
   }
 
-  /** For gRPC, which has an answer of its own and no host names: the reason, already reported. */
+  /** Checks only the origin, for gRPC. Reports a refusal and returns its text. */
   refuseOrigin(headers: IncomingHttpHeaders, socket: Socket | undefined): string | undefined {
     const refusal = this.#judgeOrigin(headers, socket);
     if (refusal !== undefined) this.report(refusal, headers, socket);
@@ -88,7 +85,7 @@ export class PageGuard {
   #judgeHost(headers: IncomingHttpHeaders, socket: Socket | undefined): PageRefusal | undefined {
     const { host } = headers;
     if (this.#everyHost || (host !== undefined && host === this.#knownHost)) return undefined;
-    // Over TLS the certificate says whose server it is.
+    // Over TLS the certificate already rules out DNS rebinding.
     if (isEncrypted(socket)) return undefined;
     if (this.#isHostKnown(host)) {
       this.#knownHost = host;
@@ -122,7 +119,7 @@ export class PageGuard {
     const name = nameOf((host ?? '').toLowerCase());
     if (this.#hosts.has(name)) return true;
     if (!this.#rules.loopbackOnly) return false;
-    // No browser leaves the host out; health checks do.
+    // Health checks may omit the host; browsers never do.
     if (host === undefined || host === '' || isIP(name) !== 0 || isLoopback(name)) return true;
     return this.#members().some(({ hostname }) => nameOf(hostname) === name);
   }
@@ -141,7 +138,6 @@ export class PageGuard {
   }
 }
 
-/** Whether a server that listens at these URLs is reached from its own machine alone. */
 export function listensOnLoopback(urls: readonly string[]): boolean {
   return urls.every((url) => {
     if (url.startsWith('unix')) return true;
@@ -149,10 +145,7 @@ export function listensOnLoopback(urls: readonly string[]): boolean {
   });
 }
 
-/**
- * An origin as browsers write it, out of what a person may write: `HTTPS://A.example:443/` is `https://a.example`.
- * `undefined` for what is none, and for patterns: an origin is listed whole.
- */
+/** Normalizes `HTTPS://A.example:443/` to `https://a.example`. Wildcards and non-origins yield `undefined`. */
 export function normalOrigin(text: string): string | undefined {
   const url = text.includes('*') ? undefined : originUrl(text);
   return url?.pathname === '/' && url.search + url.hash + url.username === '' ? url.origin : undefined;
@@ -164,8 +157,8 @@ function originUrl(text: string): URL | undefined {
 }
 
 /**
- * Images, scripts, frames and the like are fetched without an origin. Of those a browser says that another site wants
- * them, and mostly who. Links are followed: who clicks on one sees the answer, and the page does not.
+ * Returns the foreign page that embeds this resource, if any. Images, scripts and frames are fetched without `Origin`,
+ * but with `Sec-Fetch-Site`. Following a link is allowed, since the linking page cannot see the response.
  */
 function embedderOf(headers: IncomingHttpHeaders): string | undefined {
   const site = headers['sec-fetch-site'];
@@ -176,30 +169,30 @@ function embedderOf(headers: IncomingHttpHeaders): string | undefined {
 }
 
 /**
- * Whether a page may have sent what came without TLS. Browsers speak HTTP/2 over TLS alone and open no Unix sockets; a
- * port for metrics may be reached from elsewhere, under names that nobody listed.
+ * Whether a request without TLS could come from a local browser. Browsers use neither cleartext HTTP/2 nor Unix
+ * sockets. Other addresses are exempt, because a metrics port may be reached remotely under unlisted names.
  */
 function mayBePage(headers: IncomingHttpHeaders, socket: Socket | undefined): boolean {
   return headers[':method'] === undefined && isLoopback(nameOf(socket?.localAddress ?? ''));
 }
 
 /**
- * Whether the host is what a proxy calls its servers: nginx says so, and closes, where it is told nothing else. Browsers keep
- * their connections, and names without a dot are nobody's in the internet.
+ * Recognizes nginx's defaults: the upstream's name as the host, and `Connection: close`. Browsers keep connections
+ * alive, and an attacker cannot register a name without a dot.
  */
 function isUpstream({ host, connection }: IncomingHttpHeaders): boolean {
   return connection === 'close' && /^\w[\w-]*$/.test(host ?? '');
 }
 
-/** Whether the page came from this server itself, perhaps by way of a proxy. */
+/** Whether this server served the page, possibly through a proxy. */
 function isOwnOrigin(origin: URL, headers: IncomingHttpHeaders, socket: Socket | undefined): boolean {
-  // The browser knows it best, whatever proxies have made of the host. WebSockets and plain HTTP come without a word.
+  // This header holds even if a proxy rewrites the host. WebSockets and plain HTTP do not carry it.
   const site = headers['sec-fetch-site'];
   if (site !== undefined) return site === 'same-origin';
-  // No page can send these two to a server that does not let it.
+  // A page cannot forge `X-Forwarded-*` without passing a preflight.
   const scheme = textOf(headers['x-forwarded-proto']) ?? (isEncrypted(socket) ? 'https' : 'http');
-  // Anybody on the way can change a page that came without TLS. Of a socket Traefik says `wss`, and several proxies make a
-  // list; the inner ones may know only of their own way.
+  // A page loaded without TLS may have been tampered with. Traefik reports `wss` for sockets. Chained proxies build a
+  // list, in which the first entry is the client's scheme.
   if (origin.protocol === 'http:' && /^\s*(?:https|wss)\b/i.test(scheme)) return false;
   const host = headers.host ?? textOf(headers[':authority']);
   const hosts = [host, ...(textOf(headers['x-forwarded-host'])?.split(',') ?? [])];
@@ -211,8 +204,8 @@ function isSameHost(origin: URL, host: string, socket: Socket | undefined): bool
   if (!URL.canParse(text)) return false;
   const url = new URL(text);
   if (url.host === origin.host) return true;
-  // A browser names every port that is not its scheme's own, and no other. A proxy left it out, as nginx does with
-  // `$host`, or put its own there, as with `$host:$server_port` in a container or behind what ends TLS.
+  // A browser names the port only if it is not the default. So a missing or default port was rewritten by a proxy:
+  // nginx drops it with `$host`, and inserts its own with `$host:$server_port`.
   const isPortLost = !/:(?!80$|443$)\d+$/.test(host) && socket?.localPort !== 80 && socket?.localPort !== 443;
   return isPortLost && url.hostname === origin.hostname;
 }
@@ -220,16 +213,16 @@ function isSameHost(origin: URL, host: string, socket: Socket | undefined): bool
 const textOf = (value: string | string[] | undefined): string | undefined =>
   Array.isArray(value) ? value[0] : value;
 
-/** Without port, brackets and the dot of a full name: `[::1]:80` is `::1`, `localhost.:80` is `localhost`. */
+/** Strips the port, brackets and trailing dot: `[::1]:80` becomes `::1`, `localhost.:80` becomes `localhost`. */
 function nameOf(host: string): string {
   if (host.startsWith('[')) return host.slice(1, host.indexOf(']'));
   const colon = host.indexOf(':');
-  // A bare IPv6 address has more than one.
+  // A bare IPv6 address has several colons.
   const name = colon < 0 || host.includes(':', colon + 1) ? host : host.slice(0, colon);
   return name.endsWith('.') ? name.slice(0, -1) : name;
 }
 
-/** Names below `localhost` belong to nobody else (RFC 6761). `name` is in lower case. */
+/** Subdomains of `localhost` are loopback names too (RFC 6761). `name` must be in lower case. */
 function isLoopback(name: string): boolean {
   if (isIP(name) !== 0) return /^(::ffff:)?127\.|^::1$|^::ffff:7f/.test(name);
   return name === 'localhost' || name.endsWith('.localhost');

@@ -5,21 +5,20 @@ import { holderOf } from './request-body.ts';
 
 type Listener = (req: IncomingMessage, res: ServerResponse) => void;
 
-/** What a request takes that waits, about. */
+/** The estimated memory of one queued request. */
 const WAITING_BYTES = 8 * 1024;
 
 /** The requests of one connection. */
 type Line = { latest: ServerResponse; waiting: number; share: BudgetShare | undefined };
 
 /**
- * HTTP/1.1 lets a client send requests before it has read an answer, and Node hands them over at once: one that reads
- * nothing could have hundreds of large answers made for each of its connections. As in Go's servers, a request of a
- * connection begins when the one before has been answered and the answer has been taken.
+ * Runs pipelined HTTP/1.1 requests one at a time, as Go's servers do. Node dispatches them all at once, so a client
+ * that reads nothing could make the server buffer hundreds of large responses per connection.
  */
 export function oneAtATime(listener: Listener, budget: ByteBudget): Listener {
   const lines = new WeakMap<Socket, Line>();
   return (req, res) => {
-    // HTTP/2 has a window for each answer, and a limit for open ones.
+    // HTTP/2 has flow control per response, and a limit on open streams.
     if (req.httpVersionMajor !== 1) return listener(req, res);
     const { socket } = req;
     const line = lines.get(socket);
@@ -40,7 +39,7 @@ export function oneAtATime(listener: Listener, budget: ByteBudget): Listener {
   };
 }
 
-/** For all that waits on a connection, until that ends. */
+/** Accounts for a connection's queued requests until it closes. */
 function shareOf(req: IncomingMessage, budget: ByteBudget): BudgetShare {
   const { socket } = req;
   const share = budget.share(holderOf(req), () => socket.destroy());

@@ -3,34 +3,33 @@ import type { Http2ServerRequest } from 'node:http2';
 import { type ByteBudget, Collector, type Holder } from '@muster/base';
 import type { Context } from 'hono';
 
-/** Why a body did not come whole. */
 export type BodyFailure =
-  /** It is longer than it may be: `length` is what it said, or what has come. */
+  /** `length` is the declared length, or the number of bytes received so far. */
   | { readonly why: 'tooLarge'; readonly length: number }
-  /** The server holds too much for its clients, and for this one most. */
+  /** The budget for all clients is exhausted, and this client holds the most. */
   | { readonly why: 'crowded' };
 
 export type BodyOptions = { readonly maxBytes: number; readonly budget: ByteBudget };
 
-/** One object for each connection: Node shows each request of HTTP/2 a socket of its own. */
+/** Identifies the connection. Under HTTP/2, Node gives every request a different socket object. */
 function connectionOf(req: IncomingMessage): object {
   return (req as unknown as Partial<Http2ServerRequest>).stream?.session ?? req.socket;
 }
 
-/** Who sent a request, for what is held for him. */
+/** Identifies the client whose budget a request is charged to. */
 export function holderOf(req: IncomingMessage): Holder {
   return { address: req.socket.remoteAddress ?? '', connection: connectionOf(req) };
 }
 
-/** The same of hono's context; a request that Node did not bring stands for itself. */
+/** A request that did not come through Node's HTTP server counts as a client of its own. */
 export function holderIn(c: Context): Holder {
   const { incoming } = (c.env ?? {}) as { readonly incoming?: IncomingMessage };
   return incoming === undefined ? { address: '', connection: c } : holderOf(incoming);
 }
 
 /**
- * Reads a request's body and calls `done` once, unless the client is gone before. What still comes after a failure is
- * dropped as it comes: ending the connection could destroy the answer on its way.
+ * Reads a request's body and calls `done` once, unless the client disconnects first. After a failure the rest of the
+ * body is discarded, because closing the connection could lose the error response.
  */
 export function readRequestBody(
   req: IncomingMessage,
@@ -49,7 +48,7 @@ export function readRequestBody(
   };
   req.on('data', (chunk: Buffer) => {
     if (over) return;
-    // Nearly every body comes in one piece: nothing is held for it.
+    // Nearly every body arrives in one chunk, which needs neither a copy nor accounting.
     if (chunk.length === announced && chunk.length <= maxBytes) {
       whole = chunk;
       return;
@@ -72,7 +71,7 @@ export function readRequestBody(
 
 const EMPTY = new Uint8Array(0);
 
-/** The same for fetch's requests, which Node's HTTP did not bring: those of tests and of other runtimes. */
+/** Reads the body of a request that did not come through Node's HTTP server, as in tests. */
 export async function readFetchBody(request: Request, maxBytes: number): Promise<Uint8Array | BodyFailure> {
   const collector = new Collector(maxBytes);
   for await (const chunk of request.body ?? []) {

@@ -1,10 +1,10 @@
 import type { Prng } from '@muster/base';
 import type { MiddlewareHandler } from 'hono';
 
-/** What is taken over from a client: short and harmless in a log line. */
+/** A client's id is accepted only if it is short and safe to log. */
 const ACCEPTABLE = /^[\w.:-]{1,64}$/;
 
-/** Names every request: the client's `X-Request-Id` when it is usable, else a fresh one. Kept as `requestId`. */
+/** Sets `requestId` and the response's `X-Request-Id` to the client's id if that is acceptable, or to a new one. */
 export function requestId(prng: Prng): MiddlewareHandler {
   return async function requestId(c, next) {
     const given = c.req.header('x-request-id');

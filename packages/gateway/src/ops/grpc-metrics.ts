@@ -1,4 +1,4 @@
-/** Calls by method and code, under the names that gRPC's servers give them. */
+/** Counts calls by method and status code, under the metric names that are usual for gRPC servers. */
 import { Counter, Histogram, type Registry } from 'prom-client';
 import { GRPC_METHODS, type GrpcMethod } from './grpc-methods.ts';
 
@@ -28,22 +28,22 @@ const HANDLED = 'grpc_server_handled_total';
 const HANDLED_HEAD = `# HELP ${HANDLED} gRPC calls completed, by code.\n# TYPE ${HANDLED} counter\n`;
 const LABELS = ['grpc_type', 'grpc_service', 'grpc_method'] as const;
 const HANDLING_BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
-/** Versions come from clients: no more different ones than these are told apart. */
+/** Clients choose the version label, so the number of its values is bounded. */
 const CLIENT_VERSIONS_MAX = 16;
 const CLIENT_VERSION = /^\d{1,4}\.\d{1,4}$/;
 
 type Labels = Record<(typeof LABELS)[number], string>;
 
-/** Plain numbers, because every call counts here; they become labelled metrics when somebody scrapes. */
+/** Every call updates these plain numbers. They become labelled metrics only when scraped. */
 class MethodCount {
   readonly labels: Labels;
   started = 0;
-  /** Messages. */
+  /** `received` and `sent` count messages. */
   received = 0;
   sent = 0;
   readonly handled: number[] = GRPC_CODES.map(() => 0);
   handledTotal = 0;
-  /** By code, all of the line but its value. */
+  /** The exposition line for each status code, without its value. */
   readonly handledLines: readonly string[];
 
   constructor({ type, service, method }: GrpcMethod) {
@@ -55,13 +55,13 @@ class MethodCount {
 
 type GrpcMetricsOptions = {
   readonly registry: Registry;
-  /** Durations too, etcd's `--metrics extensive`. */
+  /** Also records durations (etcd's `--metrics extensive`). */
   readonly extensive: boolean;
 };
 
 export class GrpcMetrics {
   readonly #byName = new Map<string, MethodCount>();
-  /** The same by the object that a server names its method with. */
+  /** Caches lookups in `#byName`. */
   readonly #byMethod = new WeakMap<GrpcMethod, MethodCount>();
   readonly #clients = new Map<string, number>();
   readonly #handling: Histogram<(typeof LABELS)[number]> | undefined;
@@ -116,7 +116,6 @@ export class GrpcMetrics {
     this.sentBytes += bytes;
   }
 
-  /** `code` is gRPC's number. */
   handled(method: GrpcMethod, code: number, seconds: number): void {
     const count = this.#countOf(method);
     const known = code in GRPC_CODES ? code : UNKNOWN;
@@ -125,16 +124,13 @@ export class GrpcMetrics {
     this.#handling?.observe(count.labels, seconds);
   }
 
-  /** Calls of a method that have not ended. */
+  /** Returns the number of calls in flight. */
   open(method: GrpcMethod): number {
     const { started, handledTotal } = this.#countOf(method);
     return started - handledTotal;
   }
 
-  /**
-   * Calls completed, as Prometheus text: a thousand lines, most of them 0, for which the library would take longer than
-   * for all others together.
-   */
+  /** Formats the thousand lines of completed calls. prom-client would take longer for them than for all others. */
   handledText(): string {
     let text = HANDLED_HEAD;
     for (const count of this.#byName.values()) {

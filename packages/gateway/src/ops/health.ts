@@ -6,22 +6,22 @@ import type { CallOptions, EtcdApi, StatusResult } from '@muster/kv';
 export type Health = { readonly ok: boolean; readonly reason: string };
 
 type HealthQuery = {
-  /** Alarms that do not count, such as `NOSPACE`. */
+  /** Alarms to ignore, such as `NOSPACE`. */
   readonly exclude: readonly string[];
-  /** True: no leader is needed. */
+  /** Lets the check pass without a leader. */
   readonly serializable: boolean;
 };
 
-/** Reads of a key that need not be there. */
+/** The key need not exist. */
 const PROBE = { key: new TextEncoder().encode('health'), keysOnly: true, limit: 1 } as const;
 
-/** Whether a cluster answered that a login is needed, or more rights: it serves, for others. */
+/** Whether the error asks for a login or a permission, which shows that the cluster itself is serving. */
 export function asksForRights(thrown: unknown): boolean {
   const { code } = KvError.from(thrown);
   return code === 'USER_EMPTY' || code === 'PERMISSION_DENIED';
 }
 
-/** `undefined` where the gateway has no login of its own that may see it. */
+/** Resolves to `undefined` if the gateway lacks the login or the permission for the call. */
 export async function permitted<T>(asked: Promise<T>): Promise<T | undefined> {
   try {
     return await asked;
@@ -35,15 +35,15 @@ async function read(api: EtcdApi, serializable: boolean, options: CallOptions): 
   const answer = await permitted(api.range({ ...PROBE, serializable }, options));
   if (answer !== undefined || serializable) return;
   try {
-    // Anybody may ask for this, and a majority has to answer.
+    // This call needs a quorum but no login.
     await api.authStatus(options);
   } catch (thrown) {
-    // etcd has it since 3.5. Before, it refused a read only after a majority had answered.
+    // etcd before 3.5 lacks the call, but there the denied read has already reached a quorum.
     if (KvError.from(thrown).code !== 'UNIMPLEMENTED') throw thrown;
   }
 }
 
-/** `/health`: alarms first, then the leader, then a read. */
+/** Implements `/health`: checks the alarms, then the leader, then a read. */
 export async function checkHealth(api: EtcdApi, query: HealthQuery, options: CallOptions): Promise<Health> {
   try {
     const answer = await permitted(api.alarm({ action: 'get', memberId: 0n, alarm: 'none' }, options));
@@ -52,7 +52,7 @@ export async function checkHealth(api: EtcdApi, query: HealthQuery, options: Cal
       .map(({ alarm }) => alarm.toUpperCase())
       .filter((name) => !excluded.has(name));
     const status = await permitted(api.status(options));
-    // One that the member raises itself says more than its name.
+    // The member's own disk error is more informative than the alarm's name.
     const trouble = excluded.has('NOSPACE') || !status ? undefined : ownTrouble(status);
     if (trouble !== undefined) return unhealthy(`ALARM NOSPACE: ${trouble}`);
     for (const name of ['NOSPACE', 'CORRUPT']) {
@@ -66,14 +66,14 @@ export async function checkHealth(api: EtcdApi, query: HealthQuery, options: Cal
   }
 }
 
-/** What a member says of its own disk, beside what etcd lists among the errors of a status. */
+/** Finds the disk error that a Muster member adds to etcd's usual status errors. */
 function ownTrouble({ errors }: StatusResult): string | undefined {
   return errors.find((error) => !error.startsWith('memberID:') && !error.startsWith('etcdserver: '));
 }
 
 const unhealthy = (reason: string): Health => ({ ok: false, reason });
 
-/** Resolves when the check passes, throws what is wrong when it does not. */
+/** Resolves if the check passes, and rejects with the reason otherwise. */
 export type Check = (api: EtcdApi, options: CallOptions) => Promise<void>;
 
 const serializableRead: Check = (api, options) => read(api, true, options);
@@ -106,7 +106,7 @@ export const READYZ_CHECKS: ReadonlyMap<string, Check> = new Map([
 
 type ChecksQuery = { readonly verbose: boolean; readonly exclude: readonly string[] };
 
-/** Runs checks side by side. `text` is the body of the answer, one line a check where they are shown. */
+/** Runs the checks concurrently. `text` is the response body; it lists them on failure or with `verbose`. */
 export async function runChecks(
   checks: ReadonlyMap<string, Check>,
   api: EtcdApi,

@@ -5,7 +5,7 @@ type SampledSpec = { readonly kind: 'gauge' | 'counter'; readonly help: string }
 const gauge = (help: string): SampledSpec => ({ kind: 'gauge', help });
 const counter = (help: string): SampledSpec => ({ kind: 'counter', help });
 
-/** Values that are read from their owners when somebody scrapes. */
+/** These values are read from a `MetricsSource` at each scrape. */
 export const SAMPLED = {
   etcd_server_has_leader: gauge('Whether this member knows a leader: 1 or 0.'),
   etcd_server_is_leader: gauge('Whether this member leads: 1 or 0.'),
@@ -69,7 +69,7 @@ export type HistogramSpec = {
 const doubling = (first: number, count: number): number[] =>
   Array.from({ length: count }, (_, i) => first * 2 ** i);
 
-/** Durations in seconds, told one by one. */
+/** These values are recorded one by one with `Metrics.observe`. */
 export const HISTOGRAMS = {
   etcd_disk_wal_fsync_duration_seconds: {
     help: 'Durations of syncs of the write-ahead log.',

@@ -11,9 +11,9 @@ import {
   type SampledName,
 } from './metric-names.ts';
 
-/** What the parts of a server know about themselves, asked whenever somebody scrapes. */
+/** A part of the server that is asked for its values at each scrape. */
 export interface MetricsSource {
-  /** Values now; a counter's is its total. Names left out keep what another source says, or 0. */
+  /** Returns current values, and totals for counters. An omitted name keeps another source's value, or 0. */
   sample(): Partial<Readonly<Record<SampledName, number>>>;
 }
 
@@ -22,9 +22,9 @@ export type MetricsIdentity = {
   /** Member id in hex. */
   readonly serverId: string;
   readonly serverVersion: string;
-  /** Two numbers, such as `3.6`. */
+  /** Major and minor version, such as `3.7`. */
   readonly clusterVersion: string;
-  /** What runs it: Node's version, under the name where etcd says Go's. */
+  /** Node's version, reported where etcd reports Go's. */
   readonly runtimeVersion: string;
   /** etcd's feature gates. */
   readonly features: readonly Feature[];
@@ -33,21 +33,21 @@ export type MetricsIdentity = {
 type Feature = { readonly name: string; readonly stage: string; readonly on: boolean };
 
 type MetricsOptions = {
-  /** False for a server that is no member: one that says it has no leader would set alarms off. Default true. */
+  /** Default true. A standalone gateway omits member metrics, since `has_leader 0` would trigger alerts. */
   readonly member?: boolean;
-  /** Durations of every gRPC method too, etcd's `--metrics extensive`. Default false. */
+  /** Also records the duration of every gRPC call (etcd's `--metrics extensive`). Default false. */
   readonly extensive?: boolean;
-  /** Told of calls with one answer that took longer than `seconds`; those that wait for others by nature are left out. */
+  /** Reports unary calls that take longer than `seconds`, except those of locks and elections. */
   readonly slowCall?: {
     readonly seconds: number;
     readonly report: (method: GrpcMethod, code: number, seconds: number) => void;
   };
 };
 
-/** The rest after a collection, in its own length. */
+/** After a collection, the next one waits this many times as long as it took. */
 const REST_SHARE = 10;
 
-/** Locks and elections wait for others. */
+/** Locks and elections block by design. */
 const MAY_WAIT: ReadonlySet<string> = new Set(['v3lockpb.Lock', 'v3electionpb.Election']);
 
 const WATCH = grpcMethod('etcdserverpb.Watch', 'Watch');
@@ -61,7 +61,7 @@ const UPKEEP: Readonly<Record<string, HistogramName>> = {
 
 let ofProcess: Registry | undefined;
 
-/** prom-client measures these for as long as the process lives: so once, and not for each server that it has had. */
+/** prom-client's process collectors cannot be stopped, so all servers of a process share one set. */
 function processMetrics(): readonly Metric[] {
   if (ofProcess === undefined) {
     ofProcess = new Registry();
@@ -72,7 +72,7 @@ function processMetrics(): readonly Metric[] {
 
 /** A server's metrics under etcd's names, in a registry of their own. */
 export class Metrics {
-  /** For parts with metrics of their own. */
+  /** Other parts may register their own metrics here. */
   readonly registry = new Registry();
   readonly #sources: MetricsSource[] = [];
   readonly #histograms = new Map<HistogramName, Histogram>();
@@ -81,7 +81,7 @@ export class Metrics {
   readonly #grpc: GrpcMetrics;
   readonly #slowCall: MetricsOptions['slowCall'];
   readonly #slowSeconds: number;
-  /** The answer that is not begun yet. */
+  /** The collection that has been requested but has not started. */
   #next: Promise<string> | undefined;
   #rest: Promise<void> | undefined;
   #sampled: Partial<Readonly<Record<SampledName, number>>> = {};
@@ -100,24 +100,23 @@ export class Metrics {
     this.#addFileLimits();
   }
 
-  /** Adds an owner of values. A later source's value wins. */
+  /** If two sources report the same name, the one added later wins. */
   addSource(source: MetricsSource): void {
     this.#sources.push(source);
   }
 
-  /** One duration, in seconds. */
   observe(name: HistogramName, seconds: number): void {
     this.#histograms.get(name)?.observe(seconds);
   }
 
-  /** The round trip of one ping; `to` is the peer's id as etcd prints it. */
+  /** `to` is the peer's id as etcd prints it. */
   observeRoundTrip(to: string, seconds: number): void {
     this.#histograms.get('etcd_network_peer_round_trip_time_seconds')?.observe({ To: to }, seconds);
   }
 
   /**
-   * Everything as Prometheus text, as of after this call. It takes milliseconds of the thread that everybody needs: who
-   * asks while others wait shares their answer, and after each there is a rest, which one scraper never meets.
+   * Returns all metrics as Prometheus text, collected after this call. Collecting blocks the event loop for
+   * milliseconds, so concurrent scrapes share one collection and a pause follows each.
    */
   scrape(): Promise<string> {
     this.#next ??= this.#collect();
@@ -126,7 +125,7 @@ export class Metrics {
 
   async #collect(): Promise<string> {
     await this.#rest;
-    // Whoever asks from now on wants what comes after this.
+    // Later scrapes need a newer collection.
     this.#next = undefined;
     const started = performance.now();
     this.#sampled = Object.assign({}, ...this.#sources.map((source) => source.sample()));
@@ -142,12 +141,11 @@ export class Metrics {
     (ok ? this.#healthSuccess : this.#healthFailures).inc();
   }
 
-  /** A call over gRPC, or over JSON, which stands for one. */
+  /** A JSON request counts as the gRPC call that it maps to. */
   grpcStarted(method: GrpcMethod, clientVersion?: string): void {
     this.#grpc.started(method, clientVersion);
   }
 
-  /** `code` is gRPC's number. */
   grpcHandled(method: GrpcMethod, code: number, seconds: number): void {
     this.#grpc.handled(method, code, seconds);
     if (code === 0) this.#observeUpkeep(method, seconds);
@@ -156,17 +154,16 @@ export class Metrics {
     }
   }
 
-  /** A message of a client; `bytes` with its prefix, none over JSON. */
+  /** Counts one message. `bytes` includes gRPC's length prefix, and is 0 for JSON. */
   grpcReceived(method: GrpcMethod, bytes: number): void {
     this.#grpc.received(method, bytes);
   }
 
-  /** A message to a client. */
   grpcSent(method: GrpcMethod, bytes: number): void {
     this.#grpc.sent(method, bytes);
   }
 
-  /** Sets the gauges that say who this server is. Once, when it is known. */
+  /** Registers the gauges that identify this server. Call it once. */
   identify(identity: MetricsIdentity): void {
     const { serverId, serverVersion, clusterVersion, runtimeVersion, features } = identity;
     const one = (name: string, help: string, label: string, value: string): void =>
@@ -184,7 +181,7 @@ export class Metrics {
     for (const { name, stage, on } of features) gate.set({ name, stage }, on ? 1 : 0);
   }
 
-  /** A value that is asked for whenever somebody scrapes. */
+  /** `read` is called at each scrape. */
   addGauge(name: string, help: string, read: () => number | Promise<number>): void {
     new Gauge({
       name,
@@ -196,7 +193,7 @@ export class Metrics {
     });
   }
 
-  /** Totals by reason, asked for whenever somebody scrapes. */
+  /** `read` is called at each scrape and returns totals. */
   addRefusals(read: () => ReadonlyMap<RefusalReason, number>): void {
     new Counter({
       name: 'muster_refused_total',
@@ -228,14 +225,14 @@ export class Metrics {
     };
   }
 
-  /** Upkeep that is nothing but its call. */
+  /** These maintenance operations last as long as their call. */
   #observeUpkeep({ service, method }: GrpcMethod, seconds: number): void {
     if (service !== DEFRAGMENT.service) return;
     const histogram = UPKEEP[method];
     if (histogram !== undefined) this.observe(histogram, seconds);
   }
 
-  /** What is known of the process under etcd's own names. */
+  /** Repeats two process metrics under etcd's names. */
   #addFileLimits(): void {
     const { registry } = this;
     const copy = (name: string, help: string, source: string): void => {
@@ -280,7 +277,6 @@ export class Metrics {
   }
 }
 
-/** A server's metrics, empty: its parts add their sources. */
 export function createMetrics(options?: MetricsOptions): Metrics {
   return new Metrics(options);
 }

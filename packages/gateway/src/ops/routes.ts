@@ -1,11 +1,11 @@
-/** What a server tells about itself outside its APIs: health, version and metrics, at etcd's paths and in its words. */
+/** Serves health, version and metrics at etcd's paths and in its formats. */
 import type { EtcdApi } from '@muster/kv';
 import { type Context, Hono } from 'hono';
 import { type Check, checkHealth, LIVEZ_CHECKS, permitted, READYZ_CHECKS, runChecks } from './health.ts';
 import type { Metrics } from './metrics.ts';
 
 export type VersionInfo = {
-  /** Full versions of three numbers. `cluster` is `not_decided` until the members agree on one. */
+  /** Each version has three numbers. `cluster` is `not_decided` until the members agree on one. */
   readonly server: string;
   readonly cluster: string;
   readonly storage: string;
@@ -17,13 +17,12 @@ type OpsDeps = {
   readonly version: () => VersionInfo;
 };
 
-/** Milliseconds a health check may take. */
 const HEALTH_TIMEOUT_MS = 5000;
-/** The checks are the server's own: they say how it is to callers without credentials too. */
+/** The checks run with the server's own rights, so that they work without credentials. */
 const OPTIONS = {
   timeoutMs: HEALTH_TIMEOUT_MS,
   internal: true,
-  // They have a turn of their own beside what is read for nobody in particular, such as the snapshots of watches.
+  // A caller of their own keeps them from queueing behind reads without one, such as watch snapshots.
   caller: { connection: {}, over: false },
 };
 
@@ -74,7 +73,7 @@ function checkRoutes(app: Hono, api: EtcdApi, name: string, checks: ReadonlyMap<
   });
 }
 
-/** What etcd shows there of raft, and of memory what this runtime knows under the names of Go's. */
+/** Implements `/debug/vars`: Raft's status as etcd shows it, and Node's memory usage under Go's names. */
 async function vars(api: EtcdApi): Promise<Readonly<Record<string, object>>> {
   const { rss, heapTotal, heapUsed } = process.memoryUsage();
   const memstats = { Alloc: heapUsed, HeapAlloc: heapUsed, HeapSys: heapTotal, Sys: rss };
@@ -98,7 +97,7 @@ function onlyGet(): Response {
   return plain(405, 'Method Not Allowed\n', { Allow: 'GET' });
 }
 
-/** What etcd says to paths that it does not know. */
+/** etcd's response to an unknown path. */
 export function pageNotFound(): Response {
   return plain(404, '404 page not found\n');
 }

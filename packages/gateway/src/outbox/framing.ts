@@ -1,10 +1,10 @@
-/** Bytes that belong together: one buffer, or the parts of one whose largest are shared with others. */
+/** One message: a buffer, or several if its large parts are shared with other messages. */
 export type Piece = Buffer | readonly Buffer[];
 
-/** How the pieces of one flush become what is written. `size` is that of all pieces together. */
+/** Turns the pieces of one flush into the buffers to write. `size` is their total length. */
 export type Framing = (pieces: readonly Piece[], size: number) => readonly Buffer[];
 
-/** From here on bytes are not copied for the sake of fewer writes. */
+/** Buffers of this size or more are never copied just to save a write. */
 export const LARGE_BYTES = 64 * 1024;
 
 const partsOf = (piece: Piece): readonly Buffer[] => (Buffer.isBuffer(piece) ? [piece] : piece);
@@ -13,7 +13,7 @@ export function sizeOf(piece: Piece): number {
   return Buffer.isBuffer(piece) ? piece.length : piece.reduce((size, part) => size + part.length, 0);
 }
 
-/** What is small is put together; what is large stays as it is. */
+/** Concatenates adjacent small buffers and leaves large ones as they are. */
 function gathered(buffers: Iterable<Buffer>): readonly Buffer[] {
   const out: Buffer[] = [];
   let small: Buffer[] = [];
@@ -33,12 +33,12 @@ function gathered(buffers: Iterable<Buffer>): readonly Buffer[] {
   return out;
 }
 
-/** The pieces as they are. */
+/** Adds no framing. */
 export function joined(pieces: readonly Piece[]): readonly Buffer[] {
   return gathered(pieces.flatMap(partsOf));
 }
 
-/** Each piece in a write of its own, which a response of Node's makes a chunk (HTTP/1.1) or a frame (HTTP/2). */
+/** Writes each piece separately, so that Node makes it one chunk (HTTP/1.1) or frame (HTTP/2). */
 export function apart(pieces: readonly Piece[]): readonly Buffer[] {
   return pieces.map(wholeOf);
 }
@@ -48,8 +48,8 @@ export function wholeOf(piece: Piece): Buffer {
 }
 
 /**
- * Each piece as a chunk of its own in HTTP's chunked encoding (RFC 9112 section 7.1). Clients such as etcd3gw parse
- * chunk by chunk and take one message out of each: what stood behind it in the same chunk would be lost.
+ * Makes each piece one HTTP chunk (RFC 9112 section 7.1). Clients such as etcd3gw parse one message per chunk and would
+ * lose any others in it.
  */
 export function httpChunks(pieces: readonly Piece[], size: number): readonly Buffer[] {
   if (size < LARGE_BYTES) return smallChunks(pieces.map(wholeOf), size);
@@ -75,10 +75,10 @@ function smallChunks(pieces: readonly Buffer[], size: number): readonly Buffer[]
   return [chunks.subarray(0, at)];
 }
 
-/** Eight hexadecimal digits are more than a buffer's length has; two line ends. */
+/** The overhead of a chunk: up to eight hexadecimal digits and two CRLFs. */
 const CHUNK_BYTES_MAX = 8 + 2 + 2;
 
-/** Each line as a text frame of its own, without its newline. */
+/** Makes each line one WebSocket text frame, without its newline. */
 export function lineFrames(lines: readonly Piece[], size: number): readonly Buffer[] {
   if (size < LARGE_BYTES) return smallFrames(lines.map(wholeOf), size);
   return gathered(

@@ -1,21 +1,20 @@
 /**
- * What waits to be written to sockets, for one turn of the event loop or a few. Sockets that are to get the same pieces in the
- * same order share the bytes of one write: an event for a thousand sockets costs each of them a pointer now and its
- * share of one write later. Pieces are told apart by identity.
+ * Batches writes to sockets. Sockets that get the same pieces (by identity) in the same order share the framed bytes,
+ * so an event for a thousand sockets is copied once, not a thousand times.
  */
 import { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import type { BudgetShare, ByteBudget, Clock, Holder } from '@muster/base';
 import { type Framing, joined, type Piece, sizeOf } from './framing.ts';
 
-/** A sequence of pieces. Sequences with the same beginning share it. */
+/** A sequence of pieces, stored as a node in a prefix tree. */
 class Run {
   readonly size: number;
-  /** Outboxes that write all of it in this flush, and so hold its bytes together. */
+  /** The number of outboxes that write this run in the current flush and share the charge for it. */
   takers = 0;
   readonly #before: Run | undefined;
   readonly #piece: Piece | undefined;
-  /** Most runs are continued by one piece only. */
+  /** Most runs have only one successor, which needs no map. */
   #nextPiece: Piece | undefined;
   #next: Run | undefined;
   #others: Map<Piece, Run> | undefined;
@@ -40,7 +39,7 @@ class Run {
     return next;
   }
 
-  /** All of it as it is written, put together once. All callers give the same framing. */
+  /** The result is cached, so all callers must pass the same framing. */
   buffers(framing: Framing): readonly Buffer[] {
     if (!this.#buffers) {
       const pieces: Piece[] = [];
@@ -53,16 +52,15 @@ class Run {
   }
 }
 
-/** Milliseconds, at most, that a flush keeps the next one waiting. */
 const PAUSE_MS_MAX = 5;
-/** Timers do not know shorter times. */
+/** Timers cannot wait for less. */
 const PAUSE_MS_MIN = 1;
-/** Long enough for a proxy to have read what came before. */
+/** This gives a proxy time to read the previous write. */
 const APART_MS = 2;
 
 /**
- * The outboxes of all sockets of one kind, flushed together. A flush that took long is followed by a pause of the same
- * length: writing, whose cost is mostly per write, leaves half of the time to all else, and more goes into the next one.
+ * Flushes the outboxes of all sockets of one kind together. A slow flush is followed by a pause of the same length, up
+ * to `PAUSE_MS_MAX`. That leaves time for other work and batches more into each write.
  */
 export class Outboxes {
   readonly #clock: Clock;
@@ -108,36 +106,36 @@ export class Outboxes {
 }
 
 type OutboxOptions = {
-  /** From this many bytes on there is no room; not less than what `target` itself holds before it says "full". */
+  /** `hasRoom` is false from this size on. It is raised to the target's high-water mark if that is larger. */
   readonly limitBytes: number;
   /** Called when there is room again after `hasRoom` was false, and never from inside a push. */
   readonly onRoom: () => void;
-  /** False when `target` may be written to and yet must not be: a WebSocket that has sent its close frame. */
+  /** Returns false if a writable target must get no more data, such as a WebSocket after its close frame. */
   readonly isOpen?: () => boolean;
-  /** Who the target belongs to, and where what waits in it counts; the target is destroyed when it has to go. */
+  /** The budget that unsent bytes are charged to. If it evicts this client, the target is destroyed. */
   readonly client?: { readonly budget: ByteBudget; readonly holder: Holder };
 };
 
-/** What one socket is to get with the next flush: control frames first, then the pieces in order. */
+/** Queues one socket's output for the next flush: control frames first, then the pieces in order. */
 export class Outbox {
   readonly #shared: Outboxes;
   readonly #target: Writable;
   readonly #options: OutboxOptions;
   readonly #limitBytes: number;
   readonly #share: BudgetShare | undefined;
-  /** This outbox's part of what was written since the target was empty: bytes that others wait for too count once. */
+  /** Bytes written since the target last drained. Shared bytes are divided among their outboxes. */
   #owedBytes = 0;
   #control: Buffer[] = [];
   #controlBytes = 0;
   #run: Run | undefined;
   #listed = false;
-  /** The first piece is on its way alone. */
+  /** True during the pause after `pushFirst`. */
   #isApart = false;
-  /** Somebody was told that there is no room. */
+  /** `hasRoom` has returned false, so `onRoom` is due. */
   #refused = false;
   #awaitsDrain = false;
 
-  /** Others may write whole frames of their own to `target`. */
+  /** Other code may also write to `target`, but only whole frames. */
   constructor(shared: Outboxes, target: Writable, options: OutboxOptions) {
     this.#shared = shared;
     this.#target = target;
@@ -147,11 +145,10 @@ export class Outbox {
     this.#share = client?.budget.share(client.holder, () => target.destroy());
   }
 
-  /** False from the limit on, until what waits has gone out. */
   get hasRoom(): boolean {
     if (this.bufferedBytes < this.#limit) return true;
     this.#refused = true;
-    // A flush to come looks for room itself.
+    // A scheduled flush checks for room itself.
     if (!this.#listed) this.#awaitDrain();
     return false;
   }
@@ -160,7 +157,7 @@ export class Outbox {
     return this.#share?.crowded === true ? this.#target.writableHighWaterMark : this.#limitBytes;
   }
 
-  /** Bytes that wait here and in the target; those here without their framing. */
+  /** Bytes queued here (without framing) and in the target. */
   get bufferedBytes(): number {
     return this.#target.writableLength + this.#controlBytes + (this.#run?.size ?? 0);
   }
@@ -171,8 +168,8 @@ export class Outbox {
   }
 
   /**
-   * Sends the first piece at once and holds those after it for a moment: a proxy makes one chunk of what it reads
-   * together, and some clients take one message out of each.
+   * Sends the first piece at once and delays the following ones briefly. A proxy merges what it reads together into one
+   * chunk, and some clients parse only one message per chunk.
    */
   pushFirst(piece: Piece): void {
     this.#run = this.#shared.root.with(piece);
@@ -184,19 +181,18 @@ export class Outbox {
     });
   }
 
-  /** Overtakes what was pushed. The frame is whole: it goes out as it is. */
+  /** Queues a complete frame ahead of all pieces. */
   pushControl(frame: Buffer): void {
     this.#control.push(frame);
     this.#controlBytes += frame.length;
     this.#enlist();
   }
 
-  /** @internal Before any outbox of a flush writes. */
+  /** @internal Called on all outboxes of a flush before any of them writes. */
   announce(): void {
     if (this.#run !== undefined) this.#run.takers++;
   }
 
-  /** Writes what waits, now. */
   flush(): void {
     this.#listed = false;
     const control = this.#control;
@@ -215,7 +211,7 @@ export class Outbox {
     this.#maybeRoom();
   }
 
-  /** What the kernel did not take at once is held. */
+  /** Charges the client if the kernel did not accept the write at once. */
   #count(): void {
     const target = this.#target;
     if (this.#share === undefined || !target.writableNeedDrain || target.destroyed) {
@@ -228,7 +224,7 @@ export class Outbox {
 
   #write(buffers: readonly Buffer[]): void {
     const target = this.#target;
-    // Only a socket sends what is corked as it is: a response would make one chunk of it.
+    // Only sockets are corked: an HTTP response would merge corked writes into one chunk.
     const corked = buffers.length > 1 && target instanceof Socket;
     if (corked) target.cork();
     for (const buffer of buffers) if (this.#isOpen()) target.write(buffer);
@@ -242,7 +238,7 @@ export class Outbox {
 
   #maybeRoom(): void {
     if (!this.#refused) return;
-    // A write that the kernel took whole is followed by no drain.
+    // No `drain` event follows a write that the kernel accepted in full.
     if (this.#target.writableNeedDrain) {
       this.#awaitDrain();
       return;
@@ -252,7 +248,7 @@ export class Outbox {
     this.#options.onRoom();
   }
 
-  /** Listens no longer than needed: the target may outlive what this is for. */
+  /** Removes its listeners afterwards, because the target may outlive this outbox. */
   #awaitDrain(): void {
     if (this.#awaitsDrain) return;
     this.#awaitsDrain = true;

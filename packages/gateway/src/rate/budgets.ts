@@ -2,15 +2,15 @@ import { createHash } from 'node:crypto';
 import type { Clock } from '@muster/base';
 import { RateLimiterRes } from 'rate-limiter-flexible';
 
-/** Where requests are added up: one of rate-limiter-flexible's limiters, of this process or shared by several. */
+/** Counts requests. It is a limiter of rate-limiter-flexible, either local or shared between servers. */
 export type Ledger = { consume(key: string, points: number): Promise<RateLimiterRes> };
 
-/** A refusal says in how many milliseconds the budget is full again. */
+/** `resetMs` is the time until the budget is refilled. */
 export type Verdict = { readonly ok: boolean; readonly left: number; readonly resetMs: number };
 
-/** Part of a budget that is taken from the ledger at a time. */
+/** A budget is reserved from the ledger in this many slices. */
 const SLICES = 100;
-/** Keys that are remembered; the one whose window began first is forgotten first. */
+/** Beyond this many keys, the one with the oldest window is evicted. */
 const KEYS_MAX = 20_000;
 
 type Budget = {
@@ -23,9 +23,9 @@ type Budget = {
 };
 
 /**
- * Budgets of requests in a window of time, by key. The ledger is not asked for each request: slices of a budget are taken
- * ahead and used up here, so that no request waits for it, and whoever asks for little never shows up there. Several
- * servers with one ledger therefore exceed a budget by a slice each, and by what comes during one answer of the ledger.
+ * Tracks a request budget per key and time window. Slices are reserved from the ledger in the background, so no request
+ * waits for it and light users never reach it. Servers that share a ledger can therefore each exceed a budget by one
+ * slice, plus the requests of one round trip to the ledger.
  */
 export class Budgets {
   readonly max: number;
@@ -43,17 +43,16 @@ export class Budgets {
     this.#slice = Math.ceil(max / SLICES);
   }
 
-  /** Keys that are remembered. */
   get size(): number {
     return this.#budgets.size;
   }
 
-  /** Takes one request out of the key's budget. What is `kept` counts, and passes in any case. */
+  /** Charges one request to the key's budget. A `kept` request is counted but never refused. */
   take(key: string, kept = false): Verdict {
     const now = this.#clock.nowMs();
     let budget = this.#budgets.get(key);
     if (budget === undefined || now >= budget.endMs) budget = this.#begin(key, now);
-    // Many calls may come in one piece, before any answer of the ledger.
+    // The local count matters too, because a burst can arrive before the ledger responds.
     const ok = kept || (!budget.spent && budget.used + budget.elsewhere < this.max);
     if (ok) budget.used++;
     if (!budget.spent && !budget.asking && budget.used - budget.paid >= this.#slice / 2)
@@ -82,13 +81,13 @@ export class Budgets {
     return budget;
   }
 
-  /** Pays for what was used, and for half a slice that is yet to come. */
+  /** Reports the requests made so far and reserves half a slice more. */
   #ask(key: string, budget: Budget): void {
     budget.asking = true;
     const points = budget.used - budget.paid + Math.floor(this.#slice / 2);
     const settled = (answer: unknown): void => {
       budget.asking = false;
-      // Any other failure is the ledger's own: nobody is refused for it.
+      // The ledger itself failed, which is no reason to refuse requests.
       if (!(answer instanceof RateLimiterRes)) return;
       budget.paid += points;
       budget.elsewhere = Math.max(0, answer.consumedPoints - budget.paid);
@@ -99,7 +98,7 @@ export class Budgets {
   }
 }
 
-/** In place of a key that may be a credential, or long. */
+/** Keys are hashed because they may be long or contain credentials. */
 export function digestOf(key: string): string {
   return createHash('sha256').update(key).digest('base64url');
 }

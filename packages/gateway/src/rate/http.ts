@@ -1,4 +1,4 @@
-/** The rate limit as HTTP says it. */
+/** Applies the rate limit to HTTP requests. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { GrpcCode, KvError } from '@muster/contract';
 import type { MiddlewareHandler } from 'hono';
@@ -14,7 +14,7 @@ type NodeEnv = { readonly outgoing?: ServerResponse };
 
 const seconds = (ms: number): string => String(Math.max(1, Math.ceil(ms / 1000)));
 
-/** `RateLimit` and `RateLimit-Policy` as the IETF's draft of httpapi has them; the policy is named by what it counts. */
+/** Follows the IETF httpapi draft on `RateLimit` headers. The policy is named `address`, `token` or `user`. */
 function headersOf(
   { by, max, left, resetMs }: RateVerdict,
   windowMs: number,
@@ -25,7 +25,7 @@ function headersOf(
   };
 }
 
-/** Under `/v1`: each answer says what is left, and a refusal is a problem with `Retry-After`. */
+/** Limits `/v1`. Every response reports the remaining budget; a refusal is a problem with `Retry-After`. */
 export function rateLimited(rate: RateLimit | undefined): MiddlewareHandler {
   return async (c, next) => {
     if (rate === undefined) return next();
@@ -46,7 +46,7 @@ export function rateLimited(rate: RateLimit | undefined): MiddlewareHandler {
   };
 }
 
-/** Under `/v3`: true when the request was refused, and that was answered in etcd's words. */
+/** Limits `/v3`. Returns true if it has refused the request with etcd's error. */
 export function refusedByRate(
   rate: RateLimit,
   req: IncomingMessage,
@@ -69,7 +69,7 @@ export function refusedByRate(
   ];
   res.writeHead(429, [...cors, ...own]);
   res.end(body);
-  // What still comes of the body is read and dropped.
+  // Discard the rest of the body.
   req.resume();
   return true;
 }

@@ -10,10 +10,10 @@ type LedgerLog = {
 
 type LedgerOptions = {
   readonly clock: Clock;
-  /** Requests in a window. */
+  /** Requests per window. */
   readonly max: number;
   readonly windowMs: number;
-  /** `redis://[user:password@]host:port[/db]`, or `rediss:` for TLS. Without it the ledger is this process's alone. */
+  /** `redis://[user:password@]host:port[/db]`, or `rediss:` for TLS. Without it the ledger is local. */
   readonly redisUrl?: string | undefined;
   readonly log: LedgerLog;
 };
@@ -23,10 +23,10 @@ type OpenLedger = { readonly ledger: Ledger; close(): void };
 const KEY_PREFIX = 'muster:rate';
 const REDIS_TIMEOUT_MS = 500;
 const RECONNECT_MS_MAX = 2000;
-/** A Redis that answers now and then is away all the same. */
+/** Redis counts as recovered only after this long without a failure. */
 const CALM_MS = 2000;
 
-/** Never rejects for want of Redis: while that is away, each server counts by itself. */
+/** Succeeds even if Redis is unreachable. Each server counts locally until it is back. */
 export async function openLedger({
   clock,
   max,
@@ -37,7 +37,7 @@ export async function openLedger({
   const budget = { points: max, duration: windowMs / 1000, keyPrefix: KEY_PREFIX };
   const memory = new RateLimiterMemory(budget);
   if (redisUrl === undefined || redisUrl === '') return { ledger: memory, close: () => {} };
-  // It would be a tenth of what a member loads at its start, and few have a Redis.
+  // ioredis loads lazily: it would be a tenth of the code loaded at startup, and few setups use it.
   const { Redis } = await import('ioredis');
   const redis = new Redis(redisUrl, {
     enableOfflineQueue: false,
@@ -50,14 +50,14 @@ export async function openLedger({
   redis.on('error', (error: Error) => health.failed(error));
   redis.on('ready', () => health.isBack());
   const heard = {
-    // Until there is a connection, its own errors say why.
+    // Without a connection, the `error` event gives the better reason.
     failed: (error: Error) => redis.status === 'ready' && health.failed(error),
     answered: () => health.answered(),
   };
   return { ledger: sharedLedger(redis, budget, memory, heard), close: () => redis.disconnect() };
 }
 
-/** A ledger in Redis, with another for the time that Redis is away, or does not answer. */
+/** Counts in Redis, and in `meanwhile` whenever Redis fails. */
 export function sharedLedger(
   redis: Redis,
   budget: { readonly points: number; readonly duration: number; readonly keyPrefix: string },
@@ -72,7 +72,7 @@ export function sharedLedger(
         heard?.answered();
         return answer;
       } catch (thrown) {
-        // That is an answer, too: the budget is spent.
+        // The limiter rejects with a result when the budget is spent; Redis is working.
         if (thrown instanceof RateLimiterRes) {
           heard?.answered();
           throw thrown;
@@ -84,7 +84,7 @@ export function sharedLedger(
   };
 }
 
-/** Says in the log when Redis goes and when it is back, once each. */
+/** Logs once when Redis fails and once when it recovers. */
 class RedisHealth {
   readonly #clock: Clock;
   readonly #log: LedgerLog;

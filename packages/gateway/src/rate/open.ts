@@ -2,12 +2,12 @@ import type { Clock, Refusals } from '@muster/base';
 import { openLedger } from './ledger.ts';
 import { RateLimit } from './rate-limit.ts';
 
-/** A short one: who was refused may go on within a second. */
+/** A short window lets a refused client continue within a second. */
 const WINDOW_MS = 1000;
 
 type OpenOptions = {
   readonly clock: Clock;
-  /** Requests a second from one address, with one token or of one user; 0 is no limit. */
+  /** Requests per second for each address, token and user. 0 disables the limit. */
   readonly perSecond: number;
   readonly redisUrl: string;
   readonly userOf?: (token: string) => string | undefined;
@@ -15,7 +15,7 @@ type OpenOptions = {
   readonly log: Parameters<typeof openLedger>[0]['log'];
 };
 
-/** The rate limit that the flags ask for; the gateway closes it. */
+/** The gateway that is given the result also closes it. */
 export async function openRateLimit({
   perSecond,
   redisUrl,

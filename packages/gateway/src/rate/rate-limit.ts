@@ -1,4 +1,4 @@
-/** How many requests a second one client may send: by its address, its token, and the user behind it. */
+/** Limits requests per second by address, by token and by the token's user. */
 import { type Clock, networkOf, type Refusals } from '@muster/base';
 import { Budgets, digestOf, type Ledger, type Verdict } from './budgets.ts';
 
@@ -7,29 +7,26 @@ type RateCaller = {
   readonly token: string | undefined;
 };
 
-/** What limits a caller: the budget that has least left. */
+/** The verdict of the caller's tightest budget. */
 export type RateVerdict = Verdict & { readonly by: 'address' | 'token' | 'user'; readonly max: number };
 
 type RateLimitOptions = {
   readonly clock: Clock;
   readonly ledger: Ledger;
-  /** Requests in a window, for each address, token and user alike. */
+  /** Requests per window for each address, token and user. */
   readonly max: number;
   readonly windowMs: number;
-  /** Whose token it is, where that is known without asking anybody. */
+  /** Returns the token's user if it is known locally. */
   readonly userOf?: (token: string) => string | undefined;
   readonly refusals?: Pick<Refusals, 'add'>;
-  /** Ends the ledger's connections. */
+  /** Closes the ledger's connections. */
   readonly close?: () => void;
 };
 
-/** Longer tokens, as signed ones are, are remembered by a digest. */
+/** Longer tokens, such as JWTs, are stored as a digest. */
 const TOKEN_CHARS_MAX = 64;
 
-/**
- * Who renews a lease or sends a heartbeat is never refused: a healthy service would be taken for a dead one. It counts all
- * the same.
- */
+/** Lease renewals and heartbeats are counted but never refused, or a healthy service would appear dead. */
 export class RateLimit {
   readonly windowMs: number;
   readonly #budgets: Budgets;
@@ -45,7 +42,7 @@ export class RateLimit {
     this.#refusals = refusals;
   }
 
-  /** `path` is that of HTTP or gRPC. */
+  /** `path` is the HTTP path or the gRPC method's path. */
   take({ address, token }: RateCaller, path: string): RateVerdict {
     const kept = RENEWALS.test(path);
     let verdict = this.#of('address', networkOf(address ?? ''), kept);
@@ -65,7 +62,7 @@ export class RateLimit {
   }
 }
 
-/** Whole paths: a key or a service may be called `keepalive`, too. */
+/** Matches whole paths, because a key or a service may be named `keepalive`. */
 const RENEWALS =
   /^\/(?:etcdserverpb\.Lease\/LeaseKeepAlive|v3(?:beta)?\/lease\/keepalive|v1\/leases\/(?:[^/]+\/)?keepalive|v1\/services\/[^/]+\/instances\/[^/]+\/heartbeat)$/;
 

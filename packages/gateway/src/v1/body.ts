@@ -3,10 +3,10 @@ import { KvError } from '@muster/contract';
 import type { Context } from 'hono';
 import { type BodyOptions, readFetchBody, readRequestBody } from '../middleware/request-body.ts';
 
-/** Node's request, which hono's adapter puts there. What is in `rawBody` it takes for the body from then on. */
+/** hono's adapter provides Node's request, and uses `rawBody` as the body once it is set. */
 type NodeEnv = { readonly incoming?: IncomingMessage & { rawBody?: Buffer } };
 
-/** A request's body, refused when it is compressed, and as soon as it is known to be too large. */
+/** Rejects with UNSUPPORTED_MEDIA_TYPE (compressed), PAYLOAD_TOO_LARGE or TOO_MANY_REQUESTS (over budget). */
 export async function readBody(c: Context, options: BodyOptions): Promise<Uint8Array> {
   const encoding = c.req.header('content-encoding') ?? 'identity';
   if (encoding.toLowerCase() !== 'identity') {

@@ -1,4 +1,3 @@
-/** Members, leader and health, looked at once for everybody who asks. */
 import type { Timer } from '@muster/base';
 import { type ClusterState, idToHex, KvError, type MemberResource } from '@muster/contract';
 import type { CallOptions, MemberInfo } from '@muster/kv';
@@ -6,16 +5,16 @@ import { asksForRights } from '../ops/health.ts';
 import { revisionOf, type V1Context, type V1Deps } from './context.ts';
 
 type ClusterListener = {
-  /** With the rights that it has now. */
+  /** Returns call options with the listener's current token. */
   call(): CallOptions;
   told(state: ClusterState): void;
-  /** Who listens may not see the cluster any more. */
+  /** Called when the listener is not, or no longer, permitted to see the cluster. */
   refused(error: KvError): void;
 };
 
 const PROBE_TIMEOUT_MS = 1000;
 
-/** Any answer counts: a member that cannot serve still runs. */
+/** Any response counts, because a member that cannot serve is still running. */
 async function probeUrl(clientUrl: string): Promise<boolean> {
   try {
     const url = new URL('/livez', clientUrl);
@@ -28,16 +27,16 @@ async function probeUrl(clientUrl: string): Promise<boolean> {
 }
 
 /**
- * One bounded poll shared by all listeners, running only while there is one: a status of this member, the member
- * list, and a probe of each other member, `clusterPollMs` after the last one was done. Listeners hear of changes only.
+ * Polls this member's status, the member list and the other members' health. All listeners share one poll, which runs
+ * only while there are any and pauses for `clusterPollMs`. Listeners are notified of changes only.
  */
 export class ClusterWatch {
   readonly #context: V1Context;
   readonly #memberHealth: V1Deps['memberHealth'];
   readonly #probe: (clientUrl: string) => Promise<boolean>;
-  /** With the text of what each was told last. */
+  /** Maps each listener to the last state it was sent, as JSON. */
   readonly #listeners = new Map<ClusterListener, string>();
-  /** Of who asked last: a gateway may have no login of its own. */
+  /** The latest caller's token, for a gateway that has no login of its own. */
   #token: string | undefined;
   #state: ClusterState | undefined;
   #looking: Promise<ClusterState> | undefined;
@@ -50,14 +49,14 @@ export class ClusterWatch {
     this.#probe = deps.probe ?? probeUrl;
   }
 
-  /** The state, at most one poll interval old. `token` is of somebody who may see it. */
+  /** Returns a state that is at most one poll interval old. The caller must already be authorized. */
   async state({ token }: CallOptions): Promise<ClusterState> {
     this.#token = token ?? this.#token;
     const fresh = this.#context.clock.nowMs() - this.#lookedAtMs < this.#context.limits.clusterPollMs;
     return this.#state && fresh ? this.#state : this.#look();
   }
 
-  /** Tells `listener` the state as soon as it is known and on every change, until the result is called. */
+  /** Sends `listener` the current state and every change. Returns a function that unsubscribes it. */
   listen(listener: ClusterListener): () => void {
     this.#listeners.set(listener, '');
     void this.#begin(listener);
@@ -71,7 +70,7 @@ export class ClusterWatch {
       const state = await this.state(listener.call());
       await this.#tell(listener, state, JSON.stringify(state));
     } catch {
-      // Not to be had now: the next look tells it.
+      // The next poll tries again.
     }
   }
 
@@ -80,7 +79,7 @@ export class ClusterWatch {
     if (this.#listeners.size === 0) this.#stop();
   }
 
-  /** Users are deleted, and authentication is enabled, while streams are open. */
+  /** Runs before every update: the user may have been deleted, or authentication enabled, in the meantime. */
   async #maySee(listener: ClusterListener): Promise<boolean> {
     try {
       await this.#context.api.status(this.#context.aloneCall(listener.call()));
@@ -134,7 +133,7 @@ export class ClusterWatch {
 
   async #readAs(call: CallOptions): Promise<ClusterState> {
     const { api } = this.#context;
-    // Not linearizable: members and their health are of interest above all when there is no quorum.
+    // The list is read locally, because the members' health matters most when there is no quorum.
     const [status, list] = await Promise.all([
       api.status(call),
       api.memberList({ linearizable: false }, call),
@@ -177,7 +176,7 @@ export class ClusterWatch {
     this.#state = state;
     const text = JSON.stringify(state);
     for (const listener of this.#listeners.keys()) {
-      // Where that cannot be known now, the next look tells it.
+      // If the permission cannot be checked now, the next poll tries again.
       this.#tell(listener, state, text).catch(() => {});
     }
   }

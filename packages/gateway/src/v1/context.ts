@@ -5,7 +5,7 @@ import type { GatewayLimits } from '../limits.ts';
 import type { AskOthers } from './other-observers.ts';
 import { SharedReads } from './shared-reads.ts';
 
-/** Where `/v1` writes its log: pino's shape, fields first. */
+/** A logger with pino's signature. */
 export type V1Log = {
   debug(fields: object, message: string): void;
   info(fields: object, message: string): void;
@@ -17,12 +17,12 @@ export type V1Deps = {
   readonly clock: Clock;
   readonly prng: Prng;
   readonly limits: GatewayLimits;
-  /** What is held for clients; shared with whatever else serves them. Default: one of its own. */
+  /** Bounds the memory held for clients. Share it with the other handlers; by default `/v1` creates its own. */
   readonly budget?: ByteBudget;
   readonly log: V1Log;
-  /** Absent where nobody knows who else serves the cluster. */
+  /** Absent in a standalone gateway, which does not know the cluster's other gateways. */
   readonly askOthers?: AskOthers;
-  /** Whether a member answers, where the caller knows better than a look at its client URLs. */
+  /** Reports whether a member is up. If it returns `undefined`, `probe` decides. */
   readonly memberHealth?: (memberId: bigint) => boolean | undefined;
   /** Whether anything answers at a member's client URL. Default: a GET of `/livez`. */
   readonly probe?: (clientUrl: string) => Promise<boolean>;
@@ -30,7 +30,7 @@ export type V1Deps = {
 
 const UNKNOWN: ResponseHeader = { clusterId: -1n, memberId: 0n, raftTerm: 0 };
 
-/** What every `/v1` handler shares. */
+/** State and helpers that all `/v1` handlers share. */
 export class V1Context {
   readonly api: EtcdApi;
   readonly clock: Clock;
@@ -56,7 +56,7 @@ export class V1Context {
     this.log = deps.log;
   }
 
-  /** Names the store that gave the answer with this header. */
+  /** Returns the epoch of the store that produced `header`, and remembers it. */
   epochOf(header: ResponseHeader): string {
     const { epoch, clusterId } = this.#last;
     if (header.clusterId !== clusterId || header.epoch !== epoch) {
@@ -66,26 +66,26 @@ export class V1Context {
     return this.#epochText;
   }
 
-  /** The epoch of the last answer; asked for when there was none. */
+  /** Returns the last epoch seen, or asks the store if there is none. */
   async epoch(): Promise<string> {
     return this.epochOf(
       this.#last.clusterId < 0n ? (await this.api.status(this.ownCall())).header : this.#last,
     );
   }
 
-  /** The store may be another one than it was. */
+  /** Call this when the store may have been replaced. */
   forgetEpoch(): void {
     this.#last = UNKNOWN;
   }
 
-  /** Of a linearizable read: what is ahead of its revision is no position in this store. The caller may read `key`. */
+  /** Finds the newest revision by a linearizable read of `key`, which the caller must be permitted to read. */
   async newest(key: Uint8Array, call: CallOptions): Promise<ResponseHeader> {
     return (await this.api.range({ key, keysOnly: true }, call)).header;
   }
 
   /**
-   * A read at a revision that the client has from elsewhere. The member here need not have come so far: a serializable read
-   * asks the others then, as a linearizable one does, and waits for it.
+   * Reads at a revision that the client may have seen on another member. If this member has not reached it, a
+   * serializable read is repeated as a linearizable one, which waits for the member to catch up.
    */
   async readAt<T>(
     serializable: boolean,
@@ -100,12 +100,12 @@ export class V1Context {
     return read(false, { ...call, requireLeader: 'lasting' });
   }
 
-  /** Streams and held requests that are open now. */
+  /** The number of open streams and long polls. */
   get streams(): number {
     return this.#streams;
   }
 
-  /** Takes one of the places for streams and held requests; the result gives it back, once. */
+  /** Reserves a slot for a stream or long poll, or throws RATE_LIMITED. Returns an idempotent release function. */
   takeStream({ source }: CallOptions): () => void {
     if (!this.#shares.hasRoom(source)) {
       throw new KvError('RATE_LIMITED', {
@@ -123,21 +123,18 @@ export class V1Context {
     };
   }
 
-  /** Calls `release` when held requests have to be answered; the result takes that back. */
+  /** Registers `release` to be called by `releaseHeld`. Returns a function that unregisters it. */
   onRelease(release: () => void): () => void {
     this.#held.add(release);
     return () => this.#held.delete(release);
   }
 
-  /** The server stops: requests that wait for a change are answered as if their time were up. */
+  /** Answers all long polls as if they had timed out. Called at shutdown. */
   releaseHeld(): void {
     for (const release of this.#held) release();
   }
 
-  /**
-   * Call options of a request, from its `X-Timeout` in milliseconds, its token and its `X-Store-Epoch`. A member that has
-   * lost the others refuses it at once: the time would pass in vain.
-   */
+  /** A member that is cut off from the cluster refuses calls with these options at once, instead of timing out. */
   callOptions(timeoutMs: number | undefined, token?: string, epoch?: string, source?: string): CallOptions {
     const bound = Math.min(timeoutMs ?? this.limits.deadlineMs, this.limits.deadlineMaxMs);
     return {
@@ -149,15 +146,12 @@ export class V1Context {
     };
   }
 
-  /** For what a member can say alone, also when it has lost the others. */
+  /** Options for a call that a member can answer even when it is cut off. */
   aloneCall({ requireLeader: _, ...call }: CallOptions): CallOptions {
     return call;
   }
 
-  /**
-   * A watch lasts: of its request's options only who asks is left. It ends where the member loses the others, for then
-   * nothing would come any more.
-   */
+  /** Options for a watch: it has no deadline, and ends when the member is cut off, since no events would arrive. */
   watchCall({ token, source }: CallOptions): CallOptions {
     return {
       requireLeader: 'lasting',
@@ -166,13 +160,12 @@ export class V1Context {
     };
   }
 
-  /** Call options of what the gateway asks for itself. */
+  /** Options for a call that the gateway makes with its own rights. */
   ownCall(): CallOptions {
     return { ...this.aloneCall(this.callOptions(undefined)), internal: true };
   }
 }
 
-/** The store's revision in a header that has one. */
 export function revisionOf(header: ResponseHeader): number {
   return header.revision ?? 0;
 }

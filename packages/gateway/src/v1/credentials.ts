@@ -1,11 +1,10 @@
-/** Where a request of `/v1` carries its token. */
 import type { IncomingMessage } from 'node:http';
 
 const SCHEME = /^bearer +(\S+)$/i;
-/** Browsers cannot set a socket's headers, but can offer protocols. */
+/** Browsers cannot set a WebSocket's headers, so they send the token as a subprotocol. */
 const TOKEN_PROTOCOL = 'bearer.';
 
-/** The token of an `Authorization` header; another scheme is somebody else's, such as a proxy's. */
+/** Ignores other schemes, which may be meant for a proxy. */
 export function bearerToken(authorization: string | undefined): string | undefined {
   return authorization === undefined ? undefined : SCHEME.exec(authorization)?.[1];
 }

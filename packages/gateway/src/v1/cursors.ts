@@ -1,7 +1,4 @@
-/**
- * Cursors: `<epoch>.<revision>`, and for a page `<epoch>.<revision>.<where it goes on>`, perhaps with `.<keys to pass over>`.
- * Opaque to clients.
- */
+/** A cursor is `<epoch>.<revision>`; a page's cursor adds `.<position>[.<skip>]`. Clients treat it as opaque. */
 import { compareBytes } from '@muster/base';
 import { fromBase64, KvError, toBase64Url } from '@muster/contract';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
@@ -9,7 +6,7 @@ import { revisionOf, type V1Context } from './context.ts';
 import type { KeySpan } from './keys.ts';
 import { keyAfter, scan } from './scan.ts';
 
-/** Where a page goes on: `skip` keys after `position`. */
+/** The next page starts `skip` keys after `position`. */
 export type PagePosition = { readonly position: Uint8Array; readonly skip: number };
 
 export type Cursor = {
@@ -18,7 +15,7 @@ export type Cursor = {
   readonly page?: PagePosition;
 };
 
-/** A cursor is a part of URLs and headers, which servers, proxies and clients take up to 8 or 16 KiB. */
+/** Cursors travel in URLs and headers, which are commonly limited to 8 or 16 KiB. */
 const POSITION_BYTES_MAX = 1024;
 
 export function formatCursor(epoch: string, revision: number, page?: PagePosition): string {
@@ -27,7 +24,7 @@ export function formatCursor(epoch: string, revision: number, page?: PagePositio
   return `${at}.${toBase64Url(page.position)}${page.skip === 0 ? '' : `.${page.skip}`}`;
 }
 
-/** The place `at` of a span in few bytes: the beginning of a long key, and how many keys there are before that key. */
+/** Encodes `at` compactly. A long key becomes its prefix and the number of keys between that prefix and the key. */
 export async function pagePosition(
   context: V1Context,
   span: KeySpan,
@@ -51,7 +48,7 @@ export async function pagePosition(
   return { position, skip: count };
 }
 
-/** The place that `pagePosition` wrote down. */
+/** The inverse of `pagePosition`. */
 export async function placeOf(
   context: V1Context,
   span: Required<KeySpan>,
@@ -81,7 +78,7 @@ const later = (a: Uint8Array, b: Uint8Array): Uint8Array => (compareBytes(a, b) 
 
 const CURSOR = /^([A-Za-z0-9_-]{1,64})\.(0|[1-9][0-9]{0,15})(?:\.([A-Za-z0-9_-]*)(?:\.([1-9][0-9]{0,5}))?)?$/;
 
-/** BAD_REQUEST when it is not one. */
+/** Throws BAD_REQUEST if the cursor is malformed. */
 export function parseCursor(text: string): Cursor {
   const match = CURSOR.exec(text);
   const revision = Number(match?.[2]);
@@ -96,8 +93,8 @@ export function parseCursor(text: string): Cursor {
 }
 
 /**
- * Whether a cursor is a position in the store that gave the answer with `header`. One ahead of that answer need not be
- * another store's: the member may be behind the others.
+ * Whether the cursor belongs to the store that produced `header`. A cursor ahead of `header` is checked with a
+ * linearizable read, because this member may just be lagging.
  */
 export async function isOfStore(
   context: V1Context,

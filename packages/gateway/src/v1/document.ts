@@ -16,21 +16,19 @@ export type Operation = {
   readonly method: string;
   readonly parameters: readonly Parameter[];
   readonly bodyRequired: boolean;
-  /** By media type; empty when the operation takes no body. */
+  /** Keyed by media type. Empty if the operation takes no body. */
   readonly bodySchemas: Readonly<Record<string, JsonSchema>>;
 };
 
 type Raw = { readonly [name: string]: unknown };
 
 export const METHODS = ['get', 'put', 'post', 'delete', 'patch'] as const;
-/** `openapi/gateway.v1.yaml` as JSON: reading YAML would be a good part of a member's start. */
+/** Generated from `openapi/gateway.v1.yaml`, because parsing YAML would slow down startup. */
 const SOURCE = new URL('./gen/openapi.json', import.meta.url);
 
-/** The document, taken apart once. */
 export class OpenApiDocument {
   readonly root: Raw;
   readonly operations: ReadonlyMap<string, Operation>;
-  /** The document as JSON text. */
   readonly json: string;
 
   constructor(json: string) {
@@ -39,7 +37,6 @@ export class OpenApiDocument {
     this.operations = new Map(this.#readOperations().map((operation) => [operation.id, operation]));
   }
 
-  /** The methods that a path of the document has, in upper case. */
   methodsOf(path: string): string[] {
     return [...this.operations.values()].filter((o) => o.path === path).map((o) => o.method.toUpperCase());
   }

@@ -1,24 +1,22 @@
-/** Keys and values as JSON and as raw bodies. */
+/** Renders keys and values as JSON and as raw bodies. */
 import { utf8TextOrUndefined } from '@muster/base';
 import { type EntryResource, idToHex, toBase64 } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
 import { passedBound } from '../json-bounds.ts';
 import { JsonText } from './json-text.ts';
 
-/** JSON nested deeper than this is not walked: checking and writing it would take the whole stack. */
+/** Validating or serializing more deeply nested JSON could overflow the stack. */
 export const JSON_DEPTH_MAX = 256;
 const SHOWN_AS_JSON = { depth: JSON_DEPTH_MAX, parts: Number.POSITIVE_INFINITY };
 
 export type Encoding = 'auto' | 'base64' | 'json';
 type KeyName = { key: string } | { keyBase64: string };
 
-/** A key as JSON carries it: text when it is UTF-8, else base64. */
 export function keyName(key: Uint8Array): KeyName {
   const text = utf8TextOrUndefined(key);
   return text === undefined ? { keyBase64: toBase64(key) } : { key: text };
 }
 
-/** `keysOnly` leaves the value out. */
 export function entryOf(kv: KeyValue, encoding: Encoding = 'auto', keysOnly = false): EntryResource {
   return {
     ...keyName(kv.key),
@@ -52,8 +50,8 @@ const BRACE = 0x7b;
 const BRACKET = 0x5b;
 
 /**
- * The content type of a raw answer, told from the value itself, so that it is the same whichever way the value came
- * in: a JSON object or array, other text, or bytes. Nothing is ever sent as a type that a browser would run.
+ * Infers the content type from the value, so that it does not depend on which API stored it. The result is never a type
+ * that a browser would execute.
  */
 export function contentTypeOf(value: Uint8Array): string {
   const text = utf8TextOrUndefined(value);

@@ -1,10 +1,9 @@
-/** The only place where a KvError becomes an HTTP answer under `/v1` (RFC 9457). */
+/** Turns errors into the problem documents of `/v1` (RFC 9457). */
 import { KvError, type Problem } from '@muster/contract';
 
-/** Seconds a client should wait before it sends a retryable request again. */
 const RETRY_AFTER_SECONDS = '1';
 
-/** A problem document. `instance` is the path of the request, where there is one. */
+/** `instance` is the request's path. */
 export function problemOf(
   thrown: unknown,
   about: { readonly instance?: string; readonly requestId?: string } = {},
@@ -25,7 +24,7 @@ export function problemOf(
   };
 }
 
-/** `headers` go on top of what a problem always has. */
+/** `headers` extend or replace the default headers. */
 export function problemResponse(
   thrown: unknown,
   about: { readonly instance?: string; readonly requestId?: string },

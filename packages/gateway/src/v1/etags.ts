@@ -1,14 +1,14 @@
-/** ETags and the preconditions that are made of them (RFC 9110 sections 8.8.3 and 13.1). */
+/** ETags and conditional requests (RFC 9110 sections 8.8.3 and 13.1). */
 import { createHash, type Hash } from 'node:crypto';
 import { binaryString } from '@muster/base';
 import { KvError } from '@muster/contract';
 
-/** Of one key: strong. Its modRevision, and the store that it counts in: another one gives out the same numbers. */
+/** A key's strong ETag includes the epoch, because another store reuses the same revisions. */
 export function keyEtag(epoch: string, modRevision: number): string {
   return `"${modRevision}-${epoch}"`;
 }
 
-/** The same key as JSON: another representation, which a cache must not take for the first. */
+/** The JSON representation has its own ETag, so that caches do not confuse it with the raw value. */
 export function jsonEtag(etag: string): string {
   return etag.replace(/"$/, '-json"');
 }
@@ -16,33 +16,29 @@ export function jsonEtag(etag: string): string {
 const FORM = /-json$/;
 const KEY_TAG = /^([1-9][0-9]{0,15})(?:-([A-Za-z0-9_-]{1,64}))?$/;
 
-/** Collects the (key, modRevision) pairs of a selection; the tag is weak, for the encoding of the answer may differ. */
+/** Hashes the (key, modRevision) pairs of a selection. The ETag is weak, because the response's encoding may vary. */
 export class SelectionEtag {
   readonly #hash: Hash = createHash('sha1');
 
   add(key: Uint8Array, modRevision: number): void {
-    // One call for each pair: with thousands of them the calls are what it costs.
+    // The number of `update` calls dominates the cost, so each pair gets only one.
     this.#hash.update(`${binaryString(key)}\0${modRevision}\n`, 'latin1');
   }
 
-  /** `epoch` is of the store that the revisions count in. */
   text(epoch: string): string {
     return `W/"${this.#hash.update(epoch).digest('base64url').slice(0, 20)}"`;
   }
 }
 
-/** What an If-Match or If-None-Match header holds. */
+/** A parsed If-Match or If-None-Match header. */
 export type EtagList = '*' | readonly { readonly tag: string; readonly weak: boolean }[];
 
-/**
- * Apache's and Caddy's way to say that an answer was compressed. nginx makes the tag weak instead. A key's tag names its
- * revision, which no coding changes.
- */
+/** Apache and Caddy append this suffix when they compress a response; nginx makes the ETag weak instead. */
 const CODING = /-(?:gzip|br|zstd|deflate)$/;
 
 const TAG = /^\s*(W\/)?"([\x21\x23-\x7e\x80-\xff]*)"\s*(?:,|$)/;
 
-/** `undefined` when the header is absent, BAD_REQUEST when it is not a list of ETags. */
+/** Throws BAD_REQUEST if the header is malformed. */
 export function parseEtags(header: string | undefined, name: string): EtagList | undefined {
   if (header === undefined) return undefined;
   if (header.trim() === '*') return '*';
@@ -62,8 +58,8 @@ export function parseEtags(header: string | undefined, name: string): EtagList |
 }
 
 /**
- * Weak comparison, as If-None-Match wants it; `etag` undefined means that nothing is there. A bare number stands for that
- * revision of the store that answers.
+ * Evaluates If-None-Match by weak comparison. `etag` is `undefined` if the resource does not exist. A tag without an
+ * epoch matches that revision in any store.
  */
 export function matchesNone(list: EtagList, etag: string | undefined): boolean {
   if (list === '*') return etag === undefined;
@@ -76,14 +72,14 @@ export function matchesNone(list: EtagList, etag: string | undefined): boolean {
   );
 }
 
-/** Whether some tag of the list says which store it is of. */
+/** Whether any tag includes an epoch. */
 export function namesStore(list: EtagList | undefined): boolean {
   return list !== undefined && list !== '*' && list.some(({ tag }) => KEY_TAG.exec(tag)?.[2] !== undefined);
 }
 
 /**
- * The revisions that a list names in the store `epoch`: bare, or in a tag that this store gave out, weak if a proxy has made
- * it so. All others can match nothing and are left out. `weakly`, as If-None-Match compares, a weak bare one counts, too.
+ * Returns the revisions of the tags that have this `epoch` (even if a proxy made them weak) or no epoch. A weak tag
+ * without an epoch counts only with `weakly`, which is how If-None-Match compares.
  */
 export function matchRevisions(
   list: Exclude<EtagList, '*'>,
@@ -97,7 +93,7 @@ export function matchRevisions(
   });
 }
 
-/** What `Prefer` asks for (RFC 7240); unknown preferences are ignored. */
+/** Parses `Prefer` (RFC 7240) and ignores unknown preferences. */
 export function parsePrefer(header: string | undefined): {
   readonly waitSeconds?: number;
   readonly minimal: boolean;

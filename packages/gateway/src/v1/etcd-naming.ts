@@ -1,11 +1,11 @@
-/** The keys by which Go's etcd resolver finds instances, beside the instances' own and under the same lease. */
+/** Mirrors instances to the keys that etcd's resolver for Go reads. A mirror key shares its instance's lease. */
 import { equalBytes, utf8 } from '@muster/base';
 import { DEFAULT_NAMESPACE, etcdEndpoint, type InstancePut, type StoredInstance } from '@muster/contract';
 import type { CallOptions, Compare, KeyValue, RequestOp } from '@muster/kv';
 import type { V1Context } from './context.ts';
 import type { InstanceId } from './instances.ts';
 
-/** As it is stored. Namespaces share the resolver's keys, and are told apart by them. */
+/** The resolver knows no namespaces, so the default target includes any namespace but the default one. */
 export function namingTarget(
   { ns, service }: InstanceId,
   wanted: InstancePut['etcdNaming'],
@@ -14,7 +14,6 @@ export function namingTarget(
   return wanted === false ? undefined : wanted;
 }
 
-/** The key that a registration writes for the resolver. */
 export function namingKeys(name: InstanceId, { etcdNaming }: InstancePut): readonly Uint8Array[] {
   const target = namingTarget(name, etcdNaming);
   return target === undefined ? [] : [utf8(`${target}/${name.id}`)];
@@ -23,9 +22,9 @@ export function namingKeys(name: InstanceId, { etcdNaming }: InstancePut): reado
 type Mirrored = { readonly also: readonly Compare[]; readonly with: readonly RequestOp[] };
 
 /**
- * What a transaction that writes an instance has to do besides. `isOwner`: the caller registers the instance, and so has the
- * right to the key. An operator has rights that the owner lacks, who may have written any target into the document: for him no
- * key is written that is another's, and none is made but the usual one.
+ * Returns the compares and operations that update an instance's mirror key. `isOwner` means that the caller is
+ * registering the instance. Other callers may have more rights than the owner, who chose the target, so they never
+ * overwrite a foreign key and create only the default one.
  */
 export async function mirrored(
   { api }: V1Context,
@@ -44,7 +43,7 @@ export async function mirrored(
     const key = utf8(text);
     const [kv] = (await api.range({ key }, call)).kvs;
     const value = text === wanted?.key && wanted.value !== undefined ? utf8(wanted.value) : undefined;
-    // Under another lease it is somebody else's, whatever the document says, which others may have written.
+    // Only the lease proves ownership; the document could name any key.
     const isOwn = kv !== undefined && kv.lease !== 0n && [before.kv?.lease, after.lease].includes(kv.lease);
     const mayWrite = isOwner || isOwn || (kv === undefined && text === usual);
     if (value !== undefined ? !mayWrite : !isOwn) continue;

@@ -1,7 +1,7 @@
-/** Parameters of which nothing would come in the request that they are in: who sends one counts on it. */
+/** Refuses query parameters that would have no effect, because a client that sends one relies on it. */
 import { KvError } from '@muster/contract';
 
-/** What is so anyway may be said. */
+/** A parameter with its default value is always accepted. */
 const DEFAULTS: Readonly<Record<string, unknown>> = {
   consistency: 'linearizable',
   encoding: 'auto',
@@ -10,7 +10,7 @@ const DEFAULTS: Readonly<Record<string, unknown>> = {
   coalesce: 'none',
 };
 
-/** Refuses parameters that are not among those that go with `what`. A flag that is false asks for nothing. */
+/** Throws BAD_REQUEST for parameters outside `fitting`, unless false. `what` names the request in the message. */
 export function requireFitting(query: object, what: string, fitting: readonly string[]): void {
   const idle = Object.entries(query)
     .filter(([name, value]) => value !== undefined && value !== false && value !== DEFAULTS[name])
@@ -24,7 +24,7 @@ export function requireFitting(query: object, what: string, fitting: readonly st
   });
 }
 
-/** `encoding` is about values in JSON. */
+/** Refuses `encoding` unless the response contains values in JSON. */
 export function requireValues(encoding: string | undefined, hasValues: boolean, expected: string): void {
   if (hasValues || encoding === undefined || encoding === DEFAULTS.encoding) return;
   throw new KvError('BAD_REQUEST', {

@@ -1,4 +1,4 @@
-/** `/v1`: Muster's own REST surface and watch protocol, in terms of EtcdApi alone. */
+/** `/v1`: Muster's own REST API and watch protocol, built on `EtcdApi` alone. */
 import type { IncomingMessage } from 'node:http';
 import { type GoawayReason, WATCH_PROTOCOL } from '@muster/contract';
 import { Hono } from 'hono';
@@ -50,23 +50,22 @@ export type SocketRoute = {
 };
 
 export type V1 = {
-  /** Routes with their full paths (`/v1/…`, `/openapi.json`): mount it at the root. */
+  /** The routes have full paths (`/v1/…`, `/openapi.json`), so mount this at the root. */
   readonly app: Hono;
   readonly sockets: readonly SocketRoute[];
   readonly document: OpenApiDocument;
-  /** What this gateway says to the question of another member's: see `V1Deps.askOthers`. */
+  /** Answers a question that another member's gateway sent with `V1Deps.askOthers`. */
   answerMember(question: Uint8Array): Uint8Array | undefined;
-  /** Open WebSockets, and open streams with held requests. */
+  /** `streams` includes long polls. */
   stats(): { readonly sockets: number; readonly streams: number };
   /**
-   * Sends `goaway` to all sockets and ends all streams, spread over `withinMs`, and answers held requests at once;
-   * resolves when all are closed. New ones
-   * are refused from then on, plain requests are not.
+   * Answers long polls at once, sends `goaway` to all sockets, and ends all streams, spread over `withinMs`. Resolves
+   * when all are closed. New sockets and streams are refused from then on; plain requests are still served.
    */
   drain(reason?: GoawayReason, withinMs?: number): Promise<void>;
 };
 
-/** For all gateways of a process: what is compiled for one serves the others. */
+/** All gateways of a process share the compiled validators. */
 let checked: { readonly document: OpenApiDocument; readonly validators: Validators } | undefined;
 
 function checkedDocument(): NonNullable<typeof checked> {

@@ -1,4 +1,4 @@
-/** Instances: how a registration is stored, under which keys, and which ones a filter lets through. */
+/** The keys and stored documents of instances, and filters over them. */
 import { utf8, utf8TextOrUndefined } from '@muster/base';
 import {
   type Instance,
@@ -23,12 +23,12 @@ export function overrideKey({ ns, service, id }: InstanceId): Uint8Array {
   return instanceKey(ns, service, `${id}${OVERRIDE_SUFFIX}`);
 }
 
-/** Instances of one service, or of all of the namespace with `*`. */
+/** The key range of one service, or of the whole namespace if `service` is `*`. */
 export function serviceSpan(ns: string, service: string): Required<KeySpan> {
   return prefixSpan(utf8(servicesPrefix(ns, service === '*' ? undefined : service)));
 }
 
-/** What a put says of an instance, `before` giving the operator's part that stays. */
+/** Builds the document to store. It keeps the override and the registration time of `before`. */
 export function storedFromPut(
   name: InstanceId,
   put: InstancePut,
@@ -57,7 +57,7 @@ export function encodeStored(stored: StoredInstance): Uint8Array {
   return utf8(JSON.stringify(stored));
 }
 
-/** Service and id out of a key under the namespace's prefix; `undefined` for a key that is no instance's. */
+/** Returns `undefined` unless the key is that of an instance in `ns`. */
 export function instanceName(
   key: Uint8Array,
   ns: string,
@@ -70,7 +70,7 @@ export function instanceName(
   return { service: text.slice(prefix.length, slash), id: text.slice(slash + 1) };
 }
 
-/** The instance for which a key under the namespace's prefix holds an override; `undefined` for another key. */
+/** Returns `undefined` unless the key is that of an override in `ns`. */
 export function overrideName(
   key: Uint8Array,
   ns: string,
@@ -81,7 +81,6 @@ export function overrideName(
     : undefined;
 }
 
-/** `undefined` for a key that is no instance's. */
 export function instanceOf(kv: KeyValue, ns: string): Instance | undefined {
   const name = instanceName(kv.key, ns);
   return name && shownInstance(name, kv);
@@ -106,7 +105,7 @@ export function matchesFilter(instance: Instance, filter: InstanceFilter): boole
   return !metadata || Object.entries(metadata).every(([name, value]) => instance.metadata[name] === value);
 }
 
-/** Exact, or after `^` the same first part and none of the following ones lower. */
+/** Matches exactly, except that `^2.1` matches every version with major 2 from 2.1 on. */
 export function matchesVersion(version: string | undefined, wanted: string): boolean {
   if (version === undefined) return false;
   if (!wanted.startsWith('^')) return version === wanted;
@@ -120,7 +119,7 @@ export function matchesVersion(version: string | undefined, wanted: string): boo
   return true;
 }
 
-/** `2.1.3` of `v2.1.3-rc.1`; `undefined` when it does not begin with a number. */
+/** Parses `v2.1.3-rc.1` as `[2, 1, 3]`. */
 function numbersOf(version: string): number[] | undefined {
   const match = /^v?(\d{1,9}(?:\.\d{1,9}){0,3})/.exec(version);
   return match?.[1]?.split('.').map(Number);

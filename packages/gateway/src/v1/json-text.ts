@@ -1,15 +1,15 @@
 /**
- * JSON values as the text that somebody wrote. Parsed and written again they would be others: a number of twenty digits
- * loses some, 1e400 becomes null, of two members with one name the first is gone.
+ * Preserves JSON values as the client wrote them. Parsing and serializing would change them: a number of twenty digits
+ * loses precision, 1e400 becomes null, and duplicate members are dropped.
  */
 import { utf8TextOrUndefined } from '@muster/base';
 
-/** Stands for a text while an answer is written. Random, so that no value of a client passes for one. */
+/** A placeholder used during serialization. It is random, so that clients cannot forge it. */
 const MARK = `json ${crypto.randomUUID()} `;
 const MARKED = new RegExp(`"${MARK}(\\d+)"`, 'g');
 let texts: string[] = [];
 
-/** A part of an answer that is JSON text already; `writeJson` puts it there as it is. */
+/** JSON text that `writeJson` inserts verbatim. */
 export class JsonText {
   readonly #text: string;
 
@@ -33,27 +33,27 @@ export function writeJson(body: unknown): string {
     : written.replaceAll(MARKED, (_, index) => parts[Number(index)] as string);
 }
 
-/** The members of a request that are called `json`, as they were written. */
+/** Finds the source text of the members named `json` in a request body. */
 export class JsonMembers {
   readonly #body: Uint8Array;
   #found: ReadonlyMap<string, string> | undefined;
 
-  /** `body` is valid JSON. */
+  /** `body` must be valid JSON. */
   constructor(body: Uint8Array) {
     this.#body = body;
   }
 
-  /** The text at a JSON pointer, which there must be. */
+  /** The JSON pointer must lead to such a member. */
   at(pointer: string): string {
     this.#found ??= jsonMembers(utf8TextOrUndefined(this.#body) as string);
     return this.#found.get(pointer) as string;
   }
 }
 
-/** By their pointers; those within another one are a part of that. Of two with one name the last counts, as in parsing. */
+/** Maps pointers to the outermost `json` members. The last duplicate wins, as in `JSON.parse`. */
 function jsonMembers(text: string): ReadonlyMap<string, string> {
   const found = new Map<string, string>();
-  /** Of each object or array around: the member or the element that is being read. */
+  /** The current member name or index in each enclosing object or array. */
   const path: (string | number)[] = [];
   let at = 0;
   while (at < text.length) {
@@ -82,7 +82,7 @@ function jsonMembers(text: string): ReadonlyMap<string, string> {
   return found;
 }
 
-/** Behind the string that begins at `start`. */
+/** Returns the offset after the closing quote. */
 function stringEnd(text: string, start: number): number {
   for (let quote = text.indexOf('"', start + 1); ; quote = text.indexOf('"', quote + 1)) {
     let first = quote;

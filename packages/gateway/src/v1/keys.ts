@@ -1,32 +1,31 @@
-/** Which keys a request means. */
+/** Turns the parameters of a request into keys and key ranges. */
 import { EMPTY_BYTES, prefixEnd, utf8 } from '@muster/base';
 import { fromBase64, KvError } from '@muster/contract';
 
-/** etcd's range: no `rangeEnd` is the one key. */
+/** A range as etcd defines it. Without `rangeEnd` it is a single key. */
 export type KeySpan = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
 
 const ZERO = new Uint8Array([0]);
 
-/** Every key there is. */
 export const ALL_KEYS: Required<KeySpan> = { key: ZERO, rangeEnd: ZERO };
 
 export function prefixSpan(prefix: Uint8Array): Required<KeySpan> {
   return prefix.length === 0 ? ALL_KEYS : { key: prefix, rangeEnd: prefixEnd(prefix) };
 }
 
-/** From `start` on, up to `end` (not included) or to the end of the keyspace. */
+/** `end` is exclusive. Without it the span reaches to the end of the keyspace. */
 export function intervalSpan(start: Uint8Array, end: Uint8Array | undefined): Required<KeySpan> {
   return { key: start.length === 0 ? ZERO : start, rangeEnd: end ?? ZERO };
 }
 
-/** The bytes of a text out of JSON, or BAD_REQUEST for one with half a character: it would be stored as another. */
+/** Throws BAD_REQUEST for a lone surrogate, which UTF-8 encoding would silently replace. */
 export function textBytes(text: string, name: string): Uint8Array {
   if (text.isWellFormed()) return utf8(text);
   const detail = `${name} has half of a surrogate pair, which UTF-8 cannot hold; for other bytes there is base64`;
   throw new KvError('BAD_REQUEST', { detail });
 }
 
-/** The bytes of a base64 member that the schema has let through, or BAD_REQUEST. */
+/** The schema has checked the alphabet; this throws BAD_REQUEST for a wrong length. */
 export function base64Bytes(text: string, name: string): Uint8Array {
   const bytes = fromBase64(text);
   if (bytes === undefined)
@@ -45,7 +44,6 @@ type SpanQuery = {
   readonly endB64?: string;
 };
 
-/** The parameters that name keys. */
 export const SPAN_PARAMETERS = [
   'key',
   'keyB64',
@@ -57,21 +55,19 @@ export const SPAN_PARAMETERS = [
   'endB64',
 ] as const;
 
-/** The one key that the query names, if it names one. */
 export function keyOfQuery(query: Pick<SpanQuery, 'key' | 'keyB64'>): Uint8Array | undefined {
   if (query.key !== undefined && query.keyB64 !== undefined) throw oneOf('key, keyB64');
   if (query.key !== undefined) return utf8(query.key);
   return query.keyB64 === undefined ? undefined : base64Bytes(query.keyB64, 'keyB64');
 }
 
-/** The one key that the query must name. */
 export function requireQueryKey(query: Pick<SpanQuery, 'key' | 'keyB64'>): Uint8Array {
   const key = keyOfQuery(query);
   if (key === undefined) throw oneOf('key, keyB64 (or PUT /v1/kv/{key})');
   return key;
 }
 
-/** The span that the query selects; `undefined` when it says nothing. */
+/** Returns `undefined` if the query has neither a prefix nor an interval. */
 export function spanOfQuery(query: SpanQuery): Required<KeySpan> | undefined {
   const bytes = (
     text: string | undefined,
@@ -93,13 +89,11 @@ export function spanOfQuery(query: SpanQuery): Required<KeySpan> | undefined {
   return intervalSpan(start ?? EMPTY_BYTES, end);
 }
 
-/** The prefix that the query names; no bytes when it names none. */
 export function prefixOfQuery(query: SpanQuery): Uint8Array {
   if (query.prefix !== undefined) return utf8(query.prefix);
   return query.prefixB64 === undefined ? EMPTY_BYTES : base64Bytes(query.prefixB64, 'prefixB64');
 }
 
-/** A longer key than the limit cannot be meant. */
 export function requireKeySize(key: Uint8Array, limit: number): void {
   if (key.length === 0) throw new KvError('EMPTY_KEY');
   if (key.length > limit) {

@@ -1,4 +1,4 @@
-/** Answers that take more than an instant to put into words: that is done in parts, while their client takes them. */
+/** Serializes large responses in parts, as fast as the client reads them. */
 import { slicesOf, utf8 } from '@muster/base';
 import type { Context } from 'hono';
 import { cutAnswerIn } from '../middleware/open-requests.ts';
@@ -6,16 +6,16 @@ import { holderIn } from '../middleware/request-body.ts';
 import type { V1Context } from './context.ts';
 import { writeJson } from './json-text.ts';
 
-/** An answer made of no more than this is one text. */
+/** A response with at most this much data is serialized at once. */
 const SHORT_BYTES = 64 * 1024;
 const PART_CHARS = 64 * 1024;
 
-/** A value that is made when its turn comes to be written. */
+/** Defers `make` until the value is serialized. */
 export function later<T>(make: () => T): T {
   return { toJSON: make } as T;
 }
 
-/** The text of a body in parts. What is to be written at once stands in `later`, or is no object. */
+/** Serializes `body` lazily. Primitives and values wrapped in `later` are never split between parts. */
 export function* jsonParts(body: unknown): Generator<string, void> {
   let part = '';
   for (const text of texts(body)) {
@@ -41,7 +41,7 @@ function* texts(value: unknown): Generator<string, void> {
   yield isList ? ']' : '}';
 }
 
-/** Parts that are made once, by whoever reads that far first, for all who read them. */
+/** Lets several responses read the same parts. Each part is produced once, on first use. */
 export class SharedParts implements Iterable<string> {
   readonly #source: Iterator<string, void>;
   readonly #made: string[] = [];
@@ -62,7 +62,7 @@ export class SharedParts implements Iterable<string> {
   }
 }
 
-/** `heldBytes` is what the parts are made of: it counts for the client until he has taken all. */
+/** `heldBytes` is the size of the data behind `parts`. It is charged to the client until the response is read. */
 export function jsonOfParts(
   context: V1Context,
   hono: Context,
@@ -88,7 +88,7 @@ function streamOf(
   return new ReadableStream(
     {
       async pull(controller) {
-        // Not before: to a HEAD nobody reads it.
+        // The charge starts here, because the body of a HEAD response is never read or cancelled.
         share.hold(heldBytes);
         await slices.turn(holder);
         const next = texts.next();

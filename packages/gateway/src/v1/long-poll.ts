@@ -1,4 +1,4 @@
-/** Conditional GET that may be held until its answer changes. */
+/** Conditional GET, optionally as a long poll that waits for a change. */
 import { deferred, type Timer } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
@@ -7,10 +7,10 @@ import { type Cursor, foreignCursor, formatCursor, isOfStore } from './cursors.t
 import { type EtagList, matchesNone } from './etags.ts';
 import type { KeySpan } from './keys.ts';
 
-/** One look at the store: what the answer would be now. */
+/** The result of one read, from which a response can be built. */
 export type Look = {
   readonly header: ResponseHeader;
-  /** Absent when there is nothing (a missing key). */
+  /** Absent if the key does not exist. */
   readonly etag?: string;
   respond(): Response;
 };
@@ -19,18 +19,17 @@ type Conditional = {
   readonly span: KeySpan;
   readonly look: () => Promise<Look>;
   readonly ifNoneMatch: EtagList | undefined;
-  /** Milliseconds to hold the answer; absent is not at all. */
+  /** How long to wait for a change. If absent, the request is answered at once. */
   readonly waitMs?: number;
-  /** Hold until something changes, whatever there is now. */
+  /** Waits for the next change, whatever the current state is. */
   readonly fromNow?: boolean;
-  /** Hold until something changed after this cursor. */
+  /** Waits for a change after this cursor. */
   readonly since?: Cursor;
   readonly signal: () => AbortSignal | undefined;
-  /** With the caller's token. */
   readonly call: CallOptions;
 };
 
-/** Answers, at once or when the selection has changed, or with 304 when it has not in time. */
+/** Responds at once or when the selection changes, or with 304 if it does not change in time. */
 export async function answerConditional(context: V1Context, request: Conditional): Promise<Response> {
   const first = await request.look();
   const { since, ifNoneMatch, span, call } = request;
@@ -59,7 +58,7 @@ async function holdFrom(
 ): Promise<Response> {
   const release = context.takeStream(request.call);
   const waitMs = Math.min(request.waitMs ?? 0, context.limits.longPollSeconds * 1000);
-  // Held requests that began together must not all come back together.
+  // Jitter keeps long polls that started together from ending together.
   const deadline = context.clock.nowMs() + waitMs + context.prng.float() * (waitMs / 16);
   const change = new NextChange(context, request, revision + 1, deadline);
   try {
@@ -88,7 +87,7 @@ function notModified(context: V1Context, look: Look, waitedSeconds?: number): Re
   return new Response(null, { status: 304, headers });
 }
 
-/** A watch reduced to "something happened since you asked last". Holds one bit, however much happens. */
+/** Reduces a watch to one bit: whether anything has changed since the last call of `next`. */
 class NextChange {
   readonly #context: V1Context;
   readonly #handle: WatchHandle;
@@ -110,7 +109,7 @@ class NextChange {
     const take = (response: WatchResponse): boolean => {
       if (response.type === 'events') this.#note();
       if (response.type === 'canceled') this.#end(cancelReason(response.compactRevision, response.reason));
-      // Full after the first: the rest of history need not be read for one bit.
+      // One batch sets the bit, so the watch is paused instead of reading more history.
       return response.type !== 'events';
     };
     this.#handle = context.api.watch({ ...span, startRevision: from }, take, context.watchCall(call));
@@ -119,7 +118,7 @@ class NextChange {
     this.#signal?.addEventListener('abort', this.#onAbort);
   }
 
-  /** `changed` at least once after every change; `timeout` when the time is up or the client is gone. */
+  /** Yields `changed` at least once after every change, and `timeout` at the deadline or on disconnect. */
   async next(): Promise<'changed' | 'timeout'> {
     if (!this.#dirty && this.#ended === undefined) {
       const { promise, resolve } = deferred<void>();
@@ -160,7 +159,7 @@ const DENIED =
   'no role of this user has the right to all keys that this is about: expected one, granted by root';
 const REMEDY = 'go on at another member, or read what it has with consistency=serializable';
 
-/** Why a watch was canceled, as an error out of the table. */
+/** Converts the cancellation of a watch into an error. */
 export function cancelReason(compactRevision: number, reason: string): KvError {
   if (compactRevision > 0) {
     return new KvError('COMPACTED', {
@@ -172,7 +171,7 @@ export function cancelReason(compactRevision: number, reason: string): KvError {
   return known ? withRemedy(known) : new KvError('WATCH_CANCELED', { detail: reason });
 }
 
-/** What to do where there is no leader, or no right and nobody has said which. */
+/** Adds advice to NO_LEADER, and to a PERMISSION_DENIED that has no detail. */
 export function withRemedy(error: KvError): KvError {
   if (error.code === 'PERMISSION_DENIED' && error.detail === undefined)
     return new KvError('PERMISSION_DENIED', { detail: DENIED });

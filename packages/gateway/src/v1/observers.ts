@@ -1,10 +1,10 @@
-/** Who calls which service over the sockets of this gateway, and what they have seen of it. */
+/** Tracks which clients of this gateway call which service, and the revision that each has seen. */
 import { type Clock, Shares } from '@muster/base';
 import type { Observer, ObserverList } from '@muster/contract';
 
-/** A client whose connection broke may go on calling by what it knew. It is back within this, or has ended. */
+/** A disconnected client may keep calling from its stale view, so it stays listed this long while it reconnects. */
 const LOST_MS = 2_000;
-/** Observers that one gateway names in an answer. */
+/** One gateway's report names at most this many observers. */
 const NAMED_MAX = 100;
 
 /** A client on one socket. */
@@ -13,7 +13,7 @@ export type ObserverClient = Pick<Observer, 'client' | 'address'>;
 type Entry = {
   readonly service: string;
   readonly client: ObserverClient;
-  /** The revision up to which it has seen everything; `undefined` where it does not say. */
+  /** Returns the revision up to which the client has seen everything. HTTP streams do not report one. */
   seen: (() => number) | undefined;
 };
 
@@ -21,24 +21,20 @@ export type ObserverQuestion = {
   readonly ns: string;
   readonly service: string;
   readonly revision: number;
-  /** Whether it is to be said who they are, besides how many. */
+  /** Lists the observers as well as counting them. */
   readonly named: boolean;
 };
 
-/** What one gateway knows. */
 export type ObserverReport = Pick<ObserverList, 'seen' | 'waiting' | 'unknown' | 'observers'>;
 
-/**
- * One entry for each subscription that says `calls`, and nothing is written anywhere when somebody acknowledges: what he has
- * seen is asked of his subscription when somebody wants to know.
- */
+/** Holds one entry per subscription with `calls`. Acknowledgements cost nothing here: `report` polls for them. */
 export class Observers {
   readonly #clock: Clock;
   readonly #places: Shares;
   readonly #byService = new Map<string, Set<Entry>>();
-  /** In the order in which they are to be forgotten. */
+  /** Disconnected clients, oldest first. */
   #lost: { readonly entry: Entry; readonly atMs: number }[] = [];
-  /** Subscriptions that found no place. */
+  /** The number of subscriptions that did not fit into the table. */
   #left = 0;
 
   constructor(clock: Clock, countMax: number) {
@@ -46,7 +42,7 @@ export class Observers {
     this.#places = new Shares(countMax);
   }
 
-  /** `name` may be `*`. Call the result when it is over, with `true` where the client's connection broke. */
+  /** `name` may be `*`. Returns a function that removes the entry; pass `true` if the connection broke. */
   add(
     { ns, name }: { readonly ns: string; readonly name: string },
     client: ObserverClient,
@@ -103,7 +99,7 @@ export class Observers {
   }
 }
 
-/** First those who have not seen it. */
+/** Clients that have not seen the revision come first. */
 function namesOf(clients: ReadonlyMap<ObserverClient, number>, revision: number): Observer[] {
   const all = [...clients].map(([client, upTo]) => ({ ...client, revision: upTo, seen: upTo >= revision }));
   return [...all.filter(({ seen }) => !seen), ...all.filter(({ seen }) => seen)].slice(0, NAMED_MAX);

@@ -1,11 +1,8 @@
-/** What the gateways of the other members know of observers. */
+/** Collects reports on observers from the other members' gateways. */
 import { utf8, utf8Text } from '@muster/base';
 import type { ObserverQuestion, ObserverReport, Observers } from './observers.ts';
 
-/**
- * Puts a question to the gateways of all other members. One that does not answer in time, or knows no such question, answers
- * `undefined`.
- */
+/** Asks all other members. `answer` is `undefined` if a member times out or does not understand the question. */
 export type AskOthers = (
   question: Uint8Array,
 ) => Promise<readonly { readonly member: string; readonly answer: Uint8Array | undefined }[]>;
@@ -15,15 +12,15 @@ type Answers = readonly {
   readonly reports: readonly ObserverReport[] | undefined;
 }[];
 
-/** What members ask each other, by its name: later versions may ask something else. */
+/** Questions are keyed by kind, so that later versions can add others. */
 type Asked = { readonly observers?: readonly ObserverQuestion[] };
 
 type Message = { readonly questions: ObserverQuestion[]; readonly answers: Promise<Answers> };
 
-/** In one message: a member answers them one after another. */
+/** Bounds one message, because a member answers all its questions without yielding. */
 const QUESTIONS_MAX = 32;
 
-/** Asks all members one message at a time: questions that come while they are being asked go together in the next one. */
+/** Keeps one message in flight. Questions that arrive meanwhile are batched into the next. */
 export class OtherObservers {
   readonly #askOthers: AskOthers;
   #next: Message | undefined;
@@ -63,7 +60,7 @@ export class OtherObservers {
   }
 }
 
-/** What a member answers another one; `undefined` to a question that this version does not know. */
+/** Returns `undefined` for a kind of question that this version does not know. */
 export function answerMember(table: Observers, question: Uint8Array): Uint8Array | undefined {
   const { observers } = JSON.parse(utf8Text(question)) as Asked;
   return observers && utf8(JSON.stringify(observers.map((one) => table.report(one))));

@@ -1,4 +1,4 @@
-/** What operators have set of instances, under keys without a lease: it outlives the registrations that it is about. */
+/** Overrides are an operator's settings for an instance. Their keys have no lease and outlive the registration. */
 import { decodeOverride, type InstanceOverride, KvError } from '@muster/contract';
 import type { CallOptions, Compare, RequestOp, ResponseHeader } from '@muster/kv';
 import type { V1Context } from './context.ts';
@@ -14,18 +14,17 @@ import {
 import { scanAll } from './scan.ts';
 
 /**
- * Overrides of instances that are not registered, for each service: services whose ids are new at each start leave one
- * behind with every instance that was drained. The oldest go first.
+ * Overrides kept per service for unregistered instances. A service with new ids at each start leaves one behind for
+ * every drained instance.
  */
 const UNREGISTERED_MAX = 100;
 
 export type LastingOverride = {
   readonly override: InstanceOverride | undefined;
-  /** That it is still the one that was read. */
+  /** Compares that hold as long as the override is unchanged. */
   readonly unchanged: readonly Compare[];
 };
 
-/** What is set for an instance that is about to register. */
 export async function readOverride(
   { api }: V1Context,
   name: InstanceId,
@@ -39,7 +38,7 @@ export async function readOverride(
   };
   const kv = await read(call).catch(denied);
   if (kv === 'denied') {
-    // Whose right covers the instance's key alone is held to it all the same. A remote cluster refuses this as well.
+    // The override also binds a caller who cannot read it. A remote cluster denies this second read too.
     const own = await read({ ...call, internal: true }).catch(denied);
     return { override: own && own !== 'denied' ? decodeOverride(own.value) : undefined, unchanged: [] };
   }
@@ -50,14 +49,14 @@ export async function readOverride(
   };
 }
 
-/** Keeps an override beyond the registration, or forgets it when there is nothing in it. */
+/** Returns the operation that stores the override, or deletes it if it is empty. */
 export function keepOverride(name: InstanceId, override: InstanceOverride): RequestOp {
   const key = overrideKey(name);
   if (Object.keys(override).length === 0) return { type: 'deleteRange', deleteRange: { key } };
   return { type: 'put', put: { key, value: encodeOverride(override) } };
 }
 
-/** Takes back what is set for an instance that is not registered; `undefined` when there is nothing, or it is. */
+/** Deletes the override of an unregistered instance. Returns `undefined` if nothing was deleted. */
 export async function forgetOverride(
   { api }: V1Context,
   name: InstanceId,
@@ -76,7 +75,7 @@ export async function forgetOverride(
   return isDone ? header : undefined;
 }
 
-/** After a new one was set: forgets the oldest of instances that are gone when there are too many. */
+/** Deletes the oldest overrides of unregistered instances beyond `UNREGISTERED_MAX`. */
 export async function pruneOverrides(context: V1Context, of: InstanceId, call: CallOptions): Promise<void> {
   const { ns, service } = of;
   const { kvs } = await scanAll(context, { span: serviceSpan(ns, service), keysOnly: true }, call);

@@ -1,7 +1,7 @@
 /**
- * Leases that the gateway makes of its own accord, for `?ttl=` and for registrations. Each is of one key, and its id says
- * so: random bits, and a checksum of them and the key. So every gateway knows whose they are, and ends them when the key
- * has another, while a lease that a client granted stays that client's.
+ * Leases that the gateway grants implicitly, for `?ttl=` and for registrations. Each belongs to one key: its id is
+ * random bits plus a checksum of those bits and the key. Any gateway can thus recognize such a lease and revoke it when
+ * the key no longer uses it, without touching leases that clients granted.
  */
 import { crc32c, type Prng, utf8 } from '@muster/base';
 import { GrpcCode, idToHex, KvError } from '@muster/contract';
@@ -10,7 +10,7 @@ import type { V1Context } from './context.ts';
 
 const CHECK_BITS = 32n;
 
-/** The id of a new lease of this key: positive, as etcd's own are. */
+/** The id is positive, like those that etcd chooses. */
 export function ownLeaseId(prng: Prng, key: Uint8Array): bigint {
   return withCheck(BigInt(prng.int(1, 0x7fff_ffff)), key);
 }
@@ -25,12 +25,12 @@ function withCheck(random: bigint, key: Uint8Array): bigint {
 
 type OwnLeaseOptions = {
   readonly ttlSeconds: number;
-  /** The write cannot be refused for the state of the key: its lease may be renewed before. */
+  /** The write is unconditional, so the key's lease may be renewed before it. */
   readonly isSure: boolean;
   readonly call: CallOptions;
 };
 
-/** Writes a key under a lease of its own: the one that it has, renewed, where that is as long, else a new one. */
+/** Writes a key under its own lease. It renews the current lease if the TTL matches, and grants one otherwise. */
 export async function underOwnLease<T>(
   context: V1Context,
   key: Uint8Array,
@@ -43,7 +43,7 @@ export async function underOwnLease<T>(
     try {
       return { lease: kept, written: await write(kept) };
     } catch (error) {
-      // Somebody has replaced or deleted the key, and ended its lease.
+      // Another request replaced or deleted the key and revoked its lease.
       if (KvError.from(error).code !== 'LEASE_NOT_FOUND') throw error;
     }
   }
@@ -51,14 +51,14 @@ export async function underOwnLease<T>(
   try {
     return { lease: id, written: await write(id) };
   } catch (error) {
-    // What may have been written may have been written again since, under the same lease.
+    // If the write may have been applied, a later write may already rely on this lease.
     if (MAY_BE_DONE.has(KvError.from(error).row.grpc)) await revokeUnused(context, id, call);
     else await context.api.leaseRevoke({ id }, { ...call, internal: true }).catch(() => {});
     throw error;
   }
 }
 
-/** Codes of errors after which a write may have taken place. */
+/** After these errors the outcome of a write is unknown. */
 const MAY_BE_DONE: ReadonlySet<number> = new Set([
   GrpcCode.CANCELLED,
   GrpcCode.UNKNOWN,
@@ -78,15 +78,15 @@ async function keptLease(
     const renewed = await context.api.leaseKeepAlive({ id: former.lease }, call);
     return renewed.ttlSeconds === ttlSeconds ? former.lease : undefined;
   } catch (error) {
-    // Keys of others hang on it, too.
+    // Keys that the caller cannot write are attached to the lease too.
     if (KvError.from(error).code === 'PERMISSION_DENIED') return undefined;
     throw error;
   }
 }
 
 /**
- * What this member knows of a key's lease: an old one does no harm, for it is renewed or ended only where it may be. Who may
- * write the key need not be one who may read it.
+ * Reads a key's lease locally and with the gateway's rights, since the caller may have write permission only. A stale
+ * result is harmless, because the store checks each renewal and revocation.
  */
 export async function leaseNear(
   context: V1Context,
@@ -97,26 +97,23 @@ export async function leaseNear(
     const near = { key, keysOnly: true, serializable: true };
     return (await context.api.range(near, { ...call, internal: true })).kvs[0];
   } catch {
-    // A remote cluster knows of no calls that are the gateway's own. What else is wrong the write will say.
+    // A remote cluster ignores `internal` and may deny the read. The write reports any other failure.
     return undefined;
   }
 }
 
-/**
- * Ends a lease that a key had, unless something hangs on it. An etcd cannot look and end it in one step: there it runs
- * out by itself.
- */
+/** Revokes a lease unless keys are attached. etcd cannot do that atomically, so there the lease is left to expire. */
 export async function revokeUnused(context: V1Context, id: bigint, call: CallOptions): Promise<void> {
   try {
     await context.api.leaseRevokeUnused({ id }, { ...call, internal: true });
   } catch (error) {
-    // What was asked for is done.
+    // A failed cleanup must not fail the request.
     if (KvError.from(error).code === 'CONFLICT') return;
     context.log.debug({ err: error, lease: idToHex(id) }, 'unused lease not revoked');
   }
 }
 
-/** The lease that a key has just lost, where the gateway made it. */
+/** Revokes a key's previous lease if the gateway granted it. */
 export async function revokeFormer(
   context: V1Context,
   key: Uint8Array,

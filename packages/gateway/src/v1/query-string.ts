@@ -1,6 +1,6 @@
 import { KvError } from '@muster/contract';
 
-/** Percent-decodes text out of a URL; what is not valid there is refused, never guessed at. */
+/** Throws BAD_REQUEST for invalid escapes instead of guessing. */
 export function percentDecode(text: string, where: string): string {
   if (!text.includes('%')) return text;
   try {
@@ -15,7 +15,7 @@ export function percentDecode(text: string, where: string): string {
   }
 }
 
-/** Path and raw query of an absolute URL, neither of them decoded. */
+/** Splits an absolute URL without decoding it. */
 export function splitUrl(url: string): { readonly path: string; readonly query: string } {
   const start = url.indexOf('/', url.indexOf('://') + 3);
   const hash = url.indexOf('#', start);
@@ -25,7 +25,7 @@ export function splitUrl(url: string): { readonly path: string; readonly query: 
   return { path: url.slice(start, question), query: url.slice(question + 1, end) };
 }
 
-/** Names and values of a query, in order, decoded strictly; `+` is a space. */
+/** Returns names and values in order, strictly decoded. `+` is a space. */
 export function parseQuery(query: string): [string, string][] {
   const out: [string, string][] = [];
   for (const pair of query.split('&')) {

@@ -1,4 +1,4 @@
-/** Registration, heartbeat, override and deregistration, in terms of leases, puts and txns alone. */
+/** Implements registration, heartbeats, overrides and deregistration with leases and transactions. */
 import { equalBytes, utf8 } from '@muster/base';
 import {
   decodeStored,
@@ -36,14 +36,14 @@ export type Registered = {
   readonly created: boolean;
   readonly lease: bigint;
   readonly ttlSeconds: number;
-  /** Of the instance's key. */
+  /** The revision at which the instance's key last changed. */
   readonly modRevision: number;
 };
 
 type Held = { readonly lease: bigint; readonly ttlSeconds: number };
 type Current = { readonly header: ResponseHeader; readonly kv: KeyValue | undefined };
 
-/** A lease may last longer than was asked for by no more than this: servers have a least ttl. */
+/** An existing lease may exceed the requested TTL by this much, because servers enforce a minimum TTL. */
 const LONGER_SECONDS_MAX = 60;
 
 export class Registry {
@@ -53,7 +53,7 @@ export class Registry {
     this.#context = context;
   }
 
-  /** Registers, renews, or takes over. Sent twice it does the same as sent once. */
+  /** Creates, renews or takes over a registration. It is idempotent. */
   async register(name: InstanceId, put: InstancePut, call: CallOptions): Promise<Registered> {
     const ttlSeconds = this.#ttl(put.ttl);
     const wanted = put.leaseId === undefined ? undefined : (leaseIdFromHex(put.leaseId) as bigint);
@@ -70,7 +70,7 @@ export class Registry {
     try {
       for (let attempt = 0; attempt < this.#context.limits.casAttempts; attempt++) {
         const current = await this.#read(name, call);
-        // A registration that is there says itself what an operator has set.
+        // An existing registration already contains its override.
         const lasting = current.kv ? undefined : await readOverride(this.#context, name, call);
         const before = current.kv ? decodeStored(current.kv.value) : withOverride(lasting);
         const stored = storedFromPut(name, put, ttlSeconds, before, this.#context.clock.wallMs());
@@ -93,7 +93,7 @@ export class Registry {
           continue;
         }
         used = held;
-        // An owner that asks for another ttl has another lease since.
+        // The lease changes if the owner asks for another TTL or lease id.
         if (current.kv?.lease !== held.lease) {
           await revokeFormer(this.#context, instanceKey(name.ns, name.service, name.id), current.kv, call);
         }
@@ -101,16 +101,13 @@ export class Registry {
       }
       throw conflict();
     } finally {
-      // One of the caller's choice is the caller's to keep.
+      // A lease whose id the caller chose stays with the caller.
       if (granted && granted !== used && wanted === undefined)
         await revokeUnused(this.#context, granted.lease, call);
     }
   }
 
-  /**
-   * Renews the lease of a registration, and writes `health` and `load` where they changed. A caller that names its lease
-   * renews no other.
-   */
+  /** Renews the lease and stores changes to `health` and `load`. Throws CONFLICT if `leaseId` does not match. */
   async heartbeat(name: InstanceId, { leaseId, ...beat }: Heartbeat, call: CallOptions): Promise<Registered> {
     const own = leaseId === undefined ? undefined : leaseIdFromHex(leaseId);
     for (let attempt = 0; attempt < this.#context.limits.casAttempts; attempt++) {
@@ -132,7 +129,7 @@ export class Registry {
     throw conflict();
   }
 
-  /** Sets or takes away overrides; gives the key as it is then. */
+  /** Sets or clears fields of the override, and returns the updated key. */
   async patch(
     name: InstanceId,
     patch: InstancePatch,
@@ -168,7 +165,7 @@ export class Registry {
     throw conflict();
   }
 
-  /** Takes back all that an operator has set, whether or not the instance is registered. */
+  /** Clears the whole override, whether or not the instance is registered. */
   async restore(name: InstanceId, call: CallOptions): Promise<ResponseHeader> {
     const forgotten = await forgetOverride(this.#context, name, call);
     if (forgotten) return forgotten;
@@ -184,12 +181,12 @@ export class Registry {
     try {
       await pruneOverrides(this.#context, name, call);
     } catch (error) {
-      // What was asked for is done; the next one looks again.
+      // The request has succeeded, and the next new override prunes again.
       this.#context.log.debug({ err: error, service: name.service }, 'old overrides not forgotten');
     }
   }
 
-  /** Deletes the registration and revokes its lease when no other key hangs on it. */
+  /** Deletes the registration, and revokes its lease unless other keys are attached. */
   async deregister(name: InstanceId, lease: bigint | undefined, call: CallOptions): Promise<ResponseHeader> {
     const key = instanceKey(name.ns, name.service, name.id);
     const compare: Compare[] =
@@ -218,7 +215,7 @@ export class Registry {
     return result.header;
   }
 
-  /** Else the lease could not be ended. What hangs on it, too, is the instance's own, whoever takes that out. */
+  /** The mirror key would keep the lease in use. Sharing the lease proves that it belongs to the instance. */
   async #forgetMirror({ id }: InstanceId, kv: KeyValue, call: CallOptions): Promise<void> {
     const stored = decodeStored(kv.value);
     const endpoint = stored && etcdEndpoint(id, stored);
@@ -234,7 +231,7 @@ export class Registry {
     try {
       await this.#context.api.txn({ compare: [isOwn], success, failure: [] }, { ...call, internal: true });
     } catch (error) {
-      // What was asked for is done, and the lease will end this.
+      // The request has succeeded, and the key expires with its lease.
       this.#context.log.debug({ err: error, key: endpoint.key }, "key for etcd's resolver not deleted");
     }
   }
@@ -261,13 +258,13 @@ export class Registry {
     return { header, kv: kvs[0] };
   }
 
-  /** A heartbeat needs the lease id only, which hardly ever changes: what this member has will do when it is as expected. */
+  /** The lease id rarely changes, so a local read suffices unless the key is missing or has another lease. */
   async #readNear(name: InstanceId, lease: bigint | undefined, call: CallOptions): Promise<Current> {
     const near = await this.#read(name, call, true);
     return near.kv && (lease ?? near.kv.lease) === near.kv.lease ? near : this.#read(name, call);
   }
 
-  /** The registration's lease, renewed, when it may stay; else `undefined`. */
+  /** Renews and returns the current lease if the registration can keep it. */
   async #keptLease(
     kv: KeyValue | undefined,
     before: StoredInstance | undefined,
@@ -276,13 +273,13 @@ export class Registry {
     call: CallOptions,
   ): Promise<Held | undefined> {
     if (!kv || kv.lease === 0n || (wanted !== undefined && wanted !== kv.lease)) return undefined;
-    // The length of a lease cannot be changed: another ttl is another lease, unless the caller insists on this one.
+    // A lease's TTL is fixed, so a new TTL needs a new lease, unless the caller names this one.
     if (before?.ttl !== ttlSeconds && wanted === undefined) return undefined;
     const renewed = await this.#context.api.leaseKeepAlive({ id: kv.lease }, call);
     return renewed.ttlSeconds > 0 ? { lease: kv.lease, ttlSeconds: renewed.ttlSeconds } : undefined;
   }
 
-  /** A lease of the caller's choice that is there already is one whose answer was lost: it is renewed. */
+  /** If the caller's chosen lease exists already, this is taken for a retry and the lease is renewed. */
   async #grant(
     { ns, service, id: instance }: InstanceId,
     wanted: bigint | undefined,
@@ -298,15 +295,15 @@ export class Registry {
     } catch (error) {
       if (wanted === undefined || KvError.from(error).code !== 'LEASE_EXISTS') throw error;
       const renewed = await api.leaseKeepAlive({ id: wanted }, call);
-      // Somebody else's, who has guessed the id: the registration would stay when its owner is long gone.
-      // Without a ttl in the request, the lease's own is the one that its caller wants.
+      // A much longer lease may come from somebody who guessed the id, and would keep a dead instance registered. If
+      // the request names no TTL, the caller accepts that of the lease.
       if (ttlNamed && renewed.ttlSeconds > ttlSeconds + LONGER_SECONDS_MAX) {
         const detail =
           `body /leaseId: lease ${idToHex(wanted)} is there and lasts ${renewed.ttlSeconds} s, not ${ttlSeconds} s: ` +
           'another id expected, or none';
         throw new KvError('LEASE_EXISTS', { detail });
       }
-      // Gone in between: the put says so, and the next attempt grants it.
+      // If the lease has just expired, the put fails and the next attempt grants it.
       return { lease: wanted, ttlSeconds: renewed.ttlSeconds || ttlSeconds };
     }
   }

@@ -32,7 +32,7 @@ type BodyOf<Op extends OperationId> = OpenApiOperations[Op] extends {
 export class V1Request<Op extends OperationId> {
   readonly hono: Context;
   readonly query: QueryOf<Op>;
-  /** Path and query as they came, not decoded. */
+  /** The raw path and query. */
   readonly url: { readonly path: string; readonly query: string };
   readonly call: CallOptions;
   readonly #context: V1Context;
@@ -60,7 +60,7 @@ export class V1Request<Op extends OperationId> {
     this.call = this.#caller === undefined ? asked : { ...asked, caller: this.#caller };
   }
 
-  /** What was read for it is in its answer now, or is not needed. */
+  /** Releases the budget held for the request's reads. Called when the handler is done. */
   over(): void {
     this.#caller?.hold(0);
   }
@@ -69,12 +69,11 @@ export class V1Request<Op extends OperationId> {
     return this.hono.req.header(name);
   }
 
-  /** A path parameter that the document's pattern has let through. */
+  /** Returns a validated path parameter. */
   path(name: string): string {
     return this.hono.req.param(name) as string;
   }
 
-  /** What follows `/v1/kv/`, decoded. */
   keyInPath(): string {
     return percentDecode(this.url.path.slice('/v1/kv/'.length), 'path key');
   }
@@ -87,14 +86,13 @@ export class V1Request<Op extends OperationId> {
     return this.#validator.jsonBody(await this.bytes(), this.header('content-type')) as BodyOf<Op>;
   }
 
-  /** The body, and those of its members that are to be kept as they were written. */
+  /** Returns the parsed body and the source text of its `json` members. */
   async jsonWithTexts(): Promise<{ readonly body: BodyOf<Op>; readonly texts: JsonMembers }> {
     const bytes = await this.bytes();
     const body = this.#validator.jsonBody(bytes, this.header('content-type')) as BodyOf<Op>;
     return { body, texts: new JsonMembers(bytes) };
   }
 
-  /** The JSON body of an operation that can do without one. */
   async optionalJson(): Promise<BodyOf<Op> | undefined> {
     return this.json();
   }
@@ -145,7 +143,7 @@ export class V1Router {
     return this;
   }
 
-  /** Answers what no operation does: 405 with `Allow` on the document's paths, else 404. Call it last. */
+  /** Adds the fallbacks: 405 with `Allow` on the document's paths, and 404 elsewhere. Call it last. */
   closeWith(prefix: string): void {
     for (const path of this.#paths) {
       const allow = this.#document.methodsOf(path);
@@ -169,7 +167,7 @@ export class V1Router {
     );
   }
 
-  /** The store judges too, as it may be replaced meanwhile; an etcd does not know the question. */
+  /** etcd knows no epochs, so the gateway checks. A Muster store checks again, in case it is replaced meanwhile. */
   async #requireEpoch(asked: string): Promise<void> {
     const epoch = await this.#context.epoch();
     if (asked === epoch) return;
@@ -178,7 +176,7 @@ export class V1Router {
 
   #failed(c: Context, thrown: unknown): Response {
     const error = withRemedy(KvError.from(thrown));
-    // What was known of the store may be out of date: the next request asks it.
+    // The cached epoch may be stale, so the next request fetches it.
     if (error.code === 'FOREIGN_EPOCH') this.#context.forgetEpoch();
     if (error.isFault) {
       this.#context.log.warn(
@@ -203,7 +201,7 @@ function callerIn(c: Context, { budget }: V1Context): HttpCaller | undefined {
   return caller;
 }
 
-/** `/v1/leases/{id}` as hono writes it. The key of a path may hold slashes, so it is the rest of the path. */
+/** Converts an OpenAPI path to hono's syntax. `{key}` becomes a wildcard, because keys may contain slashes. */
 export function honoPath(path: string): string {
   return path.replace('{key}', '*').replaceAll(/\{([a-z]+)\}/gi, ':$1');
 }

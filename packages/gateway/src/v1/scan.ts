@@ -7,36 +7,36 @@ import type { KeySpan } from './keys.ts';
 
 type ScanOptions = {
   readonly span: KeySpan;
-  /** 0 or absent pins the revision that the first slice shows. */
+  /** If 0 or absent, the scan stays at the revision of its first slice. */
   readonly revision?: number;
   readonly keysOnly?: boolean;
   readonly serializable?: boolean;
   readonly descending?: boolean;
   readonly minModRevision?: number;
-  /** At most this many entries in all. */
+  /** Limits the entries of all slices together. */
   readonly limit?: number;
-  /** The first slice says how many keys there are: looking at all of them takes longer than the slice. */
+  /** Counts the span's keys with the first slice, which costs more than reading the slice. */
   readonly counted?: boolean;
 };
 
 type Slice = {
   readonly header: ResponseHeader;
-  /** What all slices show. */
+  /** This is the same in all slices. */
   readonly revision: number;
   readonly kvs: readonly KeyValue[];
   readonly more: boolean;
-  /** Keys in the span, for the first slice of a scan that is `counted`. */
+  /** The number of keys in the span. Valid only in the first slice of a `counted` scan. */
   readonly count: number;
 };
 
 const ZERO = new Uint8Array([0]);
 
-/** The least key above `key`. */
+/** Returns the smallest key greater than `key`. */
 export function keyAfter(key: Uint8Array): Uint8Array {
   return concatBytes(key, ZERO);
 }
 
-/** Slices in order, at least one. Their sizes follow from how large the entries turn out to be. */
+/** Yields at least one slice. The number of keys per slice adapts to the size of the entries read so far. */
 export async function* scan(
   api: EtcdApi,
   options: ScanOptions,
@@ -84,10 +84,10 @@ type Seen = { readonly header: ResponseHeader; readonly revision: number };
 
 type Scanner = { readonly api: EtcdApi; readonly limits: GatewayLimits; readonly clock: Clock };
 
-/** Others have their turn after so many bytes were looked at. */
+/** A scan yields to other work after this many bytes. */
 const LOOKED_BYTES = 256 * 1024;
 
-/** Shows every entry of a span to `see`, for an answer that needs them all; more than the limit is refused. */
+/** Calls `see` for every entry of a span. Throws UNPROCESSABLE beyond `scanItemsTotal` keys. */
 export async function scanEach(
   { api, limits, clock }: Scanner,
   options: ScanOptions,
@@ -118,7 +118,6 @@ export async function scanEach(
   return { header, revision };
 }
 
-/** All of a span at once. */
 export async function scanAll(
   scanner: Scanner,
   options: ScanOptions,

@@ -4,8 +4,8 @@ import { KvError } from '@muster/contract';
 type Run = { next: Promise<unknown> | undefined; readonly over: Promise<void> };
 
 /**
- * One read for all who ask for the same at the same time. Who comes while one is under way gets the one after it, which
- * begins later than his question: what he is told is no older than that.
+ * Merges identical concurrent reads. A caller that arrives during a read shares the next one, so its result is never
+ * older than its request.
  */
 export class SharedReads {
   readonly #clock: Clock;
@@ -16,8 +16,8 @@ export class SharedReads {
   }
 
   /**
-   * `name` stands for everything that the result depends on, rights included. `read` may serve others who are willing to
-   * wait for longer than `timeoutMs`; this caller gets DEADLINE then.
+   * `name` must cover everything that the result depends on, including credentials. Rejects with DEADLINE after
+   * `timeoutMs`, while the read continues for the other callers.
    */
   get<T>(name: string, timeoutMs: number, read: () => Promise<T>): Promise<T> {
     const run = this.#runs.get(name);

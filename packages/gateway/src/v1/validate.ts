@@ -1,4 +1,4 @@
-/** Requests checked against the OpenAPI document, by validators compiled once, when first needed. */
+/** Validates requests against the OpenAPI document. */
 import { utf8TextOrUndefined } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { Ajv2020, type ErrorObject, type ValidateFunction } from 'ajv/dist/2020.js';
@@ -7,21 +7,20 @@ import type { JsonSchema, OpenApiDocument, Operation, Parameter } from './docume
 import { JSON_DEPTH_MAX } from './entries.ts';
 import { parseQuery } from './query-string.ts';
 
-/** One thing that was wrong. `pointer` is a JSON pointer into the query, the body and so on. */
+/** `pointer` is a JSON pointer into the part of the request that `in` names. */
 type Violation = {
   readonly in: 'path' | 'query' | 'header' | 'body';
   readonly pointer: string;
   readonly expected: string;
 };
 
-/** What is wrong with a value; empty when nothing is. */
+/** Returns an empty list for a valid value. */
 type Check = (value: unknown) => readonly ErrorObject[];
 type Coerce = 'integer' | 'number' | 'boolean' | 'array' | 'string';
 type CheckedParameter = { readonly name: string; readonly coerce: Coerce; readonly check: Check };
 
 type QueryValues = Readonly<Record<string, unknown>>;
 
-/** Checks the requests of one operation. */
 export class OperationValidator {
   readonly operation: Operation;
   readonly #query: ReadonlyMap<string, CheckedParameter>;
@@ -51,7 +50,7 @@ export class OperationValidator {
     );
   }
 
-  /** The query's values with their types, or BAD_REQUEST with everything that was wrong. */
+  /** Returns the typed values, or throws BAD_REQUEST with all violations. */
   query(raw: string): QueryValues {
     const values: Record<string, unknown> = Object.create(null);
     if (raw === '') return values;
@@ -95,7 +94,7 @@ export class OperationValidator {
     refuse(wrong);
   }
 
-  /** A JSON body, parsed and checked; `undefined` when there is none and none is required. */
+  /** Parses and validates a body. Returns `undefined` if an optional body is absent. */
   jsonBody(bytes: Uint8Array, contentType: string | undefined): unknown {
     if (bytes.length === 0 && !this.operation.bodyRequired) return undefined;
     const type = mediaType(contentType);
@@ -132,15 +131,12 @@ export class OperationValidator {
   }
 }
 
-/** By operation id. */
+/** Keyed by operation id. */
 export type Validators = ReadonlyMap<string, OperationValidator>;
 
-/**
- * The validators of every operation of the document. Schemas are compiled when they are first needed:
- * all of them at once would be a good part of a member's start.
- */
+/** Each schema is compiled on first use, because compiling them all would slow down startup. */
 export function makeValidators(document: OpenApiDocument): Validators {
-  // That the document itself is one is tested, not looked at in each start.
+  // A test validates the document itself, so startup need not.
   const ajv = new Ajv2020({
     strict: false,
     strictNumbers: true,
@@ -166,12 +162,11 @@ export function makeValidators(document: OpenApiDocument): Validators {
 
 const NO_ERRORS: readonly ErrorObject[] = [];
 
-/** References within the document, seen from outside of it. */
+/** Rewrites `$ref`s so that they resolve from outside the document. */
 function absolute(schema: JsonSchema): JsonSchema {
   return JSON.parse(JSON.stringify(schema).replaceAll('"$ref":"#/', '"$ref":"gateway#/')) as JsonSchema;
 }
 
-/** JSON out of UTF-8 bytes, or BAD_REQUEST. */
 export function parseJson(bytes: Uint8Array): unknown {
   const text = utf8TextOrUndefined(bytes);
   if (text === undefined) throw new KvError('BAD_REQUEST', { detail: 'the body is not valid UTF-8' });
@@ -183,7 +178,6 @@ export function parseJson(bytes: Uint8Array): unknown {
   }
 }
 
-/** The type in a Content-Type header, without its parameters, in lower case. */
 export function mediaType(contentType: string | undefined): string {
   return (contentType ?? '').split(';', 1)[0]?.trim().toLowerCase() ?? '';
 }
@@ -193,7 +187,7 @@ function coercion(schema: { readonly [name: string]: unknown }): Coerce {
   return type === 'integer' || type === 'number' || type === 'boolean' || type === 'array' ? type : 'string';
 }
 
-/** What does not look like its type stays text, which the schema then refuses. */
+/** A value that does not parse stays a string, which the schema then refuses. */
 function coerce({ coerce: to, name }: CheckedParameter, text: string): unknown {
   if (to === 'integer') return /^-?[0-9]{1,15}$/.test(text) ? Number(text) : text;
   if (to === 'number') return /^-?[0-9]{1,15}(\.[0-9]{1,15})?$/.test(text) ? Number(text) : text;
@@ -201,7 +195,7 @@ function coerce({ coerce: to, name }: CheckedParameter, text: string): unknown {
     if (text === '' || text === '1' || text === 'true') return true;
     return text === '0' || text === 'false' ? false : text;
   }
-  // A form-decoded `+` of base64 comes as a space.
+  // Query decoding has turned base64's `+` into a space.
   return name.endsWith('B64') ? text.replaceAll(' ', '+') : text;
 }
 
@@ -218,7 +212,7 @@ function collect(
     into.push({ in: where, pointer: pointer + error.instancePath, expected: expected(error, errors) });
 }
 
-/** What should have been there, in words. */
+/** Describes what the schema expected, for the error message. */
 function expected(error: ErrorObject, all: readonly ErrorObject[]): string {
   const params = error.params as Record<string, unknown>;
   switch (error.keyword) {

@@ -1,4 +1,4 @@
-/** Calls that need only the right to write, though the gateway looks at what is there to answer them. */
+/** Lets clients with write permission only use operations for which the gateway has to read. */
 import { EMPTY_BYTES } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
@@ -6,14 +6,14 @@ import type { V1Context } from './context.ts';
 
 type Written = {
   readonly keys: readonly Uint8Array[];
-  /** That the caller names. Default: the one on which the first key hangs. */
+  /** The lease that the caller names. It defaults to the first key's lease. */
   readonly lease?: bigint | undefined;
 };
 
 /**
- * Runs something that answers nothing of what it reads: with the caller's rights, and where these do not reach, with the
- * gateway's own once it is certain that the caller may write all the keys, and those that hang on their lease. A remote
- * cluster knows of no calls that are the gateway's own, and refuses.
+ * Calls `run` with the caller's rights. If that is denied but the caller may write `keys` and all keys on the lease,
+ * calls it again with the gateway's rights, so `run` must not reveal what it reads. A remote cluster ignores `internal`
+ * and denies the second call too.
  */
 export async function withWriteRight<T>(
   context: V1Context,
@@ -36,7 +36,7 @@ export async function withWriteRight<T>(
   return run(own);
 }
 
-/** Rights are judged for both branches of a transaction, also for the one that does not run. */
+/** Writes nothing: the store checks permissions even for the branch of a transaction that does not run. */
 async function requireWrite(
   { api }: V1Context,
   keys: readonly Uint8Array[],

@@ -27,7 +27,7 @@ type SocketServerDeps = {
   readonly log: { debug(fields: object, message: string): void };
 };
 
-/** Upgrades: who may open a socket, how many there may be, and which handler a path belongs to. */
+/** Handles WebSocket upgrades: checks origin and limits, then passes the socket to its path's handler. */
 export class SocketServer {
   readonly #deps: SocketServerDeps;
   readonly #routes: ReadonlyMap<string, SocketRoute>;
@@ -55,7 +55,7 @@ export class SocketServer {
   }
 
   upgrade(req: IncomingMessage, socket: Duplex, head: Buffer): void {
-    // A client that is gone before its answer is no fault.
+    // A client may disconnect before the handshake completes.
     socket.on('error', () => socket.destroy());
     const etcdPath = this.#deps.etcdJson ? etcdSocketPath(req.url ?? '') : undefined;
     const route = this.#routes.get(pathOf(req));
@@ -72,7 +72,7 @@ export class SocketServer {
     }
   }
 
-  /** No more sockets; those of etcd's paths end with their streams, the others by their own handler. */
+  /** Refuses new sockets. Open ones are closed by their handlers. */
   drain(): void {
     this.#draining = true;
   }
@@ -88,7 +88,7 @@ export class SocketServer {
       pages.report(foreign, req.headers, req.socket);
       return { status: `${foreign.status} ${STATUS_CODES[foreign.status]}`, text: foreign.text };
     }
-    // On etcd's paths a socket is a call.
+    // An upgrade counts as a request, because on etcd's paths each socket is one call.
     if (rate?.take({ address: req.socket.remoteAddress, token: undefined }, pathOf(req)).ok === false) {
       return { status: '429 Too Many Requests', text: 'too many requests\n' };
     }
@@ -130,7 +130,7 @@ export class SocketServer {
   }
 }
 
-/** A message that has come in part is held by the library, which says nothing of it: its bytes are counted on their way. */
+/** `ws` buffers incomplete messages without reporting their size, so this counts the bytes as they arrive. */
 function countMessages(ws: WebSocket, req: IncomingMessage, maxBytes: number, budget: ByteBudget): void {
   const share = budget.share(holderOf(req), () => ws.terminate());
   let come = 0;
@@ -139,7 +139,7 @@ function countMessages(ws: WebSocket, req: IncomingMessage, maxBytes: number, bu
     share.hold(0);
   };
   req.socket.on('data', (chunk: Buffer) => {
-    // Pongs count too, and no message may be longer.
+    // Pongs are counted too, so the total is capped at the maximum size of a message.
     come = Math.min(come + chunk.length, maxBytes);
     if (come > SHORT_BYTES) share.hold(come);
   });
@@ -147,15 +147,15 @@ function countMessages(ws: WebSocket, req: IncomingMessage, maxBytes: number, bu
   ws.on('close', settle);
 }
 
-/** Messages up to this length are not counted in part. */
+/** Incomplete messages up to this size are not charged. */
 const SHORT_BYTES = 4096;
 
-/** Checks and metrics, which have no sockets. */
+/** These paths are never upgraded. */
 const PLAIN = /^\/(?:health|livez|readyz|version|metrics)\b/;
 
 /**
- * For node's `shouldUpgradeCallback`. Other offers are passed over, as HTTP wants it: Java's client offers HTTP/2 with
- * its first request, and a proxy may be told to offer a WebSocket with each.
+ * Implements Node's `shouldUpgradeCallback`. Other upgrade offers are ignored, as HTTP allows: Java's client offers
+ * HTTP/2 with its first request, and a proxy may be configured to offer a WebSocket with every request.
  */
 export function asksForSocket(req: IncomingMessage): boolean {
   return /\bwebsocket\b/i.test(req.headers.upgrade ?? '') && !PLAIN.test(req.url ?? '');
@@ -182,7 +182,6 @@ function pathOf(req: IncomingMessage): string {
 
 type Refusal = { readonly status: string; readonly text: string };
 
-/** Retry-After is for the reasons that pass. */
 function refuse(socket: Duplex, { status, text }: Refusal): void {
   const retry = /^(?:429|503)/.test(status) ? 'Retry-After: 1\r\n' : '';
   socket.end(

@@ -1,4 +1,3 @@
-/** `/v1/auth`. */
 import type { LoginResult } from '@muster/contract';
 import { sourceOf } from '../../middleware/source.ts';
 import type { V1Context } from '../context.ts';

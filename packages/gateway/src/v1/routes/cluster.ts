@@ -10,8 +10,7 @@ export async function listMembers(
   cluster: ClusterWatch,
   request: V1Request<'listMembers'>,
 ): Promise<Response> {
-  // The state is looked at once for everybody. It says more than etcd's list, which members give to whoever asks: whether
-  // this caller is anybody is asked here.
+  // The state is cached for all callers, so this call checks the login. Listing members may not require one.
   await context.api.status(context.aloneCall(request.call));
   return json(await cluster.state(request.call), 200, new Headers({ 'cache-control': 'no-store' }));
 }

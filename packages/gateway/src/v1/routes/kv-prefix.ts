@@ -103,7 +103,6 @@ function checkCombination(query: ListRequest['query']): void {
   requireValues(query.encoding, query.keysOnly !== true, 'one of encoding and keysOnly');
 }
 
-/** What a page is made of, before it is an answer. */
 type Page = {
   readonly header: ResponseHeader;
   readonly revision: number;
@@ -111,7 +110,7 @@ type Page = {
   readonly count: number;
   readonly more: boolean;
   readonly prefixes?: readonly string[];
-  /** Where the next page starts, or below which it ends when descending. */
+  /** The start of the next page or, in descending order, its exclusive end. */
   readonly next?: Uint8Array;
 };
 
@@ -131,7 +130,7 @@ async function look(
   const etag = new SelectionEtag();
   for (const kv of page.kvs) etag.add(kv.key, kv.modRevision);
   for (const prefix of page.prefixes ?? []) etag.add(utf8(prefix), 0);
-  // They are in the body, too: a page stays as it is where more comes behind it, and has a next one then.
+  // `more` and `count` are part of the body, and can change while the page's keys stay the same.
   etag.add(utf8(page.more ? 'more' : 'count'), page.count);
   const tag = etag.text(context.epochOf(page.header));
   const next =
@@ -176,7 +175,7 @@ function nextUrl(request: ListRequest, cursor: string): string {
 
 type How = { readonly serializable: boolean; readonly call: CallOptions };
 
-/** Another store may have the cursor's revision as well, or have compacted it: what is wrong then is the store. */
+/** A cursor from another store is reported as FOREIGN_EPOCH, whether or not its revision is readable here. */
 async function readNextPage(
   context: V1Context,
   request: ListRequest,
@@ -275,7 +274,7 @@ async function readPlain(
   throw new KvError('INTERNAL', { detail: 'a scan ended without a slice' });
 }
 
-/** A listing by delimiter jumps over each group once its first key is seen: cost goes with what is answered. */
+/** Skips the rest of each group after its first key, so the cost depends on the size of the response. */
 async function readGrouped(
   context: V1Context,
   query: ListRequest['query'],

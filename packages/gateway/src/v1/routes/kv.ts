@@ -20,14 +20,13 @@ type KeyRequest = V1Request<'getKey'> | V1Request<'listKeys'>;
 type PutKeyRequest = V1Request<'putKey'> | V1Request<'putKeyByQuery'>;
 type DeleteKeyRequest = V1Request<'deleteKey'> | V1Request<'deleteKeys'>;
 
-/** The key in the path, of a size that the store can take. */
 export function pathKey(context: V1Context, request: { keyInPath(): string }): Uint8Array {
   const key = utf8(request.keyInPath());
   requireKeySize(key, context.limits.keyBytes);
   return key;
 }
 
-/** What a write shows values with. */
+/** The parameter that makes a write return values. */
 export const PREV = 'prev=true';
 const KEY_PARAMETERS = ['key', 'keyB64', 'at', 'consistency', 'encoding', 'wait', 'since'];
 
@@ -88,14 +87,14 @@ export async function putKey(context: V1Context, request: PutKeyRequest, key: Ui
 
 type PutDone =
   | { readonly header: ResponseHeader; readonly prev: KeyValue | undefined; readonly hidden?: false }
-  /** The caller may write the key and not read it: what was there is not known, but for its lease. */
+  /** The caller may write the key but not read it, so only the previous lease is known. */
   | {
       readonly header: ResponseHeader;
       readonly former: { readonly lease: bigint } | undefined;
       readonly hidden: true;
     };
 
-/** Writes whatever is there, and finds out what that was if the caller may know; `isAsked` makes that a condition. */
+/** Writes unconditionally. Returns the previous entry if the caller may read it; `isAsked` requires that right. */
 async function putOver(
   context: V1Context,
   put: PutRequest,
@@ -142,7 +141,7 @@ export async function deleteKey(
   );
 }
 
-/** The headers of every answer that shows the store. */
+/** The headers that tell a client which store and revision a response reflects. */
 export function storeHeaders(
   context: V1Context,
   header: ResponseHeader,
@@ -181,7 +180,7 @@ function keyResponse(
   return new Response(kv.value as Uint8Array<ArrayBuffer>, { headers });
 }
 
-/** A key as it is after a write. Who may not read it is not told since when it is there. */
+/** A caller without read permission does not learn `createRevision` and `version`. */
 type State = Pick<KeyValue, 'modRevision' | 'lease'> & Partial<Pick<KeyValue, 'createRevision' | 'version'>>;
 
 function keyHeaders(context: V1Context, header: ResponseHeader, kv: State): Headers {
@@ -222,7 +221,7 @@ function putResponse(
   return json(body, isNew ? 201 : 200, headers);
 }
 
-/** `Accept` that asks for the entry rather than the bytes. A browser's `text/html, …` gets the bytes. */
+/** Only the first media type counts, so a browser's `text/html, …` gets the raw value. */
 function wantsJson(accept: string | undefined): boolean {
   const first = (accept ?? '').split(',', 1)[0]?.split(';', 1)[0]?.trim().toLowerCase();
   return first === 'application/json';
@@ -231,7 +230,7 @@ function wantsJson(accept: string | undefined): boolean {
 type Written = { readonly header: ResponseHeader; readonly response: ResponseOp };
 type ResponseOp = Awaited<ReturnType<V1Context['api']['txn']>>['responses'][number];
 
-/** Does `op` when every compare holds, else PRECONDITION_FAILED with the key's present revision. */
+/** Runs `op` if all compares hold. Otherwise throws PRECONDITION_FAILED with the key's current revision. */
 async function writeIf(
   context: V1Context,
   key: Uint8Array,
@@ -256,11 +255,11 @@ async function writeIf(
 
 type Conditions = {
   readonly compare: readonly Compare[];
-  /** How the write has to be sent: only to the store whose revisions these are. */
+  /** Options that bind the write to the store that issued the ETags. */
   readonly call: CallOptions;
 };
 
-/** What If-Match and If-None-Match ask of the key, as compares of a txn. */
+/** Translates If-Match and If-None-Match into the compares of a transaction. */
 async function conditionsOf(
   context: V1Context,
   request: { header(name: string): string | undefined; readonly call: CallOptions },
@@ -295,7 +294,7 @@ async function conditionsOf(
   return { compare, call };
 }
 
-/** A compare names one revision: of several that would do, the key's present one. */
+/** A compare takes one revision. If several are acceptable, this picks the key's current one. */
 async function oneOfRevisions(
   context: V1Context,
   key: Uint8Array,
@@ -341,7 +340,7 @@ function missing(context: V1Context, request: KeyRequest, header: ResponseHeader
   return problemResponse(notFound(revisionOf(header)), about, headers);
 }
 
-/** The lease that a put asks for: an existing one, one of its own, or none. */
+/** A put names an existing lease, a TTL for a lease of its own, or no lease (0). */
 function leaseOf(query: {
   readonly lease?: string;
   readonly ttl?: string;

@@ -1,4 +1,4 @@
-/** `/v1/leases`. A dead lease is 410, never a number to be read as something else. */
+/** `/v1/leases`. An expired lease is reported as 410, where etcd answers with a TTL of 0 or -1. */
 import { idToHex, KvError, leaseIdFromHex, parseSeconds } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
 import type { V1Context } from '../context.ts';

@@ -1,4 +1,4 @@
-/** Who calls a service, and whether they have seen its newest change: `/v1/services/{name}/observers`. */
+/** `/v1/services/{name}/observers` lists a service's callers and whether they have seen its latest change. */
 import { deferred, type Holder, Shares, slicesOf } from '@muster/base';
 import { KvError, type ObserverList } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
@@ -16,18 +16,18 @@ type ObserversRequest = V1Request<'listObservers'>;
 /** `isSilent`: a member has not answered. */
 type Found = Omit<ObserverList, 'service' | 'revision'> & { readonly isSilent: boolean };
 
-/** Between two looks while an answer is held: most have acknowledged within milliseconds. */
+/** The polling backoff starts low, because most clients acknowledge within milliseconds. */
 const LOOK_AGAIN_MS = { first: 5, most: 1_000 };
-/** Looks that a member which does not answer gets where all others have seen it: it may be busy. */
+/** Once all known clients have seen the change, a silent member is asked this many times: it may be busy. */
 const SILENT_CHANCES = 2;
-/** Answers that are held at a time: each costs a look again and again. */
+/** Bounds waiting requests, because each of them polls. */
 const HELD_MAX = 1_000;
 const NOBODY_TO_ASK = 'the clients of other gateways, and of the cluster itself';
 
 export class ObserversRoute {
   readonly #context: V1Context;
   readonly #table: Observers;
-  /** `undefined` where nobody knows who else serves the cluster. */
+  /** Absent in a standalone gateway. */
   readonly #others: OtherObservers | undefined;
   readonly #held = new Shares(HELD_MAX);
 
@@ -47,14 +47,14 @@ export class ObserversRoute {
     let { header } = first;
     if (waitMs > 0) {
       await this.#hold({ ns, service, revision, named: false }, holder, waitMs, request);
-      // Whoever lost the right meanwhile is not told.
+      // The caller may have lost the permission while waiting.
       ({ header } = await this.#newestChange(ns, service, request));
     }
     const { isSilent: _, ...list } = await this.#look({ ns, service, revision, named: true }, holder);
     return json({ service, revision, ...list }, 200, storeHeaders(this.#context, header));
   }
 
-  /** Reading it is also what tells whether the caller may know who else does. */
+  /** This read is also the permission check: listing a service's callers requires read access to the service. */
   #newestChange(
     ns: string,
     service: string,
@@ -70,7 +70,7 @@ export class ObserversRoute {
     });
   }
 
-  /** Looks until all who are known have seen it, the time is over, the client is gone, or the server stops. */
+  /** Polls until all known clients have seen the change, the time is up, the client leaves or the server stops. */
   async #hold(
     question: ObserverQuestion,
     holder: Holder,

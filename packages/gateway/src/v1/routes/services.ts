@@ -1,4 +1,4 @@
-/** `/v1/services`: who is registered, and registering. */
+/** `/v1/services`: discovery and registration. */
 import {
   DEFAULT_NAMESPACE,
   decodeOverride,
@@ -50,7 +50,7 @@ function instanceId(request: Namespaced & { path(name: string): string }): Insta
 
 const keyOf = ({ ns, service, id }: InstanceId): Uint8Array => instanceKey(ns, service, id);
 
-/** What the query asks of instances; `meta.<name>` parameters become `metadata`. */
+/** `meta.<name>` parameters become `metadata`. */
 function filterOf(query: Readonly<Record<string, unknown>>): InstanceFilter {
   const metadata: Record<string, string> = {};
   for (const [name, value] of Object.entries(query)) {
@@ -63,7 +63,7 @@ function filterOf(query: Readonly<Record<string, unknown>>): InstanceFilter {
   return { ...picked, ...(Object.keys(metadata).length > 0 ? { metadata } : {}) };
 }
 
-/** Others may share what is read for this one, who may go. */
+/** Options for a shared read, which must survive the deadline and the disconnect of the caller that started it. */
 export function forMany({ limits }: V1Context, call: CallOptions): CallOptions {
   const { caller } = call;
   return {
@@ -73,7 +73,7 @@ export function forMany({ limits }: V1Context, call: CallOptions): CallOptions {
   };
 }
 
-/** What is shown of instances, and how it is asked for: equal questions that come together are answered by one read. */
+/** Concurrent requests with the same query and token share one call of `list`. */
 async function answerListing(
   context: V1Context,
   request: V1Request<'listServices'> | V1Request<'listInstances'>,
@@ -104,7 +104,7 @@ type Listing = {
   readonly header: ResponseHeader;
   readonly revision: number;
   readonly etag: string;
-  /** Of the body, put into words once. */
+  /** The body, serialized once for all requests that share it. */
   readonly parts: Iterable<string>;
   readonly heldBytes: number;
 };
@@ -299,7 +299,7 @@ export async function listOverrides(
   const found = await scanAll(context, { span, serializable }, request.call);
   const registered = new Set<string>();
   const overrides: OverrideList['overrides'] = [];
-  // In the order of keys an instance comes before what is set for it.
+  // An instance's key sorts before its override's key.
   for (const { key, value, modRevision } of found.kvs) {
     const instance = instanceName(key, ns);
     if (instance) registered.add(`${instance.service}/${instance.id}`);
@@ -327,7 +327,7 @@ function isToCall({ health, weight, url, address }: Instance): boolean {
   return health !== 'critical' && weight > 0 && (url ?? address) !== undefined;
 }
 
-/** Weighted random choice; a shell script has no state to balance with. */
+/** Picks at random by weight, for clients such as shell scripts that keep no state to balance with. */
 export async function pickInstance(
   context: V1Context,
   request: V1Request<'pickInstance'>,

@@ -20,7 +20,6 @@ import { jsonOfParts, jsonParts, later } from '../long-json.ts';
 import type { V1Request } from '../router.ts';
 import { storeHeaders } from './kv.ts';
 
-/** Nested txns deeper than this are refused. */
 const TXN_DEPTH_MAX = 16;
 
 export async function txn(context: V1Context, request: V1Request<'txn'>): Promise<Response> {
@@ -45,7 +44,7 @@ export async function batch(context: V1Context, request: V1Request<'batch'>): Pr
   return jsonOfParts(context, request.hono, jsonParts(body), txnBytes(result), headers);
 }
 
-/** Where in the request something stands. */
+/** A position in the request body. */
 type Place = { readonly pointer: string; readonly depth: number; readonly texts: JsonMembers };
 
 function txnOf(request: TxnRequestResource, place: Place): TxnRequest {
@@ -110,7 +109,7 @@ function compareOf(compare: TxnCompareResource): Compare {
   };
 }
 
-/** `undefined` when the value comes as JSON. */
+/** Returns `undefined` if the value is given as `json`. */
 function valueBytes(from: {
   readonly value?: string;
   readonly valueBase64?: string;

@@ -11,9 +11,7 @@ type Waiting = {
   header(name: string): string | undefined;
 };
 
-/**
- * How long an answer may be held: `?wait=30s`, from now on or since a cursor, or `Prefer: wait=30` with If-None-Match.
- */
+/** Reads a long poll's duration from `?wait=30s`, or from `Prefer: wait=30`, which goes with If-None-Match. */
 export function waitOf(request: Waiting): { readonly waitMs?: number; readonly fromNow?: boolean } {
   const { wait, since, at, cursor } = request.query;
   if (since !== undefined && wait === undefined) {

@@ -1,16 +1,16 @@
-/** Event batches as JSON text, written once for all sockets and streams that get the same batch. */
+/** Serializes each batch of events once for all sockets and streams that receive it. */
 import { binaryString } from '@muster/base';
 import type { Event, WatchBatch } from '@muster/kv';
 import type { Selection } from './selection.ts';
 
-/** Ids and encodings whose frames of one revision are kept; beyond it they are built for each socket. */
+/** A revision caches frames for this many subscription ids and formats. Others are built per socket. */
 const FRAMES_CACHED_MAX = 64;
 
-/** One revision (or, coalesced, several): the texts of its events' JSON arrays, one for each frame. */
+/** The events of one revision (or of several, if coalesced), as one JSON array per frame. */
 export class EncodedRevision {
   readonly rev: number;
   readonly parts: readonly string[];
-  /** Of the texts, about. */
+  /** The approximate size of `parts`. */
   readonly bytes: number;
   readonly #frames = new Map<string, readonly Buffer[]>();
 
@@ -20,7 +20,7 @@ export class EncodedRevision {
     this.bytes = parts.reduce((sum, part) => sum + part.length, 0);
   }
 
-  /** The frames built by `build`, the same buffers for every caller that gives the same `key`. */
+  /** Builds the frames. Callers with the same `key` share the buffers. */
   frames(key: string, build: (events: string, part: number, parts: number) => Buffer): readonly Buffer[] {
     const known = this.#frames.get(key);
     if (known) return known;
@@ -30,13 +30,10 @@ export class EncodedRevision {
   }
 }
 
-/** The cache goes with the batch: when the hub and the last socket let go of it, so does everything here. */
+/** An entry is collected together with its batch. */
 const cache = new WeakMap<WatchBatch, Map<string, readonly EncodedRevision[]>>();
 
-/**
- * The batch's revisions that have something for the selection, in order. With `merge` all of them are one, with the
- * last event of each key.
- */
+/** Encodes the selected events by revision. `merge` yields a single revision with the last event of each key. */
 export function encodeBatch(
   batch: WatchBatch,
   selection: Selection,
@@ -83,7 +80,7 @@ function merged(batch: WatchBatch, selection: Selection, partBytes: number): Enc
   return [new EncodedRevision(batch.lastRevision, jsonArrays([...last.values()], partBytes))];
 }
 
-/** Texts gathered into JSON arrays of about `partBytes` characters at most; one text is never cut. */
+/** Packs JSON texts into arrays of up to about `partBytes` characters. A single text is never split. */
 export function jsonArrays(texts: readonly string[], partBytes: number): string[] {
   const out: string[] = [];
   let part: string[] = [];

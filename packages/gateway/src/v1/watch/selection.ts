@@ -1,20 +1,20 @@
-/** What a subscription selects, and how its items and events are written. */
+/** Defines which keys a subscription covers, and how its items and events are serialized. */
 import { DEFAULT_NAMESPACE, type Instance, type KvSelection, type ServiceSelection } from '@muster/contract';
 import type { Event, KeyValue, WatchFilter } from '@muster/kv';
 import { entryOf, keyName } from '../entries.ts';
 import { type InstanceFilter, instanceName, instanceOf, matchesFilter, serviceSpan } from '../instances.ts';
 import { base64Bytes, intervalSpan, type KeySpan, prefixSpan, textBytes } from '../keys.ts';
 
-/** A selection of keys in the store. Selections of equal `span`, `filters` and `prevKv` share upstream batches. */
+/** Selections with equal `span`, `filters` and `prevKv` share the store's event batches. */
 export type Selection = {
   readonly span: KeySpan;
   readonly filters: readonly WatchFilter[];
   readonly prevKv: boolean;
-  /** No values in snapshots. */
+  /** Snapshots omit the values. */
   readonly keysOnly: boolean;
-  /** Equal shapes write equal text for the same batch. */
+  /** A cache key: selections with the same shape serialize a batch identically. */
   readonly shape: string;
-  /** JSON text, or `undefined` when the selection does not have it. */
+  /** Both methods return JSON text, or `undefined` if the entry is filtered out. */
   item(kv: KeyValue): string | undefined;
   event(event: Event): string | undefined;
 };
@@ -56,10 +56,7 @@ function kvEvent({ type, kv, prevKv }: Event, keysOnly: boolean): string {
   return JSON.stringify({ type, ...keyName(kv.key), modRevision: kv.modRevision, ...prev });
 }
 
-/**
- * Instances that pass the filters. One that passed before a change and does not after it is told as a delete that
- * says `filtered`; one that passed neither before nor after is not told at all.
- */
+/** Selects instances by filter. One that stops matching is reported as a delete with `filtered: true`. */
 export function serviceSelection(from: ServiceSelection): Selection {
   const ns = from.ns ?? DEFAULT_NAMESPACE;
   const { name: _, ns: __, ...filter } = from;
@@ -92,7 +89,7 @@ function serviceEvent(
   const prev = before ? { prev: before } : {};
   const now = type === 'put' ? shown(kv) : undefined;
   if (now) return JSON.stringify({ type: 'put', instance: now, ...prev });
-  // A compacted previous value is unknown: a delete too many does no harm.
+  // If the previous value was compacted, the delete is sent anyway: a redundant one is harmless.
   if (!before && (type === 'put' || prevKv)) return undefined;
   const filtered = type === 'put' ? { filtered: true } : {};
   return JSON.stringify({ type: 'delete', ...name, modRevision: kv.modRevision, ...filtered, ...prev });

@@ -14,21 +14,20 @@ export type StreamFormat = 'sse' | 'ndjson';
 
 type StreamRequest = {
   readonly format: StreamFormat;
-  /** Keys, or the cluster's state. */
   readonly selection: Selection | 'cluster';
   readonly from?: Cursor;
   readonly snapshot: boolean;
   readonly coalesce: boolean;
   readonly call: CallOptions;
   readonly holder: Holder;
-  /** Ends the response with all that waits in it. */
+  /** Aborts the response and drops its buffered data. */
   readonly cut: () => void;
 };
 
-/** Milliseconds after which an EventSource reconnects. */
+/** Tells an EventSource how long to wait before it reconnects. */
 const RETRY_MS = 1000;
 
-/** A stream that has less to send is not worth the counting. */
+/** Less buffered data than this is not charged to the client. */
 const SMALL_BYTES = 16 * 1024;
 
 const EVENT_NAMES: Readonly<Record<StreamFrame['t'], string>> = {
@@ -53,10 +52,9 @@ export function streamHeaders(format: StreamFormat, epoch: string): Record<strin
   };
 }
 
-/** Where a stream's bytes go. */
 type Sink = { write(bytes: Uint8Array): void; waiting(): number; close(): void };
 
-/** Open streams, so that they can be ended in order. */
+/** Tracks open streams, so that they can be drained at shutdown. */
 export interface StreamOwner {
   add(stream: WatchStream): void;
   remove(stream: WatchStream): void;
@@ -73,7 +71,7 @@ export class WatchStream implements Outlet {
   #sink: Sink | undefined;
   readonly turns = new Turns();
   readonly holder: Holder;
-  /** What waits for the client before Node has it. */
+  /** Accounts for bytes that are queued but not yet handed to Node. */
   readonly #unsent: BudgetShare;
   #heartbeat: Timer | undefined;
   #stopCluster = (): void => {};
@@ -118,7 +116,7 @@ export class WatchStream implements Outlet {
     return new Response(body, { headers: streamHeaders(this.#request.format, this.#epoch) });
   }
 
-  /** Ends the stream; the client is told why and may come back at once. */
+  /** Sends an `end` frame with the reason and closes the stream. */
   end(error: KvError): void {
     if (!this.#sink) return;
     this.#frame({ t: 'end', problem: problemOf(error) });
@@ -182,12 +180,12 @@ export class WatchStream implements Outlet {
       close: () => controller.close(),
     };
     this.#owner.add(this);
-    // The first byte at once: the client, and every proxy between, then knows that the stream stands.
+    // An immediate first write tells the client and any proxies that the stream is open.
     if (this.#request.format === 'sse') this.#write(`retry: ${RETRY_MS}\n\n`);
     this.#scheduleHeartbeat();
     if (this.#subscription) this.#subscription.start(this.#epoch);
     else this.#startCluster();
-    // Who goes on learns when he has caught up, also where nothing has changed for him.
+    // A bookmark tells a resuming client that it has caught up, even if nothing has changed.
     if (this.#request.from) this.#context.clock.defer(() => this.#subscription?.requestProgress());
   }
 
@@ -199,7 +197,7 @@ export class WatchStream implements Outlet {
   #startCluster(): void {
     this.#stopCluster = this.#cluster.listen({
       call: () => this.#request.call,
-      // A state that finds no room is dropped: the next one says all of it again.
+      // Under backpressure a state is dropped, since the next one is complete in itself.
       told: (state) => {
         if (this.hasRoom) this.#frame({ t: 'cluster', ...state });
       },
@@ -223,7 +221,7 @@ export class WatchStream implements Outlet {
     this.#write(this.#text(t, JSON.stringify(members).slice(1), cursorRevision));
   }
 
-  /** One frame. `members` is the rest of its JSON object, with the closing brace. */
+  /** Formats one frame. `members` is its JSON object without `t` and the opening brace. */
   #text(t: StreamFrame['t'], members: string, cursorRevision?: number): string {
     if (this.#request.format === 'ndjson') return `{"t":"${t}",${members}\n`;
     const id = cursorRevision === undefined ? '' : `id: ${formatCursor(this.#epoch, cursorRevision)}\n`;

@@ -1,4 +1,4 @@
-/** One subscription to a selection of keys: a cursor, and at most a reference to one shared batch. */
+/** Feeds a selection's snapshot and events to a socket or stream. It buffers at most one shared batch. */
 import { type BudgetShare, type Holder, slicesOf, type Turns } from '@muster/base';
 import { type GapReason, KvError } from '@muster/contract';
 import type { CallOptions, KeyValue, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
@@ -9,30 +9,30 @@ import { scan } from '../scan.ts';
 import { type EncodedRevision, encodeBatch, jsonArrays } from './encode.ts';
 import type { Selection } from './selection.ts';
 
-/** Where a subscription's frames go. Calls come in the order in which the client is to see them. */
+/** Receives a feed's output, in the order in which the client must see it. */
 export interface Outlet {
-  /** A further revision may be sent. `behind` says how many revisions wait, for an outlet that is out of credit. */
+  /** Whether another revision may be sent. `behind` is the backlog, which an outlet without credit reports. */
   readyForRevision(behind: number): boolean;
-  /** There is room in the send buffer. */
+  /** Whether the send buffer has room. */
   readonly hasRoom: boolean;
-  /** Of all that share the send buffer one reads a slice of a snapshot at a time, and holds it. */
+  /** Feeds that share a send buffer take turns, so that only one snapshot slice is in memory at a time. */
   readonly turns: Turns;
-  /** Who is served, for what is held for him. */
+  /** The client whose budget is charged. */
   readonly holder: Holder;
   subscribed(mode: 'resume' | 'snapshot', rev: number): void;
   snapshot(rev: number, items: string, more: boolean, replace: boolean): void;
   revision(encoded: EncodedRevision): void;
   gap(reason: GapReason, from: string, to: number): void;
-  /** Everything up to `rev` has been passed in. */
+  /** All events up to `rev` have been delivered. */
   progress(rev: number): void;
-  /** The last call. */
+  /** The feed has failed. No call follows. */
   ended(error: KvError): void;
-  /** The last call: another store took the place of the one whose epoch was given to `start`. */
+  /** The store's epoch no longer matches the one given to `start`. No call follows. */
   replaced(error: KvError): void;
 }
 
 export type SubscriptionOptions = {
-  /** Continue after this. */
+  /** Resumes after this cursor. */
   readonly from?: Cursor;
   readonly snapshot?: boolean;
   readonly coalesce?: boolean;
@@ -42,7 +42,7 @@ type Pending = { readonly revisions: readonly EncodedRevision[]; readonly at: nu
 
 const GROUP_BYTES = 256 * 1024;
 
-/** In their order, cut where values come to so much; at least one group. */
+/** Splits the entries into groups of about `GROUP_BYTES`. Returns at least one group. */
 function groupsOf(kvs: readonly KeyValue[]): KeyValue[][] {
   const groups: KeyValue[][] = [[]];
   let bytes = 0;
@@ -68,12 +68,12 @@ export class Subscription {
   readonly #abort = new AbortController();
   #epoch = '';
   #handle: WatchHandle | undefined;
-  /** The rest of the batch in which room ran out. */
+  /** The rest of a batch that was interrupted by backpressure. */
   #pending: Pending | undefined;
   #heldCancel: (WatchResponse & { type: 'canceled' }) | undefined;
-  /** The position at which the next watch begins is known to be one in this store. */
+  /** The next watch's start revision has been verified to exist in this store. */
   #vouched = false;
-  /** The watch was told that there is no room. */
+  /** The store's watch is paused until `resume` is called. */
   #stalled = false;
   #subscribed = false;
   #snapshotting = false;
@@ -83,7 +83,6 @@ export class Subscription {
   #wake = (): void => {};
   readonly #held: BudgetShare;
 
-  /** `call` is how its calls are made now: with which token. */
   constructor(
     context: V1Context,
     selection: Selection,
@@ -99,19 +98,18 @@ export class Subscription {
     this.#held = context.budget.share(outlet.holder, () => this.#end(new KvError('TOO_MANY_REQUESTS')));
   }
 
-  /** Everything up to this revision has been passed to the outlet; `undefined` while a snapshot is under way. */
+  /** All events up to this revision have reached the outlet. It is `undefined` during a snapshot. */
   get delivered(): number | undefined {
     if (!this.#subscribed || this.#snapshotting) return undefined;
     if (this.#pending || !this.#handle) return this.#delivered;
     return Math.max(this.#delivered, this.#handle.nextRevision - 1);
   }
 
-  /** Waiting for its outlet. */
+  /** Whether backpressure is holding events back. */
   get lagging(): boolean {
     return this.#stalled || this.#pending !== undefined;
   }
 
-  /** `epoch` is the store's. */
   start(epoch: string): void {
     this.#epoch = epoch;
     const { from, snapshot } = this.#options;
@@ -126,7 +124,7 @@ export class Subscription {
     }
   }
 
-  /** The outlet may have room again. */
+  /** Call this when the outlet may have room again. */
   pump(): void {
     if (this.#closed) return;
     this.#wake();
@@ -141,7 +139,7 @@ export class Subscription {
     this.#handle?.resume();
   }
 
-  /** The outlet gets `progress` when everything up to now has been passed to it. */
+  /** Calls the outlet's `progress` once all events up to now have been delivered. */
   requestProgress(): void {
     this.#handle?.requestProgress();
   }
@@ -198,7 +196,7 @@ export class Subscription {
   }
 
   #created(startRevision: number, header: ResponseHeader): void {
-    // Also after a snapshot: the store may have been replaced since.
+    // The store may even have been replaced between the snapshot and the watch.
     if (this.#isReplaced(header)) return;
     const current = revisionOf(header);
     if (startRevision > current + 1 && !this.#vouched) {
@@ -218,8 +216,8 @@ export class Subscription {
   }
 
   /**
-   * The client has seen more than the member here: either this member is behind the others, or the store began anew and
-   * would be silent until it has come so far.
+   * Handles a cursor that is ahead of this member. Either the member lags, or the store started over and the watch
+   * would stay silent until it reached that revision. A linearizable read tells which.
    */
   async #judge(position: number): Promise<void> {
     try {
@@ -239,7 +237,7 @@ export class Subscription {
     return true;
   }
 
-  /** Passes on what there is room for and keeps the rest; true when there is room for more. */
+  /** Delivers as much as fits and keeps the rest. Returns true if everything was delivered. */
   #deliver({ revisions, at, last }: Pending): boolean {
     this.#keep(undefined);
     for (let i = at; i < revisions.length; i++) {
@@ -291,7 +289,7 @@ export class Subscription {
         return;
       } catch (thrown) {
         const error = KvError.from(thrown);
-        // Compaction overtook the snapshot between two slices: a newer one, which replaces what was sent of this.
+        // A compaction overtook the snapshot between two slices. A newer snapshot replaces what was sent.
         if (error.code === 'COMPACTED' && attempt < this.#context.limits.snapshotAttempts) continue;
         this.#end(error);
         return;
@@ -318,7 +316,7 @@ export class Subscription {
       }
       const groups = groupsOf(slice.kvs);
       for (const [g, kvs] of groups.entries()) {
-        // Large values take time to put into words: others have theirs in between.
+        // Serializing large values is slow, so other work runs between groups.
         if (g > 0) await slicesOf(clock).turn(this.#outlet.holder);
         if (this.#closed) return false;
         const chunks = jsonArrays(this.#items(kvs), limits.outFrameBytes);

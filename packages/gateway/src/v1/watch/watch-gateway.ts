@@ -1,4 +1,4 @@
-/** All the watch sockets and streams of a gateway. */
+/** Accepts, tracks and drains the sockets and streams of `/v1/watch`. */
 import type { IncomingMessage } from 'node:http';
 import { deferred } from '@muster/base';
 import {
@@ -34,7 +34,7 @@ export class WatchGateway implements StreamOwner {
   readonly #observers: Observers;
   readonly #outboxes: Outboxes;
   readonly #sessions = new Set<WsSession>();
-  /** With how each leaves the table of observers, where it is in there. */
+  /** Maps each stream to the function that removes it from the observers. */
   readonly #streams = new Map<WatchStream, (isLost: boolean) => void>();
   #draining: { readonly done: Promise<void>; readonly resolve: () => void } | undefined;
 
@@ -45,7 +45,6 @@ export class WatchGateway implements StreamOwner {
     this.#outboxes = new Outboxes(context.clock);
   }
 
-  /** Open WebSockets of the watch protocol. */
   get sockets(): number {
     return this.#sessions.size;
   }
@@ -88,14 +87,14 @@ export class WatchGateway implements StreamOwner {
     const selection = streamSelection(request);
     const since = request.header('last-event-id') ?? query.since;
     const from = since === undefined ? undefined : parseCursor(since);
-    // Who may not ask is told so before a stream begins, and that nothing would come where the member has lost the others.
-    // The cluster's state is of interest then above all.
+    // This call fails before the stream starts if the caller is not logged in or the member is cut off. A watch of the
+    // cluster's state is most useful on a cut-off member, so it needs no leader.
     const { call } = request;
     const { header } = await this.#context.api.status(
       selection === 'cluster' ? this.#context.aloneCall(call) : { ...call, ...this.#context.watchCall(call) },
     );
     const epoch = this.#context.epochOf(header);
-    // A stream begins when it is made, and nobody would ever read or cancel this one.
+    // A stream starts when it is created, and that of a HEAD response would never be read or cancelled.
     if (request.hono.req.raw.method === 'HEAD')
       return new Response(null, { headers: streamHeaders(format, epoch) });
     const holder = holderIn(request.hono);
@@ -128,8 +127,8 @@ export class WatchGateway implements StreamOwner {
   }
 
   /**
-   * Asks every client to reconnect elsewhere, spread over `withinMs`, and closes what is left then. Resolves when all
-   * are closed. Sockets and streams that come meanwhile are refused.
+   * Asks every client to reconnect elsewhere within `withinMs`, then closes the remaining ones. Resolves when all are
+   * closed. New sockets and streams are refused from now on.
    */
   drain(reason: GoawayReason, withinMs = this.#context.limits.goawayJitterMs): Promise<void> {
     if (this.#draining) return this.#draining.done;
@@ -149,7 +148,7 @@ export class WatchGateway implements StreamOwner {
   }
 }
 
-/** A browser tells its page nothing of a refused upgrade: the socket says what was wrong. */
+/** Browsers hide the reason for a refused upgrade, so the error is sent over the socket. */
 function refuseParameters(ws: WebSocket, names: readonly string[]): void {
   const detail = `query: a socket takes no parameters, and got ${names.join(', ').slice(0, 200)}: sub frames say what to watch`;
   ws.on('error', () => {});
@@ -157,7 +156,7 @@ function refuseParameters(ws: WebSocket, names: readonly string[]): void {
   ws.close(CloseCode.BAD_FRAME, 'query parameters');
 }
 
-/** SSE only when it is asked for: curl and `fetch` get lines. */
+/** The default is ndjson, which suits curl and `fetch`. */
 function formatOf(accept: string | undefined): StreamFormat {
   return (accept ?? '').toLowerCase().includes('text/event-stream') ? 'sse' : 'ndjson';
 }
@@ -198,7 +197,7 @@ function serviceQuery(request: WatchRequest, name: string): WatchSelection {
   };
 }
 
-/** The same checks as a frame's selection gets. */
+/** Applies the same validation as for a `sub` frame. */
 function checked(value: WatchSelection): Selection {
   const result = checkSelection(value);
   if (!result.ok) {

@@ -24,15 +24,15 @@ import { problemOf } from '../errors.ts';
 import type { ObserverClient, Observers } from '../observers.ts';
 import { makeSubscription, type SessionHooks, type SocketSubscription } from './ws-subscription.ts';
 
-/** Silence of this many heartbeats ends a connection. */
+/** A connection is closed after this many heartbeat intervals of silence. */
 const SILENT_HEARTBEATS = 2.5;
-/** Milliseconds that a bookmark waits for every subscription to say how far it is. */
+/** How long a bookmark waits for all subscriptions to report their progress. */
 const BOOKMARK_WAIT_MS = 1000;
 
-/** Of what a client calls itself. */
+/** The client's name in `hello` is truncated to this length. */
 const CLIENT_CHARS_MAX = 200;
 
-/** How a WebSocket calls an end that nobody announced. */
+/** The close code of a connection that ended without a close frame. */
 const BROKEN = 1006;
 
 type SessionDeps = {
@@ -52,22 +52,21 @@ export class WsSession {
   readonly #outbox: Outbox;
   readonly #subscriptions = new Map<string, SocketSubscription>();
   readonly #hooks: SessionHooks;
-  /** How subscriptions of services that the client calls leave the table of observers. */
+  /** Maps subscription ids to the functions that remove them from the observers. */
   readonly #observing = new Map<string, (isLost: boolean) => void>();
   #self: ObserverClient;
-  /** Frames that came before the welcome went out. */
+  /** Frames that arrived before `welcome` was sent. */
   #early: ClientFrame[] = [];
   #state: State = 'hello';
   #epoch = '';
   #newest = 0;
   #heardAtMs: number;
   #heartbeat: Timer | undefined;
-  /** Subscriptions that a bookmark still waits for; `undefined` when none is asked for. */
+  /** The subscriptions that the pending bookmark, if any, still waits for. */
   #bookmarkAwaits: Set<string> | undefined;
   #bookmarkTimer: Timer | undefined;
-  /** Subscriptions whose client asked for its progress alone. */
+  /** Subscriptions for which the client has requested an individual bookmark. */
   readonly #progressAsked = new Set<string>();
-  /** Where the next round of refills begins. */
   #turn = 0;
   #closeTimer: Timer | undefined;
   #token: string | undefined;
@@ -124,13 +123,13 @@ export class WsSession {
     const parsed = parseClientFrame(data.toString());
     if (!parsed.ok) {
       const { sub: id, pointer, expected } = parsed;
-      // The other subscriptions of the socket have done nothing wrong.
+      // A bad `sub` frame fails only that subscription, not the whole socket.
       if (this.#state === 'open' && id !== undefined && !this.#subscriptions.has(id))
         this.#control({ t: 'end', id, problem: problemOf(badFrame(pointer, expected)) });
       else this.#refuse(pointer, expected);
       return;
     }
-    // A client that does not read its answers is not listened to either.
+    // Backpressure: stop reading from a client that does not read its responses.
     if (!this.#outbox.hasRoom) this.#ws.pause();
     this.#handle(parsed.frame);
   }
@@ -274,7 +273,7 @@ export class WsSession {
   #onRoom(): void {
     if (this.#state === 'closed') return;
     if (this.#ws.isPaused) this.#ws.resume();
-    // Each round begins with another subscription, so that none takes all the room every time.
+    // Each round starts with a different subscription, so that none can starve the others.
     const subscriptions = [...this.#subscriptions.values()];
     const first = subscriptions.length === 0 ? 0 : this.#turn++ % subscriptions.length;
     for (let i = 0; i < subscriptions.length; i++) {
@@ -295,7 +294,7 @@ export class WsSession {
       }
       this.#scheduleHeartbeat();
       if (!this.#outbox.hasRoom) return;
-      // A browser answers this by itself, so a page need not send anything to be heard.
+      // Browsers answer pings automatically, which keeps an idle page connected.
       this.#ws.ping();
       if (this.#state === 'open') this.#askBookmark();
     });
@@ -331,7 +330,7 @@ export class WsSession {
     if (this.#bookmarkAwaits?.delete(id) && this.#bookmarkAwaits.size === 0) this.#sendBookmarks();
   }
 
-  /** One `bm` that holds for all, and one more for each subscription that is further on than the slowest. */
+  /** Sends one `bm` that holds for all subscriptions, and one for each that is ahead of the slowest. */
   #sendBookmarks(): void {
     this.#bookmarkAwaits = undefined;
     if (this.#bookmarkTimer) this.#context.clock.cancel(this.#bookmarkTimer);
@@ -357,7 +356,7 @@ export class WsSession {
     this.#outbox.push(textFrame(encodeFrame(frame)));
   }
 
-  /** A malformed frame is answered, then the socket is closed. */
+  /** Reports a malformed frame and closes the socket. */
   #refuse(pointer: string, expected: string): void {
     this.#control({ t: 'err', problem: problemOf(badFrame(pointer, expected)) });
     this.#close(CloseCode.BAD_FRAME, 'bad frame');

@@ -1,4 +1,4 @@
-/** A subscription of a WebSocket: its credit, and its frames. */
+/** The subscriptions of a WebSocket, with their credit-based flow control. */
 import type { Holder, Turns } from '@muster/base';
 import type { ClusterState, GapReason, KvError, ServerFrame, SubFrame } from '@muster/contract';
 import { encodeFrame } from '@muster/contract';
@@ -13,36 +13,34 @@ import type { EncodedRevision } from './encode.ts';
 import { kvSelection, type Selection, serviceSelection } from './selection.ts';
 import { type Outlet, Subscription } from './subscription.ts';
 
-/** What a session asks of every kind of subscription. */
 export interface SocketSubscription {
   readonly id: string;
   start(epoch: string): void;
-  /** There may be room. */
+  /** Call this when the socket may have room again. */
   pump(): void;
   ack(rev: number, credit: number | undefined): void;
   requestProgress(): void;
-  /** `undefined` when no bookmark concerns it now. */
+  /** The revision for bookmarks, or `undefined` if they do not apply at present. */
   readonly delivered: number | undefined;
   readonly lagging: boolean;
-  /** The client has handled all that there was up to this revision. */
+  /** The client has processed all events up to this revision. */
   readonly seen: number;
   close(): void;
 }
 
-/** What a subscription needs of its session. */
 export type SessionHooks = {
   readonly context: V1Context;
   readonly cluster: ClusterWatch;
   readonly outbox: Outbox;
   readonly turns: Turns;
   readonly holder: Holder;
-  /** With the token that the client has shown last. */
+  /** Returns call options with the client's latest token. */
   call(): CallOptions;
   onProgress(id: string, rev: number): void;
   onEnded(id: string): void;
-  /** The client is nobody any more whom this member knows. */
+  /** The client's login is no longer valid. */
   onRefused(): void;
-  /** The store is not the one that the client was welcomed to. */
+  /** The store's epoch differs from the one sent in `welcome`. */
   onReplaced(): void;
 };
 
@@ -58,10 +56,10 @@ class KeySubscription implements SocketSubscription, Outlet {
   readonly #subscription: Subscription;
   readonly #prefix: string;
   #window: number;
-  /** Revisions sent and not yet acknowledged, ascending; never more than the window was. */
+  /** Unacknowledged revisions in ascending order. The credit window bounds their number. */
   #outstanding: number[] = [];
   #toldLag = false;
-  /** Of the last acknowledgement, and of the newest snapshot that was begun. */
+  /** The highest acknowledged revision, and the revision of the latest snapshot. */
   #acked = 0;
   #snapshotAt = 0;
 
@@ -185,7 +183,7 @@ class KeySubscription implements SocketSubscription, Outlet {
   }
 }
 
-/** Members and leader. A state that finds no room is replaced by the next one. */
+/** Sends the members and the leader. Under backpressure only the latest state is kept. */
 class ClusterSubscription implements SocketSubscription {
   readonly id: string;
   readonly delivered = undefined;
