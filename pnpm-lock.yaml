@@ -38,6 +38,9 @@ importers:
       '@muster/disk':
         specifier: workspace:*
         version: link:../../packages/disk
+      '@muster/etcd':
+        specifier: workspace:*
+        version: link:../../packages/etcd
       '@muster/kv':
         specifier: workspace:*
         version: link:../../packages/kv
@@ -229,6 +232,28 @@ importers:
         specifier: ^2.1.0
         version: 2.1.0
 
+  packages/etcd:
+    dependencies:
+      '@bufbuild/protobuf':
+        specifier: ^2.17.0
+        version: 2.17.0
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
+      '@muster/contract':
+        specifier: workspace:*
+        version: link:../contract
+      '@muster/kv':
+        specifier: workspace:*
+        version: link:../kv
+    devDependencies:
+      '@bufbuild/buf':
+        specifier: ^1.75.0
+        version: 1.75.0
+      '@bufbuild/protoc-gen-es':
+        specifier: ^2.17.0
+        version: 2.17.0(@bufbuild/protobuf@2.17.0)
+
   packages/gateway:
     dependencies:
       '@hono/node-server':
@@ -240,6 +265,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
+      '@muster/etcd':
+        specifier: workspace:*
+        version: link:../etcd
       '@muster/kv':
         specifier: workspace:*
         version: link:../kv
@@ -323,9 +351,6 @@ importers:
 
   packages/wire:
     dependencies:
-      '@bufbuild/protobuf':
-        specifier: ^2.17.0
-        version: 2.17.0
       '@grpc/grpc-js':
         specifier: ^1.14.7
         version: 1.14.7
@@ -335,6 +360,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
+      '@muster/etcd':
+        specifier: workspace:*
+        version: link:../etcd
       '@muster/kv':
         specifier: workspace:*
         version: link:../kv
@@ -344,13 +372,6 @@ importers:
       '@muster/raft':
         specifier: workspace:*
         version: link:../raft
-    devDependencies:
-      '@bufbuild/buf':
-        specifier: ^1.75.0
-        version: 1.75.0
-      '@bufbuild/protoc-gen-es':
-        specifier: ^2.17.0
-        version: 2.17.0(@bufbuild/protobuf@2.17.0)
 
   test:
     dependencies:

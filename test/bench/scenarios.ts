@@ -1,5 +1,5 @@
 /** What is measured, in stages that each have a fresh cluster. */
-import { PutRequestSchema, RangeRequestSchema } from '../../packages/wire/src/gen/rpc_pb.js';
+import { PutRequestSchema, RangeRequestSchema } from '../../packages/etcd/src/gen/rpc_pb.js';
 import { debianProgram } from '../support/debian.ts';
 import { bulkLoad } from './bulk.ts';
 import { fanOut } from './fan-out.ts';

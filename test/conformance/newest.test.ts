@@ -10,7 +10,7 @@ import {
   RangeRequestSchema,
   type RangeStreamResponse,
   RangeStreamResponseSchema,
-} from '../../packages/wire/src/gen/rpc_pb.js';
+} from '../../packages/etcd/src/gen/rpc_pb.js';
 import { type EtcdProcess, startEtcd } from '../support/etcd.ts';
 import { base64, post } from '../support/etcd-json.ts';
 import { goProgram } from '../support/go.ts';

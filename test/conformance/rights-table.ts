@@ -4,9 +4,9 @@
  * `muster` says otherwise, with the reason.
  */
 import type { DescMethod, DescService } from '@bufbuild/protobuf';
-import { Election } from '../../packages/wire/src/gen/election_pb.js';
-import { Lock } from '../../packages/wire/src/gen/lock_pb.js';
-import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../../packages/wire/src/gen/rpc_pb.js';
+import { Election } from '../../packages/etcd/src/gen/election_pb.js';
+import { Lock } from '../../packages/etcd/src/gen/lock_pb.js';
+import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../../packages/etcd/src/gen/rpc_pb.js';
 
 export const CALLERS = ['nobody', 'badToken', 'powerless', 'root'] as const;
 type Answers = Readonly<Record<(typeof CALLERS)[number], string>>;

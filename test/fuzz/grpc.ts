@@ -18,10 +18,10 @@ import {
 } from '@bufbuild/protobuf';
 import { type ReflectMessage, reflect } from '@bufbuild/protobuf/reflect';
 import type { Prng } from '@muster/base';
-import { Election } from '../../packages/wire/src/gen/election_pb.js';
-import { Health } from '../../packages/wire/src/gen/health_pb.js';
-import { Lock } from '../../packages/wire/src/gen/lock_pb.js';
-import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../../packages/wire/src/gen/rpc_pb.js';
+import { Election } from '../../packages/etcd/src/gen/election_pb.js';
+import { Health } from '../../packages/etcd/src/gen/health_pb.js';
+import { Lock } from '../../packages/etcd/src/gen/lock_pb.js';
+import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../../packages/etcd/src/gen/rpc_pb.js';
 import { joined, mutateBytes, randomBytes } from './mutate.ts';
 import { answered, checkWords, type Open, Tally, Violation } from './target.ts';
 

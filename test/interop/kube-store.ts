@@ -3,7 +3,7 @@
  * writes by transaction, lists in pages of one revision, a watch with previous values, the compaction race.
  */
 import { create } from '@bufbuild/protobuf';
-import type { Event, KeyValue } from '../../packages/wire/src/gen/kv_pb.js';
+import type { Event, KeyValue } from '../../packages/etcd/src/gen/kv_pb.js';
 import {
   Compare_CompareResult as CompareResult,
   Compare_CompareTarget as CompareTarget,
@@ -12,7 +12,7 @@ import {
   Watch,
   WatchRequestSchema,
   type WatchResponse,
-} from '../../packages/wire/src/gen/rpc_pb.js';
+} from '../../packages/etcd/src/gen/rpc_pb.js';
 import type { RawClient } from './raw-client.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);

@@ -1,7 +1,7 @@
 /** Kubernetes' ways with its store, over gRPC, on the real etcd (which shows the test right) and on Muster. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import type { Event } from '../../packages/wire/src/gen/kv_pb.js';
+import type { Event } from '../../packages/etcd/src/gen/kv_pb.js';
 import { KubeStore, type KubeWatch, text } from './kube-store.ts';
 import { RawClient } from './raw-client.ts';
 import { canRun, KINDS, type Servers, startServers } from './servers.ts';

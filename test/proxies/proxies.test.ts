@@ -6,7 +6,7 @@ import { create } from '@bufbuild/protobuf';
 import { connect } from '@muster/sdk';
 import { createWatchClient, eventStreams, get } from '@muster/sdk/modular';
 import { type Browser, chromium } from 'playwright-core';
-import { KV, Watch, WatchRequestSchema } from '../../packages/wire/src/gen/rpc_pb.js';
+import { KV, Watch, WatchRequestSchema } from '../../packages/etcd/src/gen/rpc_pb.js';
 import { RawClient } from '../interop/raw-client.ts';
 import { buildDashboard } from '../support/dashboard.ts';
 import { debianProgram } from '../support/debian.ts';

@@ -62,8 +62,9 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'packages/kv': { values: ['base', 'contract'], types: [] },
   'packages/member': { values: ['base', 'contract', 'raft', 'kv'], types: [] },
   'packages/disk': { values: ['base', 'contract'], types: ['raft', 'kv', 'member'] },
-  'packages/wire': { values: ['base', 'contract'], types: ['raft', 'kv', 'member'] },
-  'packages/gateway': { values: ['base', 'contract'], types: ['kv'] },
+  'packages/etcd': { values: ['base', 'contract'], types: ['kv'] },
+  'packages/wire': { values: ['base', 'contract', 'etcd'], types: ['raft', 'kv', 'member'] },
+  'packages/gateway': { values: ['base', 'contract', 'etcd'], types: ['kv'] },
   'packages/sdk': { values: ['base', 'contract'], types: [] },
   'packages/grpc': { values: [], types: ['sdk'] },
   'apps/server': {
@@ -75,7 +76,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'apps/demo': { values: ['base', 'contract', 'sdk'], types: [] },
   'apps/dev': { values: [], types: [] },
   // Of disk: what a snapshot file says, and a data directory made of one; both work without a server.
-  'apps/cli': { values: ['base', 'contract', 'wire', 'disk'], types: ['kv'] },
+  'apps/cli': { values: ['base', 'contract', 'etcd', 'wire', 'disk'], types: ['kv'] },
   'apps/dashboard': { values: ['sdk', 'contract'], types: [] },
 };
 

@@ -5,9 +5,9 @@ import { test } from 'node:test';
 import { utf8 } from '@muster/base';
 import { createConcurrency } from '@muster/kv';
 import { GrpcServer, NodeClock, Places } from '@muster/wire';
+import { STREAM_METHODS } from '../../../packages/etcd/src/methods.ts';
+import { encodeFramed } from '../../../packages/etcd/src/protobuf/codec.ts';
 import { StoreApi } from '../../../packages/gateway/test/store-api.ts';
-import { encodeFramed } from '../../../packages/wire/src/convert/codec.ts';
-import { STREAM_METHODS } from '../../../packages/wire/src/convert/methods.ts';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../test/support/http2-frames.ts';
 import { type ClientDoor, ClientPort } from './listen.ts';
 

@@ -7,7 +7,7 @@ import type { ConcurrencyApi, EtcdApi } from '@muster/kv';
 import { Hono } from 'hono';
 import { EtcdJson } from './etcd-json/etcd-json.ts';
 import { fetchEtcd } from './etcd-json/fetch-door.ts';
-import { NodeDoor } from './etcd-json/node-door.ts';
+import { NodeDoor } from './etcd-json/http-handler.ts';
 import { isEtcdPath } from './etcd-json/resolve.ts';
 import type { GatewayLimits } from './limits.ts';
 import { hasOddHost, isHostReplaced, replaceHost } from './middleware/any-host.ts';

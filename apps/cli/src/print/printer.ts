@@ -69,7 +69,7 @@ async function rendered(view: View, format: Format, hex: boolean): Promise<Text>
     return [formatTable(view.table())];
   }
   if (format === 'protobuf' && view.message) {
-    const { encodeMessage } = await import('@muster/wire/messages');
+    const { encodeMessage } = await import('@muster/etcd/by-name');
     const { name, fields } = view.message();
     return [encodeMessage(name, fields)];
   }

@@ -1,3 +1,4 @@
+import { headerOnlyJson } from '@muster/etcd';
 import type { AuthApi } from '@muster/kv';
 import {
   authStatusJson,
@@ -16,7 +17,6 @@ import {
   usersJson,
 } from './auth-messages.ts';
 import { emptyRequest } from './requests.ts';
-import { headerOnlyJson } from './responses.ts';
 import { type UnaryRoute, unary } from './unary.ts';
 
 /** etcd's auth service by path. Logins count by where they come from, and changes are logged with it. */

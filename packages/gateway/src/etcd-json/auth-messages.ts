@@ -1,19 +1,25 @@
 /** The requests and answers of etcd's auth service. */
 import { EMPTY_BYTES } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { AuthApi, Permission, PermissionType, UserAddRequest, WithHeader } from '@muster/kv';
+import type { JsonValue } from '@muster/etcd';
 import {
+  bytes,
   type Decoded,
   decodeMessage,
   enumField,
   enumSpec,
   field,
+  flag,
+  goString,
+  list,
   type MessageSpec,
   messageField,
-} from './decode.ts';
-import { bytes, flag, list, number, object, openWithHeader, text } from './json-members.ts';
-import type { JsonValue } from './json-value.ts';
-import { goString } from './status-error.ts';
+  number,
+  object,
+  openWithHeader,
+  text,
+} from '@muster/etcd';
+import type { AuthApi, Permission, PermissionType, UserAddRequest, WithHeader } from '@muster/kv';
 
 type Value = JsonValue | undefined;
 

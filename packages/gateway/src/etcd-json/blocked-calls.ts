@@ -1,7 +1,7 @@
 import { type Clock, Shares } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
+import { StatusError, transportClosing } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
-import { StatusError, transportClosing } from './status-error.ts';
 
 /** Calls that wait for others: each ends with its answer, its client, its deadline or the server. */
 export class BlockedCalls {

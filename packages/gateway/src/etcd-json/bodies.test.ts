@@ -4,8 +4,8 @@ import { afterEach, mock, test } from 'node:test';
 import { ByteBudget } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { WebSocket } from 'ws';
+import { JsonScanner } from '../../../etcd/src/json/scanner.ts';
 import { ask, RawStream, startServer, type TestServer } from '../../test/gateway-harness.ts';
-import { JsonScanner } from './json-scanner.ts';
 import { StreamCall } from './stream.ts';
 
 let server: TestServer | undefined;

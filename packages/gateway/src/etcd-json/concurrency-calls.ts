@@ -1,4 +1,5 @@
 import { grpcCodeOfRecipe, KvError } from '@muster/contract';
+import { headerOnlyJson, StatusError } from '@muster/etcd';
 import type { ConcurrencyApi } from '@muster/kv';
 import {
   campaignJson,
@@ -12,9 +13,7 @@ import {
   unlockRequest,
 } from './concurrency-messages.ts';
 import { ListSession } from './list-session.ts';
-import { headerOnlyJson } from './responses.ts';
 import type { Route } from './routes.ts';
-import { StatusError } from './status-error.ts';
 import { type UnaryRoute, unary } from './unary.ts';
 
 /** etcd's lock and election services by path. */

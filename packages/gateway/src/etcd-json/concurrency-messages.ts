@@ -1,10 +1,19 @@
 /** The requests and answers of etcd's lock and election services. */
 import { EMPTY_BYTES } from '@muster/base';
+import type { JsonValue } from '@muster/etcd';
+import {
+  bytes,
+  type Decoded,
+  decodeMessage,
+  field,
+  keyValueJson,
+  type MessageSpec,
+  messageField,
+  number,
+  object,
+  openWithHeader,
+} from '@muster/etcd';
 import type { ConcurrencyApi, KeyValue, LeaderKey, WithHeader } from '@muster/kv';
-import { type Decoded, decodeMessage, field, type MessageSpec, messageField } from './decode.ts';
-import { bytes, number, object, openWithHeader } from './json-members.ts';
-import type { JsonValue } from './json-value.ts';
-import { keyValueJson } from './responses.ts';
 
 type Value = JsonValue | undefined;
 type Request<T extends keyof ConcurrencyApi> = Parameters<ConcurrencyApi[T]>[0];

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { decodeBase64, encodeBase64 } from './base64.ts';
-import { type JsonValue, parseFirst as parseBody } from './json-value.ts';
-import { alarmRequest, rangeRequest, txnRequest, watchStreamRequest } from './requests.ts';
-import { StatusError } from './status-error.ts';
+import { decodeBase64, encodeBase64 } from '../../../etcd/src/json/base64.ts';
+import { StatusError } from '../../../etcd/src/json/errors.ts';
+import { type JsonValue, parseFirst as parseBody } from '../../../etcd/src/json/parse.ts';
+import { alarmRequest, rangeFromJson, txnFromJson, watchFromJson } from './requests.ts';
 
 const parseFirst = (body: string): JsonValue | undefined => parseBody(Buffer.from(body));
-const range = (body: string) => rangeRequest(parseFirst(body));
+const range = (body: string) => rangeFromJson(parseFirst(body));
 const textOf = (body: string, decode: (body: string) => unknown = range): string => {
   try {
     decode(body);
@@ -102,7 +102,7 @@ const FAULTS: readonly (readonly [body: string, text: string])[] = [
 
 test('a request that cannot be read gets the words of etcd', () => {
   for (const [body, text] of FAULTS) assert.equal(textOf(body), text, body);
-  const txn = (body: string) => txnRequest(parseFirst(body));
+  const txn = (body: string) => txnFromJson(parseFirst(body));
   assert.equal(
     textOf('{"compare":{}}', txn),
     'json: cannot unmarshal object into Go value of type []json.RawMessage',
@@ -157,7 +157,7 @@ test('what etcd takes is taken', () => {
 
 test('lease ids keep every digit', () => {
   const lease = (source: string) =>
-    txnRequest(parseFirst(`{"success":[{"request_put":{"key":"YQ==","lease":${source}}}]}`)).success[0];
+    txnFromJson(parseFirst(`{"success":[{"request_put":{"key":"YQ==","lease":${source}}}]}`)).success[0];
   for (const id of ['9223372036854775807', '-9223372036854775808', '7587821338341077772', '42']) {
     for (const source of [id, `"${id}"`]) {
       const op = lease(source);
@@ -174,7 +174,7 @@ test('a txn with everything in it', () => {
       {"key":"YQ==","target":"LEASE","lease":"9007199254740993"}],
     "success":[{"request_range":{"key":"YQ=="}},{"requestDeleteRange":{"key":"YQ==","prevKv":true}},{}],
     "failure":[{"request_txn":{"success":[{"request_put":{}}]}}]}`;
-  const txn = txnRequest(parseFirst(body));
+  const txn = txnFromJson(parseFirst(body));
   const bytes = (text: string) => Buffer.from(text);
   assert.deepEqual(txn.compare, [
     { key: bytes('a'), target: 'value', result: 'notEqual', operand: { kind: 'value', bytes: bytes('b') } },
@@ -201,18 +201,18 @@ test('txns nested without end are refused, not a full stack', () => {
   const depth = 3000;
   const body = `${'{"success":[{"request_txn":'.repeat(depth)}{}${'}]}'.repeat(depth)}`;
   assert.equal(
-    textOf(body, (text) => txnRequest(parseFirst(text))),
+    textOf(body, (text) => txnFromJson(parseFirst(text))),
     'exceeded max depth',
   );
   const exact = `${'{"success":[{"request_txn":'.repeat(depth)}{"x":1.5}${'}]}'.repeat(depth)}`;
   assert.equal(
-    textOf(exact, (text) => txnRequest(parseFirst(text))),
+    textOf(exact, (text) => txnFromJson(parseFirst(text))),
     'exceeded max depth',
   );
 });
 
 test('watch requests', () => {
-  const watch = (body: string) => watchStreamRequest(parseFirst(body) ?? null);
+  const watch = (body: string) => watchFromJson(parseFirst(body) ?? null);
   assert.deepEqual(watch('{}'), { type: 'none' });
   assert.deepEqual(watch('{"progress_request":{}}'), { type: 'progress' });
   assert.deepEqual(watch('{"cancel_request":{"watch_id":"-3"}}'), { type: 'cancel', watchId: -3n });

@@ -1,19 +1,19 @@
 import { type ByteBudget, type Clock, type Holder, Shares, type Slices, slicesOf } from '@muster/base';
 import { GrpcCode, type KvError } from '@muster/contract';
+import type { TextParts } from '@muster/etcd';
+import {
+  errorBody,
+  invalidArgument,
+  parseFirst,
+  StatusError,
+  tooManyRequests,
+  transportClosing,
+} from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { BodyOptions } from '../middleware/request-body.ts';
 import type { GrpcMethod } from '../ops/grpc-methods.ts';
 import { BlockedCalls } from './blocked-calls.ts';
-import { parseFirst } from './json-value.ts';
-import type { TextParts } from './long-answers.ts';
 import { type CountedRoute, etcdRoutes, type RouteDeps, type StreamRoute } from './routes.ts';
-import {
-  errorBody,
-  invalidArgument,
-  StatusError,
-  tooManyRequests,
-  transportClosing,
-} from './status-error.ts';
 import { StreamCall, type StreamOutput } from './stream.ts';
 import type { UnaryRoute } from './unary.ts';
 

@@ -1,4 +1,7 @@
 /** etcd's JSON on fetch's Request and Response, for hono. The answers are those of the node door. */
+
+import type { TextParts } from '@muster/etcd';
+import { errorBody, StatusError, streamErrorBody } from '@muster/etcd';
 import type { RawHeaders } from '../middleware/cors.ts';
 import { readFetchBody } from '../middleware/request-body.ts';
 import { type Piece, wholeOf } from '../outbox/framing.ts';
@@ -9,10 +12,8 @@ import {
   type EtcdJson,
   withSource,
 } from './etcd-json.ts';
-import type { TextParts } from './long-answers.ts';
-import { bodyError } from './node-door.ts';
+import { bodyError } from './http-handler.ts';
 import { resolveEtcd } from './resolve.ts';
-import { errorBody, StatusError, streamErrorBody } from './status-error.ts';
 import type { StreamCall, StreamOutput } from './stream.ts';
 
 const JSON_HEADERS = { 'Content-Type': 'application/json' };

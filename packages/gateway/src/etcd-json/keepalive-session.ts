@@ -1,8 +1,7 @@
+import type { JsonValue } from '@muster/etcd';
+import { leaseKeepAliveJson, StatusError } from '@muster/etcd';
 import type { CallOptions, EtcdApi } from '@muster/kv';
-import type { JsonValue } from './json-value.ts';
 import { leaseIdRequest } from './requests.ts';
-import { leaseKeepAliveJson } from './responses.ts';
-import { StatusError } from './status-error.ts';
 import { resultLine, type StreamOutput, type StreamSession } from './stream.ts';
 
 /** `/v3/lease/keepalive`: one answer a request, in order; ends when the requests do. */

@@ -1,5 +1,4 @@
-import type { JsonValue } from './json-value.ts';
-import type { StatusError } from './status-error.ts';
+import type { JsonValue, StatusError } from '@muster/etcd';
 import { resultLine, type StreamOutput, type StreamSession } from './stream.ts';
 
 /** What one request of a server stream stands for. */

@@ -1,6 +1,16 @@
 /** The request messages of etcd's JSON, and the domain requests they stand for. */
 import { EMPTY_BYTES } from '@muster/base';
 import { KvError } from '@muster/contract';
+import type { JsonValue } from '@muster/etcd';
+import {
+  type Decoded,
+  decodeMessage,
+  enumField,
+  enumSpec,
+  field,
+  type MessageSpec,
+  messageField,
+} from '@muster/etcd';
 import type {
   AlarmRequest,
   CompactRequest,
@@ -17,16 +27,6 @@ import type {
   WatchFilter,
   WatchRequest,
 } from '@muster/kv';
-import {
-  type Decoded,
-  decodeMessage,
-  enumField,
-  enumSpec,
-  field,
-  type MessageSpec,
-  messageField,
-} from './decode.ts';
-import type { JsonValue } from './json-value.ts';
 
 type Value = JsonValue | undefined;
 
@@ -182,19 +182,19 @@ const ALARM_ACTIONS = ['get', 'activate', 'deactivate'] as const;
 const DOWNGRADE_ACTIONS = ['validate', 'enable', 'cancel'] as const;
 const FILTERS: readonly WatchFilter[] = ['noput', 'nodelete'];
 
-export function rangeRequest(value: Value): RangeRequest {
+export function rangeFromJson(value: Value): RangeRequest {
   return toRange(decodeMessage(RANGE, value));
 }
 
-export function putRequest(value: Value): PutRequest {
+export function putFromJson(value: Value): PutRequest {
   return withKey(decodeMessage(PUT, value)) as PutRequest;
 }
 
-export function deleteRangeRequest(value: Value): DeleteRangeRequest {
+export function deleteRangeFromJson(value: Value): DeleteRangeRequest {
   return withKey(decodeMessage(DELETE_RANGE, value)) as DeleteRangeRequest;
 }
 
-export function txnRequest(value: Value): TxnRequest {
+export function txnFromJson(value: Value): TxnRequest {
   return toTxn(decodeMessage(TXN, value));
 }
 
@@ -275,7 +275,7 @@ export type WatchStreamRequest =
   | { readonly type: 'progress' }
   | { readonly type: 'none' };
 
-export function watchStreamRequest(value: Value): WatchStreamRequest {
+export function watchFromJson(value: Value): WatchStreamRequest {
   const { createRequest, cancelRequest, progressRequest } = decodeMessage(WATCH, value);
   if (progressRequest !== undefined) return { type: 'progress' };
   if (cancelRequest !== undefined) {

@@ -1,8 +1,8 @@
 /** What a request under `/v3` is, before its body is read. */
 import { GrpcCode } from '@muster/contract';
+import { StatusError } from '@muster/etcd';
 import type { EtcdJson } from './etcd-json.ts';
 import { type CountedRoute, ROUTE_PREFIXES } from './routes.ts';
-import { StatusError } from './status-error.ts';
 
 type Resolved =
   | { readonly type: 'route'; readonly route: CountedRoute }

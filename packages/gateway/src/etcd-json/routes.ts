@@ -1,5 +1,25 @@
 /** The calls under `/v3` and `/v3beta`, by path. */
 import type { Clock } from '@muster/base';
+import {
+  alarmListJson,
+  bareJson,
+  deleteRangeText,
+  downgradeJson,
+  hashJson,
+  hashKvJson,
+  headerOnlyJson,
+  leaseGrantJson,
+  leaseLeasesJson,
+  leaseTimeToLiveText,
+  memberAddJson,
+  membersJson,
+  putJson,
+  rangeText,
+  StatusError,
+  snapshotChunkJson,
+  statusJson,
+  txnText,
+} from '@muster/etcd';
 import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
 import type { GatewayLimits } from '../limits.ts';
 import { type GrpcMethod, methodOfPath } from '../ops/grpc-methods.ts';
@@ -7,11 +27,10 @@ import { authCalls } from './auth-calls.ts';
 import { concurrencyCalls } from './concurrency-calls.ts';
 import { KeepAliveSession } from './keepalive-session.ts';
 import { ListSession } from './list-session.ts';
-import { deleteRangeText, leaseTimeToLiveText, rangeText, txnText } from './long-answers.ts';
 import {
   alarmRequest,
   compactRequest,
-  deleteRangeRequest,
+  deleteRangeFromJson,
   downgradeRequest,
   emptyRequest,
   hashKvRequest,
@@ -23,27 +42,11 @@ import {
   memberListRequest,
   memberUpdateRequest,
   moveLeaderRequest,
-  putRequest,
-  rangeRequest,
-  txnRequest,
+  putFromJson,
+  rangeFromJson,
+  txnFromJson,
 } from './requests.ts';
-import {
-  alarmListJson,
-  bareJson,
-  downgradeJson,
-  hashJson,
-  hashKvJson,
-  headerOnlyJson,
-  leaseGrantJson,
-  leaseLeasesJson,
-  memberAddJson,
-  membersJson,
-  putJson,
-  snapshotChunkJson,
-  statusJson,
-} from './responses.ts';
 import { snapshotPieces } from './snapshot-pieces.ts';
-import { StatusError } from './status-error.ts';
 import type { OpenSession } from './stream.ts';
 import { type UnaryRoute, unary } from './unary.ts';
 import { WatchSession } from './watch-session.ts';
@@ -89,12 +92,12 @@ export function etcdRoutes(deps: RouteDeps): ReadonlyMap<string, CountedRoute> {
 
 function kvCalls(api: EtcdApi): Record<string, Route> {
   return {
-    'kv/range': unary((value, options) => api.range(rangeRequest(value), options).then(rangeText)),
-    'kv/put': unary((value, options) => api.put(putRequest(value), options).then(putJson)),
+    'kv/range': unary((value, options) => api.range(rangeFromJson(value), options).then(rangeText)),
+    'kv/put': unary((value, options) => api.put(putFromJson(value), options).then(putJson)),
     'kv/deleterange': unary((value, options) =>
-      api.deleteRange(deleteRangeRequest(value), options).then(deleteRangeText),
+      api.deleteRange(deleteRangeFromJson(value), options).then(deleteRangeText),
     ),
-    'kv/txn': unary((value, options) => api.txn(txnRequest(value), options).then(txnText)),
+    'kv/txn': unary((value, options) => api.txn(txnFromJson(value), options).then(txnText)),
     'kv/compaction': unary((value, options) =>
       api.compact(compactRequest(value), options).then(headerOnlyJson),
     ),

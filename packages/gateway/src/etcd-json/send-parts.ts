@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ByteBudget, Slices, Steps } from '@muster/base';
+import type { TextParts } from '@muster/etcd';
 import { cutAnswer } from '../middleware/open-requests.ts';
 import { holderOf } from '../middleware/request-body.ts';
-import type { TextParts } from './long-answers.ts';
 
 /**
  * Writes a long answer behind a head that is written, as fast as its client takes it and others leave time for it. One

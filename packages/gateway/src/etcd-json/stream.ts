@@ -3,10 +3,8 @@
  */
 import { type ByteBudget, Collector, type Holder } from '@muster/base';
 import { GrpcCode, type KvError } from '@muster/contract';
+import { JsonScanner, type JsonValue, parseMessage, StatusError, tooManyRequests } from '@muster/etcd';
 import type { Piece } from '../outbox/framing.ts';
-import { JsonScanner } from './json-scanner.ts';
-import { type JsonValue, parseMessage } from './json-value.ts';
-import { StatusError, tooManyRequests } from './status-error.ts';
 
 /** Where the answers go: an HTTP response, a WebSocket. */
 export interface StreamOutput {

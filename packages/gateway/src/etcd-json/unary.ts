@@ -1,6 +1,5 @@
+import type { JsonValue, TextParts } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
-import type { JsonValue } from './json-value.ts';
-import type { TextParts } from './long-answers.ts';
 
 export type UnaryRoute = {
   readonly type: 'unary';

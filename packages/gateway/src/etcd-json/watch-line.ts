@@ -1,9 +1,8 @@
 /** Watch responses as lines. A batch is encoded once, however many streams it goes to. */
+
+import { goString, headerJson, keyValueJson } from '@muster/etcd';
 import type { Event, KeyValue, ResponseHeader, WatchBatch } from '@muster/kv';
 import { LARGE_BYTES, type Piece } from '../outbox/framing.ts';
-import { headerJson } from './json-members.ts';
-import { keyValueJson } from './responses.ts';
-import { goString } from './status-error.ts';
 import { resultLine } from './stream.ts';
 
 type WatchMessage = {

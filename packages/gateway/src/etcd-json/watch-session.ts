@@ -1,5 +1,7 @@
 import { type Clock, WaitingLine } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
+import type { JsonValue } from '@muster/etcd';
+import { StatusError } from '@muster/etcd';
 import type {
   CallOptions,
   EtcdApi,
@@ -10,9 +12,7 @@ import type {
 } from '@muster/kv';
 import type { GatewayLimits } from '../limits.ts';
 import type { Piece } from '../outbox/framing.ts';
-import type { JsonValue } from './json-value.ts';
-import { type WatchStreamRequest, watchStreamRequest } from './requests.ts';
-import { StatusError } from './status-error.ts';
+import { type WatchStreamRequest, watchFromJson } from './requests.ts';
 import type { StreamOutput, StreamSession } from './stream.ts';
 import { watchBatchLine, watchFragmentLines, watchMessageLine } from './watch-line.ts';
 
@@ -76,7 +76,7 @@ export class WatchSession implements StreamSession {
   }
 
   message(value: JsonValue): void {
-    const request = watchStreamRequest(value);
+    const request = watchFromJson(value);
     switch (request.type) {
       case 'create':
         return this.#create(request);

@@ -1,9 +1,9 @@
 /** Applies the rate limit to HTTP requests. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { GrpcCode, KvError } from '@muster/contract';
+import { errorBody, StatusError } from '@muster/etcd';
 import type { MiddlewareHandler } from 'hono';
 import { callOptions } from '../etcd-json/etcd-json.ts';
-import { errorBody, StatusError } from '../etcd-json/status-error.ts';
 import type { RawHeaders } from '../middleware/cors.ts';
 import { sourceOf } from '../middleware/source.ts';
 import { bearerToken } from '../v1/credentials.ts';

@@ -1,8 +1,8 @@
 /** Renders keys and values as JSON and as raw bodies. */
 import { utf8TextOrUndefined } from '@muster/base';
 import { type EntryResource, idToHex, toBase64 } from '@muster/contract';
+import { passedBound } from '@muster/etcd';
 import type { KeyValue } from '@muster/kv';
-import { passedBound } from '../json-bounds.ts';
 import { JsonText } from './json-text.ts';
 
 /** Validating or serializing more deeply nested JSON could overflow the stack. */

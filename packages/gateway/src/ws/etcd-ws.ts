@@ -6,13 +6,18 @@
 import type { IncomingMessage } from 'node:http';
 import { Collector, type Holder } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
+import {
+  errorBody,
+  JsonScanner,
+  StatusError,
+  streamErrorBody,
+  tooManyRequests,
+  wholeText,
+} from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { WebSocket } from 'ws';
 import { type CountedUnary, type EtcdJson, withoutScheme, withSource } from '../etcd-json/etcd-json.ts';
-import { JsonScanner } from '../etcd-json/json-scanner.ts';
-import { wholeText } from '../etcd-json/long-answers.ts';
 import { NO_SUCH_CALL } from '../etcd-json/resolve.ts';
-import { errorBody, StatusError, streamErrorBody, tooManyRequests } from '../etcd-json/status-error.ts';
 import type { StreamCall, StreamOutput } from '../etcd-json/stream.ts';
 import { holderOf } from '../middleware/request-body.ts';
 import type { Piece } from '../outbox/framing.ts';

@@ -1,7 +1,7 @@
 import type { Clock, Prng } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
+import type { Method } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
-import type { Method } from '../convert/methods.ts';
 import type { Balancer } from './balancer.ts';
 import type { EndpointChannel, Sending } from './channel.ts';
 import { CallFailure } from './failure.ts';

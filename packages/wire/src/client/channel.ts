@@ -10,9 +10,9 @@ import {
 } from '@grpc/grpc-js';
 import type { Clock } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
+import type { Method } from '@muster/etcd';
+import { type Codec, encode } from '@muster/etcd';
 import type { ResponseHeader } from '@muster/kv';
-import { type Codec, encode } from '../convert/codec.ts';
-import type { Method } from '../convert/methods.ts';
 import { ANY_EPOCH, EPOCH_METADATA } from '../grpc/metadata.ts';
 import type { Certificates } from './certificates.ts';
 import type { Endpoint } from './endpoint.ts';

@@ -1,8 +1,8 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import { type Clock, type Deferred, deferred, type Timer } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
+import { STREAM_METHODS } from '@muster/etcd';
 import type { CallOptions, WithHeader } from '@muster/kv';
-import { STREAM_METHODS } from '../convert/methods.ts';
 import type { Caller } from './caller.ts';
 import type { EndpointChannel, Sending } from './channel.ts';
 import { CallFailure, failureOf } from './failure.ts';

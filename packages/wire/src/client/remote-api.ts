@@ -1,3 +1,4 @@
+import { ETCD_METHODS as M } from '@muster/etcd';
 import type {
   CallOptions,
   CompactRequest,
@@ -19,7 +20,6 @@ import type {
   WatchSink,
   WithHeader,
 } from '@muster/kv';
-import { ETCD_METHODS as M } from '../convert/methods.ts';
 import type { Caller } from './caller.ts';
 import type { KeepAlives } from './keep-alives.ts';
 import { RemoteCluster } from './remote-cluster.ts';

@@ -1,5 +1,5 @@
+import { ETCD_METHODS as M } from '@muster/etcd';
 import type { AuthApi, CallOptions, Permission, UserAddRequest, WithHeader } from '@muster/kv';
-import { ETCD_METHODS as M } from '../convert/methods.ts';
 import type { Caller } from './caller.ts';
 
 /** Users and roles of a remote cluster. */

@@ -1,3 +1,4 @@
+import { ETCD_METHODS as M, STREAM_METHODS } from '@muster/etcd';
 import type {
   AdminApi,
   Alarm,
@@ -10,7 +11,6 @@ import type {
   StatusResult,
   WithHeader,
 } from '@muster/kv';
-import { ETCD_METHODS as M, STREAM_METHODS } from '../convert/methods.ts';
 import { RemoteAuth } from './remote-auth.ts';
 import { streamed } from './server-stream.ts';
 

@@ -1,6 +1,6 @@
 import { KvError } from '@muster/contract';
+import { CONCURRENCY_METHODS as M, STREAM_METHODS } from '@muster/etcd';
 import type { CallOptions, ConcurrencyApi, KeyValue, LeaderKey, WithHeader } from '@muster/kv';
-import { CONCURRENCY_METHODS as M, STREAM_METHODS } from '../convert/methods.ts';
 import type { Caller } from './caller.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import { streamed } from './server-stream.ts';

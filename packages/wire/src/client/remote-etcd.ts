@@ -1,7 +1,7 @@
 import { type Clock, Prng, type Timer } from '@muster/base';
+import type { RangePart } from '@muster/etcd';
+import { STREAM_METHODS } from '@muster/etcd';
 import type { CallOptions, ConcurrencyApi, EtcdApi, RangeRequest } from '@muster/kv';
-import type { RangePart } from '../convert/kv-responses.ts';
-import { STREAM_METHODS } from '../convert/methods.ts';
 import { Balancer } from './balancer.ts';
 import { Caller } from './caller.ts';
 import { Certificates } from './certificates.ts';

@@ -1,7 +1,7 @@
 import type { Clock } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
+import { ETCD_METHODS } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
-import { ETCD_METHODS } from '../convert/methods.ts';
 import type { Balancer } from './balancer.ts';
 import { CallFailure } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';

@@ -1,9 +1,8 @@
 import { backoffDelayMs, type Timer } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
+import type { WatchMessage } from '@muster/etcd';
+import { ETCD_METHODS, NO_HEADER, STREAM_METHODS } from '@muster/etcd';
 import type { CallOptions, WatchHandle, WatchRequest, WatchSink } from '@muster/kv';
-import { NO_HEADER } from '../convert/header.ts';
-import { ETCD_METHODS, STREAM_METHODS } from '../convert/methods.ts';
-import type { WatchMessage } from '../convert/watch.ts';
 import { asFailure, type Caller, judge } from './caller.ts';
 import type { EndpointChannel, Sending } from './channel.ts';
 import { CallFailure } from './failure.ts';

@@ -1,6 +1,6 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import type { Clock, Timer } from '@muster/base';
-import type { WatchMessage, WatchStreamRequest } from '../convert/watch.ts';
+import type { WatchMessage, WatchStreamRequest } from '@muster/etcd';
 import { type CallFailure, failureOf } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { RemoteWatch } from './remote-watch.ts';

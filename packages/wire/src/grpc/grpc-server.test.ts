@@ -7,13 +7,18 @@ import { gzipSync } from 'node:zlib';
 import { deferred, ManualClock, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { type CallOptions, type ConcurrencyApi, createConcurrency, type PutRequest } from '@muster/kv';
+import {
+  CONCURRENCY_METHODS,
+  ETCD_METHODS,
+  HEALTH_METHODS,
+  STREAM_METHODS,
+} from '../../../etcd/src/methods.ts';
+import { encodeFramed } from '../../../etcd/src/protobuf/codec.ts';
+import { putRequest } from '../../../etcd/src/protobuf/kv-requests.ts';
+import { watchRequest, watchResponse } from '../../../etcd/src/protobuf/watch.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { exchange, RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
 import { NodeClock } from '../client/node-clock.ts';
-import { encodeFramed } from '../convert/codec.ts';
-import { putRequest } from '../convert/kv-requests.ts';
-import { CONCURRENCY_METHODS, ETCD_METHODS, HEALTH_METHODS, STREAM_METHODS } from '../convert/methods.ts';
-import { watchRequest, watchResponse } from '../convert/watch.ts';
 import { percentEncoded } from './grpc-status.ts';
 
 const PUT = ETCD_METHODS.put.path;

@@ -1,5 +1,5 @@
 import { GrpcCode, KvError } from '@muster/contract';
-import { ProtoError } from '../convert/proto-reader.ts';
+import { ProtoError } from '@muster/etcd';
 
 /** How a call ended, as the wire says it. */
 export class GrpcStatus extends Error {

@@ -7,12 +7,12 @@ import { ByteBudget, deferred, utf8 } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support/http2-frames.ts';
+import { ETCD_METHODS, STREAM_METHODS } from '../../../etcd/src/methods.ts';
+import { encodeFramed } from '../../../etcd/src/protobuf/codec.ts';
+import { watchRequest, watchResponse } from '../../../etcd/src/protobuf/watch.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
 import { NodeClock } from '../client/node-clock.ts';
-import { encodeFramed } from '../convert/codec.ts';
-import { ETCD_METHODS, STREAM_METHODS } from '../convert/methods.ts';
-import { watchRequest, watchResponse } from '../convert/watch.ts';
 import type { GrpcLimits } from './grpc-limits.ts';
 
 const TYPE = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goaway: 7, continuation: 9 } as const;

@@ -1,4 +1,4 @@
-import type { MethodType } from '../convert/methods.ts';
+import type { MethodType } from '@muster/etcd';
 
 export type GrpcMethod = {
   readonly type: MethodType;

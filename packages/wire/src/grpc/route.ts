@@ -1,6 +1,7 @@
 /** How the server's calls reach what answers them. */
+
+import type { Method } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
-import type { Method } from '../convert/methods.ts';
 import type { GrpcStatus } from './grpc-status.ts';
 
 /** Where the answers of a streaming call go. */

@@ -1,6 +1,6 @@
 import { slicesOf } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
-import { encodeFramed, framed } from '../convert/codec.ts';
+import { encodeFramed, framed } from '@muster/etcd';
 import { GrpcStatus, requestStatus } from './grpc-status.ts';
 import { MessageReader, wholeMessage } from './message-reader.ts';
 import { answer, refuse } from './reply.ts';

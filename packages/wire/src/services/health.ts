@@ -1,9 +1,7 @@
 /** gRPC's health service: the empty name is the server, and no other is known. */
 import { GrpcCode } from '@muster/contract';
+import { encodeFramed, HEALTH_METHODS, healthCheckRequest, healthCheckResponse } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
-import { encodeFramed } from '../convert/codec.ts';
-import { healthCheckRequest, healthCheckResponse } from '../convert/health.ts';
-import { HEALTH_METHODS } from '../convert/methods.ts';
 import { GrpcStatus } from '../grpc/grpc-status.ts';
 import type { Route, StreamOutput, StreamSession } from '../grpc/route.ts';
 

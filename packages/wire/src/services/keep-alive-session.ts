@@ -1,6 +1,5 @@
+import { encodeFramed, leaseKeepAliveRequest, leaseKeepAliveResponse } from '@muster/etcd';
 import type { CallOptions, EtcdApi } from '@muster/kv';
-import { encodeFramed } from '../convert/codec.ts';
-import { leaseKeepAliveRequest, leaseKeepAliveResponse } from '../convert/lease.ts';
 import { statusOf } from '../grpc/grpc-status.ts';
 import type { StreamOutput, StreamSession } from '../grpc/route.ts';
 

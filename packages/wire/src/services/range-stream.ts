@@ -1,5 +1,5 @@
+import type { RangePart } from '@muster/etcd';
 import type { EtcdApi, KeyValue } from '@muster/kv';
-import type { RangePart } from '../convert/kv-responses.ts';
 
 /** A message is closed once its keys and values are this long, so that clients with gRPC's default limit take it. */
 const PART_BYTES = 512 * 1024;

@@ -1,8 +1,8 @@
 /** The table of all calls: what answers each. */
 import type { Clock } from '@muster/base';
 import { grpcCodeOfRecipe, KvError } from '@muster/contract';
+import { CONCURRENCY_METHODS, ETCD_METHODS, STREAM_METHODS } from '@muster/etcd';
 import type { ConcurrencyApi, EtcdApi } from '@muster/kv';
-import { CONCURRENCY_METHODS, ETCD_METHODS, STREAM_METHODS } from '../convert/methods.ts';
 import { GrpcStatus } from '../grpc/grpc-status.ts';
 import type { Route, StreamRoute, UnaryRoute } from '../grpc/route.ts';
 import { type HealthSource, healthRoutes } from './health.ts';

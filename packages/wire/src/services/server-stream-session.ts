@@ -1,7 +1,7 @@
 import { deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { encodeFramed } from '../convert/codec.ts';
-import type { Method } from '../convert/methods.ts';
+import type { Method } from '@muster/etcd';
+import { encodeFramed } from '@muster/etcd';
 import { type GrpcStatus, requestStatus, statusOf } from '../grpc/grpc-status.ts';
 import type { StreamOutput, StreamSession } from '../grpc/route.ts';
 

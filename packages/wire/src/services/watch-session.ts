@@ -1,15 +1,15 @@
 import { type Clock, WaitingLine } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
-import type { CallOptions, EtcdApi, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
-import { encodeFramed } from '../convert/codec.ts';
 import {
   batchFrame,
+  encodeFramed,
   fragmentFrames,
   type WatchMessage,
   type WatchStreamRequest,
   watchRequest,
   watchResponse,
-} from '../convert/watch.ts';
+} from '@muster/etcd';
+import type { CallOptions, EtcdApi, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
 import { statusOf } from '../grpc/grpc-status.ts';
 import type { StreamOutput, StreamSession } from '../grpc/route.ts';
 

@@ -1,8 +1,8 @@
 /** Selections of keys: `/v1/kv?prefix=`. */
 import { binaryString, fromBinaryString, prefixEnd, utf8, utf8Text } from '@muster/base';
 import { type EntryResource, type KeyPage, KvError } from '@muster/contract';
+import { bytesOf } from '@muster/etcd';
 import type { CallOptions, KeyValue, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
-import { bytesOf } from '../../etcd-json/long-answers.ts';
 import { revisionOf, type V1Context } from '../context.ts';
 import {
   type Cursor,

@@ -10,8 +10,8 @@ import {
   type TxnRequestResource,
   type TxnResultResource,
 } from '@muster/contract';
+import { txnBytes } from '@muster/etcd';
 import type { Compare, KeyValue, RequestOp, ResponseOp, TxnRequest, TxnResult } from '@muster/kv';
-import { txnBytes } from '../../etcd-json/long-answers.ts';
 import { revisionOf, type V1Context } from '../context.ts';
 import { type Encoding, entryOf } from '../entries.ts';
 import type { JsonMembers } from '../json-text.ts';

@@ -1,6 +1,6 @@
 import { create, type DescMessage, type MessageShape, toBinary } from '@bufbuild/protobuf';
 import { type ReflectMessage, reflect } from '@bufbuild/protobuf/reflect';
-import * as rpc from './gen/rpc_pb.js';
+import * as rpc from '../gen/rpc_pb.js';
 
 /** A message's fields under their proto names; a oneof as Go shows it: its name, then the choice in camel case. */
 type MessageFields = { readonly [name: string]: unknown };

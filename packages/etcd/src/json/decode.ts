@@ -3,8 +3,8 @@
  * order in which faults are found. The rules and texts are those of the JSON codec of etcd 3.4 and 3.5.
  */
 import { decodeBase64 } from './base64.ts';
-import { type JsonValue, kindOf, parseWhole, RawNumber } from './json-value.ts';
-import { invalidArgument } from './status-error.ts';
+import { invalidArgument } from './errors.ts';
+import { type JsonValue, kindOf, parseWhole, RawNumber } from './parse.ts';
 
 type FieldKind =
   | 'bytes'

@@ -1,5 +1,5 @@
 import { EMPTY_BYTES } from '@muster/base';
-import { Wire } from './proto-writer.ts';
+import { Wire } from './writer.ts';
 
 const TWO_32 = 0x1_0000_0000;
 /** Highest upper half of a safe integer. */

@@ -13,7 +13,7 @@ import type { KeyValue as KeyValueMessage } from '../gen/kv_pb.js';
 import { LockRequestSchema, LockResponseSchema, UnlockRequestSchema } from '../gen/lock_pb.js';
 import { codecOf } from './codec.ts';
 import { headerMessage, headerOf, numberOf } from './header.ts';
-import { ProtoError } from './proto-reader.ts';
+import { ProtoError } from './reader.ts';
 
 type Request<M extends keyof ConcurrencyApi> = Parameters<ConcurrencyApi[M]>[0];
 

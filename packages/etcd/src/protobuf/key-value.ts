@@ -1,7 +1,7 @@
 import { EMPTY_BYTES } from '@muster/base';
 import type { Event, KeyValue } from '@muster/kv';
-import { ProtoError, type ProtoReader } from './proto-reader.ts';
-import type { ProtoWriter } from './proto-writer.ts';
+import { ProtoError, type ProtoReader } from './reader.ts';
+import type { ProtoWriter } from './writer.ts';
 
 export function writeKeyValue(writer: ProtoWriter, field: number, kv: KeyValue): void {
   const mark = writer.size;

@@ -1,7 +1,7 @@
 /** The pieces that etcd's answers are made of: zero values are left out, and every member begins with a comma. */
 import type { ResponseHeader } from '@muster/kv';
 import { encodeBase64 } from './base64.ts';
-import { goString } from './status-error.ts';
+import { goString } from './errors.ts';
 
 /** `{"header":{...}` without the closing brace, so that members may follow. */
 export function openWithHeader(header: ResponseHeader): string {

@@ -9,7 +9,7 @@ import {
   type TextParts,
   txnText,
   wholeText,
-} from './long-answers.ts';
+} from './long-responses.ts';
 import { deleteRangeJson, leaseTimeToLiveJson, rangeJson, txnJson } from './responses.ts';
 
 const header = { clusterId: 1n, memberId: 2n, revision: 7, raftTerm: 3 };

@@ -11,7 +11,7 @@ import {
 } from '../gen/rpc_pb.js';
 import { type Codec, codecOf } from './codec.ts';
 import { headerMessage, headerOf } from './header.ts';
-import { ProtoError } from './proto-reader.ts';
+import { ProtoError } from './reader.ts';
 
 type Id = { readonly id: bigint };
 

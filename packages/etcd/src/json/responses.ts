@@ -20,8 +20,8 @@ import type {
   WithHeader,
 } from '@muster/kv';
 import { encodeBase64 } from './base64.ts';
-import { bytes, flag, list, number, object, openWithHeader, text } from './json-members.ts';
-import { goString } from './status-error.ts';
+import { goString } from './errors.ts';
+import { bytes, flag, list, number, object, openWithHeader, text } from './members.ts';
 
 export function keyValueJson(kv: KeyValue): string {
   let text = '';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runSteps, type Steps, utf8 } from '@muster/base';
 import type { KeyValue, RangeResult, TxnResult } from '@muster/kv';
+import { ETCD_METHODS } from '../methods.ts';
 import { encode } from './codec.ts';
-import { ETCD_METHODS } from './methods.ts';
 
 const header = { clusterId: 1n, memberId: 2n, revision: 7, raftTerm: 3 };
 const { range, deleteRange, txn } = ETCD_METHODS;

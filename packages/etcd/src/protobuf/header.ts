@@ -1,8 +1,8 @@
 /** The header that every answer has, and the numbers that generated messages hold as bigint. */
 import type { ResponseHeader } from '@muster/kv';
 import type { ResponseHeader as HeaderMessage } from '../gen/rpc_pb.js';
-import type { ProtoReader } from './proto-reader.ts';
-import { ProtoWriter } from './proto-writer.ts';
+import type { ProtoReader } from './reader.ts';
+import { ProtoWriter } from './writer.ts';
 
 let lastIds: { readonly clusterId: bigint; readonly memberId: bigint; readonly bytes: Buffer } | undefined;
 const scratch = new ProtoWriter();

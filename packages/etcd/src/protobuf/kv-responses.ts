@@ -10,8 +10,8 @@ import type {
 import { handCodec } from './codec.ts';
 import { NO_HEADER, readHeader, writeHeader } from './header.ts';
 import { readKeyValue, writeKeyValue, writeKeyValues } from './key-value.ts';
-import type { ProtoReader } from './proto-reader.ts';
-import type { ProtoWriter } from './proto-writer.ts';
+import type { ProtoReader } from './reader.ts';
+import type { ProtoWriter } from './writer.ts';
 
 /** Everything behind the header. */
 export function writeRangeResult(writer: ProtoWriter, result: RangeResult): void {

@@ -2,10 +2,10 @@
 import { EMPTY_BYTES } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CompactRequest, DeleteRangeRequest, PutRequest, RangeRequest } from '@muster/kv';
+import { SORT_ORDERS, SORT_TARGETS } from '../enums.ts';
 import { handCodec } from './codec.ts';
-import { SORT_ORDERS, SORT_TARGETS } from './names.ts';
-import type { ProtoReader } from './proto-reader.ts';
-import type { ProtoWriter } from './proto-writer.ts';
+import type { ProtoReader } from './reader.ts';
+import type { ProtoWriter } from './writer.ts';
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 

@@ -1,12 +1,12 @@
 /** Messages of a watch stream. */
 import { EMPTY_BYTES } from '@muster/base';
 import type { Event, ResponseHeader, WatchBatch, WatchFilter, WatchRequest } from '@muster/kv';
+import { WATCH_FILTERS } from '../enums.ts';
 import { handCodec } from './codec.ts';
 import { NO_HEADER, readHeader, writeHeader } from './header.ts';
 import { readEvent, writeEvent } from './key-value.ts';
-import { WATCH_FILTERS } from './names.ts';
-import type { ProtoReader } from './proto-reader.ts';
-import { ProtoWriter } from './proto-writer.ts';
+import type { ProtoReader } from './reader.ts';
+import { ProtoWriter } from './writer.ts';
 
 /** `watchId` 0n lets the server choose. `none` has nothing set and is ignored. */
 export type WatchStreamRequest =

@@ -1,4 +1,5 @@
 import type { AuthApi, Permission, UserAddRequest, WithHeader } from '@muster/kv';
+import { nameOf, PERMISSION_TYPES } from '../enums.ts';
 import type { Permission as PermissionMessage } from '../gen/auth_pb.js';
 import {
   AuthDisableRequestSchema,
@@ -27,7 +28,6 @@ import {
 } from '../gen/rpc_pb.js';
 import { codecOf, emptyCodec } from './codec.ts';
 import { headerMessage, headerOf, numberOf } from './header.ts';
-import { nameOf, PERMISSION_TYPES } from './names.ts';
 
 type Request<M extends keyof AuthApi> = Parameters<AuthApi[M]>[0];
 

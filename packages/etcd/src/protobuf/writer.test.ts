@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ProtoReader } from './proto-reader.ts';
-import { ProtoWriter } from './proto-writer.ts';
+import { ProtoReader } from './reader.ts';
+import { ProtoWriter } from './writer.ts';
 
 const fieldOf = (tag: number): number => Math.floor(tag / 8);
 

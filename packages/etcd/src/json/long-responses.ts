@@ -10,7 +10,7 @@ import type {
   WithHeader,
 } from '@muster/kv';
 import { encodeBase64 } from './base64.ts';
-import { openWithHeader } from './json-members.ts';
+import { openWithHeader } from './members.ts';
 import {
   deletedMember,
   deleteRangeJson,

@@ -1,16 +1,16 @@
 /** Every call of the protocol: its path, its kind, and how what goes in and out is encoded. */
-import * as auth from './auth.ts';
-import * as cluster from './cluster.ts';
-import type { Codec } from './codec.ts';
-import * as concurrency from './concurrency.ts';
-import * as health from './health.ts';
-import * as kv from './kv-requests.ts';
-import * as kvAnswers from './kv-responses.ts';
-import * as lease from './lease.ts';
-import { longDeleteRange, longRange, longTxn } from './long-answers.ts';
-import * as maintenance from './maintenance.ts';
-import { txnRequest, txnResponse } from './txn.ts';
-import { watchRequest, watchResponse } from './watch.ts';
+import * as auth from './protobuf/auth.ts';
+import * as cluster from './protobuf/cluster.ts';
+import type { Codec } from './protobuf/codec.ts';
+import * as concurrency from './protobuf/concurrency.ts';
+import * as health from './protobuf/health.ts';
+import * as kv from './protobuf/kv-requests.ts';
+import * as kvAnswers from './protobuf/kv-responses.ts';
+import * as lease from './protobuf/lease.ts';
+import { longDeleteRange, longRange, longTxn } from './protobuf/long-responses.ts';
+import * as maintenance from './protobuf/maintenance.ts';
+import { txnRequest, txnResponse } from './protobuf/txn.ts';
+import { watchRequest, watchResponse } from './protobuf/watch.ts';
 
 export type MethodType = 'unary' | 'server_stream' | 'bidi_stream';
 

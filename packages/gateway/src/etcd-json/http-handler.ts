@@ -2,6 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ByteBudget, Clock } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
+import { errorBody, StatusError, streamErrorBody, tooManyRequests } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { BodyDeadline } from '../middleware/body-deadline.ts';
 import type { RawHeaders } from '../middleware/cors.ts';
@@ -20,7 +21,6 @@ import {
 } from './etcd-json.ts';
 import { resolveEtcd } from './resolve.ts';
 import { sendParts } from './send-parts.ts';
-import { errorBody, StatusError, streamErrorBody, tooManyRequests } from './status-error.ts';
 import type { StreamCall, StreamOutput } from './stream.ts';
 
 const JSON_TYPE: RawHeaders = ['Content-Type', 'application/json'];

@@ -4,6 +4,7 @@ import { describe, test } from 'node:test';
 import { type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
 import type { Compare, Event, KeyValue, RequestOp, ResponseHeader, ResponseOp } from '@muster/kv';
 import fc from 'fast-check';
+import { COMPARE_RESULTS, COMPARE_TARGETS, SORT_ORDERS, SORT_TARGETS, WATCH_FILTERS } from '../enums.ts';
 import * as rpc from '../gen/rpc_pb.js';
 import { type Codec, encode, encodeFramed } from './codec.ts';
 import { compactRequest, deleteRangeRequest, putRequest, rangeRequest } from './kv-requests.ts';
@@ -15,8 +16,7 @@ import {
   rangePart,
   rangeResponse,
 } from './kv-responses.ts';
-import { COMPARE_RESULTS, COMPARE_TARGETS, SORT_ORDERS, SORT_TARGETS, WATCH_FILTERS } from './names.ts';
-import { ProtoError } from './proto-reader.ts';
+import { ProtoError } from './reader.ts';
 import { txnRequest, txnResponse } from './txn.ts';
 import { batchFrame, fragmentFrames, watchRequest, watchResponse } from './watch.ts';
 

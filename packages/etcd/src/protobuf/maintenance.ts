@@ -7,6 +7,7 @@ import type {
   StatusResult,
   WithHeader,
 } from '@muster/kv';
+import { ALARM_ACTIONS, ALARM_TYPES, DOWNGRADE_ACTIONS, nameOf, numberOfName } from '../enums.ts';
 import {
   AlarmRequestSchema,
   AlarmResponseSchema,
@@ -26,7 +27,6 @@ import {
 } from '../gen/rpc_pb.js';
 import { codecOf, emptyCodec } from './codec.ts';
 import { headerMessage, headerOf, numberOf } from './header.ts';
-import { ALARM_ACTIONS, ALARM_TYPES, DOWNGRADE_ACTIONS, nameOf, numberOfName } from './names.ts';
 
 export const alarmRequest = codecOf(
   AlarmRequestSchema,

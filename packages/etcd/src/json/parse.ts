@@ -1,6 +1,6 @@
-import { JSON_PARTS_MAX, passedBound } from '../json-bounds.ts';
-import { JsonScanner, MAX_JSON_DEPTH } from './json-scanner.ts';
-import { invalidArgument } from './status-error.ts';
+import { JSON_PARTS_MAX, passedBound } from './bounds.ts';
+import { invalidArgument } from './errors.ts';
+import { JsonScanner, MAX_JSON_DEPTH } from './scanner.ts';
 
 /** A number kept as it was written, where a double could not hold it or its spelling matters. */
 export class RawNumber {

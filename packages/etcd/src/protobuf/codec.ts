@@ -7,8 +7,8 @@ import {
   toBinary,
 } from '@bufbuild/protobuf';
 import type { Steps } from '@muster/base';
-import { ProtoError, ProtoReader } from './proto-reader.ts';
-import { FRAME_BYTES, ProtoWriter } from './proto-writer.ts';
+import { ProtoError, ProtoReader } from './reader.ts';
+import { FRAME_BYTES, ProtoWriter } from './writer.ts';
 
 /** One message of the protocol and the value of the seam that it stands for. */
 export type Codec<T> = {

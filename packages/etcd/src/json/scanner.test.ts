@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { JsonScanner } from './json-scanner.ts';
+import { JsonScanner } from './scanner.ts';
 
 /** Feeds `source` in pieces of the given sizes, in bytes, and returns the whole values and what came of the rest. */
 function scanAll(source: string, pieces: readonly number[]): { values: string[]; end: string } {

@@ -8,6 +8,7 @@ import type {
   TxnResult,
   WithHeader,
 } from '@muster/kv';
+import { COMPARE_RESULTS, COMPARE_TARGETS, numberOfName } from '../enums.ts';
 import { handCodec } from './codec.ts';
 import { NO_HEADER, readHeader, writeRevisionHeader } from './header.ts';
 import {
@@ -27,9 +28,8 @@ import {
   writePutResult,
   writeRangeResult,
 } from './kv-responses.ts';
-import { COMPARE_RESULTS, COMPARE_TARGETS, numberOfName } from './names.ts';
-import { ProtoError, type ProtoReader } from './proto-reader.ts';
-import type { ProtoWriter } from './proto-writer.ts';
+import { ProtoError, type ProtoReader } from './reader.ts';
+import type { ProtoWriter } from './writer.ts';
 
 /** As deep as transactions may nest; what the operations' budget allows is far less. */
 const DEPTH_MAX = 64;
