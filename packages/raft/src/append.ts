@@ -8,7 +8,7 @@ type Append = Message & { readonly type: 'append' };
 type Heartbeat = Message & { readonly type: 'heartbeat' };
 type Snapshot = Message & { readonly type: 'snapshot' };
 
-/** Whether the leader has something for this peer that may leave now. */
+/** Whether the leader has something to send to this peer, and may send it now. */
 export function wantsAppend(s: RaftState, pr: Progress): boolean {
   if (pr.state === 'snapshot' || (pr.state === 'probe' && pr.paused)) return false;
   if (pr.nudge || pr.sentCommit < Math.min(s.log.committed, pr.next - 1)) return true;
@@ -45,7 +45,7 @@ function sendAppend(s: RaftState, pr: Progress): void {
   }
 }
 
-/** The peer needs what is compacted. One that does not answer would not answer a snapshot either. */
+/** Handles a peer that needs compacted entries. An inactive peer gets no snapshot until it responds again. */
 export function sendSnapshot(s: RaftState, pr: Progress): void {
   const snapshot = pr.recentActive ? s.config.snapshotMeta() : undefined;
   if (snapshot === undefined || snapshot.index <= pr.match) {
@@ -60,7 +60,7 @@ export function sendSnapshot(s: RaftState, pr: Progress): void {
   s.send({ type: 'snapshot', from: s.id, to: pr.id, term: s.term, snapshot });
 }
 
-/** A follower takes entries, or says where its log may agree with the leader's. */
+/** A follower appends the entries, or rejects them with a hint where its log may match the leader's. */
 export function acceptAppend(s: RaftState, m: Append): void {
   const { log } = s;
   if (s.conf.voters.length === 0 && log.pendingSnapshot === undefined) {
@@ -85,7 +85,7 @@ export function acceptAppend(s: RaftState, m: Append): void {
   acknowledge(s, m, last);
 }
 
-/** The answer confirms that the sender led when this node heard it; that needs nothing durable. */
+/** The response only confirms the sender's leadership, so it need not wait for the disk. */
 export function acceptHeartbeat(s: RaftState, m: Heartbeat): void {
   s.log.commitTo(m.commit);
   s.send({ type: 'heartbeatResponse', from: s.id, to: m.from, term: s.term, context: m.context });
@@ -111,8 +111,8 @@ export function acceptSnapshot(s: RaftState, m: Snapshot): void {
 }
 
 /**
- * The leader counts what is acknowledged as durable here, in this term: it waits for the disk, except where both
- * entries and term are known durable already.
+ * The leader treats acknowledged entries as durable on this node in this term. The response therefore waits for the
+ * disk, unless both the entries and the term are durable already.
  */
 function acknowledge(s: RaftState, m: Message, index: number): void {
   const response: Message = {
@@ -131,9 +131,9 @@ function acknowledge(s: RaftState, m: Message, index: number): void {
 
 /**
  * Names the last entry here that may be in the leader's log: one no later than prevIndex and of no later term than
- * prevTerm. The leader does the same from its side, so that each round skips a whole term of either log (the
- * paper's "conflicting term" hint, end of section 5.3, taken both ways). Every log matches at index 0: rejecting there
- * asks for a snapshot. A rejection promises nothing, so it leaves at once.
+ * prevTerm. The leader does the same from its side, so that each round skips a whole term of either log (the paper's
+ * "conflicting term" hint, end of section 5.3, taken both ways). Every log matches at index 0: rejecting there asks for
+ * a snapshot. A rejection promises nothing, so it is sent at once.
  */
 function rejectAppend(s: RaftState, m: Append): void {
   const hintIndex = s.log.lastIndexWithTermUpTo(m.prevIndex, m.prevTerm);

@@ -1,4 +1,4 @@
-/** Elections: standing, counting, giving way (Raft section 5.2, PreVote: thesis section 9.6). */
+/** Elections: campaigning, counting votes, conceding (Raft section 5.2, PreVote: thesis section 9.6). */
 import { mark } from '@muster/base';
 import { acceptAppend, acceptHeartbeat, acceptSnapshot } from './append.ts';
 import { startLeading } from './leader.ts';
@@ -11,8 +11,8 @@ import { knownCommit, learnCommit } from './vote.ts';
 type CampaignKind = 'preElection' | 'election' | 'transfer';
 
 /**
- * Stands for election where that is allowed at all. A configuration that is committed but not applied here forbids
- * it: electing by the old one could elect a second leader. It is applied soon, and the election timer tries again.
+ * Starts a campaign if this node is eligible. It must not while a configuration is committed but not yet applied,
+ * because the old configuration could elect a second leader. The election timer tries again later.
  */
 export function campaign(s: RaftState, kind: CampaignKind): void {
   if (s.role === 'leader' || !s.promotable) return;
@@ -22,13 +22,13 @@ export function campaign(s: RaftState, kind: CampaignKind): void {
   }
   if (kind === 'preElection') s.becomePreCandidate();
   else s.becomeCandidate();
-  // A dead leader will not answer; to wait for it would hide that the vote is lost.
+  // Count the dead leader as a refusal. Waiting for its response would hide that the election is lost.
   if (s.goneLeader !== NONE) {
     mark('raft: dead-leader-counts-as-a-refusal');
     s.votes.set(s.goneLeader, false);
   }
   requestVotes(s, kind);
-  // A pre-vote of one's own counts at once, a vote when it is durable: `countOwnVote`.
+  // A node's own pre-vote counts at once; its own vote counts only when durable (see `countOwnVote`).
   if (kind === 'preElection') recordVote(s, true, s.id);
 }
 
@@ -78,8 +78,8 @@ export function stepCandidate(s: RaftState, m: Message): void {
 }
 
 /**
- * The own vote counts once it is durable, and nobody leads without it. Else a node could win, lead, crash before its
- * vote is on disk, stand again in the same term and win again, with other entries at the same places.
+ * A node's own vote counts once it is durable, and no node leads without it. Otherwise it could win, crash before the
+ * vote is on disk, win the same term again, and write different entries at the same indexes.
  */
 export function countOwnVote(s: RaftState): void {
   if (s.role !== 'candidate' || s.votes.has(s.id)) return;

@@ -8,7 +8,7 @@ const STEP_TYPES = ['addVoter', 'addLearner', 'remove'] as const;
 /** More steps than any sane group has members. */
 const MAX_CONF_CHANGE_STEPS = 64;
 
-/** Bytes that are not a membership change. */
+/** The bytes are not a valid membership change, or the change has too many steps. */
 export class ConfChangeError extends Error {
   override readonly name = 'ConfChangeError';
 }

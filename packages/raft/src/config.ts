@@ -10,7 +10,7 @@ import {
 import type { LogReader } from './log-reader.ts';
 import type { ConfState, HardState, NodeId, SnapshotMeta } from './messages.ts';
 
-/** What a node starts from, and its bounds. Sizes are bytes by `entryBytes`, times are ticks. */
+/** A node's initial state and limits. Sizes are measured by `entryBytes`, times in ticks. */
 export type RaftConfig = {
   readonly id: NodeId;
   /** The durable log as found on disk. */
@@ -28,7 +28,7 @@ export type RaftConfig = {
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
   readonly prng: Prng;
-  /** What a snapshot taken now would be; `undefined` when none can be taken. The one sent may be newer. */
+  /** Describes a snapshot taken now, or returns `undefined` if none can be taken. The one sent may be newer. */
   readonly snapshotMeta: () => SnapshotMeta | undefined;
   readonly maxAppendBytes?: number;
   readonly maxInflightMessages?: number;
@@ -36,7 +36,7 @@ export type RaftConfig = {
   readonly maxUncommittedBytes?: number;
   readonly maxCommittedBytesPerReady?: number;
   readonly maxPendingReads?: number;
-  /** Both are always on; the fields say so to readers. */
+  /** Both features are always on. The fields exist only to document that. */
   readonly preVote?: true;
   readonly checkQuorum?: true;
 };
@@ -45,7 +45,7 @@ export type ResolvedConfig = Required<Omit<RaftConfig, 'hardState' | 'preVote' |
   readonly hardState: HardState;
 };
 
-/** A configuration that cannot work: which field, what was given, what would do. */
+/** An invalid configuration. The message names the field, its value and what was expected. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError';
   readonly field: string;
@@ -60,7 +60,7 @@ export class ConfigError extends Error {
 
 const MAX_ID = (1n << 64n) - 1n;
 
-/** Checks a configuration and fills in its defaults. Throws `ConfigError`; nothing has happened then. */
+/** Checks a configuration and fills in its defaults. Throws `ConfigError`. */
 export function validateConfig(config: RaftConfig): ResolvedConfig {
   requireId('id', config.id);
   requireConfState(config.confState);
@@ -141,7 +141,7 @@ function requireConfState(conf: ConfState): void {
   }
 }
 
-/** compacted <= applied <= commit <= last: each follows from the one before being durable first. */
+/** Checks that the log, the applied index and the hard state found on disk are consistent with each other. */
 function requireWatermarks({ log, applied, hardState }: ResolvedConfig): void {
   requireInteger('applied', applied, 0);
   requireInteger('hardState.term', hardState.term, 0);

@@ -1,4 +1,4 @@
-/** What a follower does with each message. */
+/** The follower's message handling. */
 import { mark } from '@muster/base';
 import { acceptAppend, acceptHeartbeat, acceptSnapshot } from './append.ts';
 import { campaign } from './candidate.ts';
@@ -44,7 +44,7 @@ function hearLeader(s: RaftState, leader: NodeId): void {
   s.deferredPreVote = undefined;
 }
 
-/** Follows an order that came with the leader's own removal, which had to be applied first. */
+/** Obeys a `timeoutNow` that had to wait until a membership change, such as the leader's removal, was applied. */
 export function maybeStand(s: RaftState): void {
   if (!s.standWhenApplied || s.role !== 'follower') return;
   mark('raft: waiting-order-to-stand-followed');
@@ -52,9 +52,9 @@ export function maybeStand(s: RaftState): void {
 }
 
 /**
- * The leader's process is known dead. Survivors take turns by rank, the voter with the lowest id at once and each
- * further one a tick later, so that they do not split the vote. See `takeTurn` in step.ts for the case that
- * the first one's log is too old, and `deferVote` for the case that it asks before this node has had the news.
+ * Speeds up the election after the leader's process has died. To avoid a split vote, the voter with the lowest id
+ * campaigns at once and each further voter a tick later. `takeTurn` in step.ts handles a first candidate whose log is
+ * too old, and `deferVote` one that asks before this node has noticed the death.
  */
 export function hurryAfterLeader(s: RaftState): void {
   s.goneLeader = s.leader;

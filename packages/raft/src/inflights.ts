@@ -1,8 +1,8 @@
 import { assert } from '@muster/base';
 
 /**
- * The send window of one peer: last index and bytes of each append under way, bounded both ways. A ring that grows
- * to its bound and stays.
+ * The send window of one peer: the last index and size of each append in flight, limited in count and in bytes. It is a
+ * ring buffer that grows up to its limit and never shrinks.
  */
 export class Inflights {
   readonly #maxMessages: number;
@@ -26,7 +26,7 @@ export class Inflights {
     return this.#bytes;
   }
 
-  /** The byte bound may be passed by the one message that reaches it. */
+  /** The last message may overshoot the byte limit. */
   get full(): boolean {
     return this.#count >= this.#maxMessages || this.#bytes >= this.#maxBytes;
   }

@@ -1,4 +1,4 @@
-/** What must hold for a whole group at every moment: the safety rules of the Raft paper (figure 3), checked. */
+/** Checks the safety rules of the Raft paper (figure 3), which must hold for a whole group at every moment. */
 import { AssertionFailed, equalBytes } from '@muster/base';
 import { isJoint, isVoter } from './membership.ts';
 import type { ConfState, Entry, NodeId } from './messages.ts';
@@ -12,7 +12,7 @@ export type NodeView = {
   entryAt(index: number): Entry | undefined;
 };
 
-/** What a member, running or crashed, has on disk. */
+/** The log that a member, running or crashed, has on disk. */
 export type DiskView = {
   readonly id: NodeId;
   readonly compactedIndex: number;
@@ -26,7 +26,7 @@ type Seen = {
   commit: number;
   applied: number;
   led: number;
-  /** The configuration in force at the last look. */
+  /** The configuration in force at the last check. */
   conf: ConfState;
   terms: number[];
   first: number;
@@ -34,14 +34,14 @@ type Seen = {
 type Known = { readonly prevTerm: number | undefined; readonly entry: Entry };
 
 /**
- * Watches a group over its life: call `check` after every step, `crashed` when a node loses its memory. It remembers
- * what was seen, so it finds conflicts between things that were never there at the same time. The cost of a check
- * is proportional to what changed.
+ * Watches a group over a whole run: call `check` after every step, `crashed` when a node loses its memory. It remembers
+ * what was seen, so it finds conflicts between states that never existed at the same time. The cost of a check is
+ * proportional to what changed.
  */
 export class GroupInvariants {
   readonly #leaders = new Map<number, NodeId>();
   readonly #seen = new Map<NodeId, Seen>();
-  /** What was seen at each index, one of each term. */
+  /** The entries seen at each index, one per term. */
   readonly #entries = new Map<number, Known[]>();
   /** Term of each committed entry, from index 1. */
   readonly #committed: number[] = [0];
@@ -53,7 +53,7 @@ export class GroupInvariants {
     return this.#committed.length - 1;
   }
 
-  /** The node lost its memory: what it had seen and not kept is no promise any more. */
+  /** Forgets the node's volatile state, which is allowed to go backwards after a crash. */
   crashed(id: NodeId): void {
     this.#seen.delete(id);
   }
@@ -105,11 +105,11 @@ export class GroupInvariants {
 
   /**
    * Log Matching by induction: if each (index, term) has one content and one predecessor, equal (index, term) means
-   * equal logs up to there. Only what changed since the last look is read.
+   * equal logs up to there. Only what changed since the last check is read.
    */
   #checkLog(node: NodeView, now: RaftStatus, seen: Seen): void {
     const isSame = seen.terms.length === now.lastIndex + 1 && seen.terms[now.lastIndex] === now.lastTerm;
-    // The same entries, as many of them committed: most steps leave the log alone.
+    // Most steps change neither the log nor the commit index.
     if (isSame && seen.commit === now.commit) return;
     let low = now.lastIndex + 1;
     while (low > now.firstIndex && seen.terms[low - 1] !== node.termAt(low - 1)) low--;
@@ -148,7 +148,7 @@ export class GroupInvariants {
     if (!same || !linked) broken('log matching (5.3)', now, `entry ${entry.index}/${entry.term}`);
   }
 
-  /** State Machine Safety, and that nothing is committed without a durable quorum. */
+  /** Checks State Machine Safety, and that nothing is committed without a durable quorum. */
   #checkCommit(node: NodeView, now: RaftStatus, seen: Seen, disks: readonly DiskView[]): void {
     for (let index = Math.max(seen.commit + 1, now.firstIndex); index <= now.commit; index++) {
       const term = node.termAt(index) as number;
@@ -160,7 +160,7 @@ export class GroupInvariants {
         continue;
       }
       if (index !== this.#committed.length) broken('commits are contiguous', now, `${index}`);
-      // A change that was committed and applied since the last look was committed by the configuration before it.
+      // A change that was committed and applied since the last check was committed by the configuration before it.
       const holds =
         isOnQuorum(now.confState, disks, now.commit, node) ||
         (seen.conf !== now.confState && isOnQuorum(seen.conf, disks, now.commit, node));
@@ -173,8 +173,8 @@ export class GroupInvariants {
   }
 
   /**
-   * Election Safety, and Leader Completeness at the moment a leader is first seen. One whose votes came late may lack what
-   * leaders of later terms have committed by then: nobody follows it any more.
+   * Checks Election Safety, and Leader Completeness when a leader is first seen. A leader whose votes arrived late may
+   * lack entries committed in later terms. That is safe, because nobody follows it any more.
    */
   #checkLeader(node: NodeView, now: RaftStatus): void {
     if (now.role !== 'leader') return;
@@ -207,7 +207,7 @@ function checkWatermarks(now: RaftStatus): void {
   }
 }
 
-/** The rule that a node breaks alone, if any. */
+/** Returns the single-node rule that this status breaks, if any. */
 function problemOf(now: RaftStatus): string | undefined {
   const { firstIndex, applied, applying, commit, stableIndex, lastIndex, confState } = now;
   if (applied > applying || applying > commit || commit > lastIndex) return 'watermarks in order';
@@ -219,7 +219,7 @@ function problemOf(now: RaftStatus): string | undefined {
   return undefined;
 }
 
-/** The leader that first commits an index did it by its own configuration, with what is on the disks by now. */
+/** Whether a quorum of `conf` has the node's entry at `index` on disk. */
 function isOnQuorum(conf: ConfState, disks: readonly DiskView[], index: number, node: NodeView): boolean {
   const term = node.termAt(index);
   const has = (id: NodeId) =>
@@ -230,7 +230,7 @@ function isOnQuorum(conf: ConfState, disks: readonly DiskView[], index: number, 
   return majority(conf.voters) && majority(conf.votersOutgoing);
 }
 
-/** Says which rule; its text is put together only here, for the rules are looked at after every step. */
+/** Builds the message only on failure, because the rules are checked after every step. */
 function broken(name: string, now: RaftStatus, detail: string): never {
   throw new AssertionFailed(`${name}: node ${now.id}, term ${now.term}, ${now.role}: ${detail}`);
 }

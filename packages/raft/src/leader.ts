@@ -20,7 +20,7 @@ const NO_DATA = new Uint8Array(0);
 /** An empty entry of the new term lets the leader commit what earlier terms left (Raft section 8). */
 export function startLeading(s: RaftState): void {
   s.becomeLeader();
-  // A change of an earlier term may be among what is not applied yet: wait for all of it.
+  // The unapplied entries may include a membership change from an earlier term, so wait for all of them.
   s.pendingConfIndex = s.log.lastIndex;
   s.log.push(s.term, 'normal', NO_DATA);
   broadcastHeartbeat(s);
@@ -102,7 +102,7 @@ export function refuseProposal(
   s.send({ type: 'proposeRefused', from: s.id, to: m.from, term: s.term, context: m.context, reason });
 }
 
-/** All or nothing. Returns why not. */
+/** Appends all of the entries, or none of them and returns the reason. */
 export function propose(s: RaftState, entries: readonly ProposedEntry[]): Refusal | undefined {
   if (s.self === undefined) return 'notMember';
   if (s.transferee !== NONE) {
@@ -128,7 +128,7 @@ export function propose(s: RaftState, entries: readonly ProposedEntry[]): Refusa
   return undefined;
 }
 
-/** One change at a time: the next must be judged by the configuration that this one leads to. */
+/** Allows one change at a time, since each must be validated against the result of the previous one. */
 function refuseConfChange(s: RaftState, data: Uint8Array): Refusal | undefined {
   if (s.pendingConfIndex > s.log.applied) mark('raft: membership-change-waits-for-another');
   if (s.pendingConfIndex > s.log.applied) return 'confChangePending';
@@ -165,8 +165,8 @@ function receiveAppendResponse(s: RaftState, pr: Progress, m: AppendResponse): v
 }
 
 /**
- * What a majority has durably is committed, if it is of this term: Raft section 5.4.2. This node's own part counts
- * only when it is durable here, as any other's (thesis section 10.2.1).
+ * Commits what a majority has on disk, if it is from the current term (Raft section 5.4.2). The leader's own copy
+ * counts only once it is durable, like any other (thesis section 10.2.1).
  */
 export function maybeCommit(s: RaftState): void {
   const index = jointValue(s.incoming, s.outgoing, matchOf);
@@ -180,7 +180,7 @@ const matchOf = (pr: Progress) => pr.match;
 function receiveHeartbeatResponse(s: RaftState, pr: Progress, m: HeartbeatResponse): void {
   pr.recentActive = true;
   pr.paused = false;
-  // Behind without anything new to send: perhaps an append or its answer was lost. An empty one finds out.
+  // The peer is behind, so an append or its response may have been lost. An empty append will show that.
   if (pr.match < s.log.lastIndex && pr.state === 'replicate') pr.nudge = true;
   if (pr.nudge) mark('raft: leader-looks-for-what-was-lost');
   if (m.context > pr.readAck) {
@@ -202,7 +202,7 @@ export function startReadRound(s: RaftState): void {
   confirmReads(s);
 }
 
-/** Also when the quorum changed: those who have yet to answer may not count any more. */
+/** Answers the reads that a quorum has confirmed. It also runs when a membership change alters the quorum. */
 export function confirmReads(s: RaftState): void {
   const round = jointValue(s.incoming, s.outgoing, (pr) => (pr.id === s.id ? s.reads.openRound : pr.readAck));
   s.reads.confirm(round, (request, index) => answerRead(s, request, index));
@@ -213,7 +213,7 @@ function answerRead(s: RaftState, { from, context }: ReadRequest, index: number)
   else s.send({ type: 'readIndexResponse', from: s.id, to: from, term: s.term, context, index });
 }
 
-/** A send failed: what is under way is probably lost. */
+/** A send failed, so the messages in flight are probably lost. */
 export function peerUnreachable(s: RaftState, peer: NodeId): void {
   const pr = s.progress.get(peer);
   if (pr?.state !== 'replicate') return;
@@ -221,7 +221,7 @@ export function peerUnreachable(s: RaftState, peer: NodeId): void {
   pr.becomeProbe();
 }
 
-/** A snapshot arrived or failed. Either way wait for the peer's word, or for the next heartbeat's answer. */
+/** A snapshot arrived or failed. Either way, pause until the peer acknowledges it or answers a heartbeat. */
 export function snapshotSent(s: RaftState, peer: NodeId, ok: boolean): void {
   const pr = s.progress.get(peer);
   if (pr?.state !== 'snapshot') return;

@@ -5,7 +5,7 @@ import type { Entry } from './messages.ts';
  * is known too. The member keeps it in memory and appends to it when a Ready's entries are durable.
  */
 export interface LogReader {
-  /** Index of the newest entry that is gone (or 0). */
+  /** Index of the newest compacted entry, or 0. */
   readonly compactedIndex: number;
   /** Index of the newest durable entry; equals compactedIndex when there is none. */
   readonly lastIndex: number;

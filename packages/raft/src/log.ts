@@ -95,14 +95,14 @@ export class RaftLog {
     return this.#reader.entries(low, Math.min(high, offset), maxBytes);
   }
 
-  /** The leader's own next entry. */
+  /** Appends a new entry on the leader. */
   push(term: number, type: Entry['type'], data: Uint8Array): void {
     this.#unstable.push({ term, index: this.#unstable.lastIndex + 1, type, data });
   }
 
   /**
-   * Takes entries that follow an index at which the logs match. Those it has already are left alone (Raft section
-   * 5.3: only a conflict truncates), for a late message may hold fewer than came since.
+   * Appends entries after an index at which the logs match. Entries that are already present stay, because a delayed
+   * message must not cut off newer ones (Raft section 5.3: only a conflict truncates).
    */
   accept(entries: readonly Entry[]): void {
     let skip = 0;
@@ -178,7 +178,7 @@ export class RaftLog {
     return this.#unstable.handOut(number);
   }
 
-  /** Returns the snapshot that is installed by now, if any is. */
+  /** Records that Ready `number` is durable. Returns the snapshot that this installed, if any. */
   persisted(number: number): SnapshotMeta | undefined {
     const installed = this.#unstable.persisted(number);
     if (!installed) return undefined;
@@ -224,9 +224,9 @@ export class RaftLog {
 }
 
 /**
- * A crash may leave entries without the commit index that came with them. A leader proposes a membership change when the
- * one before is committed: where the log has two, the first is. Not to know that would let a node stand for election by
- * a configuration that is two changes old, whose majorities need not overlap with today's.
+ * Recovers a commit index that a crash lost while its entries survived. A leader proposes a membership change only
+ * after the previous one is committed, so of two changes in the log the first is committed. Without this, a node could
+ * campaign under a configuration two changes old, whose majorities need not overlap with the current ones.
  */
 function provenCommit(reader: LogReader, commit: number): number {
   let [proven, newest] = [0, 0];

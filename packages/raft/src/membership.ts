@@ -8,9 +8,9 @@ export type ConfChangeStep = {
 };
 
 /**
- * A membership change. At most one voter added, removed, promoted or demoted is a simple change; more go through
- * joint consensus (thesis section 4.3), which is left by itself once committed. Without steps it leaves a joint
- * configuration: the leader proposes that one. `context` is the proposer's, carried along untouched.
+ * A membership change. It is simple if it adds, removes, promotes or demotes at most one voter. Larger changes go
+ * through joint consensus (thesis section 4.3), which the leader ends automatically by proposing a change without
+ * steps. `context` is opaque data of the proposer.
  */
 export type ConfChange = { readonly steps: readonly ConfChangeStep[]; readonly context: Uint8Array };
 
@@ -39,7 +39,7 @@ export function memberIds(conf: ConfState): NodeId[] {
   return [...new Set([...conf.voters, ...conf.votersOutgoing, ...conf.learners])];
 }
 
-/** The configuration after `change`, or the reason why it does not fit this one. Pure: all members agree. */
+/** Returns the configuration after `change`, or why the change is invalid. It is pure, so all members agree. */
 export function nextConfState(conf: ConfState, change: ConfChange): ConfState | string {
   if (change.steps.length === 0) return leaveJoint(conf);
   if (isJoint(conf)) return 'a joint configuration is being left; one change at a time';

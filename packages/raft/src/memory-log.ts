@@ -17,7 +17,7 @@ export class MemoryLog implements LogReader {
   #compactedTerm: number;
   #byteSize = 0;
 
-  /** Empty, standing just after (compactedIndex, compactedTerm). */
+  /** Creates an empty log that starts after (compactedIndex, compactedTerm). */
   constructor(compactedIndex = 0, compactedTerm = 0) {
     this.#compactedIndex = compactedIndex;
     this.#compactedTerm = compactedTerm;
@@ -77,7 +77,7 @@ export class MemoryLog implements LogReader {
     }
   }
 
-  /** Lets go of entries up to and including `index`; at or below the compacted index it does nothing. */
+  /** Discards entries up to and including `index`; at or below the compacted index it does nothing. */
   compactTo(index: number): void {
     if (index <= this.#compactedIndex) return;
     const term = this.term(index);
@@ -94,7 +94,7 @@ export class MemoryLog implements LogReader {
     }
   }
 
-  /** Starts over, empty, just after (index, term): a snapshot was installed. */
+  /** Empties the log and restarts it after (index, term), when a snapshot has been installed. */
   reset(index: number, term: number): void {
     this.#slots = [];
     this.#head = 0;

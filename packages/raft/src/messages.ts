@@ -1,4 +1,4 @@
-/** What raft nodes say to each other, and what they keep. Ids are member ids (unsigned 64-bit, never 0n). */
+/** Raft's messages and persistent state. Ids are member ids (unsigned 64-bit, never 0n). */
 export type NodeId = bigint;
 /** No node: the leader is unknown, no vote was cast. */
 export const NONE: NodeId = 0n;
@@ -14,7 +14,7 @@ export type Entry = {
   readonly data: Uint8Array;
 };
 
-/** What must be durable before a message that depends on it leaves: figure 2 of the Raft paper. */
+/** The state that must be durable before a message that depends on it is sent (Raft paper, figure 2). */
 export type HardState = { readonly term: number; readonly vote: NodeId; readonly commit: number };
 
 /** Members by role. In joint consensus `votersOutgoing` is not empty (thesis section 4.3). */
@@ -22,7 +22,7 @@ export type ConfState = {
   readonly voters: readonly NodeId[];
   readonly votersOutgoing: readonly NodeId[];
   readonly learners: readonly NodeId[];
-  /** Become learners when the joint configuration is left. */
+  /** These voters become learners when the joint configuration is left. */
   readonly learnersNext: readonly NodeId[];
   /** Leave the joint configuration as soon as it is committed. */
   readonly autoLeave: boolean;
@@ -34,13 +34,13 @@ export type SnapshotMeta = { readonly index: number; readonly term: number; read
 type Base = { readonly from: NodeId; readonly to: NodeId; readonly term: number };
 
 /**
- * The sender's commit index and the term of that entry: a fact, whoever states it. With it those who vote tell each
- * other of a membership change that is committed, which some of them may not know and cannot elect without.
+ * The sender's commit index and the term of that entry, which are true whatever the sender's role. Vote messages carry
+ * them so that voters learn of a committed membership change, without which an election may be impossible.
  */
 type KnownCommit = { readonly commit: number; readonly commitTerm: number };
 
 export type Message =
-  /** Entries after (prevIndex, prevTerm); none is a probe or a commit advance. */
+  /** Entries after (prevIndex, prevTerm). An empty append probes the log or advances the commit index. */
   | (Base & {
       readonly type: 'append';
       readonly prevIndex: number;
@@ -63,7 +63,7 @@ export type Message =
       readonly type: 'vote' | 'preVote';
       readonly lastIndex: number;
       readonly lastTerm: number;
-      /** Sent on a leader's order: granted in spite of a live leader. */
+      /** The leader ordered this election, so voters ignore its lease. */
       readonly transfer: boolean;
     } & KnownCommit)
   | (Base & { readonly type: 'voteResponse' | 'preVoteResponse'; readonly reject: boolean } & KnownCommit)
@@ -73,13 +73,13 @@ export type Message =
   /** A follower asks the leader for a read index; `context` is the follower's own number. */
   | (Base & { readonly type: 'readIndex'; readonly context: number })
   | (Base & { readonly type: 'readIndexResponse'; readonly context: number; readonly index: number })
-  /** Proposals on their way to the leader. `context` > 0 is the proposer's name for them: it hears of a refusal. */
+  /** Proposals forwarded to the leader. If `context` > 0, a refusal is reported back under that number. */
   | (Base & {
       readonly type: 'propose';
       readonly context: number;
       readonly entries: readonly { readonly type: Entry['type']; readonly data: Uint8Array }[];
     })
-  /** What `context` stood for is not in the log and never will be by that message. */
+  /** The `propose` message with this `context` was refused: it added nothing to the log. */
   | (Base & { readonly type: 'proposeRefused'; readonly context: number; readonly reason: ProposalRefusal })
   /** A follower asks the leader to hand leadership over to it, or to `target`. */
   | (Base & { readonly type: 'transferLeader'; readonly target: NodeId });
@@ -95,7 +95,7 @@ export type ProposalRefusal =
 
 export type MessageType = Message['type'];
 
-/** What an entry weighs beside its data wherever bytes are bounded, so that a million empty entries weigh too. */
+/** Added to each entry's size, so that byte limits also bound the number of empty entries. */
 export const ENTRY_OVERHEAD_BYTES = 32;
 
 /** An entry's weight in every byte limit of this package. */

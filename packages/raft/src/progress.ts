@@ -3,8 +3,8 @@ import type { Inflights } from './inflights.ts';
 import type { NodeId } from './messages.ts';
 
 /**
- * probe: where the logs agree is not known, one append at a time, paced by heartbeats. replicate: pipelined within
- * the window. snapshot: nothing but heartbeats until the snapshot has arrived or failed.
+ * probe: the match point is unknown, so one append is sent at a time, paced by heartbeats. replicate: appends are
+ * pipelined within the window. snapshot: only heartbeats are sent until the snapshot has arrived or failed.
  */
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
@@ -20,9 +20,9 @@ export class Progress {
   paused = false;
   /** In snapshot: the index of the snapshot on its way. */
   pendingSnapshot = 0;
-  /** Heard from since the last CheckQuorum round. */
+  /** Whether the peer has responded since the last CheckQuorum round. */
   recentActive = true;
-  /** The commit index that it will know of when all that was sent arrives. */
+  /** The commit index that the peer will know once all messages in flight have arrived. */
   sentCommit = 0;
   /** Send an append although there is nothing new in it, to find out what was lost. */
   nudge = false;
@@ -59,7 +59,7 @@ export class Progress {
     this.pendingSnapshot = index;
   }
 
-  /** An acknowledgement. False when it is old news. */
+  /** Handles an acknowledgement. Returns false if it is stale. */
   maybeAdvance(index: number): boolean {
     if (index <= this.match) return false;
     this.match = index;
@@ -69,8 +69,8 @@ export class Progress {
   }
 
   /**
-   * A rejection of an append after index `rejected`; `hint` is where to try next. False when it is old news: an
-   * answer to something other than what is out now.
+   * Handles the rejection of an append after index `rejected`; `hint` is where to try next. Returns false if the
+   * rejection is stale, meaning that it does not answer the append now in flight.
    */
   maybeRetreat(rejected: number, hint: number): boolean {
     if (this.state === 'snapshot') return false;

@@ -3,7 +3,6 @@ import type { NodeId } from './messages.ts';
 
 export type VoteResult = 'won' | 'lost' | 'pending';
 
-/** How many of `count` voters decide. */
 export function majority(count: number): number {
   return Math.floor(count / 2) + 1;
 }

@@ -14,12 +14,12 @@ import { type RaftStatus, statusOf } from './status.ts';
 import { leaderGone, step, tick } from './step.ts';
 import { startTransfer, type TransferResult } from './transfer.ts';
 
-/** What became of a proposal: on its way (nothing more is promised), or refused and without effect. */
+/** An accepted proposal may still be lost. A refused one has had no effect. */
 export type ProposeResult =
   | { readonly accepted: true }
   | { readonly accepted: false; readonly reason: 'noLeader' | 'transferring' | 'overloaded' | 'notMember' };
 
-/** A membership change can also be refused because another one is under way, or because it does not fit. */
+/** A membership change can also be refused because another one is under way, or because it is invalid. */
 export type ConfChangeResult =
   | ProposeResult
   | { readonly accepted: false; readonly reason: 'confChangePending' | 'invalidConfChange' };
@@ -29,8 +29,7 @@ const ACCEPTED = { accepted: true } as const;
 /**
  * One member of a raft group, pure and synchronous. Feed it `tick`, `step` and proposals; while `hasReady`, take a
  * Ready, do what it says, and report back with `onPersisted` and `onApplied`. No call does I/O or calls back.
- *
- * The driver's duties. Readys are made durable in order of number. When one is: append its entries to the log behind
+ *  The driver makes Readys durable in order of number. Once a Ready is durable, append its entries to the log behind
  * `RaftConfig.log` (or, for a snapshot, reset that log to it), send `messagesAfterPersist`, call `onPersisted`. Apply
  * `committedEntries` in order; for a `config` entry call `applyConfChange` before `onApplied` passes it. Compact the
  * log only up to what is applied. On `softState` with another leader or term, ask pending reads again: they may be
@@ -65,23 +64,22 @@ export class RaftNode {
     return this.#s.conf;
   }
 
-  /** Time passes by one tick. */
   tick(): void {
     tick(this.#s);
   }
 
   /**
-   * Takes a message of another node. Members and strangers are judged alike where the protocol demands it: a vote
-   * or an append may come from a member that this node does not know yet. Acknowledgements of strangers are dropped.
+   * Handles a message from another node. Votes and appends are accepted from unknown nodes, which may be members that
+   * this node has not learnt of yet. Acknowledgements from unknown nodes are dropped.
    */
   step(message: Message): void {
     step(this.#s, message);
   }
 
   /**
-   * Proposes entries, all or none, in order. A follower sends them to the leader as one message,
-   * which counts in this term alone: when an entry of a later term is applied first, they are lost for good. When the
-   * leader does not take them, a later Ready says so by `context`, unless that is 0.
+   * Proposes entries in order, all or none. A follower forwards them to the leader in one message that is valid only in
+   * the current term: once an entry of a later term is applied, they can no longer appear. If the leader refuses them,
+   * a later Ready reports `context` in `refusedProposals`, unless it is 0.
    */
   propose(datas: readonly Uint8Array[], context = 0): ProposeResult {
     return this.#propose(
@@ -90,7 +88,7 @@ export class RaftNode {
     ) as ProposeResult;
   }
 
-  /** Proposes a membership change. Only a leader can say that it does not fit; of a forwarded one see `propose`. */
+  /** Proposes a membership change. Only the leader validates it; a follower forwards it as in `propose`. */
   proposeConfChange(change: ConfChange, context = 0): ConfChangeResult {
     return this.#propose([{ type: 'config', data: encodeConfChange(change) }], context);
   }
@@ -128,14 +126,14 @@ export class RaftNode {
   }
 
   /**
-   * The process of `peer` is known dead, for instance by a connection reset. If it was the leader, the survivors
-   * elect another without waiting for the timeout. A mistake is harmless: this starts pre-votes only.
+   * Reports that the process of `peer` has died, as a connection reset suggests. If it was the leader, the survivors
+   * elect another without waiting for the timeout. A false alarm is harmless, because this starts pre-votes only.
    */
   leaderGone(peer: NodeId): void {
     leaderGone(this.#s, peer);
   }
 
-  /** Hands leadership to a voter; asked of a follower, it asks the leader to. Aborts after an election timeout. */
+  /** Hands leadership to a voter; a follower forwards the request. Aborts after an election timeout. */
   transferLeadership(target: NodeId): TransferResult {
     const s = this.#s;
     if (s.role === 'leader') return startTransfer(s, target);
@@ -149,7 +147,7 @@ export class RaftNode {
     if (this.#s.role === 'leader') peerUnreachable(this.#s, peer);
   }
 
-  /** The snapshot that a 'snapshot' message announced has been taken in whole by `peer`, or has not. */
+  /** Reports whether `peer` has received all data of the snapshot that a 'snapshot' message announced. */
   reportSnapshot(peer: NodeId, ok: boolean): void {
     if (this.#s.role === 'leader') snapshotSent(this.#s, peer, ok);
   }
@@ -158,7 +156,7 @@ export class RaftNode {
     return this.#readys.hasReady;
   }
 
-  /** What is to be done now. Any number may be taken before the first is acknowledged. */
+  /** Returns the driver's next work. More Readys may be taken before the first is acknowledged. */
   takeReady(): Ready {
     return this.#readys.take();
   }
@@ -180,8 +178,8 @@ export class RaftNode {
   }
 
   /**
-   * Puts a committed membership change into force; returns the configuration from now on. One that does not fit
-   * (which a leader does not let into the log) changes nothing, on every member alike.
+   * Applies a committed membership change and returns the new configuration. An invalid change, which a leader would
+   * not have appended, is ignored by every member alike.
    */
   applyConfChange(change: ConfChange): ConfState {
     const s = this.#s;

@@ -6,8 +6,8 @@ export type ReadRequest = { readonly from: NodeId; readonly context: number };
 type Round = { readonly id: number; readonly index: number; readonly requests: readonly ReadRequest[] };
 
 /**
- * The leader's ReadIndex queue (thesis section 6.4). All requests taken before a round starts share it. Round ids
- * grow, and a heartbeat confirms its round and every earlier one: whoever answered then still knew this leader.
+ * The leader's ReadIndex queue (thesis section 6.4). All requests taken before a round starts share it. Round ids grow,
+ * and a heartbeat confirms its round and every earlier one, since the peer still followed this leader.
  */
 export class ReadOnly {
   readonly #maxPending: number;
@@ -20,7 +20,7 @@ export class ReadOnly {
     this.#maxPending = maxPending;
   }
 
-  /** Requests held, waiting or under way. */
+  /** The number of requests that are waiting or in flight. */
   get pending(): number {
     return this.#pending;
   }
@@ -58,7 +58,7 @@ export class ReadOnly {
     }
   }
 
-  /** Leadership is gone: nothing of this can be answered any more. */
+  /** Drops all requests, which cannot be answered once leadership is lost. */
   clear(): void {
     if (this.#pending > 0) mark('raft: reads-lost-with-leadership');
     this.#waiting = [];

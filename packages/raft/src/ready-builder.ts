@@ -80,7 +80,7 @@ export class ReadyBuilder {
       this.#s.durable = (this.#underWay.shift() as { hardState: HardState }).hardState;
     }
     const installed = this.#s.log.persisted(number);
-    // Not before: until then the driver may still apply what was committed earlier, by the old configuration.
+    // Switch only now: until the snapshot is installed, the driver may still apply entries under the old configuration.
     if (installed) this.#s.setConf(installed.confState);
     return true;
   }

@@ -3,15 +3,15 @@ import type { Entry, HardState, Message, NodeId, ProposalRefusal, SnapshotMeta }
 /** The answer to `readIndex(context)`: once the caller has applied `index`, a local read is linearizable. */
 export type ReadState = { readonly context: number; readonly index: number };
 
-/** Whom a proposal of that `context` was forwarded to did not take it: it may be proposed again. */
+/** The forwarded proposal with this `context` was refused, so it is safe to propose it again. */
 export type RefusedProposal = { readonly context: number; readonly reason: ProposalRefusal };
 
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 export type SoftState = { readonly role: Role; readonly leader: NodeId; readonly term: number };
 
 /**
- * Everything the driver must do next. Numbers grow by one; `onPersisted(number)` acknowledges a Ready and all before
- * it and may come many turns later. A Ready that needs nothing durable (`mustPersist` false) is acknowledged too.
+ * Everything the driver must do next. Numbers grow by one; `onPersisted(number)` acknowledges a Ready and all before it
+ * and may come much later. A Ready that needs nothing durable (`mustPersist` false) is acknowledged too.
  */
 export type Ready = {
   readonly number: number;
@@ -23,13 +23,13 @@ export type Ready = {
   readonly entries: readonly Entry[];
   /** To be installed before anything else of this Ready: it replaces the whole state and log. */
   readonly snapshot?: SnapshotMeta;
-  /** Term or vote changed, or there are entries: needs a sync. A commit index alone does not. */
+  /** True if a sync is needed: for entries, a snapshot, or a new term or vote, but not for a commit index alone. */
   readonly mustPersist: boolean;
-  /** May leave at once: a leader's appends go out while its own write runs (thesis section 10.2.1). */
+  /** Send these at once: a leader's appends go out while its own write runs (thesis section 10.2.1). */
   readonly messages: readonly Message[];
-  /** Must wait until this Ready is durable: votes and acknowledgements. */
+  /** Send these votes and acknowledgements only when this Ready is durable. */
   readonly messagesAfterPersist: readonly Message[];
-  /** Committed and durable *here*, so may be applied now, in order. */
+  /** These are committed and durable on this node. Apply them in order. */
   readonly committedEntries: readonly Entry[];
   readonly readStates: readonly ReadState[];
   readonly refusedProposals: readonly RefusedProposal[];

@@ -1,4 +1,4 @@
-/** What a node does about a new configuration in force (thesis chapter 4). */
+/** Reacts to a newly applied configuration (thesis chapter 4). */
 
 import { mark } from '@muster/base';
 import { flushAppends } from './append.ts';
@@ -22,15 +22,15 @@ export function afterConfChange(s: RaftState): void {
     mark('raft: transfer-ends-with-its-targets-vote');
     abortTransfer(s);
   }
-  // The quorum may be smaller now, and what waits for it complete.
+  // The quorum may have shrunk, which can complete pending commits and reads.
   maybeCommit(s);
   confirmReads(s);
   if (!isVoter(s.conf, s.id)) resign(s);
 }
 
 /**
- * A leader that is not a voter any more lets go (thesis section 4.2.2), once the others have been told what is
- * committed: they could not elect by the new configuration before. The one with the longest log follows it.
+ * A leader that is no longer a voter steps down (thesis section 4.2.2). It first sends the commit index, which the
+ * others need to elect under the new configuration, and tells the voter with the longest log to campaign.
  */
 function resign(s: RaftState): void {
   mark('raft: leader-without-a-vote-resigns');
@@ -45,6 +45,6 @@ function resign(s: RaftState): void {
 export function maybeLeaveJoint(s: RaftState): void {
   if (s.role !== 'leader' || !isJoint(s.conf) || !s.conf.autoLeave) return;
   if (s.pendingConfIndex > s.log.applied) return;
-  // Refused while leadership is being handed over or too much waits; the next tick tries again.
+  // This is refused during a leadership transfer or under overload. The next tick tries again.
   if (propose(s, [{ type: 'config', data: LEAVE_JOINT }])) mark('raft: leaving-joint-tried-again');
 }

@@ -27,18 +27,18 @@ export class RaftState {
   vote: NodeId;
   role: Role = 'follower';
   leader: NodeId = NONE;
-  /** Term and vote as they are durable here. */
+  /** The hard state that is on this node's disk. */
   durable: HardState;
 
-  /** Ticks since the leader was heard from, or since this election began; of a leader: since CheckQuorum. */
+  /** Ticks since the leader was heard from, or since this election began; on a leader, since CheckQuorum. */
   electionElapsed = 0;
   heartbeatElapsed = 0;
-  /** Drawn anew for each wait: Raft section 5.2. */
+  /** Randomised for each wait (Raft section 5.2). */
   electionTimeout = 0;
-  /** The last leader, when its process is known dead and no other leads yet: elections do not wait. Else NONE. */
+  /** The last leader, if it is known to be dead and has no successor yet; else NONE. It speeds up elections. */
   goneLeader: NodeId = NONE;
   deferredPreVote: DeferredPreVote | undefined;
-  /** The leader ordered this node to stand, which it may as soon as a membership change is applied. */
+  /** The leader ordered this node to campaign, which it will do once a pending membership change is applied. */
   standWhenApplied = false;
   readonly votes = new Map<NodeId, boolean>();
 
@@ -84,7 +84,7 @@ export class RaftState {
     return this.progress.get(this.id);
   }
 
-  /** May stand for election: a voter, and not in the middle of installing a snapshot. */
+  /** Whether this node may campaign: it is a voter and is not installing a snapshot. */
   get promotable(): boolean {
     return isVoter(this.conf, this.id) && this.log.pendingSnapshot === undefined;
   }
@@ -93,7 +93,7 @@ export class RaftState {
     this.messages.push(message);
   }
 
-  /** For what claims that something is durable: it leaves when this node's next Ready is. */
+  /** Queues a message that promises durability. It is sent once the next Ready is durable. */
   sendAfterPersist(message: Message): void {
     this.messagesAfterPersist.push(message);
   }
@@ -120,7 +120,7 @@ export class RaftState {
     this.electionTimeout = electionTicks + this.prng.int(0, electionTicks - 1);
   }
 
-  /** The next attempt comes within a few ticks, for the leader is known dead. */
+  /** Shortens the election timeout to a few ticks, because the leader is known to be dead. */
   hurryElection(): void {
     this.electionElapsed = 0;
     const ticks = GONE_RETRY_TICKS + this.prng.int(0, GONE_RETRY_JITTER_TICKS);

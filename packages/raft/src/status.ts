@@ -39,7 +39,7 @@ export type RaftStatus = {
   readonly confState: ConfState;
   /** NONE (0n) unless leadership is being handed over. */
   readonly transferee: NodeId;
-  /** Empty unless this node leads. Without the node itself. */
+  /** The other members. Empty unless this node leads. */
   readonly peers: readonly PeerStatus[];
 };
 

@@ -1,4 +1,4 @@
-/** The rules of terms, common to all roles (Raft section 5.1), then the role's own. */
+/** Applies the term rules that all roles share (Raft section 5.1), then dispatches to the role. */
 import { assertNever, mark } from '@muster/base';
 import { campaign, stepCandidate } from './candidate.ts';
 import { hurryAfterLeader, stepFollower } from './follower.ts';
@@ -15,9 +15,9 @@ export function step(s: RaftState, m: Message): void {
     s.goneLeader = NONE;
   }
   if (isRequestToLeader(m)) {
-    // Carries no claim about leadership; an older term only says that the asker has yet to hear of this one. A
-    // proposal counts in the term it names alone: once an entry of a later term is applied, its sender knows that
-    // it is lost and may propose it again without being applied twice.
+    // These messages claim nothing about leadership; an older term only means that the sender is behind.
+    // A proposal is valid only in the term it names. Once an entry of a later term is applied, the sender knows that
+    // the proposal is lost and can repeat it without the risk of applying it twice.
     if (m.type === 'propose' && m.term === s.term && s.role !== 'leader') refuseProposal(s, m, 'noLeader');
     else if (m.type === 'propose' ? m.term === s.term : m.term <= s.term) dispatch(s, m);
     else mark('raft: request-of-another-term-dropped');
@@ -34,7 +34,7 @@ function isRequestToLeader(m: Message): boolean {
   return m.type === 'propose' || m.type === 'readIndex' || m.type === 'transferLeader';
 }
 
-/** Whether to go on with the message. */
+/** Returns whether the message should be processed further. */
 function meetLaterTerm(s: RaftState, m: Message): boolean {
   if (m.type === 'vote' || m.type === 'preVote') {
     if (!m.transfer && inLease(s)) {
@@ -42,7 +42,7 @@ function meetLaterTerm(s: RaftState, m: Message): boolean {
       deferVote(s, m);
       return false;
     }
-    // A pre-vote never changes the asked one's term.
+    // A pre-vote never changes the receiver's term.
     if (m.type === 'preVote') return true;
   }
   // A granted pre-vote names the term that the candidate would have.
@@ -53,7 +53,7 @@ function meetLaterTerm(s: RaftState, m: Message): boolean {
   return true;
 }
 
-/** Whether to go on with the message. */
+/** Returns whether the message should be processed further. */
 function meetEarlierTerm(s: RaftState, m: Message): boolean {
   switch (m.type) {
     case 'append':
@@ -100,8 +100,8 @@ function receiveVote(s: RaftState, m: VoteRequest): void {
 }
 
 /**
- * With the leader known dead, whoever grants a pre-vote lets the asker try first. Whoever refuses one has the newer
- * log: it stands itself, at once, for the asker cannot win its vote.
+ * When the leader is known to be dead, a node that grants a pre-vote lets the candidate try first. A node that refuses
+ * has the newer log, so it campaigns at once: the candidate cannot win its vote.
  */
 function takeTurn(s: RaftState, granted: boolean): void {
   s.hurryElection();
@@ -140,11 +140,10 @@ export function tick(s: RaftState): void {
   }
   s.electionElapsed++;
   if (s.electionElapsed < s.electionTimeout) return;
-  // Starting over is the campaign's business: a node that may not stand must not renew the lease of a silent leader.
+  // Only `campaign` resets the timer. A reset on an ineligible node would renew the lease of a silent leader.
   campaign(s, 'preElection');
 }
 
-/** The process of `peer` is known dead. */
 export function leaderGone(s: RaftState, peer: NodeId): void {
   if (s.role !== 'follower' || s.leader === NONE || s.leader !== peer) return;
   const deferred = s.deferredPreVote;

@@ -1,4 +1,4 @@
-/** Leadership transfer (thesis section 3.10): bring the target up to date, then tell it to stand at once. */
+/** Leadership transfer (thesis section 3.10): bring the target up to date, then tell it to campaign at once. */
 import { mark } from '@muster/base';
 import { NONE, type NodeId } from './messages.ts';
 import type { Progress } from './progress.ts';
@@ -31,7 +31,7 @@ export function receiveTransferRequest(s: RaftState, target: NodeId): void {
   startTransfer(s, target);
 }
 
-/** Sends the order when the target has the whole log. */
+/** Sends `timeoutNow` if the target has the whole log. Returns whether it did. */
 export function continueTransfer(s: RaftState, pr: Progress): boolean {
   if (s.transferee !== pr.id || pr.match !== s.log.lastIndex) return false;
   orderElection(s, pr.id);

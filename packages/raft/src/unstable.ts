@@ -3,13 +3,13 @@ import { type Entry, entryBytes, type SnapshotMeta } from './messages.ts';
 
 const TRIM_AT = 1024;
 
-/** A Ready whose durability is awaited, as far as the log goes. */
+/** The part of the log that a Ready has handed out and that is not durable yet. */
 type HandedOut = { readonly number: number; last: number; readonly snapshotIndex: number };
 
 /**
- * The tail of the log that is not known durable: entries from `offset` on, and perhaps a snapshot just below it.
- * It remembers what each Ready handed out. A truncation cuts those memories short, so that a late acknowledgement
- * of replaced entries never vouches for their replacements, not even for equal ones that a later write puts back.
+ * The tail of the log that is not yet durable: entries from `offset` on, and perhaps a snapshot just below it. It
+ * records what each Ready handed out. A truncation shortens those records, so that a late acknowledgement of replaced
+ * entries never marks their replacements as durable, even if a later write puts identical entries back.
  */
 export class Unstable {
   #entries: Entry[] = [];
@@ -43,7 +43,7 @@ export class Unstable {
     return this.#handedTo < this.lastIndex || (this.#snapshot !== undefined && !this.#snapshotHanded);
   }
 
-  /** For `index` from `offset` to `lastIndex`. */
+  /** `index` must be between `offset` and `lastIndex`. */
   term(index: number): number | undefined {
     return this.#entries[this.#head + index - this.#offset]?.term;
   }
@@ -72,7 +72,7 @@ export class Unstable {
     this.#entries.push(entry);
   }
 
-  /** Puts `entries[from...]` in place of everything at their first one's index and after. */
+  /** Truncates the log at the index of `entries[from]`, then appends that entry and those after it. */
   replace(entries: readonly Entry[], from: number): void {
     const first = (entries[from] as Entry).index;
     assert(first <= this.lastIndex + 1, () => `append at ${first} leaves a gap after ${this.lastIndex}`);
@@ -99,7 +99,7 @@ export class Unstable {
     this.#handedTo = snapshot.index;
   }
 
-  /** What Ready `number` has to make durable. */
+  /** Returns what Ready `number` has to make durable. */
   handOut(number: number): {
     readonly entries: readonly Entry[];
     readonly snapshot: SnapshotMeta | undefined;
@@ -116,7 +116,7 @@ export class Unstable {
     return { entries, snapshot };
   }
 
-  /** Ready `number` and those before it are durable. Returns the snapshot that is installed by now, if any is. */
+  /** Ready `number` and those before it are durable. Returns the snapshot that this installed, if any. */
   persisted(number: number): SnapshotMeta | undefined {
     let installed: SnapshotMeta | undefined;
     while (this.#handedOut.length > 0 && (this.#handedOut[0] as HandedOut).number <= number) {
