@@ -1,25 +1,25 @@
 /**
- * Where live configuration is: `config/<name>` holds JSON, as whoever wrote it has put it there, and `config/<name>@<number>`
- * each of the newest versions of it, with who wrote it and when.
+ * The keys of live configuration. `config/<name>` holds the JSON exactly as it was written. `config/<name>@<number>`
+ * holds one of the recent versions, with its author and time.
  */
 
-/** Names have no `@`, and are parts of paths. */
+/** A name consists of segments separated by `/`, without `@` or white space. */
 const NAME = /^[^/@\s]+(\/[^/@\s]+)*$/;
 
-/** Older ones are forgotten, and those before them that would make it more than so many characters in all. */
+/** The history is limited in versions and in total characters. The oldest versions are dropped first. */
 export const CONFIG_VERSIONS_MAX = 100;
 export const CONFIG_VERSIONS_CHARS_MAX = 4_000_000;
 
 export type ConfigVersion = {
   readonly number: number;
-  /** As it was written. */
+  /** The JSON exactly as it was written. */
   readonly text: string;
-  /** Absent where it was written without saying so. */
+  /** The author, if one was recorded. */
   readonly by?: string;
-  /** As ISO 8601 has it. */
+  /** An ISO 8601 timestamp. */
   readonly at?: string;
   readonly note?: string;
-  /** The number of the version whose text was written again. */
+  /** For a rollback, the number of the version that it restored. */
   readonly restores?: number;
 };
 
@@ -30,12 +30,11 @@ export function isConfigName(name: unknown): name is string {
 export const configKey = (name: string): string => `config/${name}`;
 export const configVersionsPrefix = (name: string): string => `${configKey(name)}@`;
 
-/** The value of a version's key. */
 export function encodeConfigVersion({ number: _, ...version }: ConfigVersion): string {
   return JSON.stringify(version);
 }
 
-/** `undefined` for a key or a value that somebody else has put there. */
+/** Returns `undefined` if the key or value is not in this format: any client may write there. */
 export function decodeConfigVersion(key: string, value: string): ConfigVersion | undefined {
   const number = /@([1-9]\d{0,14})$/.exec(key)?.[1];
   if (number === undefined) return undefined;

@@ -1,9 +1,9 @@
 import { idToHex } from './json-codec.ts';
 
 /**
- * Names the store that a revision counts in. Revisions, and all that is made of them, mean nothing in another store,
- * which gives out the same numbers again. An etcd has no such name: there the cluster's id has to do, which a cluster that
- * is founded anew with the same flags has as well.
+ * Returns the id of the store that a revision belongs to. Revisions, cursors and ETags are meaningless in another
+ * store, which reuses the same numbers. etcd has no epoch, so its cluster id is used instead, although a cluster that
+ * is recreated with the same flags gets the same id.
  */
 export function epochOf({
   epoch,

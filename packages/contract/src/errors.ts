@@ -1,5 +1,5 @@
 /**
- * THE error table: every expected failure, once. Texts and gRPC codes are etcd's (clients match on the exact text);
+ * The error table lists every expected failure. Texts and gRPC codes are etcd's (clients match on the exact text);
  * `http` is the status under `/v1`, while `/v3` derives its status from the gRPC code as etcd's gateway does.
  */
 export const GrpcCode = {
@@ -75,13 +75,13 @@ export const ERRORS = {
   TOO_MANY_LEARNERS: row('etcdserver: too many learner members in cluster', G.FAILED_PRECONDITION, 409),
   CLUSTER_ID_MISMATCH: row('etcdserver: cluster ID mismatch', G.FAILED_PRECONDITION, 409),
   UNHEALTHY_CLUSTER: row('etcdserver: unhealthy cluster', G.UNAVAILABLE, 503, true),
-  // Under `/v1` another member answers the same request.
+  // Retryable under `/v1`, because another member can serve the request.
   LEARNER_UNSUPPORTED: row('etcdserver: rpc not supported for learner', G.FAILED_PRECONDITION, 503, true),
   BAD_LEADER_TRANSFEREE: row('etcdserver: bad leader transferee', G.FAILED_PRECONDITION, 409),
   // limits and availability
   REQUEST_TOO_LARGE: row('etcdserver: request is too large', G.INVALID_ARGUMENT, 413),
   TOO_MANY_REQUESTS: row('etcdserver: too many requests', G.UNKNOWN, 429, true),
-  // The only text on which etcd's Go client repeats a login; what is the matter stands in the detail and in the log.
+  // etcd's Go client retries a login only on this text. The real reason is in the detail and in the log.
   TOO_MANY_LOGINS: row('there is no connection available', G.UNAVAILABLE, 429, true),
   NO_LEADER: row('etcdserver: no leader', G.UNAVAILABLE, 503, true),
   NOT_LEADER: row('etcdserver: not leader', G.FAILED_PRECONDITION, 409, true),
@@ -196,19 +196,19 @@ export const ERRORS = {
 export type ErrorCode = keyof typeof ERRORS;
 
 export type KvErrorOptions = {
-  /** What was wrong and what was expected; appended to etcd's text nowhere, shown under `/v1` as `detail`. */
+  /** Says what was wrong and what was expected. `/v1` shows it as `detail`; it is never added to etcd's text. */
   readonly detail?: string;
-  /** Extra members of the problem document, such as `compactRevision` or `current`. */
+  /** Extra fields of the problem document, such as `compactRevision` or `current`. */
   readonly extra?: Readonly<Record<string, unknown>>;
-  /** Words that the table does not have, mostly another server's: sent on as they came. */
+  /** A status that replaces the table's, usually from another server. It is passed on unchanged. */
   readonly remote?: RemoteStatus;
   readonly cause?: unknown;
 };
 
-/** gRPC's code and the text of a status. */
+/** A gRPC status. */
 type RemoteStatus = { readonly code: number; readonly text: string };
 
-/** An expected failure out of the table. `message` is the table's exact text, or the other server's own. */
+/** An expected failure from the table. `message` is the table's exact text, or the other server's own. */
 export class KvError extends Error {
   override readonly name = 'KvError';
   readonly code: ErrorCode;
@@ -225,21 +225,21 @@ export class KvError extends Error {
     this.extra = options.extra;
   }
 
-  /** The table's row, with another server's gRPC code and text where it had words of its own. */
+  /** The table's row, with the gRPC code and text of `remote` if that was given. */
   get row(): ErrorRow {
     return this.#row;
   }
 
-  /** News for the operator: the program or its machine failed, not the request. */
+  /** True if the program or its machine failed, rather than the request. The operator should hear of it. */
   get isFault(): boolean {
     const lacks = this.code === 'DISK_FULL' || this.code === 'TOO_MANY_OPEN_FILES';
-    // Without a cause it is a refusal, of which many come while a disk is full.
+    // Without a cause the error is just one of the many refusals while a disk is full.
     return this.code === 'INTERNAL' || (lacks && this.cause !== undefined);
   }
 
   /**
-   * Any thrown value as a `KvError`. A lack of disk space or of descriptors is said as such, also where it is the cause
-   * of what was thrown; what else is not in the table becomes `INTERNAL`. The cause is kept.
+   * Converts any thrown value to a `KvError` and keeps it as the cause. A lack of disk space or file descriptors is
+   * recognised anywhere in the chain of causes. Every other unknown error becomes `INTERNAL`.
    */
   static from(thrown: unknown): KvError {
     if (thrown instanceof KvError) return thrown;
@@ -253,8 +253,8 @@ export class KvError extends Error {
   }
 
   /**
-   * The first row with exactly this text, for what comes back from another etcd server. Also when it stands behind the
-   * status that Go writes before it, as in the reasons of watches that are not allowed.
+   * Looks up an error by its exact text, as received from another etcd server. Go's `rpc error: code = …` prefix, which
+   * appears in the cancel reason of a denied watch, is ignored.
    */
   static fromText(text: string): KvError | undefined {
     const code = codeByText.get(text.replace(STATUS_BEFORE, ''));
@@ -262,14 +262,14 @@ export class KvError extends Error {
   }
 }
 
-/** As Node names them, and by the numbers that LMDB gives on Linux. */
+/** Node reports these errors by name, LMDB by their Linux errno. */
 const FULL_DISK_CODES: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT', 'EFBIG', 28, 122, 27]);
 const DESCRIPTOR_CODES: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 24, 23]);
 
-/** What the text of every error about a full disk begins with. */
+/** Every error message about a full disk starts with this. */
 export const DISK_FULL_PREFIX = 'etcdserver: the disk is full: ';
 
-/** Who asked for a copy is told of that, not of writes. Of a reason only numbers are passed on, no path. */
+/** The table's text is about writes, which does not fit a backup. Sizes are passed on, but never a path. */
 function diskFull(reason: string, cause: unknown): KvError {
   const numbers = /the disk is full: (\d+ bytes are free, \d+ may be needed)/.exec(reason)?.[1];
   const text = `${DISK_FULL_PREFIX}${numbers ?? 'no space is left'}: make room on the member and try again`;
@@ -289,9 +289,9 @@ const codeByText = new Map<string, ErrorCode>(
 );
 
 /**
- * The code of an error out of the lock and election services: etcd answers UNKNOWN to everything but what the caller
- * ended itself, because its services are clients of the store and pass texts on without codes. A learner refuses before
- * it asks them.
+ * Returns the gRPC code for an error of the lock and election services. In etcd these services are clients of the store
+ * and pass on error texts without their codes, so nearly everything is UNKNOWN. The exceptions arise outside the
+ * services: cancellation, a deadline, and a learner's refusal.
  */
 export function grpcCodeOfRecipe({ code, row: { grpc } }: KvError): GrpcCodeNumber {
   return CODED_RECIPE_ERRORS.has(code) ? grpc : G.UNKNOWN;

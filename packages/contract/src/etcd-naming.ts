@@ -1,8 +1,9 @@
 import type { StoredInstance } from './instance-document.ts';
 
 /**
- * What Go's etcd resolver reads of an instance (`go.etcd.io/etcd/client/v3/naming`). Without a value it is to find nothing
- * there: it knows no draining, and calls whom it finds. `undefined`: it was never to find the instance.
+ * Returns an instance's record for Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`), or `undefined` if the
+ * instance did not ask for one. Without a `value` the key must be absent, because the resolver knows nothing of
+ * draining and calls every endpoint that it finds.
  */
 export function etcdEndpoint(
   id: string,
@@ -12,7 +13,7 @@ export function etcdEndpoint(
   const key = `${etcdNaming}/${id}`;
   const { status, weight = 1 } = { ...own, ...override };
   const address = status === 'up' && weight > 0 ? addressOf(own) : undefined;
-  // Go programs whose gRPC compares addresses panic where the metadata are an object.
+  // Metadata stays null: an object makes those versions of grpc-go panic that compare addresses.
   return address === undefined
     ? { key }
     : { key, value: JSON.stringify({ Op: 0, Addr: address, Metadata: null }) };
@@ -21,7 +22,7 @@ export function etcdEndpoint(
 function addressOf({ url, address, port }: StoredInstance): string | undefined {
   if (url !== undefined && URL.canParse(url)) {
     const { hostname, port: own, protocol } = new URL(url);
-    // Else gRPC's own.
+    // 443 is also gRPC's default port.
     const usual = protocol === 'http:' ? 80 : 443;
     return hostname === '' ? undefined : `${hostname}:${own === '' ? usual : own}`;
   }

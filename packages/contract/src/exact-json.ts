@@ -1,9 +1,9 @@
-/** Node has this, and TypeScript does not know it yet. */
+/** Node has `JSON.rawJSON`, but TypeScript has no type for it yet. */
 type ExactJson = { rawJSON(text: string): unknown };
 
 /**
- * `JSON.parse` for what is to be written again: a number that JavaScript cannot hold comes as an object that
- * `JSON.stringify` writes as the number was. For Node alone: not every browser can.
+ * Parses JSON that will be written back. A number that JavaScript would alter becomes an object, which `JSON.stringify`
+ * writes with the original digits. Use it in Node only: some browsers lack `JSON.rawJSON`.
  */
 export function parseExactJson(text: string): unknown {
   return JSON.parse(text, exact);

@@ -1,8 +1,8 @@
-/** Where an instance is, as others may be told: they call it, and give it to programs of their own. */
+/** Validates the addresses of instances, which clients will connect to and pass to other programs. */
 
-/** With a scheme, so that `localhost:80` is none. */
+/** Requires `scheme://`, so that `localhost:80` does not pass as a URL. */
 const URL_BEGINS = /^[a-z][a-z\d+.-]*:\/\/./i;
-/** These say nothing about a place in a network, but what the caller's own machine is to do. */
+/** These schemes act on the caller's own machine instead of naming a network location. */
 const LOCAL_SCHEMES = /^(?:file|javascript):/i;
 /** In `curl $(musterd url orders)` a space ends the URL and begins an option. */
 const SPACE_OR_CONTROL = /[\s\p{C}]/u;
@@ -11,12 +11,12 @@ export function isInstanceUrl(url: string): boolean {
   return URL_BEGINS.test(url) && URL.canParse(url) && isHarmless(url);
 }
 
-/** Whether a URL or an address that is stored may be told: whoever may write to the store has not asked the registry. */
+/** Whether a stored URL or address is safe to hand out. A direct write to the store bypasses validation. */
 export function isHarmless(place: string): boolean {
   return !LOCAL_SCHEMES.test(place) && !SPACE_OR_CONTROL.test(place);
 }
 
-/** Whether a URL can be made of it. */
+/** Whether the address can be the host of a URL. */
 export function isInstanceHost(address: string): boolean {
   const [host = ''] = address.split('%');
   const isOne = !/[\s\p{C}/\\?#@[\]]/u.test(address);

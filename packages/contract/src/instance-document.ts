@@ -1,4 +1,4 @@
-/** The JSON document that an instance's key holds, and the instance that it makes. */
+/** The JSON document under an instance's key, and its conversion to an `Instance`. */
 import { utf8, utf8TextOrUndefined } from '@muster/base';
 import { parseExactJson } from './exact-json.ts';
 import { isHarmless } from './instance-address.ts';
@@ -15,7 +15,7 @@ import {
 
 const WEIGHT_MAX = 1_000_000;
 
-/** What is stored: what the owner said, and apart from it what an operator has set. */
+/** The fields that the instance registered, with an operator's overrides kept separately. */
 export type StoredInstance = {
   url?: string;
   address?: string;
@@ -30,14 +30,14 @@ export type StoredInstance = {
   load?: number;
   /** Seconds. */
   ttl?: number;
-  /** As ISO 8601 has it. */
+  /** An ISO 8601 timestamp. */
   registeredAt?: string;
   /** The target by which Go's etcd resolver finds it. */
   etcdNaming?: string;
   override?: InstanceOverride;
 };
 
-/** What the store says of the key. */
+/** The parts of a stored key-value pair that are needed here. */
 type StoredValue = {
   readonly value: Uint8Array;
   readonly lease: bigint;
@@ -45,7 +45,7 @@ type StoredValue = {
   readonly modRevision: number;
 };
 
-/** An instance as it counts: the operator's overrides over what the owner said. */
+/** Returns the instance as clients see it: the operator's overrides win over the registered fields. */
 export function shownInstance(
   { service, id }: { readonly service: string; readonly id: string },
   kv: StoredValue,
@@ -72,13 +72,13 @@ export function shownInstance(
   };
 }
 
-/** Whoever said only address and port is reached over HTTP. */
+/** An instance that gave only an address and a port is assumed to speak HTTP. */
 function urlOf({ address, port }: Pick<StoredInstance, 'address' | 'port'>): { readonly url?: string } {
   if (address === undefined || port === undefined) return {};
   return { url: `http://${address.includes(':') ? `[${address}]` : address}:${port}` };
 }
 
-/** A stored document with some members set, or taken away with `undefined`; what else is in it stays as it was written. */
+/** Sets fields of a stored document, or removes those given as `undefined`. Other fields stay unchanged. */
 export function withMembers(
   value: Uint8Array,
   members: Heartbeat | { readonly override: InstanceOverride | undefined },
@@ -88,7 +88,7 @@ export function withMembers(
   try {
     before = parseExactJson(text ?? '');
   } catch {
-    // No document: it becomes one.
+    // A value that is not JSON is replaced by a new document.
   }
   const own = isObject(before) ? before : { status: 'up', health: 'unknown' };
   return utf8(JSON.stringify({ ...own, ...members }));
@@ -99,7 +99,7 @@ export function decodeOverride(value: Uint8Array): InstanceOverride {
   return parsed === undefined ? {} : mutable(parsed);
 }
 
-/** The stored document, or `undefined` when the value is none (another client may have written anything there). */
+/** Returns `undefined` if the value is not a JSON object: another client may have written anything there. */
 export function decodeStored(value: Uint8Array): StoredInstance | undefined {
   const parsed = parsedObject(value);
   return parsed && cleaned(parsed);
@@ -122,8 +122,8 @@ function isObject(value: unknown): value is Record<string, unknown> {
 }
 
 /**
- * Keeps the members that have their proper type, and places that harm nobody, and drops the others: what is shown must hold to
- * its schema, and goes into command lines.
+ * Drops fields of the wrong type and unsafe addresses, because the result must match its schema and may end up in
+ * command lines.
  */
 function cleaned(from: Record<string, unknown>): StoredInstance {
   const { override } = from;
@@ -151,7 +151,7 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
   };
 }
 
-/** JSON has numbers that are infinite here, such as 1e999. */
+/** The bounds also reject JSON numbers such as 1e999, which parse as Infinity. */
 function isWithin(value: unknown, least: number, most: number): value is number {
   return typeof value === 'number' && value >= least && value <= most;
 }

@@ -41,12 +41,12 @@ export function idToHex(id: bigint): string {
   return BigInt.asUintN(64, id).toString(16).padStart(16, '0');
 }
 
-/** An unsigned id out of 1 to 16 hex digits; `undefined` for anything else. */
+/** Parses an unsigned id from 1 to 16 hex digits; `undefined` for anything else. */
 export function idFromHex(text: string): bigint | undefined {
   return /^[0-9a-fA-F]{1,16}$/.test(text) ? BigInt(`0x${text}`) : undefined;
 }
 
-/** A lease id, which is signed, out of 1 to 16 hex digits; `undefined` for anything else. */
+/** Parses a lease id, which is signed, from 1 to 16 hex digits; `undefined` for anything else. */
 export function leaseIdFromHex(text: string): bigint | undefined {
   const id = idFromHex(text);
   return id === undefined ? undefined : BigInt.asIntN(64, id);
@@ -55,7 +55,7 @@ export function leaseIdFromHex(text: string): bigint | undefined {
 const INT64_MIN = -(1n << 63n);
 const INT64_MAX = (1n << 63n) - 1n;
 
-/** A signed 64-bit integer out of decimal digits or of a safe JSON number; `undefined` for anything else. */
+/** Parses a signed 64-bit integer from decimal digits or a safe JSON number; `undefined` for anything else. */
 export function int64FromJson(value: unknown): bigint | undefined {
   if (typeof value === 'number') return Number.isSafeInteger(value) ? BigInt(value) : undefined;
   if (typeof value !== 'string' || !/^-?[0-9]{1,20}$/.test(value)) return undefined;

@@ -1,4 +1,4 @@
-/** REST resources by our names; their shapes come from `openapi/gateway.v1.yaml` alone. */
+/** Short names for the REST resources. Their shapes are defined in `openapi/gateway.v1.yaml`. */
 import type { components, operations, paths } from './gen/openapi.ts';
 
 type Schemas = components['schemas'];

@@ -1,21 +1,20 @@
 /**
- * Where registrations are in the keyspace: `/muster/<namespace>/services/<service>/<id>` holds a JSON document, and
- * `…/<id>/override` what an operator has set for the instance.
+ * The keys of registrations. `/muster/<namespace>/services/<service>/<id>` holds an instance's JSON document, and
+ * `…/<id>/override` holds the fields that an operator has set for it.
  */
 
-/** Who names no namespace is in this one. */
 export const DEFAULT_NAMESPACE = 'default';
-/** No id has a slash. */
+/** An id contains no slash, so this key cannot be mistaken for an instance's. */
 export const OVERRIDE_SUFFIX = '/override';
 
 const INSTANCE = /^\/muster\/([^/]+)\/services\/([^/]+)\/([^/]+)$/;
 
-/** Of all instances of a namespace, or of one service where it is named. It ends in `/`, so that `user` never reads `user-admin`. */
+/** The key prefix of a namespace or of one service. It ends in `/`, so that `user` never matches `user-admin`. */
 export function servicesPrefix(namespace: string, service = ''): string {
   return `/muster/${namespace}/services/${service === '' ? '' : `${service}/`}`;
 }
 
-/** `undefined` for any other key. */
+/** Parses an instance's key. Returns `undefined` for any other key. */
 export function instanceOfKey(
   key: string,
 ): { readonly namespace: string; readonly service: string; readonly id: string } | undefined {

@@ -7,11 +7,11 @@ import type { ClusterState, EntryResource, Instance, InstanceStatus, Problem } f
 export const WATCH_PROTOCOL = 'watch.v1+json';
 export const WATCH_VERSION = 1;
 
-/** The two that clients close with, apart from the rest: pages that watch carry along what they use. */
+/** The two close codes that clients send. They stand alone so that browser bundles can omit `CloseCode`. */
 export const CLOSE_BAD_FRAME = 4400;
 export const CLOSE_SILENT = 4408;
 
-/** Why a socket was closed, in the range that is the application's. */
+/** WebSocket close codes. Those from 4000 up are specific to this protocol. */
 export const CloseCode = {
   GOING_AWAY: 1001,
   TOO_BIG: 1009,
@@ -45,7 +45,7 @@ export type ServiceSelection = {
   readonly zone?: string;
   readonly tag?: readonly string[];
   readonly version?: string;
-  /** The client sends requests to what it is shown: it is one of the service's observers. */
+  /** The client sends requests to these instances, so it is listed among the service's observers. */
   readonly calls?: boolean;
 };
 export type WatchSelection =
@@ -60,9 +60,9 @@ export type SubFrame = {
   readonly sel: WatchSelection;
   /** Resume after this cursor. */
   readonly from?: string;
-  /** The present state first. */
+  /** Send the current state first. */
   readonly snapshot?: boolean;
-  /** How many revisions may be on the way, not yet acknowledged. */
+  /** How many revisions may be sent without being acknowledged. */
   readonly credit?: number;
   readonly coalesce?: 'none' | 'key';
 };
@@ -70,12 +70,12 @@ export type ClientFrame =
   | { readonly t: 'hello'; readonly v: number; readonly client?: string }
   | SubFrame
   | { readonly t: 'unsub'; readonly id: string }
-  /** Processed up to `rev`; `credit` sets the window from now on. */
+  /** The client has processed everything up to `rev`. `credit` sets a new window. */
   | { readonly t: 'ack'; readonly id: string; readonly rev: number; readonly credit?: number }
   | { readonly t: 'ping'; readonly n: number }
-  /** Asks for a `bm` as soon as everything up to now is delivered: of one subscription, or of all. */
+  /** Requests a bookmark (`bm`) once everything up to now is delivered, for one subscription or for all. */
   | { readonly t: 'progress'; readonly id?: string }
-  /** The token that counts from now on; allowed before `hello`. */
+  /** Replaces the connection's token. It is allowed before `hello`. */
   | { readonly t: 'auth'; readonly token: string };
 
 export type KvItem = EntryResource;
@@ -91,7 +91,7 @@ export type KvEvent =
 export type ServiceItem = Instance;
 export type ServiceEvent =
   | { readonly type: 'put'; readonly instance: Instance; readonly prev?: Instance }
-  /** Gone, or `filtered`: still there, but it does not pass the filters any more. */
+  /** The instance is gone or, if `filtered` is set, no longer passes the filters. */
   | {
       readonly type: 'delete';
       readonly service: string;
@@ -114,7 +114,7 @@ export type StreamFrame =
       readonly rev: number;
       readonly epoch?: string;
     }
-  /** `more: false` completes the snapshot. One at another `rev` discards what came of an unfinished one. */
+  /** `more: false` completes the snapshot. A frame with another `rev` discards an unfinished snapshot. */
   | {
       readonly t: 'snap';
       readonly rev: number;
@@ -122,7 +122,7 @@ export type StreamFrame =
       readonly more: boolean;
       readonly replace?: boolean;
     }
-  /** One revision; `part` is [number from 1, of how many] where one is too large for a frame. */
+  /** The events of one revision. If they need several frames, `part` is [number from 1, total]. */
   | {
       readonly t: 'ev';
       readonly rev: number;

@@ -1,8 +1,8 @@
-/** Parsing of members' watch frames: apart from that of clients' frames, for every page that watches carries it along. */
+/** Parses the server's watch frames. It is separate from `ws-parse.ts` to keep browser bundles small. */
 import type { ServerFrame } from './ws-frames.ts';
 import type { FrameResult } from './ws-parse.ts';
 
-/** What a client relies on in each frame, by example; other members may be added to the protocol and are let through. */
+/** An example of the fields that a client relies on in each frame. Others pass, so the protocol can grow. */
 const EXAMPLES: Readonly<Record<ServerFrame['t'], Readonly<Record<string, unknown>>>> = {
   welcome: { epoch: '', rev: 1, heartbeatMs: 1 },
   subd: { mode: '', rev: 1 },
@@ -18,15 +18,15 @@ const EXAMPLES: Readonly<Record<ServerFrame['t'], Readonly<Record<string, unknow
   pong: {},
 };
 
-/** Of the same kind. All numbers that are relied on count something. */
+/** Whether the value has the example's type. Numbers must be non-negative integers. */
 function isLike(value: unknown, example: unknown): boolean {
   if (typeof example === 'number') return Number.isSafeInteger(value) && (value as number) >= 0;
   return value?.constructor === example?.constructor;
 }
 
 /**
- * A frame from a server. One of an unknown kind is not an error, for the protocol may grow: `frame` is then
- * `undefined` and the frame is to be ignored.
+ * Parses a frame from a server. An unknown frame type is not an error, because the protocol may grow: `frame` is then
+ * `undefined` and the caller ignores it.
  */
 export function parseServerFrame(source: string): FrameResult<ServerFrame | undefined> {
   let frame: unknown;

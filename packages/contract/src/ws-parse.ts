@@ -1,9 +1,9 @@
-/** Strict parsing of clients' watch frames: what is not in the protocol is refused with what was expected instead. */
+/** Parses clients' watch frames strictly. Anything outside the protocol is refused, saying what was expected. */
 import type { ClientFrame, SubFrame, WatchSelection } from './ws-frames.ts';
 
 export type FrameResult<T> =
   | { readonly ok: true; readonly frame: T }
-  /** `pointer` is a JSON pointer into the frame. `sub`: all that is wrong is what this subscription asks for. */
+  /** `pointer` is a JSON pointer into the frame. `sub` is set if the error concerns only that subscription. */
   | { readonly ok: false; readonly pointer: string; readonly expected: string; readonly sub?: string };
 
 class FrameError extends Error {
@@ -130,7 +130,7 @@ const subFields = object({
   credit: optional(whole(1, Number.MAX_SAFE_INTEGER)),
   coalesce: optional(oneOf('none', 'key')),
 });
-/** The cluster's state comes whole each time. */
+/** A cluster subscription always gets the whole state, so cursors and flow control do not apply to it. */
 const sub: Check = (value, pointer) => {
   subFields(value, pointer);
   const { sel } = value as SubFrame;
@@ -155,7 +155,7 @@ const CLIENT_FRAMES: Readonly<Record<ClientFrame['t'], Check>> = {
   auth: object({ t: tag, token: required(token(TOKEN_CHARS_MAX)) }),
 };
 
-/** A frame from a client, checked in every member; nothing unknown is let through. */
+/** Parses a frame from a client. Every field is checked, and unknown fields are refused. */
 export function parseClientFrame(source: string): FrameResult<ClientFrame> {
   let sub: string | undefined;
   const result = guarded(() => {
