@@ -1,9 +1,9 @@
-/** A broken invariant. It is never expected and never handled: the process stops with both values printed. */
+/** A broken invariant. It means a bug, so callers are not expected to handle it. */
 export class AssertionFailed extends Error {
   override name = 'AssertionFailed';
 }
 
-/** Always on, in production too. `detail` is a function where building the message costs something. */
+/** Checks an invariant, in production too. Pass `detail` as a function if the message is costly to build. */
 export function assert(condition: unknown, detail: string | (() => string)): asserts condition {
   if (!condition) throw new AssertionFailed(typeof detail === 'string' ? detail : detail());
 }

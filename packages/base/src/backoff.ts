@@ -1,6 +1,5 @@
 import type { Chance } from './prng.ts';
 
-/** Bounds of a backoff, in milliseconds. */
 export type BackoffOptions = { readonly firstMs: number; readonly maxMs: number };
 
 /** Full-jitter exponential backoff: a delay in [firstMs / 2, min(maxMs, firstMs * 2^attempt)]. Pure. */

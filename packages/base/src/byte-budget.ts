@@ -1,6 +1,6 @@
 import type { Refusals } from './refusals.ts';
 
-/** Who the bytes are held for. */
+/** The client that buffered bytes are charged to. */
 export type Holder = {
   /** The client's address; empty for a Unix socket. */
   readonly address: string;
@@ -8,14 +8,14 @@ export type Holder = {
   readonly connection: object;
 };
 
-/** For who names no other: a server knows how much memory there is. */
+/** A fallback: the servers pass a limit that suits the machine's memory. */
 const DEFAULT_BYTES = 512 * 1024 * 1024;
-/** Once this share of the budget is used, streams are to hold less. */
+/** Streams buffer less once this fraction of the budget is used. */
 const CROWDED = 0.5;
-/** So much is free after somebody was cut, so that not every further byte cuts the next one. */
+/** Eviction frees this fraction of the budget, so that the next byte does not trigger another one. */
 const FREED = 1 / 16;
 
-/** What an address holds, by connection; what a connection holds, by share. */
+/** Sums up bytes: an address over its connections, or a connection over its shares. */
 class Group<K, T extends { readonly bytes: number }> {
   readonly parts = new Map<K, T>();
   bytes = 0;
@@ -31,9 +31,9 @@ type Connection = Group<BudgetShare, BudgetShare>;
 type Address = Group<object, Connection>;
 
 /**
- * Bytes that all clients of a server together may make it hold: parts of requests, and answers that they do not take.
- * When there is no room, whoever holds most is cut: of the address that holds most the connection that does, and of
- * that its largest requests. So a client that floods the server is refused itself, and nobody else.
+ * Limits the bytes that a server buffers for all its clients together: partial requests and unread responses. When the
+ * budget is exceeded, it picks the address that holds most, then that address's largest connection, and aborts the
+ * largest requests on it. A client that floods the server therefore hurts only itself.
  */
 export class ByteBudget {
   readonly #max: number;
@@ -49,14 +49,14 @@ export class ByteBudget {
     return this.#addresses.bytes;
   }
 
-  /** Little is left: a stream that waits for its client is to hold next to nothing. */
+  /** True when more than half is used. A stream with a slow client should then buffer as little as it can. */
   get crowded(): boolean {
     return this.used > this.#max * CROWDED;
   }
 
   /**
-   * For one request or stream. `cut` is called when its bytes have to go, with none held any more: it lets go of them
-   * and tells the client. Perhaps from inside `hold`.
+   * Opens the account of one request or stream. If it is evicted, its share is set to zero and `cut` is called,
+   * possibly from inside `hold`. `cut` must release the buffers and tell the client.
    */
   share(holder: Holder, cut: () => void): BudgetShare {
     return new BudgetShare(this, holder, cut);
@@ -81,7 +81,7 @@ export class ByteBudget {
     const enough = this.#max * (1 - FREED);
     while (this.used > enough) {
       const connection = this.#addresses.largest()?.largest() as Connection;
-      // By half at a time: then another one may hold more.
+      // Free half of this connection's bytes, then look again: another connection may be the largest by then.
       const half = connection.bytes / 2;
       const shares = [...connection.parts.values()].sort((a, b) => b.bytes - a.bytes);
       for (const share of shares) {
@@ -96,7 +96,7 @@ export class ByteBudget {
     share.hold(0);
     this.#refusals?.add(
       'memory',
-      'a client was cut: of all it holds most of what was sent in part or is not read (see --max-client-bytes)',
+      'aborted a request of the client that holds most memory in partial requests and unread responses (see --max-client-bytes)',
       { from: holder.address, bytes, limit: this.#max },
     );
     share.cut();
@@ -109,7 +109,7 @@ function groupOf<T extends { readonly bytes: number }>(of: Group<unknown, T>, ke
   return group;
 }
 
-/** What one request or stream holds of a budget. */
+/** The part of a budget that one request or stream holds. */
 export class BudgetShare {
   readonly holder: Holder;
   /** @internal */
@@ -125,12 +125,11 @@ export class BudgetShare {
     this.cut = cut;
   }
 
-  /** See `ByteBudget`. */
   get crowded(): boolean {
     return this.#budget.crowded;
   }
 
-  /** So much from now on, in all. False when that was too much, and this share was cut. */
+  /** Sets the total that this share holds. Returns false if that exceeded the budget and the share was evicted. */
   hold(bytes: number): boolean {
     if (bytes !== this.bytes) this.#budget.move(this, bytes);
     return this.bytes === bytes;

@@ -2,7 +2,7 @@
 
 export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
-// Marked as pure, so that pages which do not use them do not carry them along.
+// Marked as pure so that bundlers drop them from pages that do not use them.
 const encoder = /* @__PURE__ */ new TextEncoder();
 const decoder = /* @__PURE__ */ new TextDecoder();
 const strictDecoder = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true });
@@ -11,7 +11,7 @@ export function utf8(text: string): Uint8Array {
   return (text.length <= SHORT_CHARS ? asciiBytes(text) : undefined) ?? encoder.encode(text);
 }
 
-/** Up to here the encoder's call costs more than its work: a loop is three times as fast. */
+/** Up to this length a loop is three times as fast as calling `TextEncoder`. */
 const SHORT_CHARS = 32;
 
 function asciiBytes(text: string): Uint8Array | undefined {

@@ -1,26 +1,23 @@
-/** Handle of something scheduled; opaque to its holder. */
+/** An opaque handle for a scheduled callback. */
 export type Timer = { readonly cancelled: boolean };
 
-/** Time, as ports see it. `nowMs` is monotonic within a process; `wallMs` is milliseconds since 1970. */
+/** The port for time. `nowMs` is monotonic within a process; `wallMs` is milliseconds since 1970. */
 export interface Clock {
   nowMs(): number;
   wallMs(): number;
-  /**
-   * Milliseconds for which this thread has run: less than has passed where it shares a processor with others. Absent where
-   * the platform does not tell.
-   */
+  /** The CPU time of this thread in milliseconds, if the platform reports it. */
   busyMs?(): number;
   /** Calls `run` once, `delayMs` from now at the earliest. */
   schedule(delayMs: number, run: () => void): Timer;
   cancel(timer: Timer): void;
-  /** Calls `run` in a later turn of the event loop, after input that is ready now has been taken in. */
+  /** Calls `run` in a later turn of the event loop, after pending I/O has been processed. */
   defer(run: () => void): void;
 }
 
-/** JavaScript's timers take no longer delay, which is 24.8 days: they would end at once. */
+/** The longest delay that `setTimeout` accepts (24.8 days). With a longer one it fires at once. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
-/** Timers of any length out of a platform's `setTimeout` and `clearTimeout`. */
+/** Builds timers of any length on a platform's `setTimeout` and `clearTimeout`. */
 export function longTimers<Handle>(
   set: (run: () => void, delayMs: number) => Handle,
   clear: (handle: Handle) => void,
@@ -34,7 +31,7 @@ export function longTimers<Handle>(
           timer.handle = wait(leftMs - TIMEOUT_MS_MAX);
         }, TIMEOUT_MS_MAX);
       };
-      // Some fire up to a millisecond early; a deadline must have passed when its timer says so.
+      // Round up: platforms truncate fractions, and a timer must not fire before its deadline.
       const timer: LongTimer = { cancelled: false, handle: wait(Math.ceil(delayMs)) };
       return timer;
     },
@@ -94,7 +91,7 @@ export class ManualClock implements Clock {
     this.#deferred.push(run);
   }
 
-  /** Runs what was deferred, and what that defers, until nothing is. Returns how many ran. */
+  /** Runs deferred callbacks, including those that they defer, until none is left. Returns how many ran. */
   runDeferred(): number {
     let ran = 0;
     for (let next = this.#deferred.shift(); next; next = this.#deferred.shift()) {

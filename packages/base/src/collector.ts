@@ -1,19 +1,19 @@
 import type { BudgetShare } from './byte-budget.ts';
 import { EMPTY_BYTES } from './bytes.ts';
 
-/** Room for this much is made at first: a client that only announces a lot holds next to nothing. */
+/** The initial buffer is small, so a client that merely announces a large message costs little memory. */
 const FIRST_BYTES = 4096;
 
 /**
- * Puts together what comes in pieces, in one buffer that doubles when it is full: the cost is that of the bytes, into
- * however many pieces a client cuts them. A first piece that is all is not copied.
+ * Joins chunks in one buffer that doubles when it is full, so the cost is linear in the bytes however finely a client
+ * splits them. A message that arrives in a single chunk is not copied.
  */
 export class Collector {
   readonly #share: BudgetShare | undefined;
   readonly #maxBytes: number;
   #bytes: Uint8Array = EMPTY_BYTES;
   #length = 0;
-  /** The first piece is somebody else's memory. */
+  /** True while `#bytes` is the caller's first chunk, which must not be written to. */
   #borrowed = false;
   /** Bytes copied so far. */
   copied = 0;
@@ -28,7 +28,7 @@ export class Collector {
     return this.#length;
   }
 
-  /** What has come, valid until the next call of another method. */
+  /** The bytes collected so far. They are valid until another method is called. */
   get bytes(): Uint8Array {
     return this.#bytes.subarray(0, this.#length);
   }
@@ -39,7 +39,7 @@ export class Collector {
       this.#bytes = piece;
       this.#length = piece.length;
       this.#borrowed = true;
-      // Most requests end here, and are not worth the counting.
+      // Most requests are a single small chunk, which is not worth charging to the budget.
       if (piece.length > FIRST_BYTES) this.#share?.hold(piece.length);
       return;
     }
@@ -56,7 +56,7 @@ export class Collector {
     this.#bytes = this.#bytes.subarray(count);
     this.#length -= count;
     if (this.#length > count) return;
-    // A short rest would keep all that was before it, perhaps for as long as a watch.
+    // Copy a short remainder: as a view it would keep the whole buffer alive, perhaps for as long as a watch runs.
     this.#bytes = this.bytes.slice();
     this.copied += this.#length;
     this.#borrowed = false;
@@ -70,7 +70,7 @@ export class Collector {
     this.#share?.hold(0);
   }
 
-  /** False when the budget has no place for it: all is dropped then. */
+  /** Returns false, and drops everything collected, if the budget has no room. */
   #grow(length: number): boolean {
     const doubled = Math.min(Math.max(FIRST_BYTES, 2 * this.#length), this.#maxBytes);
     const size = Math.max(doubled, length);

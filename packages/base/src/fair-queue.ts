@@ -1,11 +1,11 @@
-/** An owner who has had so many milliseconds of the thread lets one turn pass for them: what a small write takes, about. */
+/** An owner skips one round for each such span of CPU time that it used. A small write takes about this long. */
 const MS_PER_TURN = 0.5;
-/** Of what one piece of work took, at most: the process itself may have been stopped meanwhile. */
+/** The most that one task is charged, because the process may have been suspended while it ran. */
 const CHARGE_MAX_MS = 100;
-/** Owners of whom is remembered that they are ahead. Beyond, all are equal again. */
+/** When this many owners have a charge on record, all charges are forgotten. */
 const REMEMBERED_MAX = 10_000;
 
-/** Owners in the order of their next turns, each with what is his. */
+/** A round-robin of owners, each with one value. */
 class Rota<V> {
   readonly #owners = new Map<unknown, V>();
   /** Milliseconds by which an owner is ahead of others. */
@@ -15,12 +15,12 @@ class Rota<V> {
     return this.#owners.get(owner);
   }
 
-  /** Behind everybody else. */
+  /** Adds an owner at the back. */
   add(owner: unknown, value: V): void {
     this.#owners.set(owner, value);
   }
 
-  /** Takes the next one off. Who is ahead lets the others pass as long as there are any. */
+  /** Removes and returns the next owner. One that has used more than its share is skipped while others wait. */
   shift(): readonly [owner: unknown, value: V] | undefined {
     for (const [owner, value] of this.#owners) {
       this.#owners.delete(owner);
@@ -36,13 +36,13 @@ class Rota<V> {
   }
 
   charge(owner: unknown, ms: number): void {
-    // Nobody waits for whom it matters.
+    // Charges matter only while somebody is waiting.
     if (this.#owners.size === 0 || this.#ahead.size >= REMEMBERED_MAX) this.#ahead.clear();
     else this.#ahead.set(owner, (this.#ahead.get(owner) ?? 0) + Math.min(ms, CHARGE_MAX_MS));
   }
 }
 
-/** A queue in which everybody who waits has his turn: first come, first served only among what one owner put in. */
+/** A queue that serves its owners round-robin. Each owner's items keep their order. */
 export class FairQueue<T> {
   readonly #rota = new Rota<T[]>();
   #size = 0;
@@ -71,10 +71,10 @@ export class FairQueue<T> {
   }
 }
 
-/** Who has something done. Behind a proxy all connections have one address; an attacker has as many connections as he likes. */
+/** The client behind a task. Both fields count: a proxy's clients share an address, and connections are cheap. */
 export type Owner = { readonly address?: string | undefined; readonly connection: unknown };
 
-/** In turns by address, and of one address by connection. An address whose work took long has fewer turns. */
+/** Serves addresses round-robin, and connections within each. An address with slow tasks is served less often. */
 export class OwnerQueue<T> {
   readonly #rota = new Rota<FairQueue<T>>();
   #size = 0;
@@ -102,7 +102,7 @@ export class OwnerQueue<T> {
     return item;
   }
 
-  /** What the owner's last item took of the thread, in milliseconds. */
+  /** Records how many milliseconds of CPU time the owner's last item took. */
   charge(owner: Owner | undefined, ms: number): void {
     this.#rota.charge(addressOf(owner), ms);
   }

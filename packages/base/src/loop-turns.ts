@@ -1,35 +1,35 @@
 import type { Clock } from './clock.ts';
 import { type Owner, OwnerQueue } from './fair-queue.ts';
 
-/** Milliseconds of a turn of the event loop in which work is begun. */
+/** For how many milliseconds of each event-loop turn new tasks may start. */
 const TURN_MS = 3;
 /**
- * Where other work makes turns long, this share of them at least, up to a maximum: else everybody's requests would wait
- * unread while what one client has set off is done.
+ * When other work makes event-loop turns long, new tasks get this fraction of a turn, up to `LONG_TURN_MS`. Otherwise
+ * all requests would wait unread behind the work that one client has caused.
  */
 const SHARE = 1 / 4;
 const LONG_TURN_MS = 20;
-/** Pieces of work begun in a turn after they have waited. */
+/** The most queued tasks that start in one event-loop turn. */
 const BATCH = 64;
 
 type Begun = { readonly owner: Owner; readonly work: () => void };
 
 /**
- * One turn of the event loop may bring input of thousands of connections. What it has time for begins at once, the rest in
- * later turns, between which everything else goes on. Every address has its turn, and of one address every connection.
- * Whose work takes long has fewer turns: a second of the thread is shared alike, however much each asks for at a time.
+ * Spreads a burst of requests over several turns of the event loop. Tasks start at once while the current turn has
+ * time; the rest are queued, so that timers and I/O run in between. The queue is round-robin by address, then by
+ * connection, and weighted by CPU time: addresses share the thread equally, however costly their requests are.
  */
 export class LoopTurns {
   readonly #clock: Clock;
   readonly #waiting = new OwnerQueue<Begun>();
-  /** What has begun last, and when as the thread runs. */
+  /** The task that started last, and the thread's CPU time at that moment. */
   #begun: Begun | undefined;
   #begunMs = 0;
-  /** When work began in this turn, by both clocks; `undefined` while none has. */
+  /** The elapsed and CPU time at which this turn's first task started; `undefined` until one has. */
   #since: { readonly nowMs: number; readonly busyMs: number } | undefined;
-  /** For how long it may begin. */
+  /** For how long tasks may start in this turn. */
   #shareMs = TURN_MS;
-  /** When the turn before ended as the thread runs, if work has waited since. */
+  /** The CPU time at the end of the previous turn, if tasks were left waiting. */
   #endedMs: number | undefined;
   #scheduled = false;
 
@@ -42,12 +42,12 @@ export class LoopTurns {
     this.later(owner, work);
   }
 
-  /** Whether work may begin at once: nobody waits, and there is time. */
+  /** Whether a task may start at once: the queue is empty and this turn has time left. */
   isFree(): boolean {
     return this.#waiting.size === 0 && this.#hasTime();
   }
 
-  /** In a later turn, whatever time this one has. */
+  /** Queues a task even if this turn has time left. */
   later(owner: Owner, work: () => void): void {
     this.#waiting.push(owner, { owner, work });
     this.#schedule();
@@ -58,7 +58,7 @@ export class LoopTurns {
     const nowMs = this.#clock.nowMs();
     this.#since ??= { nowMs, busyMs: this.#busyMs() };
     if (nowMs - this.#since.nowMs < this.#shareMs) return true;
-    // On a busy machine most of that may have gone by while others had the processor.
+    // On a busy machine other processes may have used most of that time, so CPU time decides.
     return this.#busyMs() - this.#since.busyMs < this.#shareMs;
   }
 
@@ -66,10 +66,7 @@ export class LoopTurns {
     return this.#clock.busyMs?.() ?? this.#clock.nowMs();
   }
 
-  /**
-   * Most work goes on in promises, which come to their end between two deferred calls: so each has one of
-   * its own.
-   */
+  /** Gives each task its own deferred call, so that its microtasks finish before the next task starts. */
   #schedule(): void {
     if (this.#scheduled) return;
     this.#scheduled = true;
@@ -105,7 +102,7 @@ export class LoopTurns {
     next.work();
   }
 
-  /** All that has run since the last piece of work began is its own. */
+  /** Charges the last task with all CPU time used since it started. */
   #charge(): void {
     if (this.#begun === undefined) return;
     this.#waiting.charge(this.#begun.owner, this.#busyMs() - this.#begunMs);

@@ -1,7 +1,7 @@
 /**
- * Coverage marks: names of rare branches that correctness hangs on, so that a test can demand that one was taken. Lines
- * covered by thousands of random runs do not say that: a branch may stop being reached and nobody notices. Modelled on
- * TigerBeetle's `src/testing/marks.zig` and on FoundationDB's `CODE_PROBE`.
+ * Coverage marks name rare branches that correctness depends on, so that a test can require that one was taken. Without
+ * them, random tests could stop reaching such a branch and nobody would notice. Modelled on TigerBeetle's
+ * `src/testing/marks.zig` and on FoundationDB's `CODE_PROBE`.
  */
 import { assert } from './assert.ts';
 
@@ -10,13 +10,13 @@ type Listener = (name: string) => void;
 /** Absent while nobody listens, so that a mark costs one comparison then. */
 let listeners: ReadonlySet<Listener> | undefined;
 
-/** This branch was taken. Each name stands at one place of the sources: `<package>: <what-happens-here>`. */
+/** Records that this branch was taken. Each name is used once and has the form `<package>: <what-happens-here>`. */
 export function mark(name: string): void {
   if (listeners === undefined) return;
   for (const hear of listeners) hear(name);
 }
 
-/** Calls `hear` with the name of every mark from now on; returns how to stop. For tests alone. */
+/** For tests: calls `hear` with the name of every mark from now on. Returns a function that stops listening. */
 export function listenToMarks(hear: Listener): () => void {
   listeners = new Set(listeners).add(hear);
   return () => {

@@ -1,4 +1,4 @@
-/** What counts as one client: an IPv4 address, of IPv6 its network, for whoever has one address there has 2^64. */
+/** Identifies a client: by its IPv4 address, or by its IPv6 /64 network, since one host can use all of that. */
 export function networkOf(address: string): string {
   if (!address.includes(':') || address.includes('.')) return address;
   const [head = '', tail] = address.split('::');

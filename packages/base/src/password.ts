@@ -1,9 +1,9 @@
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * The password in the variable `name`, or in the file that the variable `<name>_FILE` names, without the line ends after it:
- * editors and `echo` put them there. An empty file is refused, for without a password a registry may be open to everybody.
- * Throws what `refusal` makes of a sentence.
+ * Reads a password from the variable `name`, or from the file named by `<name>_FILE`. Trailing newlines, which editors
+ * and `echo` add, are removed from the file's text. An empty file is an error, because a registry without a password
+ * may be open to everybody. `refusal` builds the errors to throw.
  */
 export function passwordOf(
   env: Environment,

@@ -1,4 +1,4 @@
-/** All that spreading load and delays needs of a source of randomness. */
+/** The minimal source of randomness that load balancing and jitter need. */
 export type Chance = { /** In [0, 1). */ float(): number };
 
 /**

@@ -6,25 +6,25 @@ export type RefusalReason =
   | 'connections'
   /** More connections from one address than its share. */
   | 'address'
-  /** What clients sent or did not read fills its share of memory. */
+  /** Partial requests and unread responses exceed their memory budget. */
   | 'memory'
-  /** A page of a foreign origin. */
+  /** The request came from a web page of a foreign origin. */
   | 'origin'
-  /** A host name that this server does not go by. */
+  /** The request names a host that is not one of this server's. */
   | 'host'
   /** More requests than the rate limit allows. */
   | 'rate'
-  /** More logins at a time, or more wrong passwords, than are looked at. */
+  /** Too many concurrent logins, or too many wrong passwords. */
   | 'logins';
 
 type Log = { warn(fields: object, text: string): void };
 
-/** The time between two lines for one reason: whoever is refused mostly comes back at once. */
+/** The minimum time between two log lines for one reason, since refused clients tend to retry at once. */
 const PERIOD_MS = 10_000;
 
 /**
- * What a server turned away: all of it is counted, and for each reason one line is logged at a time. A line says how
- * many others there were since the one before.
+ * Counts every refusal, and logs at most one line per reason and period. Each line says how many were suppressed since
+ * the previous one.
  */
 export class Refusals {
   readonly #clock: Clock;
@@ -41,7 +41,7 @@ export class Refusals {
     return new Map([...this.#seen].map(([reason, { total }]) => [reason, total]));
   }
 
-  /** `text` says what was refused and which flag or call mends it; `fields` say who asked. */
+  /** `text` says what was refused and which flag or call fixes it; `fields` identify the client. */
   add(reason: RefusalReason, text: string, fields: Readonly<Record<string, unknown>> = {}): void {
     const seen = this.#seen.get(reason) ?? { total: 0, unsaid: 0, quietUntilMs: Number.NEGATIVE_INFINITY };
     this.#seen.set(reason, seen);

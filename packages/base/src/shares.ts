@@ -1,12 +1,12 @@
 import { networkOf } from './network.ts';
 
-/** The last places, as a share of all, are kept from whoever holds more than half of them. */
+/** The last tenth of the slots is denied to an address that already holds more than half of all. */
 const KEPT_SHARE = 0.1;
 const LARGE_SHARE = 0.5;
 
 /**
- * Counts what clients hold open, by address. Whoever takes all that he can get leaves the last tenth to others; a proxy, from
- * whose address everybody comes, has the other nine.
+ * Counts the slots that clients hold, by address. A greedy client must leave the last tenth to others, while a proxy,
+ * whose clients all share one address, can still use nine tenths.
  */
 export class Shares {
   readonly max: number;
@@ -17,7 +17,7 @@ export class Shares {
     this.max = max;
   }
 
-  /** Whether there is one more for this address; of a Unix socket there is none, and it counts as one. */
+  /** Whether this address may take another slot. All Unix socket clients share the empty address. */
   hasRoom(address = ''): boolean {
     const own = this.#byNetwork.get(networkOf(address)) ?? 0;
     const kept = own > this.max * LARGE_SHARE ? Math.floor(this.max * KEPT_SHARE) : 0;

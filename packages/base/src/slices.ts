@@ -3,12 +3,12 @@ import { type Owner, OwnerQueue } from './fair-queue.ts';
 import { Shares } from './shares.ts';
 
 /**
- * Work in small steps, with its result at the end. A step takes well below a millisecond, and may say how many bytes it has
- * added to what is held for the result.
+ * A task that can be paused between steps and returns its result at the end. A step takes well under a millisecond, and
+ * may yield the number of bytes that it added to the result.
  */
 export type Steps<T> = Generator<number | undefined, T>;
 
-/** All of it now. */
+/** Runs all steps without pausing. */
 export function runSteps<T>(steps: Steps<T>): T {
   for (;;) {
     const step = steps.next();
@@ -16,15 +16,15 @@ export function runSteps<T>(steps: Steps<T>): T {
   }
 }
 
-/** Milliseconds of one kind of work in a turn of the event loop. A turn has one slice of short and one of long work. */
+/** The length of a slice. Each event-loop turn has one slice for new tasks and one for unfinished tasks. */
 const SLICE_MS = 3;
-/** Work that is not done after so many slices is long. */
+/** A task counts as long once it has used this many slices. */
 const MEDIUM_SLICES = 4;
-/** Long work under way at a time: each piece holds what it has found so far. */
+/** The most long tasks that advance at a time, since each holds its partial result in memory. */
 const LONG_MAX = 16;
-/** One slice in so many is for long work while there is other. */
+/** Long tasks get one in this many slices while shorter ones are waiting. */
 const LONG_EVERY = 4;
-/** Work that waits for further slices. Beyond, who gave a reason is refused; one address has not all of it. */
+/** The most unfinished tasks. Beyond it, those with a `refusal` are refused. No address can take all slots. */
 const UNFINISHED_MAX = 500;
 
 type Work = {
@@ -37,7 +37,7 @@ type Work = {
 
 const ofClocks = new WeakMap<Clock, Slices>();
 
-/** Those of everybody who has this clock: they share a thread. */
+/** Returns the scheduler shared by all users of this clock, since they run on the same thread. */
 export function slicesOf(clock: Clock): Slices {
   const known = ofClocks.get(clock);
   if (known !== undefined) return known;
@@ -47,18 +47,18 @@ export function slicesOf(clock: Clock): Slices {
 }
 
 /**
- * Shares the thread between those who ask for much and everybody else. Work begins at once as long as the turn of the
- * event loop has time for it. What is not done after one slice goes on in later turns, one slice a turn for all such work
- * together, so that input, timers and short work come in between.
+ * Keeps large requests from blocking the thread. A task starts at once if the current turn of the event loop has time.
+ * If it is not done after one slice, it continues in later turns. All unfinished tasks together get one slice per turn,
+ * so that I/O, timers and short tasks run in between.
  */
 export class Slices {
   readonly #clock: Clock;
   readonly #sliceMs: number;
-  /** When this turn's share began; `undefined` while nothing was done in it. */
+  /** When this turn's slice began; `undefined` until work is done in it. */
   #sinceMs: number | undefined;
   #scheduled = false;
   readonly #waiting = new OwnerQueue<() => void>();
-  /** Each has a slice in its turn; so has long work. */
+  /** Unfinished tasks that are not long yet. They get slices round-robin, as the long ones do. */
   readonly #medium = new OwnerQueue<Work>();
   readonly #long: Work[] = [];
   readonly #longWaiting = new OwnerQueue<Work>();
@@ -71,7 +71,7 @@ export class Slices {
     this.#sliceMs = sliceMs;
   }
 
-  /** Everything that waits for a turn or for its end. */
+  /** The number of tasks that are waiting to start or are unfinished. */
   get size(): number {
     return this.#waiting.size + this.#unfinished;
   }
@@ -80,7 +80,7 @@ export class Slices {
     return this.#medium.size + this.#long.length + this.#longWaiting.size;
   }
 
-  /** True when short work should wait for its `turn`: others do, or this turn of the event loop has done its share. */
+  /** True if a new task should await `turn`, because others are waiting or this turn's slice is used up. */
   get spent(): boolean {
     if (this.#waiting.size > 0) return true;
     const nowMs = this.#clock.nowMs();
@@ -90,7 +90,7 @@ export class Slices {
     return false;
   }
 
-  /** Resolves when work may begin; it has to begin in the same microtask. `owner` is who has it done. */
+  /** Resolves when the owner's task may start. The caller must start it in the same microtask. */
   turn(owner?: Owner): Promise<void> {
     return new Promise((resolve) => {
       this.#waiting.push(owner, resolve);
@@ -99,8 +99,8 @@ export class Slices {
   }
 
   /**
-   * Runs `steps`: the first slice now, the others in later turns. A promise only where it takes one. Throws the `refusal`,
-   * if there is one, when that was not enough and too much waits already.
+   * Runs the first slice of `steps` now and the rest in later turns. Returns a promise only if one slice is not enough.
+   * In that case it throws `refusal()`, if given, when too many tasks are unfinished already.
    */
   run<T>(steps: Steps<T>, owner?: Owner, refusal?: () => Error): T | Promise<T> {
     const first = this.#slice(steps);
@@ -116,7 +116,7 @@ export class Slices {
     });
   }
 
-  /** The result, if that was the last slice. */
+  /** Runs one slice. Returns the result if the task finished. */
   #slice<T>(steps: Steps<T>): { readonly value: T } | undefined {
     const endMs = this.#clock.nowMs() + this.#sliceMs;
     for (;;) {
@@ -136,7 +136,7 @@ export class Slices {
     });
   }
 
-  /** Lets short work begin, one after another, while there is time. */
+  /** Starts waiting tasks one after another while the slice lasts. */
   #short(): void {
     const begin = this.#waiting.shift();
     if (begin === undefined) return this.#goOn();
@@ -149,7 +149,7 @@ export class Slices {
     });
   }
 
-  /** One slice of work that was not done at once, mostly of what has had few. */
+  /** Gives one slice to an unfinished task, preferring those that have had few. */
   #goOn(): void {
     const isForLong = this.#medium.size === 0 || ++this.#turns % LONG_EVERY === 0;
     const work = (isForLong ? this.#long.shift() : undefined) ?? this.#medium.shift();

@@ -1,6 +1,6 @@
 import { deferred } from './deferred.ts';
 
-/** Lets one at a time do what takes long or holds much; the others wait, in the order in which they came. */
+/** A mutex for slow or memory-hungry tasks: they run one at a time, in order of arrival. */
 export class Turns {
   #last: Promise<void> = Promise.resolve();
 

@@ -1,9 +1,9 @@
 import type { Clock } from './clock.ts';
 
-/** So many are woken in one turn of the event loop: mostly the first of them take all the room there is. */
+/** The most waiters woken in one turn of the event loop. The first few usually take all the room anyway. */
 const WOKEN_MAX = 64;
 
-/** Those who wait for room in something that they share, in the order in which they came. */
+/** A first-in, first-out queue of waiters for room in a shared resource. */
 export class WaitingLine<T> {
   readonly #clock: Clock;
   readonly #hasRoom: () => boolean;
@@ -11,7 +11,7 @@ export class WaitingLine<T> {
   readonly #waiting = new Set<T>();
   #scheduled = false;
 
-  /** `wake` lets one of them try again; who fails may be added again. */
+  /** `wake` lets one waiter try again. If it fails, it may be added again. */
   constructor(clock: Clock, hasRoom: () => boolean, wake: (one: T) => void) {
     this.#clock = clock;
     this.#hasRoom = hasRoom;
@@ -30,7 +30,7 @@ export class WaitingLine<T> {
     this.#waiting.clear();
   }
 
-  /** There may be room again. */
+  /** Wakes waiters. Call it whenever room may have become free. */
   advance(): void {
     if (this.#scheduled) return;
     let left = WOKEN_MAX;
