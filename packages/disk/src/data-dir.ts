@@ -5,10 +5,10 @@ import { nodeFs } from './node-fs.ts';
 
 const FORMAT_VERSION = 1;
 const MEMBER_FILE = 'member.json';
-/** There while a snapshot is being restored into the directory. */
+/** This file exists while a backup is being restored into the directory. */
 export const RESTORING_FILE = 'RESTORING';
 
-/** Who this data directory belongs to; written once, at first boot. */
+/** The member that owns this data directory. It is written once, at first boot. */
 export type MemberIdentity = {
   readonly clusterId: bigint;
   readonly memberId: bigint;
@@ -21,17 +21,17 @@ export interface DataDir {
   readonly walPath: string;
   readonly kvPath: string;
   readonly snapPath: string;
-  /** `undefined` before the first boot has come as far as writing it. */
+  /** `undefined` until the first boot has written it. */
   readonly identity: MemberIdentity | undefined;
-  /** Writes `member.json`, durable and whole or not at all. */
+  /** Writes `member.json` durably and atomically. */
   setIdentity(identity: MemberIdentity): Promise<void>;
-  /** Gives the lock back. */
+  /** Releases the lock. */
   close(): Promise<void>;
 }
 
 /**
- * Creates the layout as far as it is missing and locks it. Fails with `DataDirLocked` when another process has it, and
- * with a plain sentence when it belongs to a newer program or is not readable.
+ * Creates any missing directories and takes the lock. Fails with `DataDirLocked` if another process holds it, and with
+ * a plain `Error` if the directory is half restored, unreadable or in another format version.
  */
 export async function openDataDir(
   path: string,
@@ -59,7 +59,7 @@ async function checkRestored(fs: Fs, path: string): Promise<void> {
   if (!names.includes(RESTORING_FILE)) return;
   mark('disk: half-restored-directory-refused');
   throw new Error(
-    `${path} holds a snapshot whose restoring was cut short: remove the directory and restore it again`,
+    `${path} holds a partly restored backup: remove the directory and restore it again`,
   );
 }
 

@@ -1,6 +1,6 @@
 /**
- * The file system as the log and the snapshots use it. Callbacks, so that a simulated disk can stand in and be stepped
- * synchronously. No callback runs from inside the call that takes it. Errors carry Node's `code` ('ENOSPC', 'EIO').
+ * The file system port of the log and the images. It uses callbacks so that a simulated disk can be stepped
+ * synchronously. No callback runs inside the call that takes it. Errors carry Node's `code` ('ENOSPC', 'EIO').
  */
 export type Done = (error?: Error) => void;
 export type DoneWith<T> = (error: Error | undefined, value: T | undefined) => void;
@@ -29,7 +29,7 @@ export interface Fs {
   open(path: string, mode: OpenMode, done: DoneWith<FsFile>): void;
   /** Names in a directory, in no particular order. */
   list(path: string, done: DoneWith<readonly string[]>): void;
-  /** Creates the directory and those above it, durable; existing ones are fine. */
+  /** Durably creates the directory and its parents. Existing ones are fine. */
   makeDirectory(path: string, done: Done): void;
   /** Makes creations, renames and removals in a directory durable. */
   syncDirectory(path: string, done: Done): void;
@@ -41,13 +41,13 @@ export interface Fs {
   defer(run: () => void): void;
 }
 
-/** The machine has no room for more: what failed may be tried again once there is. */
+/** Whether the disk or a quota is full. The operation can be retried once there is room. */
 export function isFull(error: unknown): boolean {
   const code = errorCode(error);
   return code === 'ENOSPC' || code === 'EDQUOT' || code === 'EFBIG';
 }
 
-/** This process, or the machine, has as many files and connections open as it may. */
+/** Whether the process or the machine has run out of file descriptors. */
 export function lacksDescriptors(error: unknown): boolean {
   const code = errorCode(error);
   return code === 'EMFILE' || code === 'ENFILE';
@@ -84,7 +84,6 @@ export async function writeFileAtomic(
   await called((done) => fs.syncDirectory(directory, done));
 }
 
-/** The whole content of a file. */
 export async function readWholeFile(fs: Fs, path: string): Promise<Uint8Array> {
   const file = await called<FsFile>((done) => fs.open(path, 'read', done));
   try {

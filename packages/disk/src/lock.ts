@@ -1,13 +1,11 @@
 /**
  * An exclusive lock on a directory that the operating system holds for this process: it ends with the process however
  * that ends, so there is never a stale one to clean up.
- *
- * Node has no flock(2). On macOS and the BSDs, open(2) takes such a lock itself. On Linux the `flock` program of
+ *  Node has no flock(2). On macOS and the BSDs, open(2) takes such a lock itself. On Linux the `flock` program of
  * util-linux (or busybox) is handed our open file: the lock belongs to the open file, so it stays when the program has
- * ended. Where that program is missing, a socket in Linux's abstract namespace named after the file does the same
- * among the processes of one network namespace; on Windows, a named pipe.
- *
- * Whoever removes the file would lock another one of the same name. So on Linux the directory is locked as well.
+ * ended. Where that program is missing, a socket in Linux's abstract namespace named after the file does the same among
+ * the processes of one network namespace; on Windows, a named pipe.
+ *  If the file is deleted, a second process could lock a new one. So on Linux the directory is locked as well.
  */
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -27,7 +25,7 @@ const { O_CREAT, O_RDONLY, O_RDWR } = fs.constants;
 const O_NONBLOCK_BSD = 0x4;
 const O_EXLOCK_BSD = 0x20;
 const BSD_PLATFORMS: readonly string[] = ['darwin', 'freebsd', 'openbsd', 'netbsd'];
-/** `flock -n` says so when another process has the lock. */
+/** The exit code of `flock -n` when another process has the lock. */
 const FLOCK_CONFLICT_EXIT = 1;
 
 /** Takes the lock at `path` and writes this process's id there, or fails with `DataDirLocked` naming the holder. */
@@ -42,7 +40,7 @@ export async function lockFile(path: string): Promise<FileLock> {
     if (process.platform === 'linux') {
       directory = fs.openSync(dirname(path), O_RDONLY);
       const outcome = await flockByProgram(fd);
-      // File systems of other machines lock no directories.
+      // Network file systems cannot lock directories, so an error there is ignored.
       if (outcome === 'held' || (await flockByProgram(directory).catch(() => 'unknown')) === 'held')
         throw locked(path);
       if (outcome === 'noProgram') server = await lockBySocket(path, `\0muster-${nameOf(fd)}`);
@@ -64,7 +62,7 @@ export async function lockFile(path: string): Promise<FileLock> {
   };
 }
 
-/** For whoever is refused. A full disk has no room for it, and is no reason to refuse this process too. */
+/** Records the pid for the error message of the next process. A full disk must not prevent the start. */
 function writeHolder(fd: number): void {
   try {
     fs.ftruncateSync(fd, 0);
@@ -106,7 +104,7 @@ function holder(path: string): string | undefined {
   return /^\d+$/.test(text) ? text : undefined;
 }
 
-/** The same file under any path has the same name. */
+/** Derives a name from device and inode, so that it does not depend on the path. */
 function nameOf(fd: number): string {
   const { dev, ino } = fs.fstatSync(fd, { bigint: true });
   return createHash('sha256').update(`${dev}:${ino}`).digest('hex').slice(0, 32);

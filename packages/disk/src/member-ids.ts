@@ -1,7 +1,7 @@
 /** Ids as etcd computes them (docs/etcd-behaviour.md#212-cluster-api), so that an operator's notes stay true. */
 import { createHash } from 'node:crypto';
 
-/** First 8 bytes, big-endian, of SHA-1 over the sorted peer URLs and the cluster token, or at run time the time. */
+/** The first 8 bytes (big-endian) of SHA-1 over the sorted peer URLs and `token`: the cluster token, or a time. */
 export function memberIdOf(peerUrls: readonly string[], token: string): bigint {
   return sha1Prefix([...peerUrls].sort().join('') + token);
 }

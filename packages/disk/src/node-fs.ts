@@ -22,9 +22,9 @@ const FLAGS: Record<OpenMode, number> = {
 };
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
-/** How often a descriptor is asked for again while there is none. */
+/** The delay between attempts while no file descriptor is free. */
 const DESCRIPTOR_RETRY_MS = 20;
-/** So long a file is waited for. Then who wanted it is told: a leader that cannot write must let another one lead. */
+/** How long to wait for a descriptor before failing: a leader that cannot write must let another member lead. */
 const DESCRIPTOR_PATIENCE_MS = 1000;
 
 /** Tries again while no descriptor is free: connections come and go. */
@@ -115,7 +115,7 @@ class NodeFs implements Fs {
       fs.mkdir(path, { mode: DIRECTORY_MODE }, then);
     make((error) => {
       if (error?.code !== 'ENOENT' || above === path) return this.#made(path, error, done);
-      // Once, and not until it works: /proc, say, takes no directories, and says of each that there is none above it.
+      // Retry only once: /proc, for example, reports ENOENT for every new directory, even if its parent exists.
       this.makeDirectory(above, (failure) =>
         failure ? done(failure) : make((again) => this.#made(path, again, done)),
       );
@@ -124,9 +124,9 @@ class NodeFs implements Fs {
 
   #made(path: string, error: NodeJS.ErrnoException | null, done: Done): void {
     if (error && !isDirectory(path)) return done(error);
-    // Also when it was there: who made it may have been killed before this.
+    // Sync even if the directory existed, since its creator may have been killed before the sync.
     this.syncDirectory(dirname(path), (failure) => {
-      // Where what is above cannot be read or synced (another file system, another owner), we have not made it.
+      // If it existed and its parent cannot be synced (another file system or owner), somebody else created it.
       const isOthers = error !== null && failure !== undefined && errorCode(failure) !== 'EIO';
       done(isOthers ? undefined : failure);
     });
@@ -139,7 +139,7 @@ class NodeFs implements Fs {
       if (openError) return done(openError);
       fs.fsync(fd, (syncError) => fs.close(fd, (closeError) => plain(done)(syncError ?? closeError ?? null)));
     };
-    // For as long as it takes: the names are changed already, and nobody could take that back.
+    // Wait without a limit: the names have already changed, and that cannot be undone.
     withDescriptor<number>(Number.POSITIVE_INFINITY, (opened) => fs.open(path, O_RDONLY, opened), sync);
   }
 

@@ -3,17 +3,17 @@ import { mark } from '@muster/base';
 
 const PLACE_FILE = 'PLACE';
 
-/** Whether a data directory is where it was, or a copy that was put in its place. */
+/** Tells whether a data directory is the original or a copy. */
 export interface Place {
   readonly isCopy: boolean;
-  /** What is there now is what counts from here on. */
+  /** Accepts the directory as the original from now on. */
   settle(): Promise<void>;
 }
 
 /**
- * A copy of an earlier state looks like any other directory, yet it has forgotten what came after. So a file says when it
- * was itself created, which no copy of it can have in common with it. Images of whole file systems and machines have,
- * and some file systems do not know.
+ * Detects a directory that was copied back from an earlier state, and so has forgotten later votes and entries. The
+ * file `PLACE` holds its own creation time, which a copy cannot preserve. This misses snapshots of whole file systems
+ * or machines, and file systems without creation times.
  */
 export async function placeOf(directory: string): Promise<Place> {
   const path = `${directory}/${PLACE_FILE}`;
@@ -24,17 +24,17 @@ export async function placeOf(directory: string): Promise<Place> {
   return { isCopy, settle: () => write(path) };
 }
 
-/** New at each start: programs that copy only what differs go by size and time. */
+/** Recreates the file at each start, so that tools such as rsync see it as changed and copy it. */
 async function write(path: string): Promise<void> {
   try {
     await rm(path, { force: true });
     await writeFile(path, '');
     const created = await createdAt(path);
     await writeFile(path, created);
-    // Where the time of the last change passes for that of the creation, nothing can be said.
+    // Some systems report the time of the last change as the creation time. Detection is turned off there.
     if ((await createdAt(path)) !== created) await writeFile(path, '');
   } catch {
-    // A full disk, say: without the file nothing is noticed, and all else works.
+    // Perhaps the disk is full. Without the file only the detection of copies is lost.
     await rm(path, { force: true }).catch(() => {});
   }
 }

@@ -89,10 +89,10 @@ export class BlockWriter {
 
 export type SnapshotRecord = { readonly table: number; readonly key: Uint8Array; readonly value: Uint8Array };
 
-/** Takes an image apart, in pieces of any size, and checks it on the way. Throws `SnapshotDamaged`. */
+/** Parses and verifies an image that arrives in chunks of any size. Throws `SnapshotDamaged`. */
 export class SnapshotParser {
   readonly #name: string;
-  /** What has come and is not yet checked. */
+  /** Input that has not been parsed yet. */
   readonly #input = new Collector();
   #offset = 0;
   #crc: number | undefined;
@@ -122,7 +122,7 @@ export class SnapshotParser {
   /** Call when the stream is over. */
   finish(): void {
     if (!this.#ended)
-      throw this.#damaged(`it ends after ${this.#offset + this.#input.length} bytes, before its end`);
+      throw this.#damaged(`it ends after ${this.#offset + this.#input.length} bytes, before its trailer`);
   }
 
   /** Handles one header, block or end; false when it is not all there yet. */
@@ -144,7 +144,7 @@ export class SnapshotParser {
     const actual = crc32c(b, this.#crc, BLOCK_HEADER_BYTES, end);
     if (actual !== stored) {
       throw this.#damaged(
-        `a block's checksum is ${stored.toString(16)}, of its bytes ${actual.toString(16)}`,
+        `a block's checksum is ${stored.toString(16)}, but its bytes give ${actual.toString(16)}`,
       );
     }
     this.#crc = actual;
@@ -168,7 +168,7 @@ export class SnapshotParser {
     if (b.length < SNAPSHOT_END_BYTES) return false;
     const records = readU64(b, BLOCK_HEADER_BYTES);
     if (stored !== this.#crc || records !== this.#records) {
-      throw this.#damaged(`its end tells of ${records} records, ${this.#records} were read`);
+      throw this.#damaged(`its trailer states ${records} records, ${this.#records} were read`);
     }
     this.#ended = true;
     this.#consume(SNAPSHOT_END_BYTES);

@@ -23,14 +23,13 @@ import {
   type SnapshotRecord,
 } from './snapshot-format.ts';
 
-/** What opening a data file takes: the file, its lock, and one for writes that are durable at once; and one more. */
+/** Opening a data file takes three descriptors (data, lock, synchronous writes). The fourth is a reserve. */
 const DATA_FILE_DESCRIPTORS = 4;
-/** More images are never kept. */
 const SNAPSHOTS_KEPT_MAX = 5;
 const READ_CHUNK_BYTES = 1024 * 1024;
-/** Longest time that making or installing an image keeps the event loop. */
+/** The longest time for which writing an image blocks the event loop. */
 const SLICE_MS = 2;
-/** The clock is looked at after so many records. */
+/** The clock is read once per this many records. */
 const LOOK_EVERY = 64;
 const SUFFIX = '.snap';
 const TEMPORARY = '.part';
@@ -48,14 +47,14 @@ export interface SnapshotReader {
 }
 
 export interface SnapshotWriter {
-  /** Checks on the way: rejects as soon as the image is seen to be damaged. One call at a time. */
+  /** Rejects as soon as the image is found to be damaged. Calls must not overlap. */
   write(chunk: Uint8Array): Promise<void>;
-  /** The image is there under its name, durable; or rejects and leaves nothing behind. */
+  /** Makes the image durable under its name. An incomplete image is rejected and removed. */
   finish(): Promise<void>;
   abort(): Promise<void>;
 }
 
-/** Images in a directory, made from and installed into an LmdbEngine. One making or installing runs at a time. */
+/** A directory of images that are made from and installed into an `LmdbEngine`, one operation at a time. */
 export class DiskSnapshotStore implements SnapshotStore {
   readonly #directory: string;
   readonly #engine: LmdbEngine;
@@ -82,8 +81,8 @@ export class DiskSnapshotStore implements SnapshotStore {
   install(name: string, done: (error?: Error) => void): void {
     this.#inTurn(() => this.#install(name)).then(
       (old) => {
-        // What was read from the old state must not be mixed with the new one: `done` comes in the same turn.
-        // It closes when nothing reads it any more.
+        // Call `done` in the same event-loop turn as the switch, so that nobody mixes reads of the old and new state.
+        // The old environment closes once no view reads it.
         if (old) void this.#engine.retire(old);
         done();
       },
@@ -92,9 +91,8 @@ export class DiskSnapshotStore implements SnapshotStore {
   }
 
   /**
-   * Replaces the data file by a copy without its free pages. Meanwhile reads and writes go on, and what is written
-   * waits in memory: when that becomes much the member stops applying for as long. A crash finds the one file or the
-   * other, with the same content.
+   * Replaces the data file with a copy that has no free pages. Reads and writes go on meanwhile. Writes wait in memory,
+   * and the member pauses applying if too many pile up. A crash leaves either file, with the same content.
    */
   defragment(): Promise<void> {
     return this.#inTurn(() => this.#defragment());
@@ -135,7 +133,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     };
   }
 
-  /** A place for an image of `size` bytes that comes in; it shows under `name` once it is whole and durable. */
+  /** Starts receiving an image of `size` bytes. It appears under `name` once it is complete and durable. */
   async receive(name: string, size: number): Promise<SnapshotWriter> {
     const target = this.path(name);
     const parser = new SnapshotParser(name);
@@ -235,7 +233,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     if (error) throw error;
   }
 
-  /** Once a data file is replaced the new one must be opened: before that it has to be sure that it can be. */
+  /** Checks that enough descriptors are free, because once the data file is replaced the new one must be opened. */
   async #descriptors(): Promise<void> {
     const path = `${this.#engine.directory}/${DATA_FILE}`;
     const files: FsFile[] = [];
@@ -248,7 +246,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     }
   }
 
-  /** The built file becomes the data file. An error may come after that has happened. */
+  /** Renames the built file to the data file. An error can occur even after the rename has succeeded. */
   async #replaceData(built: string): Promise<{ readonly replaced: boolean; readonly error?: unknown }> {
     const { directory } = this.#engine;
     let replaced = false;
@@ -256,7 +254,7 @@ export class DiskSnapshotStore implements SnapshotStore {
       const data = `${directory}/${DATA_FILE}`;
       await called((done) => this.#fs.rename(built, data, done));
       replaced = true;
-      // The table of readers belongs to the file that was; the open environment keeps its own.
+      // The lock file's reader table belongs to the old data file. The old environment keeps it open.
       await this.#removeFiles(data + LOCK_SUFFIX, built + LOCK_SUFFIX);
       await called((done) => this.#fs.syncDirectory(directory, done));
       return { replaced };
@@ -322,7 +320,7 @@ export class DiskSnapshotStore implements SnapshotStore {
   }
 }
 
-/** A file that gets its name when it is whole. */
+/** A temporary file that is renamed once it is complete. */
 class Draft {
   readonly #fs: Fs;
   readonly #directory: string;
@@ -331,7 +329,7 @@ class Draft {
   readonly #target: string;
   readonly #onSync: (seconds: number) => void;
   #closed = false;
-  /** It has its name, or is gone. */
+  /** True once the file is published or discarded. */
   #over = false;
   bytes = 0;
 
@@ -378,7 +376,7 @@ class Draft {
     await called((done) => this.#fs.remove(this.#path, done));
   }
 
-  /** Once only: the number of a closed file may be another's by now. */
+  /** Closes at most once, because the descriptor's number may have been reused. */
   async #close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
@@ -412,7 +410,7 @@ async function writeImage(
   await draft.write(blocks.end());
 }
 
-/** In transactions small enough not to keep the event loop. */
+/** Writes one chunk's records as one transaction, which is small enough not to block the event loop. */
 async function putRecords(
   environment: Environment,
   name: string,
@@ -440,13 +438,13 @@ function asError(error: unknown): Error {
   return error instanceof Error ? error : new Error(String(error));
 }
 
-/** Opens the images in `directory`, for `engine`; removes what an interrupted making or receiving left. */
+/** Opens the images in `directory` for `engine`, and removes partial files left by an interruption. */
 export async function openSnapshotStore(
   directory: string,
   engine: LmdbEngine,
   options: {
     readonly fs?: Fs;
-    /** Told how long the sync of an image took. */
+    /** Receives the duration of each image's sync, in seconds. */
     readonly onSync?: (seconds: number) => void;
   } = {},
 ): Promise<DiskSnapshotStore> {

@@ -11,20 +11,19 @@ import { atPace, type PacedChunks } from './pace.ts';
 
 /** Backups that are made or downloaded at once: each needs room for a copy of the data. */
 const BACKUPS_MAX = 2;
-/** As etcd sends them. */
+/** The chunk size that etcd uses. */
 const CHUNK_BYTES = 32 * 1024;
-/** Read from the disk at once. */
 const READ_BYTES = 512 * 1024;
-/** Longest time that making a backup keeps the event loop. */
+/** The longest time for which writing a backup blocks the event loop. */
 const SLICE_MS = 2;
-/** The clock is looked at after so many records. */
+/** The clock is read once per this many records. */
 const LOOK_EVERY = 32;
-/** What an interrupted one leaves is removed by this name at the next start. */
+/** Files with this suffix are left over from interrupted backups and are removed at the next start. */
 const SUFFIX = '.backup.part';
 
 export type BackupOptions = {
   readonly engine: LmdbEngine;
-  /** Where the file is while it is sent: the directory of snapshots, on the disk of the data. */
+  /** Holds the file while it is sent. This is the image directory, on the same disk as the data. */
   readonly directory: string;
   /** etcd's versions that the file claims, such as `3.6.0`. */
   readonly clusterVersion: string;
@@ -33,8 +32,8 @@ export type BackupOptions = {
 };
 
 /**
- * Copies of the whole store as a file of etcd's format: all of one applied index, made while writes go on, then sent
- * from the disk, so that a slow receiver holds nothing back.
+ * Makes backups in etcd's file format. Each shows one applied index and is written while writes go on. It is then sent
+ * from the disk, so that a slow receiver does not keep a view of the engine open.
  */
 export class Backups {
   readonly #options: BackupOptions;
@@ -48,8 +47,8 @@ export class Backups {
   }
 
   /**
-   * Chunks of the file, then its SHA-256. Abandoning the iteration removes the file, and so does standing still in it: a
-   * few stalled readers would keep all others from taking backups.
+   * Yields the file in chunks, then its SHA-256. The file is removed when the iteration is abandoned, and also when it
+   * stalls, because a few stalled readers would keep everybody else from taking backups.
    */
   snapshot(signal?: AbortSignal): PacedChunks {
     return atPace(this.#snapshot(signal));
@@ -74,7 +73,7 @@ export class Backups {
     }
   }
 
-  /** What goes wrong here takes nothing from the backup; what stays is removed at the next start. */
+  /** Errors here do not affect the backup. A file that remains is removed at the next start. */
   async #discard(file: FsFile, path: string): Promise<void> {
     await called((done) => file.close(done)).catch(() => {});
     await called((done) => this.#fs.remove(path, done)).catch(() => {});
@@ -82,7 +81,7 @@ export class Backups {
 
   async #make(file: FsFile, signal: AbortSignal | undefined): Promise<number> {
     const { engine, directory } = this.#options;
-    // The copy must not take the last room from the writes that go on.
+    // The backup must not use up the disk space that ongoing writes need.
     await ensureRoom(directory, engine.size().inUse);
     const view = await called<EngineView>((done) => engine.view(done));
     try {
@@ -134,7 +133,7 @@ export async function openBackups(options: BackupOptions): Promise<Backups> {
   return new Backups(options);
 }
 
-/** Writes the file; returns its size. Never keeps the event loop for long, and of the data only a block in memory. */
+/** Writes the file and returns its size. It yields to the event loop often and buffers only one block. */
 async function writeBackend(
   view: EngineView,
   stamp: BackendStamp,

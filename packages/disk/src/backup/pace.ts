@@ -1,13 +1,13 @@
 import { KvError } from '@muster/contract';
 import type { SnapshotChunk } from '@muster/kv';
 
-/** How often the pace is looked at. */
+/** How often the reader's speed is checked. */
 const LOOK_MS = 10_000;
-/** What has to be taken between two looks: 32 KiB a second. */
+/** The bytes that must be read between two checks: 32 KiB per second. */
 const LOOK_BYTES = 320 * 1024;
 /**
- * How far a reader may be behind. Sockets take megabytes in bursts, with minutes between them on a slow line: less than
- * what lies in their buffers would count against a reader who keeps the pace.
+ * How far a reader may fall behind. Socket buffers accept megabytes in bursts, minutes apart on a slow link, so a
+ * smaller allowance would penalise a reader that is fast enough on average.
  */
 const SLACK_BYTES = 8 * 1024 * 1024;
 
@@ -16,8 +16,8 @@ export type PacedChunks = AsyncIterableIterator<SnapshotChunk> & {
 };
 
 /**
- * The same chunks for a reader that takes them at some pace. Of one that does not, `chunks` is ended, whether or not it ever
- * comes again; if it does, it is told why.
+ * Passes `chunks` through while enforcing a minimum speed. If the reader is too slow, `chunks` is closed without
+ * waiting for it, and its next read fails with `SNAPSHOT_TOO_SLOW`.
  */
 export function atPace(chunks: AsyncGenerator<SnapshotChunk>): PacedChunks {
   let taken = 0;

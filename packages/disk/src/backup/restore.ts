@@ -13,27 +13,27 @@ import { nodeFs } from '../node-fs.ts';
 import { openWal } from '../wal/open.ts';
 import { checkHash, openBolt, SnapshotRefused } from './status.ts';
 
-/** Records between two waits for the disk. */
+/** Records per flush. */
 const BATCH_RECORDS = 2000;
-/** As etcd starts a restored member: an entry for each member, all of term 1. */
+/** A restored member starts as in etcd: at term 1, with an index equal to the number of members. */
 const TERM = 1;
 
 export type RestoreOptions = {
-  /** The file: of Muster or of etcd 3.4 and later, or with `skipHashCheck` the database of etcd's data directory. */
+  /** A backup from Muster or from etcd 3.4 or later. With `skipHashCheck`, etcd's own database file works too. */
   readonly snapshot: string;
   readonly name: string;
-  /** Names to peer URLs of the whole new cluster; the same for every member that is restored. */
+  /** Maps each name in the new cluster to its peer URLs. It must be the same for every restored member. */
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
   readonly initialClusterToken: string;
   readonly initialAdvertisePeerUrls: readonly string[];
-  /** Must not be there yet, or be empty. */
+  /** The directory must be empty or not exist. */
   readonly dataDir: string;
   readonly skipHashCheck?: boolean;
   /** Added to the revision, so that no revision of the old cluster comes again with another meaning. */
   readonly bumpRevision?: number;
   /** Marks everything up to the new revision as compacted, so that watches of the old cluster notice. */
   readonly markCompacted?: boolean;
-  /** Told of how many records there have been so far. */
+  /** Receives the number of records restored so far. */
   readonly onProgress?: (records: number) => void;
   readonly fs?: Fs;
 };
@@ -46,9 +46,9 @@ export type RestoredMember = {
 };
 
 /**
- * Makes a data directory out of a snapshot: its data under a new membership, a member of which starts from it with
- * `--initial-cluster-state` new or existing. Throws `SnapshotRefused`, `BoltDamaged` or `BackendDamaged` when the
- * snapshot is not whole, and leaves nothing behind then.
+ * Creates a data directory from a backup, with a new membership. A member can start from it with either value of
+ * `--initial-cluster-state`. If the backup is damaged, it throws `SnapshotRefused`, `BoltDamaged` or `BackendDamaged`
+ * and leaves nothing behind.
  */
 export async function restoreSnapshot(options: RestoreOptions): Promise<RestoredMember> {
   const members = membersOf(options);
@@ -59,9 +59,9 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
   const fs = options.fs ?? nodeFs;
   mkdirSync(path, { recursive: true, mode: 0o700 });
   try {
-    // Durable before anything else is: half of a snapshot without the mark would pass for a member's data.
+    // The marker must be durable first. Without it, a half-restored directory would pass for a member's data.
     await writeFileAtomic(fs, path, RESTORING_FILE, new Uint8Array(0));
-    // Where that may not be opened, its file system is trusted.
+    // Best effort: the process may lack permission to open the parent directory.
     await called((done) => fs.syncDirectory(dirname(path), done)).catch(() => {});
     const revision = await fill(path, { ...options, members, memberId, clusterId });
     return { memberId, clusterId, members, revision };
@@ -101,13 +101,13 @@ function membersOf(options: RestoreOptions): MemberInfo[] {
   }));
 }
 
-/** True when the directory is not there yet. */
+/** Throws unless the directory is empty or missing. Returns true if it is missing. */
 function checkEmpty(path: string, given: string): boolean {
   if (!existsSync(path)) return true;
   try {
     if (readdirSync(path).length === 0) return false;
   } catch {
-    // Said below.
+    // The error below covers this case.
   }
   throw new SnapshotRefused(`data-dir "${given}" not empty or could not be read`);
 }
@@ -195,14 +195,14 @@ async function importBuckets(
   if (!hasKeys) throw new BackendDamaged('the database has no bucket "key": etcd has not written it');
 }
 
-/** What is wrong within a file is told with the file's name. */
+/** Adds the file's name to an error about its content. */
 function named(error: unknown, path: string): unknown {
   const isDamage = error instanceof BoltDamaged || error instanceof BackendDamaged;
   if (!isDamage || error.message.startsWith(path)) return error;
   return new SnapshotRefused(`${path}: ${error.message}`, { cause: error });
 }
 
-/** `name=url,name=url` as `--initial-cluster` has it; a name may come several times. */
+/** Parses `name=url,name=url`, the format of `--initial-cluster`. A name may appear several times. */
 export function parseInitialCluster(text: string): ReadonlyMap<string, readonly string[]> {
   const cluster = new Map<string, string[]>();
   for (const pair of text.split(',').filter((one) => one !== '')) {

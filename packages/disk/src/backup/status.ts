@@ -5,30 +5,27 @@ import { BoltFile } from '../bolt/reader.ts';
 import { type BoltSource, fileSource } from '../bolt/source.ts';
 
 const HASH_BYTES = 32;
-/** Of a database's size: what remains is its checksum. */
+/** A database's size is a multiple of this, so a remainder reveals an appended checksum. */
 const SIZE_UNIT = 512;
 const READ_BYTES = 1024 * 1024;
 
 export type SnapshotStatus = {
   /** CRC-32C over the names of buckets and their keys and values, in order. */
   readonly hash: number;
-  /** Of the newest change in the file; 0 when there is none. */
+  /** The revision of the newest change in the file; 0 when there is none. */
   readonly revision: number;
   readonly totalKeys: number;
   readonly totalSize: number;
-  /** Of the storage format, such as `3.6.0`; absent from files of etcd before 3.6. */
+  /** The storage version, such as `3.6.0`. Files from etcd before 3.6 have none. */
   readonly version?: string;
 };
 
-/** The snapshot is not whole; the message is etcd's where etcd has one. */
+/** The backup is damaged or cannot be restored as requested. The message is etcd's where etcd has one. */
 export class SnapshotRefused extends Error {
   override readonly name = 'SnapshotRefused';
 }
 
-/**
- * What `etcdctl snapshot status` says of a file. Works on a database without a checksum too, and does not compare the
- * checksum, as etcd does not.
- */
+/** Computes what `etcdctl snapshot status` prints. Like etcd, it neither requires nor verifies the checksum. */
 export function snapshotStatus(path: string): SnapshotStatus {
   return withSource(path, (source) => {
     const file = openBolt(source, path);
@@ -51,15 +48,12 @@ export function snapshotStatus(path: string): SnapshotStatus {
   });
 }
 
-/**
- * Compares the checksum at the file's end with its content. Throws `SnapshotRefused` in etcd's words: without a
- * checksum, or when they differ.
- */
+/** Verifies the checksum at the end of the file. Throws `SnapshotRefused` if it is missing or wrong. */
 export function verifySnapshot(path: string): void {
   withSource(path, (source) => checkHash(source));
 }
 
-/** Bytes of the database in a snapshot: those before the checksum, when there is one. */
+/** The size of the database in a backup, without the checksum. */
 function databaseBytes(source: BoltSource): number {
   return hasHash(source) ? source.size - HASH_BYTES : source.size;
 }

@@ -32,7 +32,7 @@ export class BoltDamaged extends Error {
 
 export type Meta = {
   readonly pageSize: number;
-  /** Page of the bucket of buckets. */
+  /** The page of the root bucket. */
   readonly root: number;
   readonly pages: number;
   readonly transaction: bigint;
@@ -76,7 +76,7 @@ export function metaPage(meta: Meta, id: 0 | 1, freelist: number): Buffer {
   return page;
 }
 
-/** `undefined` when these are not the bytes of a whole meta page. */
+/** Returns `undefined` unless the bytes are a valid meta page. */
 export function readMeta(page: Buffer): Meta | undefined {
   const b = page.subarray(PAGE_HEADER_BYTES);
   if (b.length < META_BYTES || b.readUInt32LE(0) !== MAGIC || b.readUInt32LE(4) !== VERSION) return undefined;

@@ -23,10 +23,7 @@ type BoltBucket = { readonly name: Buffer; readonly entries: () => Generator<Bol
 type Element = { readonly key: Buffer; readonly value: Buffer; readonly isBucket: boolean };
 type Page = { readonly header: PageHeader; readonly bytes: Buffer; readonly where: string };
 
-/**
- * A bbolt file, also one that bbolt itself wrote. Whatever the bytes are, reading ends: in entries whose keys ascend, or
- * in `BoltDamaged`.
- */
+/** Reads a bbolt file. On any input it terminates, with entries in ascending order or with `BoltDamaged`. */
 export class BoltFile {
   readonly meta: Meta;
   readonly #source: BoltSource;
@@ -56,7 +53,7 @@ export class BoltFile {
   *buckets(): Generator<BoltBucket> {
     const seen = new PageSet(this.meta.pages);
     for (const { key, value, isBucket } of this.#walk(this.meta.root, seen, 0)) {
-      if (!isBucket) throw new BoltDamaged(`entry "${printable(key)}" stands where only buckets can`);
+      if (!isBucket) throw new BoltDamaged(`entry "${printable(key)}" is at the top level, where only buckets are allowed`);
       yield { name: key, entries: () => this.#entries(key, value, seen) };
     }
   }
@@ -90,13 +87,13 @@ export class BoltFile {
 
   #page(id: number, seen: PageSet): Page {
     const { pageSize, pages } = this.meta;
-    if (id < 2 || id >= pages) throw new BoltDamaged(`page ${id} is not one of the ${pages} that there are`);
+    if (id < 2 || id >= pages) throw new BoltDamaged(`page ${id} is not a data page of this ${pages}-page file`);
     if (!seen.add(id)) throw new BoltDamaged(`page ${id} is used twice`);
     const first = this.#source.read(id * pageSize, pageSize);
     const header = readPageHeader(first);
     if (header.id !== id) throw new BoltDamaged(`page ${id} says that it is page ${header.id}`);
     if (id + header.overflow >= pages)
-      throw new BoltDamaged(`page ${id} goes on for ${header.overflow} pages behind the end`);
+      throw new BoltDamaged(`page ${id} has ${header.overflow} overflow pages, past the end of the file`);
     const bytes =
       header.overflow === 0 ? first : this.#source.read(id * pageSize, (header.overflow + 1) * pageSize);
     return { header, bytes, where: `page ${id}` };
@@ -116,7 +113,7 @@ function newestMeta(source: BoltSource, size: number): Meta {
   const valid = found.filter(({ pageSize }) => PAGE_SIZES.includes(pageSize));
   const newest = valid.sort((a, b) => (a.transaction > b.transaction ? -1 : 1))[0];
   if (!newest)
-    throw new BoltDamaged('neither meta page is valid: this is no bbolt database, or its head is damaged');
+    throw new BoltDamaged('neither meta page is valid: this is not a bbolt database, or its header is damaged');
   return newest;
 }
 
@@ -135,7 +132,7 @@ function* leafElements({ header, bytes, where }: Page): Generator<Element> {
     const start = at + bytes.readUInt32LE(at + 4);
     const middle = start + bytes.readUInt32LE(at + 8);
     const end = middle + bytes.readUInt32LE(at + 12);
-    if (end > bytes.length) throw new BoltDamaged(`${where}: entry ${i} ends behind its page`);
+    if (end > bytes.length) throw new BoltDamaged(`${where}: entry ${i} extends past its page`);
     yield {
       key: bytes.subarray(start, middle),
       value: bytes.subarray(middle, end),
@@ -177,7 +174,7 @@ class PageSet {
     this.#bits = new Uint8Array(Math.ceil(pages / 8));
   }
 
-  /** False when it was there already. */
+  /** Returns false if the page was already in the set. */
   add(id: number): boolean {
     const at = id >>> 3;
     const bit = 1 << (id & 7);

@@ -1,6 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 
-/** Bytes that a reader asks for by place: a file, or memory. */
+/** Random access to the bytes of a file or of memory. */
 export interface BoltSource {
   readonly size: number;
   /** `length` bytes from `position`; the caller stays within `size`. */
@@ -8,7 +8,7 @@ export interface BoltSource {
   close(): void;
 }
 
-/** A file, read when asked. The tools that read backups have nothing else to do meanwhile. */
+/** Reads a file synchronously, which is fine for the offline tools that read backups. */
 export function fileSource(path: string): BoltSource {
   const fd = openSync(path, 'r');
   return {

@@ -14,13 +14,13 @@ import {
 
 export const PAGE_BYTES = 4096;
 const FREELIST_PAGE = 2;
-/** The transaction that the file says it was written by: content alone decides the bytes. */
+/** A fixed transaction id, so that equal content gives identical files. */
 const TRANSACTION = 2n;
 /** Pages are gathered to this size before they are handed out. */
 const BLOCK_BYTES = 256 * 1024;
-/** Memory is taken in pieces: many small ones are dear to collect. */
+/** Memory is allocated in pieces of this size, because many small buffers are costly to collect. */
 const PIECE_BYTES = 64 * 1024;
-/** With fewer children a level of long keys would not be shorter than the one below it; bbolt has as many. */
+/** bbolt's minimum. With fewer children, a level of long keys would be no smaller than the level below. */
 const CHILDREN_MIN = 2;
 /** bbolt refuses longer keys. */
 const KEY_BYTES_MAX = 32_768;
@@ -31,8 +31,8 @@ type Node = { elements: Element[]; bytes: number };
 const NO_KEY = new Uint8Array(0);
 
 /**
- * Builds a bbolt file from sorted entries in one pass. Trees are built from the bottom up: of each level only the page
- * under way is in memory. Pages come out in order, from page 2 on; the two meta pages before them come last.
+ * Builds a bbolt file from sorted entries in one pass. Trees are built from the bottom up, with only the current page
+ * of each level in memory. Pages come out in order, from page 2 on; the two meta pages before them come last.
  */
 export class BoltWriter {
   #nextPage = FREELIST_PAGE;
@@ -118,7 +118,7 @@ export class BoltWriter {
   }
 }
 
-/** Where in the file the first block of `BoltWriter.take` goes. */
+/** The file offset of the first block from `BoltWriter.take`. */
 export const PAGES_START: number = 2 * PAGE_BYTES;
 
 type MakePage = (flags: number, elements: readonly Element[]) => number;
@@ -164,7 +164,7 @@ class Tree {
     return node;
   }
 
-  /** Writes the page under way and enters it in the level above. */
+  /** Writes the level's current page and enters it in the level above. */
   #close(level: number): void {
     const node = this.#levels[level] as Node;
     const key = (node.elements[0] as Element).key;

@@ -8,15 +8,14 @@ import { closedError, Store, type StoreOptions } from './store.ts';
 import { LmdbView, type ReadTransaction } from './view.ts';
 
 export const DATA_FILE = 'data.mdb';
-/** What an installation builds before it becomes the data file. */
+/** A new data file is built under this name and then renamed. */
 export const INSTALL_FILE = 'install.mdb';
 export const LOCK_SUFFIX = '-lock';
 /**
- * Views open at a time: each takes one of the 126 places that LMDB has for readers, without one of which nothing at all
- * can be read, and keeps pages from being used again.
+ * The most views open at a time. Each keeps freed pages from being reused and takes one of LMDB's 126 reader slots. If
+ * those ran out, every read would fail.
  */
 const VIEWS_MAX = 16;
-/** Callers that wait for one. */
 const VIEW_WAITERS_MAX = 1000;
 
 type ViewDone = (error: Error | undefined, view: EngineView | undefined) => void;
@@ -36,7 +35,7 @@ export class LmdbEngine implements Engine {
   #viewCount = 0;
   #viewWaiters: ViewDone[] = [];
   #closed = false;
-  /** Environments that were replaced, and what closes each once nothing reads it any more. */
+  /** Replaced environments, each with the function that closes it once no view reads it any more. */
   readonly #retired = new Map<Environment, () => void>();
 
   constructor(directory: string, options: OpenEngineOptions = {}) {
@@ -45,8 +44,8 @@ export class LmdbEngine implements Engine {
     const path = `${directory}/${DATA_FILE}`;
     removeInstallation(directory);
     if (!existsSync(path)) createDataFile(directory, options.mapBytes);
-    // What is read from now on counts, and the log lets go of what is in it. The process before may have been killed
-    // between putting the file in place, or writing to it, and the sync of that.
+    // The previous process may have been killed before it synced the file or its name. Sync both now, because the log
+    // will discard the entries that this file is seen to contain.
     makeDurable(path);
     makeDurable(directory);
     this.#store = new Store(openEnvironment(path, options.mapBytes), options);
@@ -148,7 +147,6 @@ export class LmdbEngine implements Engine {
     if (next) this.view(next);
   }
 
-  /** Views of the state that are open. */
   get openViews(): number {
     return this.#views.size;
   }
@@ -185,18 +183,18 @@ export class LmdbEngine implements Engine {
     close();
   }
 
-  /** For the snapshot store: stops commits to the file until `resume`. */
+  /** For the image store: stops commits to the file until `resume`. */
   hold(done: (error?: Error) => void): void {
     this.#store.hold(done);
   }
 
-  /** For the snapshot store: ends `hold`. When the data file was replaced the new one is opened, the old given back. */
+  /** For the image store: ends `hold`. If the data file was replaced, opens the new one and returns the old. */
   resume(replaced: boolean): Environment | undefined {
     if (!replaced) return this.#store.resume();
     return this.#store.resume(openEnvironment(this.#store.environment.path, this.#options.mapBytes));
   }
 
-  /** For the snapshot store: ends `hold` after the data file was replaced by a copy of itself. */
+  /** For the image store: ends `hold` after the data file was replaced by a copy of itself. */
   exchange(): Environment {
     let copy: Environment;
     try {
@@ -212,15 +210,15 @@ export class LmdbEngine implements Engine {
     return this.#options.mapBytes;
   }
 
-  /** For the snapshot store: what is flushed. */
+  /** For the image store: the flushed state. */
   get environment(): Environment {
     return this.#store.environment;
   }
 }
 
 /**
- * The file gets its name when what is in it is durable: LMDB writes the first pages of a new one without a sync, and
- * crashes when it is to open one that has a part of them.
+ * Creates the data file under a temporary name and renames it once it is durable. LMDB does not sync the first pages of
+ * a new file, and cannot open a file that has only some of them.
  */
 function createDataFile(directory: string, mapBytes: number | undefined): void {
   const built = `${directory}/${INSTALL_FILE}`;
@@ -235,7 +233,7 @@ function removeInstallation(directory: string): void {
     rmSync(`${directory}/${leftover}`, { force: true });
 }
 
-/** Of a directory: the names in it. */
+/** Syncs a file, or the names in a directory. */
 function makeDurable(path: string): void {
   // On Windows neither a directory nor a file that is only read can be synced; its file system orders such changes.
   if (process.platform === 'win32') return;
@@ -247,7 +245,7 @@ function makeDurable(path: string): void {
   }
 }
 
-/** Opens the engine in `directory`, creating it when there is none. Reads nothing but what says where it stands. */
+/** Opens or creates the engine in `directory`. It reads only the format version and the tag, never the data. */
 export function openEngine(directory: string, options: OpenEngineOptions = {}): LmdbEngine {
   return new LmdbEngine(directory, options);
 }

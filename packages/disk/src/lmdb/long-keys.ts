@@ -1,10 +1,10 @@
 /**
- * Keys of any length in a store whose keys are short.
+ * Stores keys of any length, although LMDB limits their size.
  *
- * A key longer than a chunk is cut into chunks. In its own table stands only a marker: the first chunk and a zero byte,
- * which sorts behind the chunk itself and before every other key that does not begin with it; so the marker stands
- * exactly where all the keys stand that begin with this chunk. The rest is in the table `overflow`, under a hash of what
- * came before (a "room"), with markers and rooms again as far as needed. Order is kept on every level.
+ * A long key is cut into chunks. Its own table holds only a marker: the first chunk followed by a zero byte, which
+ * sorts exactly where the long keys that start with this chunk belong. The rest of the key goes into the table
+ * `overflow`, prefixed with a hash of the preceding chunks (called a "room"). A rest that is still too long is split
+ * the same way. Order is kept on every level.
  */
 import { createHash } from 'node:crypto';
 import { concatBytes, EMPTY_BYTES, mark } from '@muster/base';
@@ -12,7 +12,7 @@ import type { Bounds, Entry } from '@muster/kv';
 import { tableNumber } from './schema.ts';
 import type { Store } from './store.ts';
 
-/** Together with room and marker within LMDB's 1978 bytes. */
+/** A chunk with its room prefix and marker byte must fit LMDB's key limit of 1978 bytes. */
 export const CHUNK_BYTES = 1900;
 const ROOM_BYTES = 32;
 const OVERFLOW = tableNumber('overflow');
@@ -25,7 +25,7 @@ export function isLong(key: Uint8Array): boolean {
   return key.length > CHUNK_BYTES;
 }
 
-/** Where a long key ends up, and the markers that lead there. */
+/** The stored form of a long key, and the markers that lead to it. */
 type Path = {
   readonly key: Uint8Array;
   readonly markers: readonly {
@@ -39,7 +39,7 @@ function roomOf(outer: Uint8Array, chunk: Uint8Array): Uint8Array {
   return new Uint8Array(createHash('sha256').update(outer).update(chunk).digest());
 }
 
-/** Tables have rooms of their own: equal keys of two tables must not meet. */
+/** Each table has its own rooms, so that equal keys in two tables do not collide. */
 function tableRoom(table: number): Uint8Array {
   return new Uint8Array(ROOM_BYTES).fill(table);
 }
@@ -93,7 +93,7 @@ export function iterateWithLong(store: StoreReader, table: number, bounds: Bound
   return expand(store, store.iterate(table, outerBounds(bounds)), tableRoom(table), [], bounds);
 }
 
-/** @param chunks what all the keys begin with; stored keys then begin with the room's name instead */
+/** Replaces markers by their long keys. `chunks` is the common prefix, which `room` stands for in stored keys. */
 function* expand(
   store: StoreReader,
   entries: Iterable<Entry>,
@@ -127,7 +127,7 @@ function outerBounds(bounds: Bounds): Bounds {
   return outer;
 }
 
-/** What the bounds mean for the remainders of keys that begin with `chunk`, a chunk within the bounds. */
+/** Translates the bounds for the remainders of keys that start with `chunk`, which must lie within them. */
 function boundsBehind(chunk: Uint8Array, bounds: Bounds): Bounds {
   const behind: { -readonly [K in keyof Bounds]: Bounds[K] } = {};
   if (bounds.reverse) behind.reverse = true;

@@ -18,7 +18,7 @@ type Tree = InstanceType<typeof BTree<string, undefined>>;
 export class TableLayer {
   readonly changes = new Map<string, Change>();
   #unsorted: string[] = [];
-  /** Of the unsorted ones. */
+  /** The highest key in `#unsorted`. */
   #highest = '';
   #sorted: Tree | undefined;
 
@@ -30,16 +30,13 @@ export class TableLayer {
     if (key > this.#highest) this.#highest = key;
   }
 
-  /** Puts back what was there before a `set`; `undefined` is nothing. */
+  /** Undoes a `set`. `undefined` means that the key had no change before. */
   restore(key: string, before: Change | undefined): void {
     if (before === undefined) this.changes.delete(key);
     else this.changes.set(key, before);
   }
 
-  /**
-   * Keys in [from, to) in order, or from the highest down. Which ones there are is settled step by step: the caller
-   * must not write meanwhile.
-   */
+  /** Yields the keys in [from, to), ascending or descending. It is lazy, so the caller must not write meanwhile. */
   *keys(from: string, to: string | undefined, reverse: boolean): Generator<string, undefined> {
     if (reverse) {
       for (const [key] of this.#tree().entriesReversed(to, undefined, true)) {
@@ -48,7 +45,7 @@ export class TableLayer {
       }
       return;
     }
-    // A long deletion reads on behind what it has written: nothing need be sorted for that.
+    // A long deletion continues reading after the keys that it has written, which needs no sorting.
     if (this.#sorted === undefined && from > this.#highest) return;
     for (const key of this.#tree().keys(from)) {
       if (to !== undefined && key >= to) return;
@@ -72,18 +69,18 @@ type OpenChange = {
   readonly bytes: number;
 };
 
-/** All that one LMDB transaction will hold: whole units, and perhaps the open one until it is sealed or split off. */
+/** The changes for one LMDB transaction: sealed units, plus the open unit until it is sealed or split off. */
 export class Layer {
   readonly #tables: (TableLayer | undefined)[] = new Array(TABLE_COUNT).fill(undefined);
-  /** Of the open unit, while there are others before it that it may have to be taken out of. */
+  /** An undo log of the open unit, for `splitOpen`. It is kept only if the layer also holds sealed units. */
   #open: OpenChange[] = [];
   #hasOpen = false;
-  /** Keys and values of its changes, those overwritten since included. */
+  /** The size of all keys and values written, including overwritten ones. */
   bytes = 0;
   changes = 0;
-  /** Of the newest unit sealed in it; `undefined` when none is. */
+  /** The tag of the newest sealed unit in this layer, if there is one. */
   tag: number | undefined;
-  /** Number of that unit. */
+  /** The sequence number of that unit. */
   lastUnit = 0;
 
   table(number: number): TableLayer | undefined {

@@ -1,4 +1,4 @@
-/** What is where in the LMDB file, and how it is opened. */
+/** The layout of the LMDB file, and how it is opened. */
 import { mkdirSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { assert, binaryString } from '@muster/base';
@@ -6,7 +6,7 @@ import { TABLES, type Table } from '@muster/kv';
 import { type Database, open, type RootDatabase } from 'lmdb';
 import { ValueCodec } from './value-codec.ts';
 
-/** Ours beside the Engine's tables: `overflow` has what long keys hold (see long-keys.ts), `system` the tag. */
+/** The engine's tables and two internal ones: `overflow` for long keys (see long-keys.ts), `system` for the tag. */
 export const STORE_TABLES = [...TABLES, 'overflow', 'system'] as const;
 type StoreTable = (typeof STORE_TABLES)[number];
 export const TABLE_COUNT: number = STORE_TABLES.length;
@@ -14,9 +14,7 @@ export const TABLE_COUNT: number = STORE_TABLES.length;
 const FORMAT_VERSION = 1;
 const FORMAT_KEY = 'format';
 export const TAG_KEY = 'flushedTag';
-/**
- * Address space, not memory or disk: a map that never has to move. The file may grow to this and no further.
- */
+/** The maximum file size. It reserves address space, not memory or disk, so that the map never has to move. */
 const MAP_BYTES_DEFAULT: number = 1024 ** 4;
 const PAGE_BYTES = 4096;
 
@@ -26,7 +24,7 @@ export type StoreDatabase = Database<Uint8Array, StoreKey>;
 
 export type Environment = {
   readonly root: RootDatabase<Uint8Array, StoreKey>;
-  /** By position in STORE_TABLES. */
+  /** Indexed like `STORE_TABLES`. */
   readonly tables: readonly StoreDatabase[];
   readonly path: string;
 };
@@ -50,8 +48,8 @@ const keyEncoder = {
 };
 
 /**
- * Opens or creates the file. Every commit is on disk, data before the page that makes it count, when it is reported:
- * LMDB's own order, so that a power cut leaves the newest commit or an older one, never a mixture.
+ * Opens or creates the file. A commit is reported only when it is on disk. LMDB syncs the data before the meta page, so
+ * a power cut leaves the newest commit or an older one, never a mixture.
  */
 export function openEnvironment(path: string, mapBytes: number = MAP_BYTES_DEFAULT): Environment {
   mkdirSync(path.slice(0, path.lastIndexOf('/')), { recursive: true, mode: 0o700 });
@@ -65,7 +63,7 @@ export function openEnvironment(path: string, mapBytes: number = MAP_BYTES_DEFAU
     overlappingSync: false,
     noMemInit: false,
     cache: false,
-    // Transactions are put together here; lmdb's own gathering makes promises that nobody could handle.
+    // The store batches transactions itself. lmdb's own batching creates promises whose rejections nobody can handle.
     eventTurnBatching: false,
     ...options,
   } as Parameters<typeof open>[0]) as RootDatabase<Uint8Array, StoreKey>;
@@ -89,13 +87,13 @@ function checkVersion(path: string, version: number): void {
   );
 }
 
-/** Of the disk, beyond what is asked for: others write there too, meanwhile. */
+/** Extra free space to require, because other processes write to the disk too. */
 const SPARE_BYTES = 256 * 1024;
 
 /**
- * Rejects with `ENOSPC` when the disk under `path` has no room for `pages` more pages and `bytes`. LMDB is not let into
- * a full disk: it writes what fits, page by page, says so on standard error each time, and once was found to have
- * damaged the process's memory afterwards.
+ * Rejects with `ENOSPC` if the disk under `path` has no room for `pages` more pages plus `bytes`. LMDB must not run
+ * into a full disk: it then writes what fits page by page, complains on standard error each time, and was once seen to
+ * corrupt the process's memory afterwards.
  */
 export async function ensureRoom(path: string, bytes: number, pages = 0): Promise<void> {
   const { blocks, bavail, bsize } = await statfs(path);

@@ -19,17 +19,17 @@ const LAYER_CHANGES_MAX = 2048;
 export const LAYER_BYTES_MAX: number = 1024 * 1024;
 /** A layer that is not full waits this long for more: fewer, larger transactions write fewer pages. */
 const FLUSH_DELAY_MS = 50;
-/** A layer with more changes is one unit that was long itself. Writing it takes a second for 600,000 of them. */
+/** A layer this large contains one huge unit and is written in slices: 600,000 changes take a second. */
 const SLICED_CHANGES_MIN = 10_000;
 const SLICE_CHANGES = 1000;
-/** How often a full disk is tried again. */
+/** The delay between retries while the disk is full. */
 const RETRY_DELAY_MS = 1000;
 
 const SYSTEM = tableNumber('system');
 const latin1Slice = Buffer.prototype.latin1Slice;
 const LOWEST = new Uint8Array([0]);
 
-/** A second try that has not ended by then never will: lmdb does not report that the file has become unusable. */
+/** A retry that takes this long is treated as failed, because lmdb does not report an unusable file. */
 const RETRY_STALL_MS = 60_000;
 
 /**
@@ -39,7 +39,7 @@ const RETRY_STALL_MS = 60_000;
  */
 const RETRYABLE_CODES: readonly unknown[] = [-30792, 28, 122, 27, 5];
 
-/** The store could not make writes durable. With `retryable` it goes on trying; else nothing will be durable any more. */
+/** A commit failed. If it is `retryable` the store keeps trying; otherwise no further write will be durable. */
 export class StoreError extends Error {
   override readonly name = 'StoreError';
   readonly retryable: boolean;
@@ -54,7 +54,7 @@ export function keyText(key: Uint8Array): string {
   return latin1Slice.call(key, 0, key.length);
 }
 
-/** Whether what failed, here or on the way to a file of LMDB's, may be tried again. */
+/** Whether an error from LMDB or the file system is temporary, so that a retry may succeed. */
 export function isPassing(error: unknown): boolean {
   const { code } = error as { readonly code?: unknown };
   return RETRYABLE_CODES.includes(code) || isFull(error) || lacksDescriptors(error);
@@ -65,24 +65,24 @@ type Waiter = { readonly unit: number; readonly done: (error?: Error) => void };
 export type StoreOptions = {
   readonly flushDelayMs?: number;
   readonly retryDelayMs?: number;
-  /** Told of every failed commit, the first and each that is tried again. */
+  /** Called for every failed commit, including retries. */
   readonly onError?: (error: StoreError) => void;
-  /** Told how long each background commit took, in seconds. */
+  /** Receives the duration of each background commit, in seconds. */
   readonly onCommit?: (seconds: number) => void;
 };
 
 /**
- * Tables in LMDB under layers of changes that it does not have yet. Reads see the layers first. Layers become LMDB
- * transactions one at a time, in the background, each with whole units and the tag of its last.
+ * LMDB tables overlaid with in-memory layers of uncommitted changes. Reads look at the layers first. The layers are
+ * committed one at a time in the background, each as one transaction with whole units and the last unit's tag.
  */
 export class Store {
   #environment: Environment;
   readonly #options: StoreOptions;
-  /** Takes writes; never empty of meaning, perhaps of changes. */
+  /** The layer that takes writes. */
   #current = new Layer();
-  /** The open unit, while it is out of sight. */
+  /** The open unit while `setAside` hides it from readers. */
   #aside: Layer | undefined;
-  /** Full layers, oldest first; the first may be on its way. */
+  /** Layers waiting to be committed, oldest first. The first may be in flight. */
   #sealed: Layer[] = [];
   #flushedTag: number;
   #sealedTag: number;
@@ -92,7 +92,7 @@ export class Store {
   #flushedUnits = 0;
   #size: { readonly total: number; readonly inUse: number } | undefined;
   #flushing = false;
-  /** Options of every read while a long transaction is open: lmdb would read through that. */
+  /** Pins reads to the state before a sliced write transaction, which lmdb would otherwise read through. */
   #before: { readonly transaction: ReadTransaction } | undefined;
   #timer: NodeJS.Timeout | undefined;
   #stall: NodeJS.Timeout | undefined;
@@ -122,7 +122,7 @@ export class Store {
     return this.#sealedBytes;
   }
 
-  /** Why the newest commit failed, until one succeeds. */
+  /** The error of the last commit, if it failed. */
   get failure(): StoreError | undefined {
     return this.#failure;
   }
@@ -160,7 +160,7 @@ export class Store {
   takeUp(): void {
     const aside = this.#aside;
     assert(aside !== undefined, 'no unit is set aside');
-    // Another layer is over it from now on.
+    // The resumed unit becomes the top layer, so the layer under it is closed.
     if (this.#current.tag !== undefined) this.#sealed.push(this.#current);
     this.#current = aside;
     this.#aside = undefined;
@@ -204,7 +204,7 @@ export class Store {
     return merged;
   }
 
-  /** As of the newest commit to LMDB. */
+  /** Returns the sizes in bytes as of the newest commit to LMDB. */
   size(): { readonly total: number; readonly inUse: number } {
     this.#size ??= this.#measure();
     return this.#size;
@@ -223,7 +223,7 @@ export class Store {
     return { total, inUse: Math.min(total, pages * pageSize) };
   }
 
-  /** Forbids commits to LMDB until `resume`, and calls `done` once none is under way; with an error when it is closed. */
+  /** Pauses commits to LMDB until `resume`. Calls `done` once none is in flight, or with an error if closed. */
   hold(done: (error?: Error) => void): void {
     if (this.#closing) queueMicrotask(() => done(closedError()));
     else this.#hold(done);
@@ -238,8 +238,8 @@ export class Store {
   }
 
   /**
-   * Ends a `hold`; with another environment, whose state replaces everything, what was not flushed included. The old
-   * one is given back, to be closed.
+   * Ends a `hold`. If a `replacement` is given, its state replaces everything, including unflushed changes, and the old
+   * environment is returned for the caller to close.
    */
   resume(replacement?: Environment): Environment | undefined {
     assert(this.#held && !this.#flushing, 'the store is not held');
@@ -265,12 +265,12 @@ export class Store {
   }
 
   /**
-   * Ends a `hold` like `resume`, with another file of the same flushed state: what is not flushed yet stays. The old
-   * environment is given back, to be closed.
+   * Ends a `hold` and switches to another file with the same flushed state. Unflushed changes are kept. Returns the old
+   * environment for the caller to close.
    */
   exchange(replacement: Environment): Environment {
     assert(this.#held && !this.#flushing, 'the store is not held');
-    assert(storedTag(replacement) === this.#flushedTag, 'the replacement stands elsewhere');
+    assert(storedTag(replacement) === this.#flushedTag, 'the replacement has another tag');
     this.#held = false;
     const old = this.#environment;
     this.#environment = replacement;
@@ -279,7 +279,7 @@ export class Store {
     return old;
   }
 
-  /** Ends a `hold` behind which there is no file to write to any more: nothing will be durable until the next start. */
+  /** Ends a `hold` with a failure, because the file that replaced the data file could not be opened. */
   abandon(cause: unknown): void {
     assert(this.#held && !this.#flushing, 'the store is not held');
     this.#held = false;
@@ -287,7 +287,7 @@ export class Store {
     this.#onReleased?.();
   }
 
-  /** Behind a hold. */
+  /** Restarts flushing after a hold. */
   #goOn(): void {
     this.#onReleased?.();
     if (this.#sealed.length > 0) this.#flushNext();
@@ -373,7 +373,7 @@ export class Store {
     );
   }
 
-  /** What takes long is written in slices. Reads between them are told to use the state before it. */
+  /** A large layer is written in slices. Reads between the slices are pinned to LMDB's previous state. */
   async #write(layer: Layer): Promise<void> {
     const environment = this.#environment;
     if (layer.changes < SLICED_CHANGES_MIN) return writeLayer(environment, layer);
@@ -408,7 +408,7 @@ export class Store {
   }
 
   #watchRetry(): void {
-    this.#stall = setTimeout(() => this.#failed(new Error('a second try does not end')), RETRY_STALL_MS);
+    this.#stall = setTimeout(() => this.#failed(new Error('a retried commit stalled')), RETRY_STALL_MS);
     this.#stall.unref();
   }
 
@@ -451,7 +451,7 @@ export class Store {
   }
 }
 
-/** Bounds as lmdb takes them. */
+/** Converts bounds to lmdb's range options. */
 export function storedRange({ from, to, reverse }: Bounds): object {
   return reverse
     ? { reverse, end: from ?? LOWEST, inclusiveEnd: true, ...(to && { start: to, exclusiveStart: true }) }
@@ -474,9 +474,9 @@ function storedTag(environment: Environment): number {
   return tag ? decodeNumber(tag) : 0;
 }
 
-/** One LMDB transaction; resolves when it is on disk. */
+/** Writes a layer as one LMDB transaction. Resolves when it is on disk. */
 async function writeLayer(environment: Environment, layer: Layer): Promise<void> {
-  // A change takes a leaf and what is above it anew.
+  // LMDB copies on write, so allow a leaf and a branch page for each change.
   await ensureRoom(environment.path, 2 * layer.bytes, 2 * layer.changes);
   const steps = putLayer(environment, layer);
   if (layer.changes >= SLICED_CHANGES_MIN) await inLongTransaction(environment, steps);
@@ -498,8 +498,8 @@ function* putLayer({ tables }: Environment, layer: Layer): Generator<undefined> 
 }
 
 /**
- * The same for what takes long: between two steps others have their turn, and read the state before. It is a transaction
- * within one, which lmdb gives up when a step throws.
+ * Like `inTransaction`, but yields to the event loop between steps. It uses a child transaction, which lmdb aborts if a
+ * step throws.
  */
 async function inLongTransaction({ root }: Environment, steps: Iterator<undefined>): Promise<void> {
   mark('disk: layer-written-in-slices');
@@ -508,7 +508,7 @@ async function inLongTransaction({ root }: Environment, steps: Iterator<undefine
     root.childTransaction(async () => {
       const transaction = env.writeTxn;
       while (!steps.next().done) {
-        // Puts go through it, and reads must not: see `#before`.
+        // Hide the write transaction while others run: reads must not use it (see `#before` in store.ts).
         env.writeTxn = null;
         await new Promise(setImmediate);
         env.writeTxn = transaction;
@@ -526,7 +526,7 @@ async function settled(commit: PromiseLike<unknown>): Promise<void> {
   try {
     await commit;
   } catch (error) {
-    // lmdb tells the reason by a second promise, which it rejects.
+    // lmdb reports the cause by rejecting a second promise.
     await (error as { readonly commitError?: Promise<never> }).commitError;
     throw error;
   }
@@ -536,7 +536,7 @@ function* entriesOf(range: Iterable<{ key: unknown; value: Uint8Array }>): Gener
   for (const { key, value } of range) yield [key as Uint8Array, value];
 }
 
-/** `below` with a layer's changes over it. */
+/** Yields the entries of `below` with a layer's changes applied. */
 function* mergeChanges(
   below: Iterable<Entry>,
   table: TableLayer,

@@ -2,7 +2,7 @@
 
 const SLAB_OUT_BYTES = 64 * 1024;
 const SLAB_IN_BYTES = 16 * 1024;
-/** Below this an array of its own is cheaper than a view of a slab; above the other a slab is not worth its rest. */
+/** Slabs are used between these sizes. Smaller values are cheaper to copy alone; larger ones waste slab space. */
 const SLAB_FROM_BYTES = 64;
 const SLAB_TO_BYTES = 4096;
 
@@ -14,7 +14,7 @@ function newOutSlab(): OutSlab {
 }
 
 /**
- * lmdb takes the native address of each value's buffer, which is dear for many small ones; values are gathered in
+ * lmdb takes the native address of each value's buffer, which is costly for many small ones; values are gathered in
  * slabs instead. Values read are copies that stay valid.
  */
 export class ValueCodec {
@@ -39,7 +39,7 @@ export class ValueCodec {
     return slab;
   }
 
-  /** `bytes.length` is lmdb's own notion: its buffer is larger and is used again. */
+  /** lmdb reuses one large buffer and overrides its `length`, so the value has to be copied out. */
   decode(bytes: Uint8Array): Uint8Array {
     const { length } = bytes;
     if (bytes.buffer !== this.#source) {

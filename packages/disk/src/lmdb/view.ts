@@ -4,10 +4,10 @@ import { getLong, isLong, iterateWithLong, type StoreReader } from './long-keys.
 import { type Environment, type StoreDatabase, tableNumber } from './schema.ts';
 import { storedRange } from './store.ts';
 
-/** What `useReadTransaction` gives: a read of LMDB that stays as it is until `done`. */
+/** The result of `useReadTransaction`: a fixed view of LMDB that lasts until `done`. */
 export type ReadTransaction = { readonly done: () => void };
 
-/** Everything as of one commit to LMDB. Storage that is freed meanwhile is not used again while it is open. */
+/** The state as of one commit to LMDB. While the view is open, freed pages are not reused. */
 export class LmdbView implements EngineView {
   readonly tag: number;
   readonly environment: Environment;
@@ -56,7 +56,7 @@ export class LmdbView implements EngineView {
     const iterator = range[Symbol.iterator]();
     try {
       for (;;) {
-        // Behind the close there is no memory to read from.
+        // After `close` the memory may be unmapped.
         this.#checkOpen();
         const step = iterator.next();
         if (step.done) return;

@@ -1,6 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 
-/** Files of a process may not grow beyond `bytes`: what a full disk looks like. */
+/** Limits the size of a process's files, which simulates a full disk. */
 export function limitFiles(bytes: number | 'unlimited', pid: number = process.pid): void {
   execFileSync('prlimit', ['--pid', String(pid), `--fsize=${bytes}:unlimited`]);
 }

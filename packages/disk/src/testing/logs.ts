@@ -1,4 +1,4 @@
-/** A log in memory, and what its tests do with one. */
+/** Test helpers for a log in memory. */
 import type { Wal, WalBatch, WalContents, WalError } from '@muster/member';
 import type { Entry, HardState } from '@muster/raft';
 import { openWal } from '../wal/open.ts';

@@ -1,4 +1,4 @@
-/** A file system in memory that fails, tears and forgets as told: for tests of what is built on the Fs port. */
+/** An in-memory `Fs` for tests, with injectable errors and torn writes. */
 import type { Done, DoneWith, Fs, FsFile, OpenMode } from '../fs.ts';
 
 type Fault = {
@@ -14,9 +14,9 @@ function failure(code: string): Error {
 
 export class MemoryFs implements Fs {
   readonly files = new Map<string, Stored>();
-  /** Asked before every write; what it returns happens to it. */
+  /** Called before every write. It may return a fault to inject. */
   onWrite: ((path: string, position: number, length: number) => Fault | undefined) | undefined;
-  /** Asked before every other operation. */
+  /** Called likewise before every other operation. */
   onOperation: ((operation: string, path: string) => Fault | undefined) | undefined;
   writes = 0;
 

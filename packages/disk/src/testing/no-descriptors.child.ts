@@ -1,4 +1,4 @@
-/** Opens all that it may, then asks the file system for more, and gives back what it has when told to. */
+/** Uses up all file descriptors, then calls the file system. In mode `freed` it releases them shortly after. */
 import { closeSync, openSync } from 'node:fs';
 import { errorCode } from '../fs.ts';
 import { nodeFs } from '../node-fs.ts';

@@ -1,6 +1,6 @@
 /**
  * Child process of replace-crash.test.ts: replaces its data file by a defragmented one or by an image, and kills itself
- * before a given step of that. Tells on stdout what is durable, `e <tag>`, and which step it was killed before.
+ * before a given step of that. Prints what is durable, `e <tag>`, and which step it was killed before.
  */
 import { called, type Fs } from '../fs.ts';
 import { openEngine } from '../lmdb/engine.ts';
@@ -24,7 +24,7 @@ function write(count: number): void {
 
 const flush = () => called((done) => engine.flush(done));
 
-/** Before the image. */
+/** These writes go into the image. */
 write(40);
 await flush();
 let steps = 0;
@@ -35,7 +35,7 @@ const fs: Fs = new Proxy(nodeFs, {
     return (...args: unknown[]) => {
       if (armed && ++steps === Number(killBefore)) {
         say(`k ${String(property)}`);
-        // What was said must be out before the end.
+        // Let the output flush before the kill.
         setImmediate(() => process.kill(process.pid, 'SIGKILL'));
         return;
       }

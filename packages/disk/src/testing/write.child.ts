@@ -1,6 +1,6 @@
 /**
- * Child process of crash.test.ts: writes to a log and an engine until it is killed, and tells on stdout what is
- * acknowledged: `w <index>` for the log, `e <tag>` for the engine.
+ * Child process of crash.test.ts: writes to a log and an engine until it is killed, and prints what is acknowledged: `w
+ * <index>` for the log, `e <tag>` for the engine.
  */
 import { openEngine } from '../lmdb/engine.ts';
 import { openWal } from '../wal/open.ts';

@@ -65,7 +65,7 @@ test('the newest write is missed when the disk put it elsewhere, and not taken f
     );
     bytes.set(before);
     bytes.set(newest, elsewhere);
-    await assert.rejects(open(fs), refused(/out of place/));
+    await assert.rejects(open(fs), refused(/misplaced writes/));
   }
 });
 

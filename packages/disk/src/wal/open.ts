@@ -32,11 +32,11 @@ export type OpenWalOptions = {
   readonly fs?: Fs;
   /** Size of a segment file; a single larger batch gets a larger one. */
   readonly segmentBytes?: number;
-  /** Eight unpredictable bytes; from the system when absent. */
+  /** Returns eight unpredictable bytes. The default is the system's random source. */
   readonly salt?: () => Uint8Array;
-  /** Told how long each synced write took, in seconds. */
+  /** Receives the duration in seconds and the size of each synced write. */
   readonly onSync?: (seconds: number, bytes: number) => void;
-  /** There was a log here before. Without it the member's votes are forgotten, and it must not start anew. */
+  /** Set if the member has run before. A missing log is then an error, since its votes would be forgotten. */
   readonly mustExist?: boolean;
 };
 
@@ -86,8 +86,8 @@ async function goOn(fs: Fs, directory: string, tail: WalTail): Promise<Start> {
     mark('disk: torn-tail-cut');
     await called((done) => file.write(new Uint8Array(tail.tornBytes), tail.offset, done));
   }
-  // The process before may have been killed in the middle of a write, or between a segment's name and the sync of it:
-  // what was read may be in the system's cache alone, and is acknowledged from now on.
+  // The previous process may have been killed before it synced a write or a segment's name. What was just replayed may
+  // exist only in the page cache, and from now on it counts as acknowledged.
   await called((done) => file.sync(done));
   await removeLeftovers(fs, directory, tail);
   await called((done) => fs.syncDirectory(directory, done));

@@ -1,11 +1,11 @@
 /**
- * Replay of the log at start.
+ * Replays the log at startup.
  *
- * Every write to the file opens with a *round* frame that tells its own offset, and is issued only after the write
- * before it is durable. So where the chain of frames breaks at X, a round anywhere behind X proves that X was durable
- * once: that is damage and the log is refused. With no round behind it, X lies in the last write, whose success
- * nobody was told of: a torn tail, which is cut. A round that lies elsewhere than it says was put there by the disk,
- * which may have reported it as written: that is damage too.
+ * Every write starts with a *round* frame that holds its own offset, and is issued only after the previous write is
+ * durable. So if the chain of frames breaks at X, a round anywhere after X proves that X was once durable: that is
+ * damage, and the log is refused. With no round after it, X is in the last write, which was never acknowledged: that is
+ * a torn tail, and it is cut off. A round at another offset than it states was misdirected by the disk, which may have
+ * reported success, so that is damage too.
  */
 
 import { mark } from '@muster/base';
@@ -41,14 +41,14 @@ export class WalDamaged extends Error {
 /** A segment that is kept. */
 export type SegmentInfo = { readonly name: string; readonly sequence: number; readonly base: LogPosition };
 
-/** Where the writer goes on. */
+/** The position at which the writer continues. */
 export type WalTail = {
   readonly segments: readonly SegmentInfo[];
   readonly header: SegmentHeader;
   readonly offset: number;
   readonly crc: number;
   readonly round: number;
-  /** Bytes from `offset` on that are left of a torn write and must be made zero first. */
+  /** The length of a torn write's remains at `offset`, which must be zeroed first. */
   readonly tornBytes: number;
 };
 
@@ -62,7 +62,7 @@ function damaged(path: string, offset: number, found: string): WalDamaged {
   return new WalDamaged(`${path}: damaged at offset ${offset}: ${found}. ${WHAT_TO_DO}`);
 }
 
-/** Reads the log in `directory`, removes what is left over of unfinished work, and says where to go on. */
+/** Reads the log in `directory` and removes leftover spare files. Returns its contents and its tail. */
 export async function replayWal(fs: Fs, directory: string): Promise<Replay> {
   const names = await segmentsInUse(fs, directory);
   const state = new ReplayState();
@@ -79,8 +79,8 @@ export async function replayWal(fs: Fs, directory: string): Promise<Replay> {
 }
 
 /**
- * The segments that count, oldest first: from the last one that starts over, or else the longest run up to the newest
- * without a hole. Older ones are leftovers of an interrupted removal; `ReplayState.contents` finds out if not.
+ * Returns the live segments, oldest first: the consecutive run that ends with the newest, from its last `startOver`.
+ * Older ones should be leftovers of an interrupted removal; `ReplayState.contents` fails if one was needed.
  */
 async function segmentsInUse(fs: Fs, directory: string): Promise<readonly SegmentName[]> {
   const names = await called<readonly string[]>((done) => fs.list(directory, done));
@@ -125,7 +125,7 @@ async function startsOver(fs: Fs, path: string): Promise<boolean> {
   }
 }
 
-/** What the records say so far. */
+/** The log's state after the records replayed so far. */
 class ReplayState {
   hardState: HardState | undefined;
   compacted: LogPosition = { index: 0, term: 0 };
@@ -166,7 +166,7 @@ class ReplayState {
     if (start > compacted.index) {
       mark('disk: segment-missing');
       throw new WalDamaged(
-        `${directory}: the log begins after index ${start} but is only known to be unneeded up to ${compacted.index}: ` +
+        `${directory}: the log begins after index ${start} but was compacted only up to ${compacted.index}: ` +
           `a segment file is missing. ${WHAT_TO_DO}`,
       );
     }
@@ -218,7 +218,7 @@ function readSegment(
     throw damaged(
       path,
       scan.offset,
-      `${scan.problem ?? 'data after the end of the records'}, with whole writes behind it or out of place`,
+      `${scan.problem ?? 'data after the end of the records'}, followed by later or misplaced writes`,
     );
   }
   return { header, offset: scan.offset, crc: scan.crc, round: scan.round, tornBytes: end - scan.offset };
@@ -241,7 +241,7 @@ function scanFrames(state: ReplayState, path: string, bytes: Buffer, header: Seg
     const stored = bytes.readUInt32LE(offset + 4);
     const actual = frameCrc(bytes, offset, end, crc);
     if (stored !== actual) {
-      problem = `a record's checksum is ${stored.toString(16)}, of its bytes ${actual.toString(16)}`;
+      problem = `a record's checksum is ${stored.toString(16)}, but its bytes give ${actual.toString(16)}`;
       break;
     }
     const wrong = takeRecord(state, bytes, header, offset, end, (n) => {
@@ -257,7 +257,7 @@ function scanFrames(state: ReplayState, path: string, bytes: Buffer, header: Seg
   return { offset, crc, round, problem };
 }
 
-/** Applies one checked record; returns what is wrong with its meaning. */
+/** Applies a record whose checksum is valid. Returns a description of the problem if its content is not. */
 function takeRecord(
   state: ReplayState,
   bytes: Buffer,

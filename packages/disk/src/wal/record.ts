@@ -18,7 +18,7 @@ export const SALT_BYTES = 8;
 
 export const RECORD = { round: 1, hardState: 2, entry: 3, configEntry: 4, compacted: 5 } as const;
 
-/** Opens each write to the file. Its place and number tell a torn write from damage: see `reader.ts`. */
+/** Starts each write to the file. It tells a torn write from damage: see `reader.ts`. */
 export type Round = { readonly offset: number; readonly number: number };
 export type LogPosition = { readonly index: number; readonly term: number };
 
@@ -157,7 +157,7 @@ export function decodeEntry(source: Buffer, type: Entry['type'], at: number, end
   };
 }
 
-/** The round that a valid round payload at `at` tells of. It proves itself without the chain. */
+/** Decodes the round payload at `at`, if valid. It has its own checksum, so it can be found past a broken chain. */
 export function decodeRound(source: Buffer, salt: Uint8Array, at: number): Round | undefined {
   if (at + ROUND_BYTES > source.length) return undefined;
   if (source.compare(salt, 0, SALT_BYTES, at, at + SALT_BYTES) !== 0) return undefined;

@@ -1,7 +1,7 @@
 /**
- * One file of the log. Its name is `<sequence>-<first index>.wal`; its header says what the log was when it began, so
- * that older files can go; zeros fill the rest, written beforehand: a write that changes neither size nor blocks is
- * about half again as fast to sync.
+ * A segment is one file of the log, named `<sequence>-<first index>.wal`. Its header records the log's state at its
+ * start, so that older segments can be deleted. The rest is filled with zeros beforehand, because a write that changes
+ * neither the size nor the allocated blocks syncs about 1.5 times as fast.
  */
 import { crc32c, mark } from '@muster/base';
 import type { HardState } from '@muster/raft';
@@ -37,7 +37,7 @@ export type SegmentHeader = {
   readonly salt: Uint8Array;
   /** Checksum of the last frame of the segment before. */
   readonly previousCrc: number;
-  /** Nothing before this segment counts: a snapshot replaced it. */
+  /** An image replaced the log, so earlier segments are obsolete. */
   readonly startOver: boolean;
 };
 
@@ -82,10 +82,10 @@ export function headerCrc(encoded: Buffer): number {
 export function decodeSegmentHeader(b: Buffer): SegmentHeader | string {
   if (b.length < SEGMENT_HEADER_BYTES) return `the file ends within its header (${b.length} bytes)`;
   if (b.compare(MAGIC, 0, 8, 0, 8) !== 0)
-    return 'this is not a log segment: the first 8 bytes are not its mark';
+    return 'this is not a log segment: its magic number is wrong';
   const crc = crc32c(b, 0, 0, HEADER_CRC_AT);
   if (crc !== headerCrc(b)) {
-    return `the header's checksum is ${headerCrc(b).toString(16)}, of its bytes ${crc.toString(16)}`;
+    return `the header's checksum is ${headerCrc(b).toString(16)}, but its bytes give ${crc.toString(16)}`;
   }
   const version = b.readUInt32LE(8);
   if (version !== WAL_VERSION) return `the format version is ${version}, this program reads ${WAL_VERSION}`;

@@ -23,7 +23,7 @@ import {
   segmentName,
 } from './segment.ts';
 
-/** One write takes no more than this, unless a single batch is larger: those behind must not wait too long. */
+/** Limits the size of one write, and so its latency. A single larger batch is still written whole. */
 const ROUND_BYTES_MAX: number = 4 * 1024 * 1024;
 /** Batches that asked for no sync and wait for the next one that does. */
 const UNSYNCED_BATCHES_MAX = 256;
@@ -42,7 +42,7 @@ type Reset = {
 };
 type Work = Append | Reset;
 
-/** A commit index alone may be lost: it is found out again. */
+/** A commit index alone needs no write: if it is lost, raft learns it again. */
 function needsWrite(work: Work): boolean {
   return work.kind === 'reset' || work.sync || work.batch.entries.length > 0;
 }
@@ -51,8 +51,8 @@ function failureText(directory: string, cause: Error): string {
   if (isFull(cause))
     return `the disk is full: nothing was written to the log in ${directory}; make room (${cause.message})`;
   if (lacksDescriptors(cause))
-    return `no more files may be open: nothing was written to the log in ${directory}; raise ulimit -n (${cause.message})`;
-  return `writing the log in ${directory} failed, it is not written to any more: ${cause.message}`;
+    return `too many files are open: nothing was written to the log in ${directory}; raise ulimit -n (${cause.message})`;
+  return `writing the log in ${directory} failed, and it accepts no further writes: ${cause.message}`;
 }
 
 /** The state of the log as far as it is durable. */
@@ -75,14 +75,14 @@ type WriterOptions = {
   readonly directory: string;
   readonly segmentBytes: number;
   readonly salt: () => Uint8Array;
-  /** Told how long each write took that was on disk when it ended, and its size. */
+  /** Receives the duration in seconds and the size of each successful write. */
   readonly onSync?: (seconds: number, bytes: number) => void;
 };
 
 /**
- * Appends by group commit: one write (to a file open with O_DSYNC, so that it is its own sync) is under way at a time,
- * and all that comes meanwhile shares the next. A full disk fails the batches at hand and leaves the log as it was;
- * any other failure is final, because what the system's cache holds after a failed sync is not known.
+ * Appends with group commit: one write is in flight at a time, and all batches that arrive meanwhile share the next.
+ * The file is opened with O_DSYNC, so a write is also a sync. A lack of space or descriptors fails the pending batches
+ * and leaves the log as it was. Other failures are permanent, since a failed sync leaves the page cache unknown.
  */
 export class WalWriter implements Wal {
   readonly #fs: Fs;
@@ -95,9 +95,9 @@ export class WalWriter implements Wal {
   #acceptedIndex: number;
   #queue: Work[] = [];
   #round: number;
-  /** One past the last byte of the current segment that a write went to, also one that failed. */
+  /** The end of the range in the current segment that writes have touched, including failed ones. */
   #touchedEnd = 0;
-  /** To be told to the log with the next write. */
+  /** A compaction point to record with the next write. */
   #marker: LogPosition | undefined;
   #busy = false;
   #spare: Spare | undefined;
@@ -195,7 +195,7 @@ export class WalWriter implements Wal {
     run?.();
   }
 
-  /** What asked for no sync is complete at once; it goes to the file with the next write. */
+  /** Completes the batches that need no sync at once. They go to the file with the next write. */
   #settleUnsynced(): void {
     const dones: Done[] = [];
     for (const work of this.#queue) {
@@ -254,12 +254,12 @@ export class WalWriter implements Wal {
     const marker = this.#marker;
     let { last, hardState } = this.#written;
     encoder.begin(segment.crc);
-    // Numbered anew on every attempt: what a failed one left behind never continues a later one's chain.
+    // Each attempt gets a new number, so that the remains of a failed one cannot continue a later checksum chain.
     encoder.round(segment.header.salt, { offset: segment.offset, number: ++this.#round });
     if (marker) encoder.compacted(marker);
     for (const { batch } of items) {
       for (const entry of batch.entries) encoder.entry(entry);
-      // Behind its entries: of a torn write a beginning counts, and a commit index without them would commit what they replace.
+      // Entries go first. After a torn write, a commit index without them would commit the entries they replace.
       if (batch.hardState) {
         hardState = batch.hardState;
         encoder.hardState(batch.hardState);
@@ -285,7 +285,7 @@ export class WalWriter implements Wal {
     this.#busy = false;
     if (released) this.#removeReleased();
     this.#prepareSpare();
-    // The next write starts before the callers run: they take time, the disk should not wait for them.
+    // Start the next write before running the callbacks, so that the disk does not wait for them.
     this.#proceed();
     for (const item of items) item.done?.();
   }
@@ -299,7 +299,7 @@ export class WalWriter implements Wal {
     });
   }
 
-  /** Zeros behind the records: what failed writes left there would pass for damage once another segment follows. */
+  /** Zeroes the remains of failed writes, which would look like damage once another segment follows. */
   #erase(done: Done): void {
     const { file, offset } = this.#current;
     if (this.#touchedEnd <= offset) return done();
@@ -317,7 +317,7 @@ export class WalWriter implements Wal {
       mark('disk: log-fails-for-good');
       this.#failure = error;
     }
-    // What waits counts on what just failed.
+    // Queued batches build on the failed ones, so they fail too.
     const failed = [...items, ...this.#queue];
     this.#queue = [];
     this.#acceptedIndex = this.#written.last.index;
@@ -367,7 +367,7 @@ export class WalWriter implements Wal {
     });
   }
 
-  /** A spare of at least `capacity`: the one at hand or under way, or a new one. */
+  /** Gets a spare of at least `capacity` bytes: the one that is ready or being prepared, or else a new one. */
   #obtainSpare(capacity: number, done: (error: Error | undefined, spare: Spare | undefined) => void): void {
     if (this.#sparing) {
       mark('disk: roll-waits-for-its-spare');
@@ -386,13 +386,13 @@ export class WalWriter implements Wal {
     else create();
   }
 
-  /** Past half of a segment the next one is made, so that nobody waits for it. */
+  /** Prepares the next segment once the current one is half full, so that no write has to wait for it. */
   #prepareSpare(): void {
     const { offset, header } = this.#current;
     if (this.#spare || this.#sparing || this.#closing || offset < header.capacity / 2) return;
     this.#sparing = true;
     createSpare(this.#fs, this.#sparePath(), this.#options.segmentBytes, (_error, spare) => {
-      // A failure shows when the spare is needed and made again.
+      // An error is ignored here. `#obtainSpare` tries again and reports it.
       this.#spare = spare;
       this.#sparing = false;
       const waiting = this.#onSpare;
@@ -412,7 +412,7 @@ export class WalWriter implements Wal {
     spare.file.close(() => this.#fs.remove(spare.path, () => done()));
   }
 
-  /** Removes, oldest first, segments whose every entry the durable log calls unneeded. */
+  /** Removes segments, oldest first, whose entries are all covered by the durable compaction point. */
   #removeReleased(): void {
     if (this.#removing) return;
     const [oldest, next] = this.#segments;
