@@ -30,7 +30,7 @@ export const OWN_BUGS: readonly Bug[] = [
     id: 'applied-index-apart-from-its-data',
     edits: [
       {
-        file: 'packages/disk/src/lmdb/store.ts',
+        file: 'packages/disk/src/lmdb/commit.ts',
         find: 'async function writeLayer(environment: Environment, layer: Layer): Promise<void> {\n',
         replace:
           'async function writeLayer(environment: Environment, layer: Layer): Promise<void> {\n  const { tables } = environment;\n' +

@@ -58,9 +58,7 @@ async function checkRestored(fs: Fs, path: string): Promise<void> {
   const names = await called<readonly string[]>((done) => fs.list(path, done));
   if (!names.includes(RESTORING_FILE)) return;
   mark('disk: half-restored-directory-refused');
-  throw new Error(
-    `${path} holds a partly restored backup: remove the directory and restore it again`,
-  );
+  throw new Error(`${path} holds a partly restored backup: remove the directory and restore it again`);
 }
 
 type Paths = Pick<DataDir, 'path' | 'walPath' | 'kvPath' | 'snapPath'>;

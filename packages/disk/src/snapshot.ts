@@ -1,6 +1,7 @@
 import { assert, mark, utf8 } from '@muster/base';
 import type { SnapshotStore } from '@muster/member';
 import { called, type Fs, type FsFile } from './fs.ts';
+import { inTransaction } from './lmdb/commit.ts';
 import { DATA_FILE, INSTALL_FILE, type LmdbEngine, LOCK_SUFFIX } from './lmdb/engine.ts';
 import {
   decodeNumber,
@@ -13,7 +14,7 @@ import {
   TAG_KEY,
   tableNumber,
 } from './lmdb/schema.ts';
-import { inTransaction, isPassing, StoreError } from './lmdb/store.ts';
+import { isPassing, StoreError } from './lmdb/store.ts';
 import { nodeFs } from './node-fs.ts';
 import {
   BlockWriter,

@@ -346,7 +346,10 @@ test("a file that is not whole is refused by name, in etcd's words, and leaves n
   // A restore that was killed.
   mkdirSync(options.dataDir);
   writeFileSync(`${options.dataDir}/RESTORING`, '');
-  await assert.rejects(openDataDir(options.dataDir), /partly restored backup: remove the directory and restore it again/);
+  await assert.rejects(
+    openDataDir(options.dataDir),
+    /partly restored backup: remove the directory and restore it again/,
+  );
 });
 
 test('a bumped revision is that of the store, and stays so through another snapshot', async (t) => {

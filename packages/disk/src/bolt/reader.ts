@@ -53,7 +53,10 @@ export class BoltFile {
   *buckets(): Generator<BoltBucket> {
     const seen = new PageSet(this.meta.pages);
     for (const { key, value, isBucket } of this.#walk(this.meta.root, seen, 0)) {
-      if (!isBucket) throw new BoltDamaged(`entry "${printable(key)}" is at the top level, where only buckets are allowed`);
+      if (!isBucket)
+        throw new BoltDamaged(
+          `entry "${printable(key)}" is at the top level, where only buckets are allowed`,
+        );
       yield { name: key, entries: () => this.#entries(key, value, seen) };
     }
   }
@@ -87,7 +90,8 @@ export class BoltFile {
 
   #page(id: number, seen: PageSet): Page {
     const { pageSize, pages } = this.meta;
-    if (id < 2 || id >= pages) throw new BoltDamaged(`page ${id} is not a data page of this ${pages}-page file`);
+    if (id < 2 || id >= pages)
+      throw new BoltDamaged(`page ${id} is not a data page of this ${pages}-page file`);
     if (!seen.add(id)) throw new BoltDamaged(`page ${id} is used twice`);
     const first = this.#source.read(id * pageSize, pageSize);
     const header = readPageHeader(first);
@@ -113,7 +117,9 @@ function newestMeta(source: BoltSource, size: number): Meta {
   const valid = found.filter(({ pageSize }) => PAGE_SIZES.includes(pageSize));
   const newest = valid.sort((a, b) => (a.transaction > b.transaction ? -1 : 1))[0];
   if (!newest)
-    throw new BoltDamaged('neither meta page is valid: this is not a bbolt database, or its header is damaged');
+    throw new BoltDamaged(
+      'neither meta page is valid: this is not a bbolt database, or its header is damaged',
+    );
   return newest;
 }
 

@@ -1,5 +1,6 @@
 /** Writes that LMDB does not have yet, in layers: the newest takes writes, the others wait to be committed. */
 import { mark } from '@muster/base';
+import type { Entry } from '@muster/kv';
 import BTreeModule from 'sorted-btree';
 import { TABLE_COUNT } from './schema.ts';
 
@@ -15,7 +16,7 @@ export type Change = Uint8Array | null;
 type Tree = InstanceType<typeof BTree<string, undefined>>;
 
 /** The changes to one table, by binary key. Sorted only as far as someone iterates. */
-export class TableLayer {
+class TableLayer {
   readonly changes = new Map<string, Change>();
   #unsorted: string[] = [];
   /** The highest key in `#unsorted`. */
@@ -129,4 +130,49 @@ export class Layer {
     this.#hasOpen = false;
     return open;
   }
+}
+
+/** Yields the entries of `below` with a layer's changes applied. */
+export function* mergeChanges(
+  below: Iterable<Entry>,
+  table: TableLayer,
+  keys: Generator<string, undefined>,
+  reverse: boolean,
+): Generator<Entry> {
+  let next = keys.next().value;
+  for (const entry of below) {
+    if (next === undefined) {
+      yield entry;
+      continue;
+    }
+    const key = keyText(entry[0]);
+    while (next !== undefined && (reverse ? next > key : next < key)) {
+      const change = table.changes.get(next);
+      if (change) yield [bytesOf(next), change];
+      next = keys.next().value;
+    }
+    if (next !== key) {
+      yield entry;
+      continue;
+    }
+    const change = table.changes.get(key);
+    next = keys.next().value;
+    if (change) yield [entry[0], change];
+  }
+  for (; next !== undefined; next = keys.next().value) {
+    const change = table.changes.get(next);
+    if (change) yield [bytesOf(next), change];
+  }
+}
+
+function bytesOf(key: string): Uint8Array {
+  const bytes = new Uint8Array(key.length);
+  for (let i = 0; i < key.length; i++) bytes[i] = key.charCodeAt(i);
+  return bytes;
+}
+
+const latin1Slice = Buffer.prototype.latin1Slice;
+
+export function keyText(key: Uint8Array): string {
+  return latin1Slice.call(key, 0, key.length);
 }

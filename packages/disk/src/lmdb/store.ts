@@ -1,17 +1,9 @@
 import { assert, mark } from '@muster/base';
 import type { Bounds, Entry } from '@muster/kv';
 import { isFull, lacksDescriptors } from '../fs.ts';
-import { Layer, type TableLayer } from './overlay.ts';
-import {
-  decodeNumber,
-  type Environment,
-  encodeNumber,
-  ensureRoom,
-  fileBytes,
-  type StoreDatabase,
-  TAG_KEY,
-  tableNumber,
-} from './schema.ts';
+import { SLICED_CHANGES_MIN, storedTag, writeLayer } from './commit.ts';
+import { keyText, Layer, mergeChanges } from './overlay.ts';
+import { type Environment, fileBytes, type StoreDatabase } from './schema.ts';
 import type { ReadTransaction } from './view.ts';
 
 /** A layer is closed to further units at this size, and made durable as one transaction. */
@@ -19,14 +11,9 @@ const LAYER_CHANGES_MAX = 2048;
 export const LAYER_BYTES_MAX: number = 1024 * 1024;
 /** A layer that is not full waits this long for more: fewer, larger transactions write fewer pages. */
 const FLUSH_DELAY_MS = 50;
-/** A layer this large contains one huge unit and is written in slices: 600,000 changes take a second. */
-const SLICED_CHANGES_MIN = 10_000;
-const SLICE_CHANGES = 1000;
 /** The delay between retries while the disk is full. */
 const RETRY_DELAY_MS = 1000;
 
-const SYSTEM = tableNumber('system');
-const latin1Slice = Buffer.prototype.latin1Slice;
 const LOWEST = new Uint8Array([0]);
 
 /** A retry that takes this long is treated as failed, because lmdb does not report an unusable file. */
@@ -48,10 +35,6 @@ export class StoreError extends Error {
     super(message, { cause: options.cause });
     this.retryable = options.retryable;
   }
-}
-
-export function keyText(key: Uint8Array): string {
-  return latin1Slice.call(key, 0, key.length);
 }
 
 /** Whether an error from LMDB or the file system is temporary, so that a retry may succeed. */
@@ -469,108 +452,6 @@ type TableStats = {
   readonly overflowPages: number;
 };
 
-function storedTag(environment: Environment): number {
-  const tag = environment.tables[SYSTEM]?.get(TAG_KEY);
-  return tag ? decodeNumber(tag) : 0;
-}
-
-/** Writes a layer as one LMDB transaction. Resolves when it is on disk. */
-async function writeLayer(environment: Environment, layer: Layer): Promise<void> {
-  // LMDB copies on write, so allow a leaf and a branch page for each change.
-  await ensureRoom(environment.path, 2 * layer.bytes, 2 * layer.changes);
-  const steps = putLayer(environment, layer);
-  if (layer.changes >= SLICED_CHANGES_MIN) await inLongTransaction(environment, steps);
-  else await inTransaction(environment, () => [...steps]);
-}
-
-function* putLayer({ tables }: Environment, layer: Layer): Generator<undefined> {
-  let puts = 0;
-  for (const [number, database] of tables.entries()) {
-    const table = layer.table(number);
-    if (!table) continue;
-    for (const [key, change] of table.changes) {
-      if (change === null) database.remove(key);
-      else database.put(key, change);
-      if (++puts % SLICE_CHANGES === 0) yield;
-    }
-  }
-  (tables[SYSTEM] as StoreDatabase).put(TAG_KEY, encodeNumber(layer.tag as number));
-}
-
-/**
- * Like `inTransaction`, but yields to the event loop between steps. It uses a child transaction, which lmdb aborts if a
- * step throws.
- */
-async function inLongTransaction({ root }: Environment, steps: Iterator<undefined>): Promise<void> {
-  mark('disk: layer-written-in-slices');
-  const { env } = root as unknown as { readonly env: { writeTxn: unknown } };
-  await settled(
-    root.childTransaction(async () => {
-      const transaction = env.writeTxn;
-      while (!steps.next().done) {
-        // Hide the write transaction while others run: reads must not use it (see `#before` in store.ts).
-        env.writeTxn = null;
-        await new Promise(setImmediate);
-        env.writeTxn = transaction;
-      }
-    }),
-  );
-}
-
-/** Resolves when what `write` puts is on disk. */
-export function inTransaction({ root }: Environment, write: () => void): Promise<void> {
-  return settled(root.batch(write));
-}
-
-async function settled(commit: PromiseLike<unknown>): Promise<void> {
-  try {
-    await commit;
-  } catch (error) {
-    // lmdb reports the cause by rejecting a second promise.
-    await (error as { readonly commitError?: Promise<never> }).commitError;
-    throw error;
-  }
-}
-
 function* entriesOf(range: Iterable<{ key: unknown; value: Uint8Array }>): Generator<Entry> {
   for (const { key, value } of range) yield [key as Uint8Array, value];
-}
-
-/** Yields the entries of `below` with a layer's changes applied. */
-function* mergeChanges(
-  below: Iterable<Entry>,
-  table: TableLayer,
-  keys: Generator<string, undefined>,
-  reverse: boolean,
-): Generator<Entry> {
-  let next = keys.next().value;
-  for (const entry of below) {
-    if (next === undefined) {
-      yield entry;
-      continue;
-    }
-    const key = keyText(entry[0]);
-    while (next !== undefined && (reverse ? next > key : next < key)) {
-      const change = table.changes.get(next);
-      if (change) yield [bytesOf(next), change];
-      next = keys.next().value;
-    }
-    if (next !== key) {
-      yield entry;
-      continue;
-    }
-    const change = table.changes.get(key);
-    next = keys.next().value;
-    if (change) yield [entry[0], change];
-  }
-  for (; next !== undefined; next = keys.next().value) {
-    const change = table.changes.get(next);
-    if (change) yield [bytesOf(next), change];
-  }
-}
-
-function bytesOf(key: string): Uint8Array {
-  const bytes = new Uint8Array(key.length);
-  for (let i = 0; i < key.length; i++) bytes[i] = key.charCodeAt(i);
-  return bytes;
 }

@@ -81,8 +81,7 @@ export function headerCrc(encoded: Buffer): number {
 /** The header, or a sentence that says what is wrong with it. */
 export function decodeSegmentHeader(b: Buffer): SegmentHeader | string {
   if (b.length < SEGMENT_HEADER_BYTES) return `the file ends within its header (${b.length} bytes)`;
-  if (b.compare(MAGIC, 0, 8, 0, 8) !== 0)
-    return 'this is not a log segment: its magic number is wrong';
+  if (b.compare(MAGIC, 0, 8, 0, 8) !== 0) return 'this is not a log segment: its magic number is wrong';
   const crc = crc32c(b, 0, 0, HEADER_CRC_AT);
   if (crc !== headerCrc(b)) {
     return `the header's checksum is ${headerCrc(b).toString(16)}, but its bytes give ${crc.toString(16)}`;

@@ -1,0 +1,80 @@
+/** Commits a layer of changes to LMDB, together with its tag. */
+import { mark } from '@muster/base';
+import type { Layer } from './overlay.ts';
+import {
+  decodeNumber,
+  type Environment,
+  encodeNumber,
+  ensureRoom,
+  type StoreDatabase,
+  TAG_KEY,
+  tableNumber,
+} from './schema.ts';
+
+/** A layer this large contains one huge unit and is written in slices: 600,000 changes take a second. */
+export const SLICED_CHANGES_MIN = 10_000;
+const SLICE_CHANGES = 1000;
+const SYSTEM = tableNumber('system');
+
+export function storedTag(environment: Environment): number {
+  const tag = environment.tables[SYSTEM]?.get(TAG_KEY);
+  return tag ? decodeNumber(tag) : 0;
+}
+
+/** Writes a layer as one LMDB transaction. Resolves when it is on disk. */
+export async function writeLayer(environment: Environment, layer: Layer): Promise<void> {
+  // LMDB copies on write, so allow a leaf and a branch page for each change.
+  await ensureRoom(environment.path, 2 * layer.bytes, 2 * layer.changes);
+  const steps = putLayer(environment, layer);
+  if (layer.changes >= SLICED_CHANGES_MIN) await inLongTransaction(environment, steps);
+  else await inTransaction(environment, () => [...steps]);
+}
+
+function* putLayer({ tables }: Environment, layer: Layer): Generator<undefined> {
+  let puts = 0;
+  for (const [number, database] of tables.entries()) {
+    const table = layer.table(number);
+    if (!table) continue;
+    for (const [key, change] of table.changes) {
+      if (change === null) database.remove(key);
+      else database.put(key, change);
+      if (++puts % SLICE_CHANGES === 0) yield;
+    }
+  }
+  (tables[SYSTEM] as StoreDatabase).put(TAG_KEY, encodeNumber(layer.tag as number));
+}
+
+/**
+ * Like `inTransaction`, but yields to the event loop between steps. It uses a child transaction, which lmdb aborts if a
+ * step throws.
+ */
+async function inLongTransaction({ root }: Environment, steps: Iterator<undefined>): Promise<void> {
+  mark('disk: layer-written-in-slices');
+  const { env } = root as unknown as { readonly env: { writeTxn: unknown } };
+  await settled(
+    root.childTransaction(async () => {
+      const transaction = env.writeTxn;
+      while (!steps.next().done) {
+        // Hide the write transaction while others run: reads must not use it (see `#before` in store.ts).
+        env.writeTxn = null;
+        await new Promise(setImmediate);
+        env.writeTxn = transaction;
+      }
+    }),
+  );
+}
+
+/** Resolves when what `write` puts is on disk. */
+export function inTransaction({ root }: Environment, write: () => void): Promise<void> {
+  return settled(root.batch(write));
+}
+
+async function settled(commit: PromiseLike<unknown>): Promise<void> {
+  try {
+    await commit;
+  } catch (error) {
+    // lmdb reports the cause by rejecting a second promise.
+    await (error as { readonly commitError?: Promise<never> }).commitError;
+    throw error;
+  }
+}
