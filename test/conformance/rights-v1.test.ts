@@ -190,7 +190,7 @@ describe('rights under /v1', () => {
       assert.doesNotMatch(JSON.stringify(answer.body), /hidden/);
     }
     const { body } = await writer('PUT /v1/kv/x', 'x');
-    assert.match(body.detail, /may not write "x": expected a role that may/);
+    assert.match(body.detail, /may not write "x": ask root to grant a role/);
   });
 
   test('a socket tells nothing of the store to whoever may not read', async () => {

@@ -16,18 +16,18 @@ import type {
 } from './types.ts';
 
 /**
- * EtcdApi, the one seam. A local member and a remote cluster implement it; the gateway and the gRPC server serve it.
- * Every call rejects with a `KvError` out of `contract/errors.ts` and nothing else.
+ * The one interface between handlers and stores. A local member and a remote cluster implement it; the gateway and the
+ * gRPC server serve it. Calls reject only with a `KvError` from `contract/errors.ts`.
  */
 export interface EtcdApi extends CoreApi, AuthApi, AdminApi {
   /**
-   * Revokes a lease that no key is attached to; with one it answers CONFLICT. Whoever looked for himself first could take
-   * a key with it that came in between. Muster's own: an etcd answers UNIMPLEMENTED.
+   * Revokes a lease only if no key is attached to it, and fails with CONFLICT otherwise. A separate check followed by a
+   * revoke could delete a key attached in between. This is Muster's extension: against etcd it is UNIMPLEMENTED.
    */
   leaseRevokeUnused(request: { readonly id: bigint }, options?: CallOptions): Promise<WithHeader<unknown>>;
 }
 
-/** Data, leases, watches, and what every member can say of itself and its cluster. */
+/** Data, leases, watches, and the status of the member and its cluster. */
 export interface CoreApi {
   range(request: RangeRequest, options?: CallOptions): Promise<WithHeader<RangeResult>>;
   put(request: PutRequest, options?: CallOptions): Promise<WithHeader<PutResult>>;
@@ -51,8 +51,8 @@ export interface CoreApi {
   leaseLeases(options?: CallOptions): Promise<WithHeader<{ readonly leases: readonly bigint[] }>>;
 
   /**
-   * Starts one watch. The sink gets `created` first, later in its own turn, never from inside this call. Nothing is
-   * ever queued for a sink that said it is full: it becomes a cursor and is refilled from history after `resume`.
+   * Starts one watch. The sink gets `created` first, in a later event-loop turn, never from inside this call. Nothing
+   * is queued for a full sink: the watch remembers its position and catches up from history after `resume`.
    */
   watch(request: WatchRequest, sink: WatchSink, options?: CallOptions): WatchHandle;
 
@@ -60,7 +60,7 @@ export interface CoreApi {
     request?: { readonly linearizable?: boolean },
     options?: CallOptions,
   ): Promise<WithHeader<{ readonly members: readonly MemberInfo[] }>>;
-  /** Of the answering member alone; works on a learner and without a leader. */
+  /** Describes the responding member. Works on a learner and without a leader. */
   status(options?: CallOptions): Promise<WithHeader<StatusResult>>;
   alarm(
     request: AlarmRequest,
@@ -73,9 +73,9 @@ export interface CoreApi {
   moveLeader(request: { readonly targetId: bigint }, options?: CallOptions): Promise<WithHeader<unknown>>;
 }
 
-/** Changes of the cluster itself, and upkeep. All of it takes root where authentication is on. */
+/** Membership changes and maintenance. With authentication on, all of these require the root role. */
 export interface AdminApi {
-  /** A new member, as voter or learner. Its id follows from its peer URLs, the cluster's token and the time. */
+  /** Adds a voter or learner. Its id is derived from its peer URLs, the cluster's token and the time. */
   memberAdd(
     request: { readonly peerUrls: readonly string[]; readonly isLearner?: boolean },
     options?: CallOptions,
@@ -88,11 +88,11 @@ export interface AdminApi {
   ): Promise<WithHeader<MembersResult>>;
   /** A learner that has caught up becomes a voter. */
   memberPromote(request: { readonly id: bigint }, options?: CallOptions): Promise<WithHeader<MembersResult>>;
-  /** Gives storage that is no longer used back. Of the answering member alone. */
+  /** Returns the responding member's unused storage to the file system. */
   defragment(options?: CallOptions): Promise<WithHeader<unknown>>;
   /**
-   * A consistent copy of the whole store as etcd's file format, then its checksum. Of the answering member alone;
-   * the iterator may be abandoned with `return()`. Throws from `next()`.
+   * Streams a consistent backup of the responding member in etcd's file format, followed by its checksum. Errors are
+   * thrown from `next()`. The iterator may be abandoned with `return()`.
    */
   snapshot(options?: CallOptions): AsyncIterable<SnapshotChunk>;
   downgrade(
@@ -103,23 +103,23 @@ export interface AdminApi {
 
 export type MembersResult = { readonly members: readonly MemberInfo[] };
 
-/** The last one holds the 32 bytes of SHA-256 over all the others, and `remainingBytes` 0. */
+/** The last chunk holds the 32-byte SHA-256 of all the others, and has `remainingBytes` 0. */
 export type SnapshotChunk = {
   readonly blob: Uint8Array;
   /** Bytes of the file that follow this chunk, the checksum not counted. */
   readonly remainingBytes: number;
-  /** Of the storage format, such as `3.6.0`. */
+  /** The storage version, such as `3.6.0`. */
   readonly version: string;
 };
 
-/** Who waits for an answer. Long work for one connection takes turns with that for others. */
+/** The client that waits for a response. Long work is scheduled fairly between connections. */
 export type Caller = {
   readonly connection: object;
-  /** From where; absent for the server's own work. */
+  /** The client's address; absent for the server's own work. */
   readonly address?: string | undefined;
-  /** True once nobody waits any more: work for the answer ends. */
+  /** True once the client has gone, which stops work on the response. */
   readonly over: boolean;
-  /** So many bytes have been read for the answer by now: whoever makes a server hold too much is cut. */
+  /** Reports the bytes read for the response so far. A client that exceeds the memory budget is aborted. */
   hold?(bytes: number): void;
 };
 
@@ -129,25 +129,25 @@ export type CallOptions = {
   readonly signal?: AbortSignal;
   readonly caller?: Caller;
   /**
-   * Told of a transaction that took place although its call fails or has failed, once this member knows. It never does of
-   * one that an image brought, or that is applied after its end.
+   * Called if a transaction was applied although its call fails or has failed. It is not called if this member received
+   * the result in an image, or stopped before applying it.
    */
   readonly tookPlace?: (result: TxnResult) => void;
   /** Credential as it came with the request; checked where authentication is on. */
   readonly token?: string;
-  /** Common name of the verified client certificate: the user where no token came. Over gRPC alone, as in etcd. */
+  /** The common name of the verified client certificate. As in etcd, it is the user of gRPC calls without a token. */
   readonly certificateName?: string;
-  /** Network address of the client, where one is known: guesses at passwords count by it, and changes of users name it. */
+  /** The client's address, if known. It is used to limit password guesses and to log changes to users. */
   readonly source?: string;
   /**
-   * Metadata `hasleader`: refused with NO_LEADER when the member sees no leader; a watch is canceled with that text
-   * once there has been none for three election timeouts. `lasting` is refused only then, too: an election is no reason
-   * to turn anybody away.
+   * etcd's `hasleader` metadata. With `true`, the call fails with NO_LEADER if the member sees no leader, and a running
+   * watch is canceled after three election timeouts without one. With `lasting`, calls too are refused only after those
+   * three timeouts, so that an ordinary election turns nobody away.
    */
   readonly requireLeader?: boolean | 'lasting';
-  /** The store that the request's revisions are of (`epochOf`): refused with FOREIGN_EPOCH by another one. */
+  /** The epoch (`epochOf`) of the request's revisions. Any other store refuses with FOREIGN_EPOCH. */
   readonly epoch?: string;
-  /** The server's own housekeeping, never out of a request: no authentication, every right. */
+  /** Skips authentication and permission checks for the server's own work. It is never taken from a request. */
   readonly internal?: boolean;
 };
 
@@ -158,8 +158,8 @@ export type ResponseHeader = {
   readonly revision?: number;
   readonly raftTerm: number;
   /**
-   * Names the one store that `revision` counts in; see `epochOf`. Muster's own: it is not part of what etcd's clients
-   * are sent, and absent where an etcd answers.
+   * Identifies the store that `revision` belongs to; see `epochOf`. This is Muster's extension: it is not sent to etcd
+   * clients, and it is absent in responses from etcd.
    */
   readonly epoch?: string | undefined;
 };
@@ -198,7 +198,7 @@ export type WatchRequest = {
  * range with the same options get the *same object*, so an encoder may keep its bytes in a `WeakMap` by batch.
  */
 export type WatchBatch = {
-  /** Of a live batch its one revision; of a historical one the store's revision at the time, as in etcd. */
+  /** As in etcd: a live batch's own revision, or for a historical batch the store's revision at the time. */
   readonly headerRevision: number;
   /** The last revision that `events` hold. */
   readonly lastRevision: number;
@@ -211,8 +211,8 @@ export type WatchResponse =
   /** Everything the watcher asked for up to `header.revision` has been delivered before this. */
   | { readonly type: 'progress'; readonly header: ResponseHeader }
   /**
-   * The last message. `compactRevision` > 0 when history was gone; `reason` is etcd's text otherwise. Alone, with no
-   * `created` before it, when the watch is refused: etcd's `created` and `canceled` in one message.
+   * The last message. `compactRevision` > 0 if the history was compacted; otherwise `reason` has etcd's text. A refused
+   * watch gets only this message, which etcd sends with both `created` and `canceled` set.
    */
   | {
       readonly type: 'canceled';
@@ -222,9 +222,9 @@ export type WatchResponse =
     };
 
 /**
- * Takes what a watch delivers, synchronously and in order; it must not throw. Returning `false` says "full": nothing
- * more comes until `handle.resume()`. What was passed in is delivered even when `false` is returned. `later` says that
- * there was no room for these events: nothing is kept of them, and they come again after `resume()`.
+ * Receives a watch's responses synchronously and in order; it must not throw. Returning `false` accepts the response
+ * but signals backpressure: nothing more comes until `handle.resume()`. Returning `'later'` declines the events, which
+ * are delivered again after `resume()`.
  */
 export type WatchSink = (response: WatchResponse) => boolean | 'later';
 
@@ -237,7 +237,7 @@ export interface WatchHandle {
   readonly synced: boolean;
   /** The first revision not yet delivered: where a resume would start. */
   readonly nextRevision: number;
-  /** The sink gets a `progress` once it is synced (at once, in a later turn, when it is now). */
+  /** Requests a `progress` response, which is sent asynchronously once the watch is synced. */
   requestProgress(): void;
 }
 
@@ -254,14 +254,14 @@ export type StatusResult = {
   readonly errors: readonly string[];
   readonly isLearner: boolean;
   readonly dbSizeQuota: number;
-  /** Of the storage format, such as `3.6.0`; absent from servers that do not say. */
+  /** The storage version, such as `3.6.0`, if the server reports it. */
   readonly storageVersion?: string;
   readonly downgrade?: { readonly enabled: boolean; readonly targetVersion: string };
 };
 
 export type AlarmRequest = {
   readonly action: 'get' | 'activate' | 'deactivate';
-  /** `get` does not look at it; the others mean exactly this member, 0n none. */
+  /** Ignored by `get`. The other actions match it exactly: 0n is not a wildcard. */
   readonly memberId: bigint;
   readonly alarm: AlarmType;
 };
@@ -278,7 +278,7 @@ export type HashKvResult = {
  * services are called. Keys are ordinary keys: `name/<lease in hex>`, the queue is ordered by create revision.
  */
 export interface ConcurrencyApi {
-  /** Resolves when the lock is held. `lease` 0n is one of 60 s that nobody keeps alive. Giving up leaves no key behind. */
+  /** Resolves when the lock is held. `lease` 0n means a new, unrenewed 60 s lease. Aborting removes the key. */
   lock(
     request: { readonly name: Uint8Array; readonly lease: bigint },
     options?: CallOptions,
@@ -296,7 +296,7 @@ export interface ConcurrencyApi {
     request: { readonly name: Uint8Array },
     options?: CallOptions,
   ): Promise<WithHeader<{ readonly kv: KeyValue }>>;
-  /** The leader now, then each change of it or of its value; waits while there is none. Ends by the signal. */
+  /** Yields the leader, once there is one, then each change of leader or value, until the signal aborts. */
   observe(
     request: { readonly name: Uint8Array },
     options?: CallOptions,

@@ -17,10 +17,10 @@ import type {
   TxnResult,
 } from './types.ts';
 
-/** What a command answers, by the command's own type. */
+/** The result of a command, tagged with the command's type. */
 export type ApplyResult =
   | { readonly type: 'put'; readonly put: PutResult }
-  /** What `lateReads` has is missing in the answer until `StateMachine.readLate` has read it. */
+  /** The response is incomplete until `StateMachine.readLate` has run `lateReads`. */
   | {
       readonly type: 'deleteRange';
       readonly deleteRange: DeleteRangeResult;
@@ -31,7 +31,7 @@ export type ApplyResult =
   | { readonly type: 'leaseGrant'; readonly id: bigint; readonly ttlSeconds: number }
   | { readonly type: 'leaseRevoke' }
   | { readonly type: 'leaseCheckpoint' }
-  /** The alarm in question: absent when there was none to deactivate. */
+  /** The affected alarm. The list is empty if there was none to deactivate. */
   | { readonly type: 'alarm'; readonly alarms: readonly Alarm[] }
   | { readonly type: 'memberAttributes' }
   | { readonly type: 'members'; readonly members: readonly MemberInfo[] }
@@ -44,8 +44,8 @@ export type Applied = { readonly result: ApplyResult; readonly events: readonly 
 const NO_EVENTS: readonly Event[] = [];
 
 /**
- * Runs one command that the alarms let through. Throws a `KvError` with nothing changed, or changes everything. What may be
- * long takes several steps, the first of which ends before anything is changed.
+ * Runs one command that has passed the alarm checks. It either completes or throws a `KvError` with nothing changed. A
+ * long command takes several steps, and the first of them changes nothing.
  */
 export class Applier {
   readonly #store: MvccStore;
@@ -140,7 +140,7 @@ export class Applier {
     return { type: 'leaseGrant', id, ttlSeconds: granted.ttlSeconds };
   }
 
-  /** The keys die in one revision, ascending; with no keys there is no revision. */
+  /** Deletes the lease's keys in ascending order, in one revision. Without keys the revision does not advance. */
   *#revoke(id: bigint): Steps<readonly Event[]> {
     const store = this.#store;
     store.leases.checkExists(id);
@@ -164,7 +164,7 @@ export class Applier {
   }
 
   #alarm({ action, memberId, alarm }: Extract<Command, { readonly type: 'alarm' }>): ApplyResult {
-    // An alarm of no kind would stop nothing and stay: newer etcd ignores it.
+    // Newer etcd ignores an alarm of type NONE, which would block nothing but stay listed.
     if (alarm === 'none') return { type: 'alarm', alarms: [] };
     const which: Alarm = { memberId, alarm };
     if (action === 'activate') this.#cluster.activate(which);

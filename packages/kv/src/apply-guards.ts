@@ -1,4 +1,4 @@
-/** What is asked, in this order, before a command may change anything: first the alarms, then the store itself. */
+/** The checks that a command must pass before it changes anything: first the alarms, then the store's state. */
 import { mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Command } from './commands.ts';
@@ -24,7 +24,7 @@ export function alarmRefusal(command: Command, alarms: AlarmView): KvError | und
   return undefined;
 }
 
-/** Bytes that a command is taken to add to the store; 0 for those that a full store still takes. */
+/** Estimates the bytes that a command adds to the store. It is 0 for commands that a full store still accepts. */
 export function commandCost(command: Command): number {
   switch (command.type) {
     case 'put':
@@ -42,7 +42,7 @@ function putCost(put: PutRequest): number {
   return PUT_COST + put.key.length + (put.value?.length ?? 0);
 }
 
-/** The larger of what both branches put. */
+/** The cost of the more expensive branch. */
 function txnCost({ success, failure }: TxnRequest): number {
   return Math.max(opsCost(success), opsCost(failure));
 }
@@ -72,13 +72,13 @@ function stoppedByCorruption(command: Command): boolean {
   }
 }
 
-/** Throws when a put cannot be: an unknown lease, or a key that is to lend its value or lease and is not there. */
+/** Throws if the lease is unknown, or if the put keeps the value or lease of a key that does not exist. */
 export function checkPut(store: MvccStore, put: PutRequest, keyExists: () => boolean): void {
   checkLease(store, put);
   checkKey(put, keyExists);
 }
 
-/** The same of a put in a transaction, where etcd looks at the key before the lease. */
+/** Like `checkPut`, but inside a transaction etcd checks the key before the lease. */
 export function checkTxnPut(store: MvccStore, put: PutRequest, keyExists: () => boolean): void {
   checkKey(put, keyExists);
   checkLease(store, put);
@@ -92,7 +92,7 @@ function checkKey(put: PutRequest, exists: () => boolean): void {
   if ((put.ignoreValue || put.ignoreLease) && !exists()) throw new KvError('KEY_NOT_FOUND');
 }
 
-/** Throws when a compaction at `revision` cannot be: etcd refuses to compact what is compacted, or is yet to come. */
+/** Throws if `revision` is already compacted or lies in the future, as etcd does. */
 export function checkCompact(store: MvccStore, revision: number): void {
   const { compactRevision, currentRevision } = store;
   const extra = { compactRevision, revision: currentRevision };
@@ -108,8 +108,8 @@ export function isReadOnlyTxn({ success, failure }: TxnRequest): boolean {
 }
 
 /**
- * True when all that it looks at may be answered from local state. Its ranges say so; where it has none, it must compare
- * nothing either: "do I still hold the lock?" is no question for a member that is cut off.
+ * Whether local state may answer the transaction: all its ranges are serializable, or it has neither ranges nor
+ * compares. A bare compare such as "do I still hold the lock?" must not be answered by a partitioned member.
  */
 export function isSerializableTxn(request: TxnRequest): boolean {
   const ranges = rangesOf(request);

@@ -2,7 +2,7 @@ import type { CallOptions, WithHeader } from './api.ts';
 
 export type PermissionType = 'read' | 'write' | 'readwrite';
 
-/** Of the keys in [key, rangeEnd); `rangeEnd` as in a range request. */
+/** A permission on the keys in [key, rangeEnd), with `rangeEnd` as in a range request. */
 export type Permission = {
   readonly type: PermissionType;
   readonly key: Uint8Array;
@@ -10,8 +10,8 @@ export type Permission = {
 };
 
 /**
- * Users, roles and credentials (docs/etcd-behaviour.md#214-auth). Passwords are hashed by whoever receives them; what
- * is replicated, and `hashedPassword`, is bcrypt's text.
+ * Users, roles and credentials (docs/etcd-behaviour.md#214-auth). The member that receives a password hashes it, so
+ * only bcrypt hashes are replicated. `hashedPassword` is such a hash too.
  */
 export interface AuthApi {
   authEnable(options?: CallOptions): Promise<WithHeader<unknown>>;
@@ -49,7 +49,7 @@ export interface AuthApi {
   ): Promise<WithHeader<{ readonly permissions: readonly Permission[] }>>;
   roleList(options?: CallOptions): Promise<WithHeader<{ readonly roles: readonly string[] }>>;
   roleDelete(request: { readonly role: string }, options?: CallOptions): Promise<WithHeader<unknown>>;
-  /** `permission` absent is refused: `permission not given`. */
+  /** Without a `permission` it fails with `permission not given`. */
   roleGrantPermission(
     request: { readonly name: string; readonly permission: Permission | undefined },
     options?: CallOptions,
@@ -64,6 +64,6 @@ export type UserAddRequest = {
   readonly name: string;
   readonly password: string;
   readonly hashedPassword?: string;
-  /** Can only come in by certificate. */
+  /** The user can authenticate only with a client certificate. */
   readonly noPassword?: boolean;
 };

@@ -27,14 +27,14 @@ export class ByteWriter {
   }
 
   u8(value: number): void {
-    assert((value & 0xff) === value, () => `${value} is no byte`);
+    assert((value & 0xff) === value, () => `${value} is not a byte`);
     this.#reserve(1);
     this.#bytes[this.#at++] = value;
   }
 
-  /** A whole number in [0, 2^53). No other is taken: what cannot be read must not get into a log. */
+  /** Writes an integer in [0, 2^53). It asserts the range, because an unreadable record must never reach the log. */
   varint(value: number): void {
-    assert(value >= 0 && Number.isSafeInteger(value), () => `${value} is no count`);
+    assert(value >= 0 && Number.isSafeInteger(value), () => `${value} is not a non-negative safe integer`);
     this.#reserve(8);
     const bytes = this.#bytes;
     let rest = value;
@@ -93,7 +93,7 @@ export class ByteWriter {
 
   #takeView(): Uint8Array {
     if (this.#bytes.length > POOL_BYTES) {
-      // It grew ahead of what it holds, and a record may be kept for long.
+      // Copy a large record: its buffer is oversized, and the record may be kept for a long time.
       const own = this.#bytes.slice(this.#start, this.#at);
       this.#start = this.#at;
       this.#resize(POOL_BYTES);
@@ -121,8 +121,7 @@ export class ByteWriter {
   }
 }
 
-/** Reads what `ByteWriter` wrote. Bytes that it did not write are a broken
- * invariant: records are checksummed below. */
+/** Reads what `ByteWriter` wrote. Malformed input fails an assertion, since lower layers guard against damage. */
 export class ByteReader {
   readonly #bytes: Uint8Array;
   #at: number;
@@ -201,17 +200,16 @@ export class ByteReader {
     return out;
   }
 
-  /** A field that later versions added may follow. */
+  /** Whether bytes remain, such as a field that a later version added. */
   get hasMore(): boolean {
     return this.#at < this.#bytes.length;
   }
 
-  /** For the end of a whole message: nothing may be left over. */
+  /** Throws if any bytes are left over. */
   finish(): void {
     if (this.#at !== this.#bytes.length) throw this.malformed('more than was expected');
   }
 
-  /** The error to throw for what cannot be. */
   malformed(what: string): AssertionFailed {
     return new AssertionFailed(`malformed record: ${what} at byte ${this.#at} of ${this.#bytes.length}`);
   }

@@ -13,7 +13,6 @@ import {
 } from './state-records.ts';
 import type { Alarm, AlarmType, MemberInfo } from './types.ts';
 
-/** A command that changes who the members are. */
 export type MemberChange = Extract<
   Command,
   { readonly type: 'memberAdd' | 'memberRemove' | 'memberPromote' | 'memberUpdate' }
@@ -46,13 +45,13 @@ export class ClusterTable {
     return this.#members.get(id)?.removed === true;
   }
 
-  /** Ascending. */
+  /** Returns the ids in ascending order. */
   removedIds(): bigint[] {
     const gone = [...this.#members.values()].filter((member) => member.removed);
     return gone.map(({ id }) => id).sort((a, b) => (a < b ? -1 : 1));
   }
 
-  /** Throws etcd's `KvError` where the change does not fit, with nothing changed: the same on every member. */
+  /** Applies a membership change. An invalid one throws the same `KvError` on every member and changes nothing. */
   change(command: MemberChange): void {
     switch (command.type) {
       case 'memberAdd':
@@ -118,7 +117,7 @@ export class ClusterTable {
     this.#store(gone);
   }
 
-  /** Of an unknown or removed member it does nothing: the removal may have overtaken it. */
+  /** Ignores an unknown or removed member, since its removal may have been committed first. */
   setAttributes(id: bigint, name: string, clientUrls: readonly string[]): void {
     const member = this.#members.get(id);
     if (member && !member.removed) this.#store({ ...member, name, clientUrls });

@@ -21,7 +21,7 @@ export type Command =
   | { readonly type: 'deleteRange'; readonly deleteRange: DeleteRangeRequest }
   | { readonly type: 'txn'; readonly txn: TxnRequest }
   | { readonly type: 'compact'; readonly revision: number; readonly physical: boolean }
-  /** `id` is chosen by whoever proposes, never 0. */
+  /** The proposer chooses `id`, which is never 0. */
   | { readonly type: 'leaseGrant'; readonly id: bigint; readonly ttlSeconds: number }
   | { readonly type: 'leaseRevoke'; readonly id: bigint }
   /** Refused where a key is attached. */
@@ -43,8 +43,8 @@ export type Command =
       readonly clientUrls: readonly string[];
     }
   /**
-   * Changes of who the members are; all but the last are the context of a membership change in the log. `learnersMax`
-   * is the proposer's, so that every member judges alike.
+   * Membership changes. All but `memberUpdate` travel as the context of a raft configuration change. `learnersMax` is
+   * the proposer's limit, so that every member reaches the same decision.
    */
   | {
       readonly type: 'memberAdd';
@@ -57,11 +57,11 @@ export type Command =
   | { readonly type: 'memberPromote'; readonly id: bigint }
   | { readonly type: 'memberUpdate'; readonly id: bigint; readonly peerUrls: readonly string[] }
   | AuthCommand
-  /** Names the store in place of the name `instead`, or of none: whoever leads proposes a random number. */
+  /** Sets the store's epoch if the current one is `instead` (absent: none). The leader proposes a random number. */
   | { readonly type: 'storeEpoch'; readonly epoch: bigint; readonly instead?: bigint }
   | { readonly type: 'noop' };
 
-/** Who asked and for which of its requests, so that the asking member can answer its caller. */
+/** Identifies the proposing member and its request, so that it can respond when the command is applied. */
 export type RequestId = { readonly member: bigint; readonly sequence: number };
 
 const FORMAT = 1;
@@ -90,13 +90,13 @@ const ALARMS: readonly AlarmType[] = ['none', 'nospace', 'corrupt'];
 
 const writer = new ByteWriter({ pooling: true });
 
-/** A command of the servers' own. */
+/** The command comes from a member itself. */
 const INTERNAL = 0x40;
-/** A command of a user: name and authentication revision follow the request id. */
+/** The command comes from a user, whose name and auth revision follow the request id. */
 const OF_USER = 0x80;
 const KIND_BITS = 0x3f;
 
-/** Throws `AssertionFailed` for a command that has no bytes: it would end every member that applies it. */
+/** Throws `AssertionFailed` if the command cannot be encoded: in the log it would crash every member. */
 export function encodeCommand(
   requestId: RequestId,
   command: Command,

@@ -5,17 +5,16 @@ import { type Revision, revisionKey, revisionMain, revisionSub } from './revisio
 import type { CompactionState } from './state-records.ts';
 
 /**
- * Removes what a compaction made unreachable, a slice at a time, so that nothing waits for it.
- *
- * Compacting from F to C looks only at the records with main revision in [F, C]: the record before each of them in
- * its key's chain is superseded by C and goes, unless C is its own revision too; a deletion below C goes itself, and the key's entry with it when it is
- * the newest of its key. A deletion exactly at C stays, so that a watch from C sees it, until the next compaction.
- * The cost is that of the changes since the last one, whatever the size of the data.
+ * Removes what a compaction made unreachable, a slice at a time, so that requests are not blocked.
+ *  Compacting from F to C looks only at the records with main revision in [F, C]. Each one's predecessor in the key's
+ * chain is removed, unless it too belongs to C. A deletion below C is removed itself, along with the key's entry if
+ * nothing newer exists. A deletion exactly at C stays, so that a watch from C sees it, until the next compaction. The
+ * cost depends on the changes since F, not on the size of the data.
  */
 export class Compactor {
   readonly #store: MvccStore;
   readonly #batch: number;
-  /** Complete up to here; records of this very revision are looked at again for deletions that stayed. */
+  /** Removal is complete up to this revision, except for its own deletions, which the next compaction revisits. */
   finishedRevision: number;
   state: CompactionState | undefined;
 
@@ -34,7 +33,7 @@ export class Compactor {
     return this.state !== undefined;
   }
 
-  /** Begins, or extends the one under way: what that has done up to its cursor is right for a later target too. */
+  /** Starts a compaction or extends the running one, whose work so far is valid for a later target too. */
   schedule(target: number): void {
     const before = this.state;
     const start = { main: Math.max(0, this.finishedRevision), sub: 0 };
@@ -47,8 +46,8 @@ export class Compactor {
   }
 
   /**
-   * One slice: at most `batch` records are looked at. True when nothing is left to do for now. What a change replaced
-   * stays while somebody reads at a revision before that change.
+   * Processes at most `batch` records. Returns true when nothing more can be done for now. A superseded record is kept
+   * while a read at an earlier revision is running.
    */
   step(): boolean {
     const { state } = this;
@@ -73,7 +72,7 @@ export class Compactor {
     return false;
   }
 
-  /** Up to revision `end`. */
+  /** Returns the next batch of records, up to revision `end`. */
   #nextRecords({ cursor }: CompactionState, end: number): (readonly [Uint8Array, Uint8Array])[] {
     if (cursor.main > end) return [];
     const bounds = { from: revisionKey(cursor.main, cursor.sub), to: revisionKey(end + 1, 0) };
@@ -88,7 +87,7 @@ export class Compactor {
   #remove(main: number, sub: number, record: Uint8Array, target: number): void {
     const { engine } = this.#store;
     const { prev, kv } = decodeChange(main, record);
-    // What revision C itself superseded stays with it: a watch from C sees the revision whole.
+    // A record of the target revision stays even if superseded, so that a watch from there sees the whole revision.
     if (prev !== undefined && prev.main < target) {
       engine.delete('revisions', revisionKey(prev.main, prev.sub));
       this.#store.counters.compactedRecords++;

@@ -1,9 +1,9 @@
 /**
- * Engine: ordered tables with one atomic batch at a time, the port under the replicated state.
+ * The storage port under the replicated state: ordered tables with one atomic batch of writes at a time.
  *
- * Writes are visible to reads at once. `commit` seals everything written since the last one into one atomic unit that
- * becomes durable later, in order: after a crash a prefix of the sealed units is there, whole, and never a part of
- * one. What must be found together (data and its applied index) is written before one `commit`.
+ * Writes are visible to reads at once. `commit` seals all writes since the previous `commit` into a *unit*. Units
+ * become durable later, atomically and in order, so a crash leaves a prefix of them. Whatever must stay consistent,
+ * such as data and its applied index, has to be written in the same unit.
  */
 export const TABLES = [
   'revisions',
@@ -31,18 +31,18 @@ export type Entry = readonly [key: Uint8Array, value: Uint8Array];
 export interface EngineReader {
   get(table: Table, key: Uint8Array): Uint8Array | undefined;
   /**
-   * In key order. The caller must finish or abandon the iteration within the same turn, and must not write to the
-   * table meanwhile. The bytes are the caller's to keep and must not be changed.
+   * Iterates in key order. The caller must finish or abandon the iteration within the same event-loop turn, and must
+   * not write to the table meanwhile. It may keep the bytes but must not change them.
    */
   iterate(table: Table, bounds?: Bounds): Iterable<Entry>;
 }
 
 /**
- * The state as of one sealed unit, whatever is written since. Its iterations may go on over many turns. It throws once
- * the engine is closed. Storage that it needs is not given back before it is closed.
+ * A fixed view of the state as of one sealed unit. Its iterations may span many event-loop turns. It throws once the
+ * engine is closed. The storage that it needs is not reused until the view is closed.
  */
 export interface EngineView extends EngineReader {
-  /** Of the newest unit in it. */
+  /** The tag of the newest unit in the view. */
   readonly tag: number;
   /** To be called once it is no longer needed. Idempotent. */
   close(): void;
@@ -54,8 +54,8 @@ export interface Engine extends EngineReader {
   /** Seals the open unit. `tag` (the applied index) is reported by `flushedTag` once the unit is durable. */
   commit(tag: number): void;
   /**
-   * Takes the open unit out of sight until `takeUp`: reads see sealed units alone, and nothing may be written. What takes
-   * many turns of the event loop to write shows nothing half done in between.
+   * Hides the open unit until `takeUp`: reads see only sealed units, and writes are forbidden. This lets a command run
+   * over many turns of the event loop without exposing a half-done state.
    */
   setAside(): void;
   takeUp(): void;

@@ -82,7 +82,7 @@ function etcdRole(role: AuthRole): Uint8Array {
   return writer.take();
 }
 
-/** What the entries of bucket `auth` make of table `auth`. */
+/** Converts etcd's bucket `auth` to the global record of table `auth`. */
 export function authStateRecord(entries: Iterable<Entry>): Entry | undefined {
   let enabled = false;
   let revision = 0;

@@ -18,10 +18,10 @@ import {
   readStoreMeta,
 } from './state-records.ts';
 
-/** Keys ascend. Those of no entries are there too: etcd expects all of its buckets. */
+/** Keys are in ascending order. Empty buckets are included, because etcd expects all of them. */
 export type BackendBucket = { readonly name: string; readonly entries: Iterable<Entry> };
 
-/** What the file says that the tables do not. */
+/** The metadata that the file needs beyond the contents of the tables. */
 export type BackendStamp = {
   readonly index: number;
   readonly term: number;
@@ -34,7 +34,7 @@ export type BackendStamp = {
 
 const NOTHING = new Uint8Array(0);
 
-/** All buckets in the order of their names. Entries may be read over many turns when `reader` is a view. */
+/** Returns all buckets sorted by name. If `reader` is a view, reading them may span event-loop turns. */
 export function etcdBuckets(reader: EngineReader, stamp: BackendStamp): readonly BackendBucket[] {
   const auth = authBuckets(reader);
   return [
@@ -59,7 +59,7 @@ function* revisions(reader: EngineReader): Generator<Entry> {
     newest = main;
     yield [etcdRevisionKey({ main, sub: revisionSub(key) }, deleted), etcdKeyValue(kv, deleted)];
   }
-  // etcd takes the current revision from the newest record. Where a restore has moved it on, an empty record says so.
+  // etcd takes the current revision from the newest record, so a revision bumped by a restore needs an empty one.
   const { currentRevision, finishedRevision } = readStoreMeta(reader);
   if (currentRevision > Math.max(FIRST_REVISION, newest, finishedRevision)) {
     yield [etcdRevisionKey({ main: currentRevision, sub: 0 }), NOTHING];
@@ -88,7 +88,7 @@ function* members(reader: EngineReader, removed: boolean): Generator<Entry> {
   }
 }
 
-/** The same digits for every id, so that they sort as the ids do. */
+/** Pads to a fixed width, so that the names sort like the ids. */
 function idName(id: bigint): string {
   return id.toString(16).padStart(16, '0');
 }
@@ -101,7 +101,7 @@ function memberJson({ id, peerUrls, name, clientUrls, isLearner }: MemberRecord)
   return `{${parts.join(',')}}`;
 }
 
-/** Go's encoder escapes what HTML could take for its own. */
+/** Escapes HTML's special characters, as Go's JSON encoder does. */
 function goJson(value: unknown): string {
   return JSON.stringify(value).replace(
     /[<>&\u2028\u2029]/g,
@@ -128,7 +128,7 @@ function meta(reader: EngineReader, stamp: BackendStamp): Entry[] {
   return entries;
 }
 
-/** With 64-bit numbers as they are. */
+/** Like `JSON.stringify`, but writes bigints as exact numbers. */
 function bigJson(value: object): string {
   return JSON.stringify(value, (_, v: unknown) => (typeof v === 'bigint' ? `${v}n` : v)).replace(
     /"(\d+)n"/g,

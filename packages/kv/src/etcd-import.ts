@@ -1,4 +1,4 @@
-/** The way back from etcd's backend file: its buckets, in their order, into the tables of an engine. */
+/** Imports the buckets of etcd's backend file into the tables of an engine. */
 import { concatBytes, crc32c, utf8Text } from '@muster/base';
 import type { Engine, Entry } from './engine.ts';
 import { authStateRecord, roleRecord, userRecord } from './etcd-auth.ts';
@@ -22,15 +22,15 @@ import {
 import type { KeyValue, MemberInfo } from './types.ts';
 
 const NOTHING = new Uint8Array(0);
-/** Above this a file is damaged, and writes that follow would soon not be numbers any more. */
+/** A larger revision means a damaged file. Further writes would also come close to unsafe integers. */
 const REVISION_MAX = 2 ** 52;
-/** What a store is known by: the rest of a file says how the member stood that wrote it. */
+/** The buckets that identify a store's content. The others describe the member that wrote the file. */
 const CONTENT: readonly string[] = ['key', 'lease', 'auth', 'authUsers', 'authRoles'];
 /** Attachments collected before they are removed. */
 const ORPHANS_AT_ONCE = 1000;
 
 export type ImportOptions = {
-  /** Takes the place of the members that the file knows. */
+  /** Replaces the members listed in the file. */
   readonly members: readonly MemberInfo[];
   /** Added to the current revision, so that no revision means two things to those who watched the old cluster. */
   readonly bumpRevision?: number;
@@ -39,9 +39,8 @@ export type ImportOptions = {
 };
 
 /**
- * Fills an empty engine. Buckets may come in any order, their entries in that of their keys. The caller seals units as
- * it likes between entries; `finish` writes what remains. Throws `BackendDamaged` on content that etcd cannot have
- * written.
+ * Fills an empty engine. Buckets may come in any order, but each bucket's entries must be in key order. The caller may
+ * commit between entries and must call `finish`. Throws `BackendDamaged` on content that etcd cannot have written.
  */
 export class BackendImport {
   readonly #engine: Engine;
@@ -50,7 +49,7 @@ export class BackendImport {
   #finished = NEVER_COMPACTED;
   #scheduled = NEVER_COMPACTED;
   #checksum = 0;
-  /** Keys and revisions taken in. */
+  /** The number of entries added so far. */
   records = 0;
 
   constructor(engine: Engine) {
@@ -76,13 +75,13 @@ export class BackendImport {
         return this.#engine.put('auth', ...roleRecord(value));
       case 'meta':
         return this.#meta(utf8Text(key), value);
-      // The members are new ones, and the cluster's version is that of its members.
+      // Members and the cluster version are not imported: the new cluster has its own.
       default:
         return;
     }
   }
 
-  /** The revision that the store stands at. */
+  /** Writes the remaining records and returns the store's current revision. */
   finish(options: ImportOptions): number {
     const state = authStateRecord(this.#auth);
     if (state) this.#engine.put('auth', ...state);
@@ -100,7 +99,7 @@ export class BackendImport {
       );
     }
     if (currentRevision > REVISION_MAX) {
-      throw new BackendDamaged(`revision ${currentRevision} is larger than any that there can be`);
+      throw new BackendDamaged(`revision ${currentRevision} is too large`);
     }
     const isDone = target === this.#finished;
     const cursor = { main: Math.max(0, this.#finished), sub: 0 };
@@ -114,7 +113,7 @@ export class BackendImport {
         compaction: isDone ? undefined : { target, cursor },
       }),
     );
-    // Without an epoch yet, and no part of the store whose backup it is: a member of that one must not join it.
+    // The restored store has no epoch yet. It gets a distinct former one, so that the original's members cannot join.
     const ids = options.members.map(({ id }) => id).sort((a, b) => (a < b ? -1 : 1));
     // Members that were restored from one file with the same flags agree on it without having met.
     const flags = concatBytes(...ids.map(idKey), revisionKey(currentRevision, 0));
@@ -129,13 +128,13 @@ export class BackendImport {
       throw new BackendDamaged(`revision ${at.main}/${at.sub} comes after ${last.main}/${last.sub}`);
     }
     this.#last = { main: at.main, sub: at.sub };
-    // Without content it only says how far the revisions have come: see `etcdBuckets`.
+    // An empty record only advances the revision: see `etcdBuckets`.
     if (value.length > 0) this.#change(at, parseKeyValue(value));
   }
 
   #change(at: Revision & { readonly deleted: boolean }, kv: KeyValue): void {
     if (!at.deleted && kv.modRevision !== at.main) {
-      throw new BackendDamaged(`the record of revision ${at.main} says that it is of ${kv.modRevision}`);
+      throw new BackendDamaged(`the record of revision ${at.main} has mod revision ${kv.modRevision}`);
     }
     const engine = this.#engine;
     const record = engine.get('keys', kv.key);
@@ -159,8 +158,8 @@ export class BackendImport {
   }
 
   /**
-   * A file may hold keys of leases that it does not. They stay, as in etcd, and nothing ends them: a later lease of the
-   * same id must not.
+   * Detaches keys from leases that are not in the file. The keys stay, as in etcd, and a later lease with the same id
+   * must not delete them.
    */
   #detachOrphans(): void {
     let from: Uint8Array | undefined = NOTHING;

@@ -6,7 +6,7 @@ const FIXED64 = 1;
 const BYTES = 2;
 const FIXED32 = 5;
 
-/** Bytes that are no record of etcd's; the message says what is wrong. */
+/** The bytes are not a valid etcd record. The message says what is wrong. */
 export class BackendDamaged extends Error {
   override readonly name = 'BackendDamaged';
 }
@@ -106,7 +106,7 @@ export class ProtoReader {
       value += (byte & 0x7f) * scale;
       if (value > Number.MAX_SAFE_INTEGER) throw this.#damaged('a number above 2^53');
       if (byte < 0x80) return value;
-      if (scale > 2 ** 56) throw this.#damaged('a number without end');
+      if (scale > 2 ** 56) throw this.#damaged('an unterminated varint');
     }
   }
 
@@ -117,7 +117,7 @@ export class ProtoReader {
       value |= BigInt(byte & 0x7f) << shift;
       if (byte < 0x80) return BigInt.asUintN(64, value);
     }
-    throw this.#damaged('a number without end');
+    throw this.#damaged('an unterminated varint');
   }
 
   #byte(): number {

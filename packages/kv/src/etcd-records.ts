@@ -21,14 +21,14 @@ const ALARM_TYPES: readonly AlarmType[] = ['none', 'nospace', 'corrupt'];
 
 const writer = new ByteWriter({ pooling: true });
 
-/** 8 bytes main, `_`, 8 bytes sub; `t` behind them marks a deletion. */
+/** Encodes 8 bytes of main revision, `_` and 8 bytes of sub-revision. A trailing `t` marks a deletion. */
 export function etcdRevisionKey(at: Revision, deleted = false): Uint8Array {
   const key = new Uint8Array(deleted ? REVISION_BYTES + 1 : REVISION_BYTES);
   writeRevisionKey(key, at.main, at.sub, deleted);
   return key;
 }
 
-/** The same into a buffer with room for it; returns its length. */
+/** Like `etcdRevisionKey`, but writes into a given buffer and returns the length. */
 export function writeRevisionKey(into: Uint8Array, main: number, sub: number, deleted: boolean): number {
   writeU32(into, 0, Math.floor(main / 2 ** 32));
   writeU32(into, 4, main);
@@ -50,18 +50,18 @@ function writeU32(into: Uint8Array, at: number, value: number): void {
 export function parseRevisionKey(key: Uint8Array): Revision & { readonly deleted: boolean } {
   const deleted = key.length === REVISION_BYTES + 1 && key[REVISION_BYTES] === TOMBSTONE_MARK;
   if ((key.length !== REVISION_BYTES && !deleted) || key[8] !== SEPARATOR) {
-    throw new BackendDamaged(`"${hex(key)}" is no revision of etcd's`);
+    throw new BackendDamaged(`"${hex(key)}" is not an etcd revision key`);
   }
   const view = new DataView(key.buffer, key.byteOffset, key.byteLength);
   const main = view.getUint32(0) * 2 ** 32 + view.getUint32(4);
   const sub = view.getUint32(9) * 2 ** 32 + view.getUint32(13);
   if (main > Number.MAX_SAFE_INTEGER || sub >= 2 ** 32) {
-    throw new BackendDamaged(`revision "${hex(key)}" is larger than any that there can be`);
+    throw new BackendDamaged(`revision "${hex(key)}" is too large`);
   }
   return { main, sub, deleted };
 }
 
-/** mvccpb.KeyValue. Of a deletion the key alone. */
+/** Encodes an mvccpb.KeyValue. A deletion has only the key. */
 export function etcdKeyValue(kv: KeyValue, deleted: boolean): Uint8Array {
   writeBytesField(writer, 1, kv.key);
   if (!deleted) {

@@ -1,4 +1,4 @@
-/** Revisions at which somebody still reads: what can be seen at them must not be removed yet. */
+/** The revisions that running reads use. Compaction must keep everything that is visible at them. */
 export class HeldRevisions {
   readonly #counts = new Map<number, number>();
 

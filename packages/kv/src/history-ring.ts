@@ -5,8 +5,8 @@ import { eventBytes } from './watch-filter.ts';
 type Slot = { readonly events: readonly Event[]; readonly bytes: number };
 
 /**
- * The newest revisions with their events, bounded by count and by bytes: where a watcher that fell a little behind
- * is refilled from without touching the store. Holds a gapless run of revisions; a gap empties it.
+ * Keeps the events of the newest revisions, bounded by count and by bytes, so that a watcher that is slightly behind
+ * can catch up without reading the store. The revisions are consecutive; a gap empties the ring.
  */
 export class HistoryRing {
   readonly #slots: (Slot | undefined)[];
@@ -25,7 +25,7 @@ export class HistoryRing {
     this.#maxBytes = maxBytes;
   }
 
-  /** The oldest revision held; with `length` 0, the revision after the last one that was. */
+  /** The oldest revision held, or the next one expected if the ring is empty. */
   get firstRevision(): number {
     return this.#first;
   }

@@ -14,11 +14,11 @@ export type EventsOptions = {
   readonly rangeEnd?: Uint8Array;
   /** Read previous values; true when absent. */
   readonly prevKv?: boolean;
-  /** Revisions to look at, whether they hold anything of the range or not; at least one is. */
+  /** The most revisions to scan, including those without events in the range. At least one is scanned. */
   readonly maxRevisions: number;
   /**
-   * Bytes of keys and values to return, and of the objects around them: of short events thousands would fit. One revision
-   * is returned whole even when it alone is more.
+   * The most bytes to return, counting keys, values and a fixed overhead per event. A single revision is returned whole
+   * even if it is larger.
    */
   readonly maxBytes: number;
 };
@@ -27,8 +27,8 @@ const ALL_FROM = new Uint8Array(0);
 const ALL_END = new Uint8Array(1);
 
 /**
- * The changes in [from, to], whole revisions in order, as events. Throws `COMPACTED` when `from` is below the compact
- * revision (at it is legal). A previous value is of the state at modRevision - 1, and absent when that is compacted.
+ * Returns the changes in [from, to] as events, in whole revisions. Throws `COMPACTED` if `from` is strictly below the
+ * compact revision. A previous value is the state at modRevision - 1, and is absent if that is compacted.
  */
 export function eventsBetween(
   store: MvccStore,
@@ -62,7 +62,7 @@ export function eventsBetween(
   return { events, nextRevision: Math.max(from, last + 1) };
 }
 
-/** Drops `revision`, the one that was too much, unless it is all there is. */
+/** Drops `revision`, which exceeded the limit, unless it is the only one with events. */
 function cut(events: Event[], whole: number, revision: number): HistorySlice {
   if (whole === 0) mark('kv: one-revision-is-more-than-a-batch');
   if (whole === 0) return { events, nextRevision: revision + 1 };

@@ -1,4 +1,4 @@
-/** A set of half-open intervals of strings, kept disjoint and sorted: which keys does any of them cover? */
+/** A set of strings, stored as sorted, disjoint, half-open intervals. */
 export class IntervalSet {
   readonly #starts: string[] = [];
   readonly #ends: string[] = [];
@@ -26,7 +26,6 @@ export class IntervalSet {
     for (const [start, end] of other.intervals) this.add(start, end);
   }
 
-  /** One key less. */
   remove(key: string): void {
     if (!this.has(key)) return;
     const at = firstAtLeast(this.#ends, `${key}\0`);
@@ -37,7 +36,7 @@ export class IntervalSet {
     this.add(`${key}\0`, end);
   }
 
-  /** What of an interval is not covered, in order. */
+  /** Returns the parts of an interval that are not covered, in order. */
   gaps(start: string, end: string): readonly (readonly [start: string, end: string])[] {
     const gaps: [string, string][] = [];
     let from = start;

@@ -1,4 +1,4 @@
-/** How many keys there are, without a look at each: every count would be as long as the range is large. */
+/** Counts the keys of large ranges without visiting every key each time. */
 import { compareBytes, equalBytes, mark, type Steps } from '@muster/base';
 import type { EngineReader, Entry } from './engine.ts';
 import { type KeyRange, keyAfter, rangeContains } from './key-range.ts';
@@ -8,9 +8,9 @@ import { revisionKey, revisionMain } from './revision.ts';
 
 type Interval = Extract<KeyRange, { kind: 'interval' }>;
 
-/** Hundreds of bytes each, for twenty million keys. */
+/** Enough for twenty million keys. A stretch takes a few hundred bytes. */
 const STRETCHES_MAX = 100_000;
-/** Changes since the revision that is counted at, which are looked at one by one. */
+/** The most changes that are undone one by one to get the count at an older revision. */
 const CHANGES_MAX = 1000;
 
 /** Neighbouring keys: `to` is exclusive, `undefined` is to the end. */
@@ -18,30 +18,29 @@ type Stretch = {
   readonly from: Uint8Array;
   readonly to: Uint8Array | undefined;
   live: number;
-  /** At least as many as there are, deletions included. */
+  /** An upper bound on the records in the stretch, including deletions. */
   records: number;
 };
 
 /**
- * Live keys by stretches of the key space, as the engine has them now. Stretches are made where somebody counts, and
- * kept right by what is written. In memory alone.
+ * An in-memory cache of the current number of live keys per stretch of the key space. Stretches are created when a
+ * range is counted, and writes keep them up to date.
  */
 export class KeyCounts {
-  /** Ascending and apart. */
+  /** Sorted and disjoint. */
   #stretches: Stretch[] = [];
   readonly #stretchRecords: number;
 
-  /** Records of table `keys` in a stretch when it is made; with twice as many it is given up. */
+  /** A new stretch has up to `stretchRecords` records. It is dropped when it has grown to twice that. */
   constructor(stretchRecords: number) {
     this.#stretchRecords = stretchRecords;
   }
 
-  /** So much changed that everything is to be counted anew. */
   clear(): void {
     this.#stretches = [];
   }
 
-  /** A key came (1) or went (-1). */
+  /** Records that a key was created (1) or deleted (-1). */
   changed(key: Uint8Array, by: 1 | -1): void {
     const at = this.#indexOf(key);
     const stretch = this.#stretches[at];
@@ -54,8 +53,8 @@ export class KeyCounts {
   }
 
   /**
-   * The number of live keys in a range; or `undefined` after some more of it was counted: then it has to be asked again.
-   * Takes a millisecond or two.
+   * Returns the number of live keys in a range, or `undefined` if it has only cached one more stretch and must be
+   * called again. A call takes a millisecond or two.
    */
   count(engine: EngineReader, { from, to }: Interval): number | undefined {
     let sum = 0;
@@ -70,7 +69,7 @@ export class KeyCounts {
           this.#keep(next, found);
           return undefined;
         }
-        // What ends where somebody's range does is his alone.
+        // A stretch that ends at this request's own bound is of no use to others, so it is not cached.
         if (end === undefined || end === stretch?.from) this.#keep(next++, found);
         sum += found.live;
         at = end;
@@ -106,7 +105,7 @@ export class KeyCounts {
     else this.#stretches.splice(at, 0, stretch);
   }
 
-  /** Of the last stretch that begins at or before `key`; -1 when none does. */
+  /** Returns the index of the last stretch that begins at or before `key`, or -1. */
   #indexOf(key: Uint8Array): number {
     let low = 0;
     let high = this.#stretches.length;
@@ -120,13 +119,13 @@ export class KeyCounts {
 }
 
 /**
- * The live keys of a range at `revision`, which is held. `undefined` when so much changed since that counting them one
- * by one is the better way.
+ * Counts the live keys of a range at `revision`, which the caller holds. Returns `undefined` if so much has changed
+ * since then that a plain scan is better.
  */
 export function* countKeys(store: MvccStore, range: Interval, revision: number): Steps<number | undefined> {
   while (store.currentRevision - revision <= CHANGES_MAX) {
     const now = store.keyCounts.count(store.engine, range);
-    // In the same turn: nothing is written between the two.
+    // There is no yield between the two counts, so no write can come between them.
     if (now !== undefined) {
       const since = changeSince(store.engine, range, revision);
       return since === undefined ? undefined : now - since;

@@ -1,7 +1,7 @@
 /**
- * Reads within a write: ranges of a transaction, and what a deletion of many keys has deleted. They change nothing, so the
- * log need not wait for them: whoever answers the caller reads afterwards, at the place in history where each stood, and
- * other members not at all.
+ * Late reads are the reads inside a write: a transaction's ranges, and the previous values of a large deletion. They
+ * change nothing, so applying the log need not wait for them. Only the responding member runs them, afterwards, each at
+ * its own position in the history.
  */
 import type { Steps } from '@muster/base';
 import type { MvccStore, RevisionWriter } from './mvcc-store.ts';
@@ -10,15 +10,15 @@ import type { RangeRequest, RangeResult, ResponseOp } from './types.ts';
 
 export type LateRead = {
   readonly request: RangeRequest;
-  /** The write's revision, of which the read sees so many changes. */
+  /** The read sees the first `changes` changes of the write's revision `main`. */
   readonly main: number;
   readonly changes: number;
-  /** What the answer calls the newest revision. */
+  /** The revision that the response reports. */
   readonly visible: number;
   readonly take: (result: RangeResult) => void;
 };
 
-/** Notes a read, and returns the response that gets its result. */
+/** Defers a read. Returns a response that `readLate` fills in later. */
 export function leaveRead(writer: RevisionWriter, request: RangeRequest, lateReads: LateRead[]): ResponseOp {
   const visible = writer.visibleRevision;
   const range: RangeResult = { revision: visible, kvs: [], more: false, count: 0 };
@@ -31,8 +31,8 @@ export function leaveRead(writer: RevisionWriter, request: RangeRequest, lateRea
 }
 
 /**
- * Reads what was left. Nothing that it needs is compacted from the first step on, which has to be taken before anything
- * else is applied or compacted, until it ends: who gives up has to call `return`.
+ * Runs deferred reads. The first step protects them from compaction and must be taken before anything else is applied
+ * or compacted. A caller that stops early must call `return` to end that protection.
  */
 export function* readLate(store: MvccStore, reads: readonly LateRead[]): Steps<void> {
   const revisions = reads.map(({ request, main }) => Math.min(main - 1, askedOf(request) ?? main));

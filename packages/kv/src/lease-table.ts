@@ -14,16 +14,16 @@ const NOTHING = new Uint8Array(0);
 
 export type Lease = {
   readonly id: bigint;
-  /** As granted. */
+  /** The TTL that was granted. */
   readonly ttlSeconds: number;
-  /** What was left at the last checkpoint; 0 when there is none: then all of it is. */
+  /** The TTL left at the last checkpoint. 0 means no checkpoint, so the full TTL applies. */
   readonly remainingTtlSeconds: number;
 };
 
 export type LeaseCheckpoint = { readonly id: bigint; readonly remainingTtlSeconds: number };
 
 /**
- * The granted leases and the keys attached to each. It knows no clock: who leads decides when a lease is over. The
+ * The granted leases and the keys attached to each. It has no clock: the leader decides when a lease expires. The
  * leases are in memory and in table `leases`; attachments are in table `leaseKeys` only, and read when asked for.
  */
 export class LeaseTable {
@@ -50,12 +50,12 @@ export class LeaseTable {
     return this.#leases.has(id);
   }
 
-  /** In order of granting since the store was opened, and of id before that. */
+  /** Lists the leases loaded at startup by id, then the others in the order they were granted. */
   list(): Lease[] {
     return [...this.#leases.values()];
   }
 
-  /** The same one by one. Leases may come and go meanwhile. */
+  /** Like `list`, but lazy: leases may be granted and revoked during the iteration. */
   all(): Iterable<Lease> {
     return this.#leases.values();
   }
@@ -66,8 +66,8 @@ export class LeaseTable {
   }
 
   /**
-   * The same in steps between which the state may change. A key that is attached from the first to the last step is
-   * among them; one that comes or goes meanwhile may be.
+   * Like `keysOf`, but in steps between which the state may change. A key that stays attached throughout is included;
+   * one that is attached or detached meanwhile may or may not be.
    */
   *keysInSteps(id: bigint): Steps<Uint8Array[]> {
     const keys: Uint8Array[] = [];
@@ -79,7 +79,7 @@ export class LeaseTable {
     }
   }
 
-  /** So many of the keys attached to a lease, ascending: the first ones, or those behind the key `last`. */
+  /** Returns up to `countMax` of a lease's keys in ascending order, starting after `last` if given. */
   nextKeysOf(id: bigint, countMax: number, last?: Uint8Array): Uint8Array[] {
     const from = last === undefined ? idKey(id) : keyAfter(attachmentKey(id, last));
     const next = BigInt.asUintN(64, id) + 1n;
@@ -97,11 +97,11 @@ export class LeaseTable {
     for (const [key] of this.#engine.iterate('leaseKeys')) yield key.subarray(ID_BYTES);
   }
 
-  /** Throws what etcd answers when a lease cannot be granted. Id 0 is nobody's: the caller has chosen one. */
+  /** Throws etcd's error if the lease cannot be granted. The proposer must already have replaced id 0. */
   checkGrant(id: bigint, ttlSeconds: number): void {
     if (id === 0n) throw new KvError('LEASE_NOT_FOUND', { detail: 'lease id 0 cannot be granted' });
     if (ttlSeconds > MAX_LEASE_TTL_SECONDS) {
-      const detail = `a TTL of ${ttlSeconds} s is above the largest, ${MAX_LEASE_TTL_SECONDS} s`;
+      const detail = `a TTL of ${ttlSeconds} s exceeds the maximum of ${MAX_LEASE_TTL_SECONDS} s`;
       throw new KvError('LEASE_TTL_TOO_LARGE', { detail });
     }
     if (this.#leases.has(id)) throw new KvError('LEASE_EXISTS', { detail: `lease ${id} is already granted` });
@@ -111,7 +111,7 @@ export class LeaseTable {
     if (!this.#leases.has(id)) throw new KvError('LEASE_NOT_FOUND', { detail: `there is no lease ${id}` });
   }
 
-  /** The leases that hold keys, in steps between which the state may change. Much faster than to ask of each. */
+  /** Finds the leases that have keys, much faster than checking each. The state may change between steps. */
   *usedInSteps(): Steps<Set<bigint>> {
     const used = new Set<bigint>();
     for (let next = 0n; next <= 0xffff_ffff_ffff_ffffn; yield) {
@@ -119,7 +119,7 @@ export class LeaseTable {
       for (const [key] of this.#engine.iterate('leaseKeys', { from: idKey(next) })) {
         const id = idOfKey(key);
         used.add(BigInt.asIntN(64, id));
-        // Behind all keys of the last one: the others say nothing new.
+        // The next step skips this lease's remaining keys.
         next = BigInt.asUintN(64, id) + 1n;
         if (++count >= STEP_KEYS) break;
       }
@@ -128,7 +128,7 @@ export class LeaseTable {
     return used;
   }
 
-  /** True of a lease that holds no key. */
+  /** Whether the lease exists and has no keys. */
   isUnused(id: bigint): boolean {
     return this.#leases.has(id) && this.nextKeysOf(id, 1).length === 0;
   }
@@ -179,7 +179,7 @@ export function leaseOfAttachment(key: Uint8Array): Uint8Array {
   return key.subarray(0, ID_BYTES);
 }
 
-/** Of an attachment in table `leaseKeys`. */
+/** Builds the key of an attachment in table `leaseKeys`. */
 export function attachmentKey(id: bigint, key: Uint8Array): Uint8Array {
   const out = new Uint8Array(ID_BYTES + key.length);
   new DataView(out.buffer).setBigUint64(0, BigInt.asUintN(64, id));

@@ -9,20 +9,20 @@ export type MemoryEngineOptions = {
    * `crashCopy` can lose sealed units as a real disk may.
    */
   readonly durable?: 'onCommit' | 'onFlush';
-  /** How `flush` comes back later; the default is a microtask. Simulations pass their clock's `defer`. */
+  /** Schedules the callback of `flush`. The default is a microtask; simulations pass their clock's `defer`. */
   readonly defer?: (run: () => void) => void;
 };
 
 type Undo = { readonly table: Table; readonly key: Uint8Array; readonly before: Uint8Array | undefined };
 type Unit = { readonly tag: number; readonly undo: readonly Undo[]; readonly bytes: number };
 
-/** The reference Engine, all in memory: for tests, model runs and simulation. It keeps how to undo what is not durable. */
+/** The in-memory reference `Engine` for tests and simulation. It keeps an undo log of what is not durable. */
 export class MemoryEngine implements Engine {
   readonly #options: MemoryEngineOptions;
   #tables = new Map<Table, SortedTable>(TABLES.map((table) => [table, new SortedTable()]));
   #open: Undo[] = [];
   #openBytes = 0;
-  /** What the open unit comes to, while it is out of sight. */
+  /** The open unit's writes while `setAside` hides them. */
   #aside:
     | { readonly table: Table; readonly key: Uint8Array; readonly after: Uint8Array | undefined }[]
     | undefined;
@@ -102,7 +102,7 @@ export class MemoryEngine implements Engine {
     (this.#options.defer ?? queueMicrotask)(() => done());
   }
 
-  /** A copy. */
+  /** The view is a full copy. */
   view(done: (error: Error | undefined, view: EngineView | undefined) => void): void {
     this.flush(() => {
       const copy = this.crashCopy();
@@ -126,10 +126,7 @@ export class MemoryEngine implements Engine {
     return this.#sealed.at(-1)?.tag ?? this.#flushedTag;
   }
 
-  /**
-   * What a process would find after a crash now: the open unit is gone and, of the sealed units that are not durable
-   * yet, the newest `loseSealed` are (0 by default).
-   */
+  /** Returns the state after a crash: without the open unit and the newest `loseSealed` non-durable units. */
   crashCopy(loseSealed = 0): MemoryEngine {
     const copy = new MemoryEngine(this.#options);
     copy.#tables = new Map([...this.#tables].map(([name, table]) => [name, table.copy()]));
@@ -140,7 +137,7 @@ export class MemoryEngine implements Engine {
     return copy;
   }
 
-  /** Replaces the whole state, durably, as the installation of a snapshot does. `source` is not changed. */
+  /** Replaces the whole state, durably, as the installation of an image does. `source` is not changed. */
   replaceBy(source: MemoryEngine): void {
     const copy = source.crashCopy();
     this.#tables = copy.#tables;

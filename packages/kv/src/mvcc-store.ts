@@ -23,11 +23,11 @@ import type { Event, KeyValue } from './types.ts';
 
 const NO_VALUE = new Uint8Array(0);
 
-/** Beyond it the events of a revision take more memory than reading them again, should somebody want them, takes time. */
+/** While nobody watches, a revision with more changes keeps no events. They can be read from history if needed. */
 const UNWATCHED_EVENTS_MAX = 1000;
-/** Beyond it keys are counted anew when somebody asks: the last step of a long command has to be short. */
+/** A revision with more changes clears the key counts instead of updating them, to keep its last step short. */
 const COUNTED_CHANGES_MAX = 1000;
-/** Of a revision that is seen whole. */
+/** The value of `changes` for a read that sees the whole revision. */
 export const ALL_CHANGES: number = Number.POSITIVE_INFINITY;
 
 /** Reads at any kept revision of the key space, out of an engine or a view of one. */
@@ -64,7 +64,7 @@ export class MvccReader {
     return this.liveAt(head, revision);
   }
 
-  /** The same of a key whose newest record is `head`. */
+  /** Like `liveHeadAt`, for a key whose newest record is `head`. */
   liveAt(head: KeyHead, revision: number): KeyHead | undefined {
     if (head.main <= revision) return head.deleted ? undefined : head;
     const at = this.newestAt(head, revision);
@@ -86,7 +86,7 @@ export class MvccReader {
     return change === undefined || change.deleted ? undefined : change.kv;
   }
 
-  /** The state before revision `main` of a key whose record there has `prev` before it, if that is still kept. */
+  /** Returns a key's state before revision `main`, if still kept. `prev` precedes the key's record in `main`. */
   stateBefore(main: number, prev: Revision | undefined): KeyValue | undefined {
     let at = prev;
     // A transaction may have changed the key more than once.
@@ -98,7 +98,7 @@ export class MvccReader {
     return change === undefined || change.deleted ? undefined : change.kv;
   }
 
-  /** Refuses a revision that cannot be read, or could not when the store was `at` other revisions. */
+  /** Throws if `revision` is compacted or in the future, judged by the revisions in `at` (by default the current). */
   checkReadable(revision: number, at: Pick<MvccReader, 'currentRevision' | 'compactRevision'> = this): void {
     const { currentRevision, compactRevision } = at;
     const extra = { compactRevision, revision: currentRevision };
@@ -125,7 +125,7 @@ export class MvccReader {
     return record === undefined ? undefined : decodeChange(at.main, record);
   }
 
-  /** Of a record that must be there: it is newer than a revision that can be read. */
+  /** The record must exist, because it is newer than a readable revision. */
   #linksAt(at: Revision): ChainLinks {
     const record = this.engine.get('revisions', revisionKey(at.main, at.sub));
     assert(
@@ -144,7 +144,7 @@ export class MvccStore extends MvccReader {
   declare readonly engine: Engine;
   readonly leases: LeaseTable;
   readonly counters = new StoreCounters();
-  /** Of reads that go on over several turns. */
+  /** The revisions used by reads that span several event-loop turns. */
   readonly held = new HeldRevisions();
   /** How much one step of such a read looks at: see range.ts. */
   readonly readStepWeight: number;
@@ -168,7 +168,7 @@ function isAfter(at: Revision, revision: number, changes: number): boolean {
   return at.main > revision || (at.main === revision && at.sub >= changes);
 }
 
-/** The farthest step back that does not pass below `revision`; to its very record is the last step's business. */
+/** Returns the longest skip that stays above `revision`. The final steps follow `prev`. */
 function skipTo(skips: Pick<ChainLinks, 'skipShort' | 'skipLong'>, revision: number): Revision | undefined {
   if (skips.skipLong !== undefined && skips.skipLong.main > revision) return skips.skipLong;
   if (skips.skipShort !== undefined && skips.skipShort.main > revision) return skips.skipShort;
@@ -179,9 +179,9 @@ function skipTo(skips: Pick<ChainLinks, 'skipShort' | 'skipLong'>, revision: num
 export class RevisionWriter {
   readonly main: number;
   readonly events: Event[] = [];
-  /** So far. */
+  /** The number of changes written so far. */
   changes = 0;
-  /** Keys that came (1) or went (-1), which are counted once the revision is whole: reads may come in between. */
+  /** Keys created (1) or deleted (-1). The counts are updated only in `finish`, since reads may run before that. */
   #counted: [key: Uint8Array, by: 1 | -1][] = [];
   readonly #store: MvccStore;
 
@@ -268,7 +268,7 @@ export class RevisionWriter {
       this.events.length = 0;
       return wantBefore ? before : undefined;
     }
-    // An event's previous value is of an earlier revision, `before` may be of an earlier operation of this one.
+    // An event's previous value comes from an earlier revision, while `before` may come from this one.
     const isFirst = parent?.main !== this.main;
     const prevKv = !wantPrevValues
       ? undefined

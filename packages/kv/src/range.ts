@@ -8,17 +8,17 @@ import { Sorter } from './sorter.ts';
 import type { KeyValue, RangeRequest, RangeResult, SortTarget } from './types.ts';
 
 const NO_VALUE = new Uint8Array(0);
-/** A record that is looked at weighs 1, and so do so many bytes of a value that is read. */
+/** Work is measured in weight: visiting a record weighs 1, and so does reading this many bytes of a value. */
 const WEIGHT_BYTES = 4096;
-/** Of a key that changed since the revision that is read: its history is walked back. */
+/** The weight of a key that has changed since the read's revision, because its history must be walked. */
 const WEIGHT_OF_HISTORY = 16;
 
-/** Steps after which a count is worth another way. */
+/** After this many steps of counting key by key, the cached counts take over. */
 const COUNTED_SINGLY = 4;
 
 type Interval = Extract<KeyRange, { kind: 'interval' }>;
 
-/** A key of the answer before its value is read; `kv` is there when reading it could not be avoided. */
+/** A matching key. `kv` is set only if its value has had to be read already. */
 type Found = {
   readonly key: Uint8Array;
   readonly head: KeyHead;
@@ -40,8 +40,8 @@ export function readRange(
 }
 
 /**
- * The same in steps, between which the store may change: whoever lets it holds the revision meanwhile
- * (`MvccStore.held`). With `changes` only so many of the revision's own are seen.
+ * Like `readRange`, but in steps. If the store can change between them, the caller must hold the revision
+ * (`MvccStore.held`). With `changes`, the read sees only that many changes of `revision`.
  */
 export function* rangeSteps(
   store: MvccStore,
@@ -78,7 +78,7 @@ export function* rangeSteps(
   return { revision: visibleRevision, kvs, more, count };
 }
 
-/** Once nothing but a long count is left, it is made by whole stretches of keys. */
+/** Scans an interval, and switches to cached counts once only a long count remains. */
 function* scanInterval(store: MvccStore, range: Interval, scan: Scan): Steps<void> {
   const take: TakeHead = (key, record) => scan.take(key, record);
   let left = COUNTED_SINGLY * store.readStepWeight;
@@ -95,10 +95,10 @@ function* scanInterval(store: MvccStore, range: Interval, scan: Scan): Steps<voi
   else scan.count += count;
 }
 
-/** Takes the newest record of a key and says how much it looked at, by weight; `undefined` is enough of all. */
+/** Visits a key's newest record. Returns the weight of the work done, or `undefined` to stop the scan. */
 type TakeHead = (key: Uint8Array, record: Uint8Array) => number | undefined;
 
-/** An iteration of the engine ends with its turn: each step begins another one behind the last key. */
+/** An engine iterator must not outlive its event-loop turn, so each step starts a new one after the last key. */
 export function* eachHead(store: MvccStore, range: Interval, take: TakeHead, reverse = false): Steps<void> {
   for (let rest = range; ; yield) {
     const last = headsStep(headsIn(store, rest, reverse), take, store.readStepWeight);
@@ -107,7 +107,7 @@ export function* eachHead(store: MvccStore, range: Interval, take: TakeHead, rev
   }
 }
 
-/** The last key of the step, or `undefined` when nothing behind it is wanted. */
+/** Returns the last key of the step, or `undefined` if the scan is finished. */
 function headsStep(heads: Iterable<Entry>, take: TakeHead, stepWeight: number): Uint8Array | undefined {
   let sum = 0;
   for (const [key, record] of heads) {
@@ -136,7 +136,7 @@ function limitOf({ limit }: RangeRequest): number {
 
 class Scan {
   count = 0;
-  /** Whether keys come from the highest down, as they are wanted. */
+  /** Whether keys are scanned in descending order. */
   readonly descends: boolean;
   readonly #store: MvccStore;
   readonly #request: RangeRequest;
@@ -166,7 +166,7 @@ class Scan {
     return this.#passed > this.#limit;
   }
 
-  /** Takes a key and its record in table `keys`. Returns the weight of that, `undefined` when nothing more is wanted. */
+  /** Visits a key and its record in table `keys`; see `TakeHead`. */
   take(key: Uint8Array, record: Uint8Array): number | undefined {
     if (this.#request.uncounted && !this.#wantsMore) return undefined;
     if (this.#isSeen(record)) {
@@ -182,14 +182,14 @@ class Scan {
     return WEIGHT_OF_HISTORY + (this.#wantsMore ? this.#add({ key, head, kv }) : 0);
   }
 
-  /** Whether nothing changed the key later. */
+  /** Whether the key's newest record is visible to this read. */
   #isSeen(record: Uint8Array): boolean {
     const main = mainOfRecord(record);
     if (main !== this.revision || this.#changes === ALL_CHANGES) return main <= this.revision;
     return decodeHead(record).sub < this.#changes;
   }
 
-  /** Whether nothing but the count is left to tell, of all that the revision changed. */
+  /** Whether only counting remains and cached counts can do it, which requires a whole revision. */
   get onlyCounts(): boolean {
     return !this.#wantsMore && !this.#request.uncounted && this.#changes === ALL_CHANGES;
   }
@@ -198,7 +198,7 @@ class Scan {
     return this.#sorter === undefined ? this.#found : yield* this.#sorter.finish();
   }
 
-  /** False when nothing but the count is left to tell, as for all of a large range beyond a small limit. */
+  /** False once enough keys are collected and only the count remains. */
   get #wantsMore(): boolean {
     return this.#passed <= this.#collectMax && !this.#request.countOnly;
   }
@@ -216,9 +216,9 @@ class Scan {
 }
 
 /**
- * How many keys are read in key order before the sort. With an explicit order other than theirs, or with bounds, all are sorted first
- * and cut afterwards. A sort target without either has etcd sort the limit and the one key more that it read to know
- * whether there is one (seen on etcd 3.4.23: a limit of 3 may answer the 1st, 3rd and 4th key).
+ * Returns how many keys to collect before sorting. With an explicit order on another target, or with revision bounds,
+ * all are sorted and then cut. With a sort target but neither of those, etcd sorts only the first limit + 1 keys (seen
+ * on etcd 3.4.23: a limit of 3 may return the 1st, 3rd and 4th key).
  */
 function collectMax(request: RangeRequest): number {
   const { sortOrder, sortTarget = 'key' } = request;

@@ -1,4 +1,4 @@
-/** Transactions that can change nothing: read at one revision, in steps, beside whatever is applied meanwhile. */
+/** Read-only transactions. They read at one revision, in steps, while other commands are applied. */
 import type { Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { keyRange } from './key-range.ts';
@@ -14,11 +14,11 @@ type ChosenOp =
   | { readonly type: 'range'; readonly range: RangeRequest }
   | { readonly type: 'txn'; readonly txn: ChosenTxn };
 
-/** The answer is of the revision at the first step. Throws `COMPACTED` or `FUTURE_REVISION`, as of then too. */
+/** Reads at the revision of the first step. `COMPACTED` and `FUTURE_REVISION` are judged as of that step too. */
 export function* readTxnSteps(store: MvccStore, request: TxnRequest): Steps<TxnResult> {
   store.counters.txns++;
   const { held, currentRevision, compactRevision } = store;
-  // Which revisions are read turns out on the way: all that can be read now stay.
+  // The revisions to be read depend on the compares, so hold everything that is readable now.
   held.hold(compactRevision);
   try {
     const chosen = yield* chooseTxn(store, request, currentRevision);
@@ -54,7 +54,7 @@ function* rangesOf({ ops }: ChosenTxn): Generator<RangeRequest> {
   }
 }
 
-/** As for transactions that write (txn.ts), at revision `at`. */
+/** Evaluates a compare as txn.ts does, but at revision `at`. */
 function* holds(store: MvccStore, compare: Compare, at: number): Steps<boolean> {
   const range = keyRange(compare.key, compare.rangeEnd);
   if (range.kind === 'single') {
@@ -79,7 +79,7 @@ function* holds(store: MvccStore, compare: Compare, at: number): Steps<boolean> 
 }
 const WEIGHT_OF_ANOTHER = 4;
 
-/** Inner answers carry the revision, a nested transaction none. */
+/** Range responses carry the revision. A nested transaction's response carries none. */
 function* runTxn(store: MvccStore, { succeeded, ops }: ChosenTxn, at: number): Steps<TxnResult> {
   const responses: ResponseOp[] = [];
   for (const op of ops) {

@@ -1,7 +1,7 @@
 /**
- * What the tables hold. A `revisions` record is one change of one key with its value; it names the key's previous
- * record and carries two skip pointers, so that history is a chain that can be walked back in long steps. A `keys`
- * record is the newest change of a key without its value. Distances back are stored as differences: they are small.
+ * The record formats. A `revisions` record is one change of one key with its value; it names the key's previous record
+ * and carries two skip pointers, so that history is a chain that can be walked back in long steps. A `keys` record is
+ * the newest change of a key without its value. Distances back are stored as differences: they are small.
  */
 import { assert, crc32c } from '@muster/base';
 import { ByteReader, ByteWriter } from './byte-codec.ts';
@@ -165,7 +165,7 @@ export function mainOfRecord(record: Uint8Array): number {
   return main;
 }
 
-/** Of a record of either table. */
+/** Works on records of both `keys` and `revisions`. */
 export function isDeletion(record: Uint8Array): boolean {
   return ((record[0] as number) & DELETED) !== 0;
 }
@@ -180,11 +180,11 @@ export function hashChange(record: Uint8Array, previous: number): number {
     (flags & HAS_PREV ? 2 : 0) + (flags & HAS_SKIP_SHORT ? 2 : 0) + (flags & HAS_SKIP_LONG ? 2 : 0);
   let at = 1;
   for (; numbers > 0; at++) if ((record[at] as number) < 0x80) numbers--;
-  // How the rest is to be read counts too.
+  // Include the flags that determine how the rest is decoded.
   return crc32c(record, previous ^ (flags & (DELETED | HAS_LEASE)), at);
 }
 
-/** Only the links, which come first. `main` is the record's own. */
+/** Decodes only the links at the start of a record. `main` is the record's revision. */
 export function decodeLinks(main: number, record: Uint8Array): ChainLinks {
   const reader = new ByteReader(record);
   return readLinks(reader, main, readFlags(reader));
@@ -198,7 +198,7 @@ function readLinks(reader: ByteReader, main: number, flags: number): ChainLinks 
   };
 }
 
-/** A change as `revisions` holds it. Of a deletion `kv` has key and modRevision, all else is zero. */
+/** A decoded `revisions` record. For a deletion, `kv` has only key and modRevision; the rest is zero. */
 export type Change = {
   readonly deleted: boolean;
   readonly prev: Revision | undefined;

@@ -1,4 +1,4 @@
-/** Bytes of the requests that commands carry. What is absent takes one bit of a flags byte. */
+/** Encodes the requests inside commands. An absent field costs only one bit of a flags byte. */
 import type { ByteReader, ByteWriter } from './byte-codec.ts';
 import type {
   Compare,
@@ -106,7 +106,7 @@ const RESULTS: readonly unknown[] = ['equal', 'greater', 'less', 'notEqual'];
 const TARGETS: readonly unknown[] = ['version', 'create', 'mod', 'value', 'lease'];
 const NO_OPERAND = 5;
 
-/** Known words by their place, a number outside etcd's enum as itself. */
+/** Writes a known name as its index, and a number outside etcd's enum as it is. */
 function writeEnum(writer: ByteWriter, words: readonly unknown[], value: string | number): void {
   writer.u8(typeof value === 'number' ? 1 : 0);
   writer.signedVarint(typeof value === 'number' ? value : words.indexOf(value));

@@ -1,6 +1,6 @@
 /**
- * The checks that need nothing but the request (docs/etcd-behaviour.md#2-semantics), for whoever takes requests in.
- * They are not repeated when a command is applied, because a limit may differ between members and the outcome must not.
+ * Validates incoming requests without looking at the store (docs/etcd-behaviour.md#2-semantics). The checks are not
+ * repeated when a command is applied, because limits may differ between members and the outcome must not.
  */
 import { binaryString } from '@muster/base';
 import { KvError } from '@muster/contract';
@@ -48,7 +48,7 @@ function checkKey(key: Uint8Array): void {
 function checkShape({ compare, success, failure }: TxnRequest, maxOps: number): void {
   const ops = Math.max(compare.length, success.length, failure.length);
   if (ops > maxOps) {
-    throw new KvError('TOO_MANY_OPS', { detail: `${ops} operations where ${maxOps} are left` });
+    throw new KvError('TOO_MANY_OPS', { detail: `${ops} operations, but only ${maxOps} are allowed` });
   }
   for (const { key } of compare) checkKey(key);
   for (const op of success) checkOp(op, maxOps - ops);
@@ -74,9 +74,9 @@ function checkOp(op: RequestOp, opsLeft: number): void {
 type Touched = { readonly puts: Set<string>; readonly deletes: IntervalSet };
 
 /**
- * No path may put a key twice, nor put and delete it. etcd's order of looking is kept, for it lets one case through:
- * of two nested transactions side by side the first may put what the second deletes. So is its comparing of a range
- * end of one zero byte as it stands, where "to the end" overlaps nothing.
+ * No path may put a key twice, or both put and delete it. Two quirks of etcd are kept on purpose. A nested transaction
+ * may put a key that a later sibling deletes. And a range end of `\0` is compared literally, so a deletion "to the end"
+ * overlaps nothing.
  */
 function checkDuplicates(ops: readonly RequestOp[]): Touched {
   const puts = new Set<string>();
@@ -104,7 +104,7 @@ function addNested(puts: Set<string>, deletes: IntervalSet, txn: TxnRequest): vo
   const failure = checkDuplicates(txn.failure);
   for (const key of success.puts) addPut(puts, deletes, key);
   for (const key of failure.puts) {
-    // In both branches is fine: only one of them runs.
+    // Both branches may put the same key, since only one of them runs.
     if (success.puts.has(key)) continue;
     addPut(puts, deletes, key);
   }

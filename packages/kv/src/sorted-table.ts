@@ -18,7 +18,7 @@ export class SortedTable {
     return this.#size;
   }
 
-  /** Of all keys and values. */
+  /** The total size of all keys and values. */
   get bytes(): number {
     return this.#bytes;
   }

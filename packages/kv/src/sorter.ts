@@ -3,10 +3,7 @@ import type { Steps } from '@muster/base';
 /** Items sorted at a time: a fraction of a millisecond. */
 const RUN = 512;
 
-/**
- * Sorts what is pushed and keeps the first `limit` of it, in small steps. Equal items keep their order. Under a small
- * limit it holds little, whatever the number of items.
- */
+/** A stable sort in small steps that keeps the first `limit` items. A small limit needs little memory. */
 export class Sorter<T> {
   readonly #compare: (a: T, b: T) => number;
   readonly #limit: number;
@@ -23,7 +20,7 @@ export class Sorter<T> {
     if (this.#run.length === RUN) this.#closeRun();
   }
 
-  /** Everything in order. Nothing may be pushed afterwards. */
+  /** Returns the sorted items. Nothing may be pushed afterwards. */
   *finish(): Steps<T[]> {
     this.#closeRun();
     while (this.#runs.length > 1) {
@@ -42,7 +39,7 @@ export class Sorter<T> {
     this.#run = [];
     const last = this.#runs.at(-1);
     if (last !== undefined && last.length + run.length <= 2 * RUN && this.#limit <= RUN) {
-      // What was sorted before comes first among equals.
+      // Earlier items go first, to keep the sort stable.
       run.unshift(...last);
       this.#runs.pop();
     }

@@ -211,7 +211,7 @@ test('an unknown format of a record stops the start with a sentence that says so
   const h = withData();
   h.engine.put('meta', utf8('store'), Uint8Array.of(9, 1, 2));
   h.engine.commit(99);
-  assert.throws(() => h.crash(), /the store record is of format 9; this version reads format 1/);
+  assert.throws(() => h.crash(), /the store record has format 9; this version reads format 1/);
 });
 
 test('the first epoch stays, over a restart as well, and is part of the hash that members compare', (t) => {

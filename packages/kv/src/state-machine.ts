@@ -36,16 +36,16 @@ export const COMPACTION_BATCH = 512;
 export type StateMachineOptions = {
   /** Grants below it are raised to it. All members must agree on it, or their leases differ. */
   readonly minLeaseTtlSeconds: number;
-  /** Bytes in use at which writes are refused; 0 or absent is no quota. Decides answers, never the state. */
+  /** Writes are refused at this many bytes in use; 0 or absent is no quota. It affects responses, never the state. */
   readonly quotaBytes?: number;
   readonly compactionBatch?: number;
-  /** Records that one step of a read looks at, about. */
+  /** Roughly how many records one step of a read visits. */
   readonly readStepWeight?: number;
 };
 
 /**
- * What applying a command came to. With `error` nothing changed and `events` is empty, but for one case that etcd has:
- * a write that was allowed and crosses the quota happens and is still answered with `NO_SPACE`.
+ * The outcome of a command. With an `error`, nothing changed and `events` is empty. The one exception is etcd's: a
+ * write that crosses the quota is applied and still answered with `NO_SPACE`.
  */
 export type ApplyOutcome = {
   /** The store's revision afterwards. */
@@ -54,7 +54,7 @@ export type ApplyOutcome = {
   readonly events: readonly Event[];
 } & (
   | { readonly result: ApplyResult }
-  /** `applied` is what was done all the same: the one that fills the store takes place, and its answer is an error. */
+  /** `applied` is the result of a write that took effect although it crossed the quota. */
   | { readonly error: KvError; readonly applied?: ApplyResult }
 );
 
@@ -75,9 +75,9 @@ export class StateMachine {
   readonly #applier: Applier;
   readonly #quotaBytes: number;
   #metaChanged = false;
-  /** Of this store, the present one first. */
+  /** The epochs that this store has had, the current one first. */
   #names: readonly bigint[];
-  /** Of the engine when last asked, and what was written since, about. */
+  /** The engine's size at the last `flushMeta`, and an estimate of the bytes written since. */
   #bytesInUse = 0;
   #bytesSince = 0;
 
@@ -114,26 +114,26 @@ export class StateMachine {
   }
 
   /**
-   * Names this one store: a revision means something only together with it. `undefined` until whoever leads has proposed
-   * one. Images carry it; backups do not, so that what is restored is another store.
+   * Identifies this store: a revision is meaningful only together with its epoch. It is `undefined` until the leader
+   * has proposed one. Images carry it. Backups do not, so a restored store gets a new one.
    */
   get epoch(): string | undefined {
     const [name = 0n] = this.#names;
     return name === 0n ? undefined : idToHex(name);
   }
 
-  /** Every epoch that the store has had, as numbers: two members without a common one have nothing in common. */
+  /** The store's current and recent epochs. Two members that share none have unrelated histories. */
   get epochs(): readonly bigint[] {
     return this.#names.filter((name) => name !== 0n);
   }
 
-  /** What follows is another store's history: acknowledged writes may be missing. */
+  /** Makes this a new store, for when acknowledged writes may have been lost. */
   forgetEpoch(): void {
     this.#engine.delete('meta', EPOCH_KEY);
     this.#names = [];
   }
 
-  /** Since this machine was opened. */
+  /** The counters start at zero when the state machine is opened. */
   get counters(): Readonly<StoreCounters> {
     return this.#store.counters;
   }
@@ -147,7 +147,7 @@ export class StateMachine {
     this.#store.wantPrevValues = wanted;
   }
 
-  /** `index` is the command's place in the log: half of each token that is issued there. */
+  /** `index` is the command's log index, which becomes part of a login's token. */
   apply(command: Command, origin?: Origin, index?: number): ApplyOutcome {
     const outcome = runSteps(this.applySteps(command, origin, index));
     const result = 'result' in outcome ? outcome.result : outcome.applied;
@@ -156,9 +156,9 @@ export class StateMachine {
   }
 
   /**
-   * The same in steps, and without what the answer tells of many keys (`readLate`). Until the last step nothing but the
-   * engine's open unit has changed. The first step changes nothing at all, unless it is the last. Everything else has to
-   * wait for the end: other commands, compaction, and what seals the unit.
+   * Like `apply`, but in steps and without the late reads (`readLate`). Until the last step only the engine's open unit
+   * changes, and the first step changes nothing unless it is also the last. Other commands, compaction and
+   * `engine.commit` must wait until it has finished.
    */
   *applySteps(command: Command, origin: Origin = 'anonymous', index = 0): Steps<ApplyOutcome> {
     const refusal = alarmRefusal(command, this.#cluster) ?? this.refusalFor(command, origin);
@@ -181,14 +181,14 @@ export class StateMachine {
   }
 
   /**
-   * Reads what the answer to a write that took place still lacks, and puts it into its result, in steps. The first one has to be
-   * taken before anything else is applied or compacted. Who gives up has to call `return`.
+   * Completes the result of an applied write by running its late reads in steps. The first step must be taken before
+   * anything else is applied or compacted. A caller that stops early must call `return`.
    */
   *readLate(reads: readonly LateRead[]): Steps<void> {
     if (reads.length > 0) yield* readLate(this.#store, reads);
   }
 
-  /** Why a command may not be done for its origin as things stand, or `undefined`. */
+  /** Returns the error if the origin is not currently permitted to run the command. */
   refusalFor(command: Command, origin: Origin): KvError | undefined {
     if (!this.auth.enabled) return undefined;
     try {
@@ -202,8 +202,8 @@ export class StateMachine {
   }
 
   /**
-   * False when the command would take the store over its quota: whoever takes requests in then raises the NOSPACE
-   * alarm and refuses. Always true of commands that a full store takes.
+   * Returns false if the command would exceed the quota. The member that received it then raises the NOSPACE alarm and
+   * refuses it. Commands that add no data always pass.
    */
   quotaAllows(command: Command): boolean {
     if (this.#quotaBytes === 0) return true;
@@ -220,8 +220,8 @@ export class StateMachine {
   }
 
   /**
-   * The same in steps that may be turns apart: the answer is of the revision at its first step, whatever is applied or
-   * compacted meanwhile. Who gives up has to call `return`.
+   * Like `range`, but in steps that may span event-loop turns. It reads at the revision of its first step, whatever is
+   * applied or compacted meanwhile. A caller that stops early must call `return`.
    */
   *rangeSteps(request: RangeRequest): Steps<RangeResult> {
     const { currentRevision } = this;
@@ -237,19 +237,19 @@ export class StateMachine {
     }
   }
 
-  /** Throws when comparing what a transaction that writes wants compared would hold up everybody for long. */
+  /** Throws if a writing transaction's compares cover so many keys that applying it would stall other writes. */
   *tryCompares(request: TxnRequest): Steps<object> {
     yield* tryCompares(this.#store, request);
     return {};
   }
 
-  /** A transaction that can change nothing, in steps like those of a range. */
+  /** Runs a read-only transaction in steps, like `rangeSteps`. */
   readTxnSteps(request: TxnRequest): Steps<TxnResult> {
     assert(isReadOnlyTxn(request), 'a transaction that writes has to be applied');
     return readTxnSteps(this.#store, request);
   }
 
-  /** A transaction that can change nothing, read in place. Throws `COMPACTED` or `FUTURE_REVISION`. */
+  /** Runs a read-only transaction at once. Throws `COMPACTED` or `FUTURE_REVISION`. */
   readTxn(request: TxnRequest): TxnResult {
     return runSteps(this.readTxnSteps(request));
   }
@@ -264,7 +264,7 @@ export class StateMachine {
 
   /**
    * History for the watch hub: the changes in [fromRevision, toRevision], whole revisions. Throws `COMPACTED`
-   * (`extra.compactRevision`) when `fromRevision` is below the compact revision; at it is legal.
+   * (`extra.compactRevision`) when `fromRevision` is strictly below the compact revision.
    */
   eventsBetween(fromRevision: number, toRevision: number, options: EventsOptions): HistorySlice {
     return eventsBetween(this.#store, fromRevision, toRevision, options);
@@ -272,13 +272,13 @@ export class StateMachine {
 
   /**
    * etcd's HashKV; `revision` 0 is the current one. Reads all of the data at once: seconds for millions of keys. A
-   * member that serves goes over a view of the engine instead, in steps (`hashKvSteps`).
+   * running member hashes a view of the engine instead, in steps (`hashKvSteps`).
    */
   hashKv(revision: number): HashKvResult {
     return runSteps(hashKvSteps(this.#engine, this.#meta(), revision));
   }
 
-  /** Of the whole replicated state, equal on members that have applied the same. Reads all of the data at once. */
+  /** Hashes the whole replicated state in one blocking pass. Members at the same applied index get the same hash. */
   storeHash(): number {
     return runSteps(storeHashSteps(this.#engine, this.#meta()));
   }
@@ -329,7 +329,7 @@ export class StateMachine {
     this.#cluster.removeMember(id);
   }
 
-  /** True of an id that was a member once: it must never be one again. */
+  /** Whether the id belonged to a removed member. Such an id must never be used again. */
   isRemovedMember(id: bigint): boolean {
     return this.#cluster.isRemoved(id);
   }
@@ -339,7 +339,7 @@ export class StateMachine {
     return this.#engine.size();
   }
 
-  /** In place of the one that its proposer knew, or of none: two leaders may each have proposed one. */
+  /** Sets the epoch only if the current one is `instead` (0n: none), since two leaders may each have proposed one. */
   #setEpoch(epoch: bigint, instead: bigint): void {
     if ((this.#names[0] ?? 0n) !== instead) return mark('kv: epoch-proposed-twice');
     const record = encodeNames([epoch, ...this.epochs]);

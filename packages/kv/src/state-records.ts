@@ -14,12 +14,12 @@ const LEARNER = 1;
 const REMOVED = 2;
 
 export const STORE_META_KEY: Uint8Array = utf8('store');
-/** Absent from stores that went on alone, or were written before there were epochs. */
+/** This record is absent after `forgetEpoch`, and in stores written before epochs existed. */
 export const EPOCH_KEY: Uint8Array = utf8('epoch');
-/** Of its names before the present one, a store remembers the newest. */
+/** A store remembers this many of its most recent epochs. */
 const NAMES_MAX = 8;
 
-/** 8 bytes for each name that the store has had, the present one first: 0 while a restored one has none yet. */
+/** Encodes the epochs in 8 bytes each, the current one first. That is 0 while a restored store has none yet. */
 export function encodeNames(names: readonly bigint[]): Uint8Array {
   return concatBytes(...names.slice(0, NAMES_MAX).map(idKey));
 }
@@ -46,8 +46,7 @@ const writer = new ByteWriter();
 function open(bytes: Uint8Array, what: string): ByteReader {
   const reader = new ByteReader(bytes);
   const format = reader.u8();
-  if (format !== FORMAT)
-    throw new Error(`${what} is of format ${format}; this version reads format ${FORMAT}`);
+  if (format !== FORMAT) throw new Error(`${what} has format ${format}; this version reads format ${FORMAT}`);
   return reader;
 }
 

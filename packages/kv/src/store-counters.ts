@@ -1,6 +1,6 @@
-/** What a store has done since it was opened, in etcd's terms. Kept by whoever does it; nothing depends on it. */
+/** Counts a store's operations since it was opened, for etcd's metrics. No behaviour depends on them. */
 export class StoreCounters {
-  /** Of single keys, within transactions too. */
+  /** Keys put and deleted, including those in transactions. */
   puts = 0;
   deletes = 0;
   /** Reads of keys or ranges, within transactions too. */

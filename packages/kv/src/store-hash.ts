@@ -74,21 +74,21 @@ function etcdHash(hash: number, key: Uint8Array, record: Uint8Array): number {
   return crc32c(etcdKeyValue(kv, deleted), crc32c(revisionBytes, hash, 0, length));
 }
 
-/** Of the bytes as they are stored: a third of the work. */
+/** Hashes the bytes as they are stored, which takes a third of the work of `etcdHash`. */
 function recordHash(hash: number, key: Uint8Array, record: Uint8Array): number {
   return hashChange(record, crc32c(key, hash));
 }
 
-/** The same of a view, which knows its own revisions. */
+/** Runs `hashKvSteps` on a view, with the revisions stored in that view. */
 export function hashKvOfView(view: EngineReader, revision: number): Steps<HashKvResult> {
   return hashKvSteps(view, readStoreMeta(view), revision);
 }
 
-/** A hash of everything that is replicated, equal on members that have applied the same. */
+/** Hashes everything that is replicated. Members at the same applied index get the same hash. */
 export function* storeHashSteps(reader: EngineReader, meta: StoreMeta): Steps<number> {
   const { compactRevision, currentRevision } = meta;
   const hash = yield* hashChanges(reader, { compactRevision, at: currentRevision }, recordHash);
-  // How far a compaction has come is each member's own affair.
+  // Compaction progress differs between members, so it is left out.
   let all = withRecord(
     hash,
     STORE_META_KEY,

@@ -25,12 +25,12 @@ import type {
 const NO_VALUE = new Uint8Array(0);
 /** Operations of a transaction that are executed in one step. */
 const STEP_OPS = 128;
-/** Of previous values that a deletion reads for its answer at once. More are read afterwards, for its caller alone. */
+/** The most bytes of previous values that a deletion reads while it is applied. More become a late read. */
 const PREV_BYTES_MAX = 64 * 1024;
 /** Sorts after the binary string of every key. */
 const AFTER_ALL_KEYS = '\u0100';
 
-/** Keys that the compares of one transaction may look at: everybody's writes wait until they have. */
+/** The most keys that one transaction's compares may visit, because all other writes wait meanwhile. */
 const COMPARED_MAX = 200_000;
 
 /** A transaction with its path chosen: all compares saw the state before it. */
@@ -45,12 +45,12 @@ type PlannedOp =
  */
 export function* planTxn(store: MvccStore, request: TxnRequest): Steps<PlannedTxn> {
   const planned = yield* planWithin(store, request, new IntervalSet(), { keys: 0 });
-  // After all puts, as etcd does: which error comes when several apply is seen by clients.
+  // Ranges are checked after all puts, as in etcd, so that clients get the same error when several apply.
   checkRanges(store, planned);
   return planned;
 }
 
-/** Of all compares so far. */
+/** The number of keys that all compares have visited so far. */
 type Looked = { keys: number };
 
 function look(looked: Looked): void {
@@ -59,15 +59,15 @@ function look(looked: Looked): void {
   throw new KvError('TOO_MANY_OPS', { detail });
 }
 
-/** Whether somebody has to wait until a range is compared. */
+/** Whether any compare, at any depth, covers a range of keys. */
 export function comparesRanges({ compare, success, failure }: TxnRequest): boolean {
   const isWithin = (op: RequestOp): boolean => op.type === 'txn' && comparesRanges(op.txn);
   return compare.some(({ rangeEnd }) => rangeEnd?.length) || success.some(isWithin) || failure.some(isWithin);
 }
 
 /**
- * Compares as applying the transaction will, on whichever path, but for its caller alone: what takes too long is refused
- * before anybody else has to wait for it. Keys deleted and not compacted count here; they differ between members.
+ * Tries the range compares of all branches before a transaction is proposed, so that an expensive one is refused before
+ * it stalls others. Tombstones count here, but not when it is applied, because they differ between members.
  */
 export function* tryCompares(
   store: MvccStore,
@@ -219,8 +219,8 @@ function satisfies(result: Compare['result'], difference: number): boolean {
 // --- execution ---
 
 /**
- * Runs a planned transaction but for its reads, which are left to `readLate`. Inner answers carry the revision visible
- * at that point, a nested transaction none.
+ * Runs a planned transaction except for its reads, which are left to `readLate`. Each inner response carries the
+ * revision visible at that point; a nested transaction's carries none.
  */
 export function* executeTxn(
   store: MvccStore,
@@ -255,7 +255,7 @@ export function isLongTxn({ ops }: PlannedTxn): boolean {
   return ops.length > STEP_OPS || ops.some(isLong);
 }
 
-/** A put that `checkPut` or `checkTxnPut` let through. */
+/** The put must have passed `checkPut` or `checkTxnPut`. */
 export function executePut(store: MvccStore, writer: RevisionWriter, put: PutRequest): PutResult {
   const { key, prevKv = false } = put;
   const head = store.head(key);
@@ -271,8 +271,8 @@ export function executePut(store: MvccStore, writer: RevisionWriter, put: PutReq
 }
 
 /**
- * With many keys the first step ends before anything is changed. What `deleted` covers is not looked through again: a
- * transaction may ask for the same range thousands of times. Of many keys the previous values are left to `readLate`.
+ * Deletes a range. If it is large, the first step changes nothing and previous values are left to `readLate`. Intervals
+ * in `deleted` are skipped, because a transaction may delete the same range thousands of times.
  */
 export function* executeDeleteRange(
   store: MvccStore,
@@ -297,7 +297,7 @@ export function* executeDeleteRange(
     const head = store.liveHead(key);
     if (head !== undefined) remove(key, head);
   } else if (range.kind === 'interval') {
-    // The table must not change while it is gone through.
+    // Collect the keys first: the table must not change during an iteration.
     let doomed: [Uint8Array, KeyHead][] = [];
     const removeFound = (): void => {
       for (const [each, head] of doomed) remove(each, head);

@@ -40,7 +40,7 @@ export type RangeRequest = {
   readonly serializable?: boolean;
   readonly keysOnly?: boolean;
   readonly countOnly?: boolean;
-  /** Nobody looks at `count`: the read may end with its limit. Muster's own: an etcd counts all the same. */
+  /** The caller ignores `count`, so the read may stop at its limit. This is Muster's extension; etcd still counts. */
   readonly uncounted?: boolean;
   readonly minModRevision?: number;
   readonly maxModRevision?: number;
@@ -67,7 +67,7 @@ export type DeleteRangeRequest = {
 export type CompareResult = 'equal' | 'greater' | 'less' | 'notEqual' | number;
 export type CompareTarget = 'version' | 'create' | 'mod' | 'value' | 'lease' | number;
 
-/** `operand` is absent, or of another kind than `target`: the comparison is with 0 or with no bytes. */
+/** If `operand` is absent or does not match `target`, the comparison is with 0 or with empty bytes. */
 export type Compare = {
   readonly key: Uint8Array;
   readonly rangeEnd?: Uint8Array;
@@ -93,7 +93,7 @@ export type TxnRequest = {
   readonly failure: readonly RequestOp[];
 };
 
-/** What a store answers; `revision` is what etcd's header carries. */
+/** In all results, `revision` is the one for etcd's response header. */
 export type RangeResult = {
   readonly revision: number;
   readonly kvs: readonly KeyValue[];

@@ -39,7 +39,7 @@ export function rangeHolds(range: WatchRange, key: Uint8Array): boolean {
   return range.end === OPEN_END || compareBytes(key, range.rangeEnd) < 0;
 }
 
-/** What of a range's events a watch asked for. */
+/** Selects which of a range's events a watch receives. */
 export type WatchOptions = {
   readonly noPut: boolean;
   readonly noDelete: boolean;
@@ -54,12 +54,11 @@ export function passesFilters(options: WatchOptions, event: Event): boolean {
   return event.type === 'put' ? !options.noPut : !options.noDelete;
 }
 
-/** The event as a watcher sees it that did not ask for previous values. */
 export function withoutPrevKv(event: Event): Event {
   return event.prevKv === undefined ? event : { type: event.type, kv: event.kv };
 }
 
-/** Bytes that an event keeps alive, about: its keys and values and the objects around them. */
+/** Estimates the memory that an event retains: its keys and values, plus object overhead. */
 export function eventBytes(event: Event): number {
   const { kv, prevKv } = event;
   const previous = prevKv === undefined ? 0 : prevKv.key.length + prevKv.value.length + OBJECT_BYTES;

@@ -23,7 +23,7 @@ export class FutureWatchers {
     this.#byLastUnseen.clear();
   }
 
-  /** Removes and returns those for whom the revision after `newest` may be the first. */
+  /** Removes and returns the watchers that start no later than the revision after `newest`. */
   take(newest: number): Iterable<Watcher> {
     const gapless = newest === this.#newest + 1;
     this.#newest = newest;

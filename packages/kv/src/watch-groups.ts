@@ -17,7 +17,7 @@ export class WatchGroup<W> {
   since: number;
   /** The newest revision >= `since` with an event for this group; 0 when there was none. */
   lastMatched = 0;
-  /** Of revision `lastMatched` while it is published, and only when somebody is synced. */
+  /** The events of revision `lastMatched` while it is being published, if any watcher is synced. */
   events: Event[] = [];
 
   constructor(range: WatchRange, options: WatchOptions, since: number) {
@@ -45,7 +45,7 @@ export class WatchGroups<W> {
   readonly #found: Slot<W>[] = [];
   readonly #all = new Set<WatchGroup<W>>();
   readonly #overlapsMax: number;
-  /** Of the last `match`, a key that more ranges hold than may: each of them costs every write there. */
+  /** A key from the last `match` that lies in too many watched ranges, each of which slows every write to it. */
   crowdedKey: Uint8Array | undefined;
 
   constructor(overlapsMax = Number.POSITIVE_INFINITY) {

@@ -33,7 +33,7 @@ export type HistoryQuery = {
 
 export type HistorySlice = { readonly events: readonly Event[]; readonly nextRevision: number };
 
-/** A slice made for a cursor: what to send, if anything, where it stands then, and how many revisions it cost. */
+/** One batch for a lagging watcher: its next revision, the response if any, and how many revisions were scanned. */
 type Refill = {
   readonly next: number;
   readonly response: WatchResponse | undefined;
@@ -43,12 +43,12 @@ type Refill = {
 type RefillLimits = { readonly batchRevisions: number; readonly batchBytes: number };
 type Group = WatchGroup<Watcher>;
 
-/** Slices kept for cursors that stand at the same place; bounds what the cache holds to this many batches. */
+/** The most batches cached for watchers at the same position. */
 const REFILLS_KEPT = 8;
 
 /**
  * Makes historical batches, from the ring where it reaches back far enough and from the store otherwise. The last few
- * are kept until the store moves on, so that a crowd of cursors of one group at one place shares each batch.
+ * are kept until the store moves on, so that a group's watchers at the same position share each batch.
  */
 export class RefillCache {
   readonly #source: HistorySource;
@@ -98,7 +98,7 @@ export class RefillCache {
   #fromRing(group: Group, from: number, newest: number): HistorySlice {
     const { batchRevisions, batchBytes } = this.#limits;
     const { prevKv } = group.options;
-    // The ring may know what compaction has taken from the store; etcd shows no such previous value.
+    // The ring may still hold a previous value that is compacted, which etcd would not show.
     const compacted = this.#source.compactRevision;
     const events: Event[] = [];
     let revisions = 0;

@@ -12,7 +12,7 @@ import type { WatchGroup } from './watch-groups.ts';
  */
 type WatcherState = 'refused' | 'lagging' | 'stalled' | 'synced' | 'future' | 'closed';
 
-/** What the hub does for a handle. */
+/** The hub's operations that a handle calls. */
 export type WatcherOwner = {
   readonly newestRevision: number;
   cancel(watcher: Watcher): void;
@@ -24,7 +24,7 @@ export type WatcherOwner = {
 export class Watcher implements WatchHandle {
   readonly owner: WatcherOwner;
   readonly sink: WatchSink;
-  /** Who watches, and from which address. */
+  /** The user who watches, and the client's address. */
   readonly holder: Origin;
   readonly source: string | undefined;
   /** Absent on a refused watcher. */
@@ -33,11 +33,11 @@ export class Watcher implements WatchHandle {
   readonly refusal: string;
   state: WatcherState = 'lagging';
   created = false;
-  /** The revision that `created` tells. */
+  /** The revision that the `created` response reports. */
   readonly createdRevision: number;
-  /** No event below it is delivered any more. Of a synced watcher at most the newest revision + 1. */
+  /** No event below this revision will be delivered. For a synced watcher it is at most the newest revision + 1. */
   next: number;
-  /** No progress is told below this revision. */
+  /** No progress is reported below this revision. */
   readonly progressFloor: number;
   /** The watch asked for a revision that was compacted already; it is canceled whatever its group saw. */
   readonly startCompacted: boolean;

@@ -1,4 +1,4 @@
-/** Who may do what (docs/etcd-behaviour.md#214-auth). The same rules where requests come in and where they apply. */
+/** Permission checks (docs/etcd-behaviour.md#214-auth), run when a request arrives and again when it is applied. */
 import { assertNever, hex, mark, utf8TextOrUndefined } from '@muster/base';
 import { idToHex, KvError } from '@muster/contract';
 import type { Command } from '../commands.ts';
@@ -7,7 +7,7 @@ import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../t
 import type { AuthStore } from './auth-store.ts';
 import type { KeyRights } from './key-rights.ts';
 
-/** A user, and the authentication revision at which that was found out. */
+/** A user, and the auth revision at which the user was identified. */
 export type Identity = { readonly username: string; readonly authRevision: number };
 
 /**
@@ -16,7 +16,7 @@ export type Identity = { readonly username: string; readonly authRevision: numbe
  */
 export type Origin = 'internal' | 'anonymous' | Identity;
 
-/** Throws `USER_EMPTY`, `AUTH_OLD_REVISION` or `PERMISSION_DENIED`; `undefined` is: everything may be done. */
+/** Returns `undefined` if nothing is restricted. Throws `USER_EMPTY`, `AUTH_OLD_REVISION` or `PERMISSION_DENIED`. */
 function rightsOf(auth: AuthStore, origin: Origin): KeyRights | undefined {
   if (!auth.enabled || origin === 'internal') return undefined;
   if (origin === 'anonymous') throw new KvError('USER_EMPTY');
@@ -29,7 +29,7 @@ function rightsOf(auth: AuthStore, origin: Origin): KeyRights | undefined {
   return rights;
 }
 
-/** Throws unless the origin is somebody; see `rightsOf`. */
+/** Throws if authentication is on and the origin is not a valid user; see `rightsOf`. */
 export function checkUser(auth: AuthStore, origin: Origin): void {
   rightsOf(auth, origin);
 }
@@ -37,24 +37,24 @@ export function checkUser(auth: AuthStore, origin: Origin): void {
 /** Throws unless the origin holds the role root. */
 export function checkRoot(auth: AuthStore, origin: Origin): void {
   if (rightsOf(auth, origin) === undefined) return;
-  if (!auth.isRoot((origin as Identity).username)) throw denied('this takes the role root');
+  if (!auth.isRoot((origin as Identity).username)) throw denied('this requires the root role');
 }
 
 export function checkRead(auth: AuthStore, origin: Origin, key: Uint8Array, rangeEnd?: Uint8Array): void {
   requireRead(rightsOf(auth, origin), key, rangeEnd);
 }
 
-/** Every key is to be read. */
+/** Requires read permission on every key. */
 export function checkReadAll(auth: AuthStore, origin: Origin, keys: Iterable<Uint8Array>): void {
   const rights = rightsOf(auth, origin);
   if (rights === undefined) return;
   for (const key of keys) {
-    // Their names are not for this caller.
+    // The message must not reveal the key.
     if (!rights.mayRead(key)) throw denied('there are keys on leases that this user may not read');
   }
 }
 
-/** The keys of a lease are to be written: to renew or revoke it, or to attach another. */
+/** Requires write permission on all keys of a lease, in order to renew it, revoke it or attach another key. */
 export function checkLease(auth: AuthStore, origin: Origin, leases: LeaseTable, id: bigint): void {
   const rights = rightsOf(auth, origin);
   if (rights !== undefined) requireLease(rights, leases, id);
@@ -65,7 +65,7 @@ export function checkTxn(auth: AuthStore, origin: Origin, leases: LeaseTable, tx
   if (rights !== undefined) requireTxn(rights, leases, txn);
 }
 
-/** Throws what keeps a command from being applied for its origin. */
+/** Throws if the origin is not permitted to run the command. */
 export function checkCommand(auth: AuthStore, origin: Origin, leases: LeaseTable, command: Command): void {
   if (!auth.enabled || origin === 'internal') return;
   switch (command.type) {
@@ -86,12 +86,12 @@ export function checkCommand(auth: AuthStore, origin: Origin, leases: LeaseTable
     case 'noop':
       return checkUser(auth, origin);
     case 'authenticate':
-      // A password was found right.
+      // The proposing member has verified the password.
       return;
     case 'memberAdd':
     case 'memberRemove':
     case 'memberPromote':
-      // They come with a change of raft's own configuration, which is in force by now: judged where asked for.
+      // These come with a raft configuration change that is already in force. They were checked when requested.
       return;
     case 'compact':
     case 'alarm':
@@ -127,7 +127,7 @@ function requireDeleteRange(rights: KeyRights, { key, rangeEnd, prevKv }: Delete
   if (prevKv) requireRead(rights, key, rangeEnd);
 }
 
-/** Every compare, and every operation of both branches however deep: also what will not run tells something. */
+/** Checks all compares and both branches at any depth. Otherwise a denial would reveal which branch was chosen. */
 function requireTxn(rights: KeyRights, leases: LeaseTable, txn: TxnRequest): void {
   for (const { key, rangeEnd } of txn.compare) requireRead(rights, key, rangeEnd);
   for (const op of txn.success) requireOp(rights, leases, op);
@@ -152,7 +152,7 @@ function requireOp(rights: KeyRights, leases: LeaseTable, op: RequestOp): void {
 function requireLease(rights: KeyRights, leases: LeaseTable, id: bigint): void {
   for (const key of leases.keysOf(id)) {
     if (rights.mayWrite(key)) continue;
-    // Whose they are, and their names, are not for this caller.
+    // The message must not reveal the keys or their owners.
     throw denied(
       `lease ${idToHex(id)} has keys on it that this user may not write: expected another lease id, or none, or a role ` +
         'that may write all of its keys',
@@ -168,11 +168,11 @@ function requireWrite(rights: KeyRights, key: Uint8Array, rangeEnd?: Uint8Array)
   if (!rights.mayWrite(key, rangeEnd)) throw deniedKeys('write', key, rangeEnd);
 }
 
-/** The caller has named them. */
+/** The message may show these keys, because the caller supplied them. */
 function deniedKeys(what: 'read' | 'write', key: Uint8Array, rangeEnd: Uint8Array | undefined): KvError {
   const keys =
     rangeEnd === undefined ? keyText(key) : `all keys from ${keyText(key)} to ${keyText(rangeEnd)}`;
-  return denied(`this user may not ${what} ${keys}: expected a role that may, granted by root`);
+  return denied(`this user may not ${what} ${keys}: ask root to grant a role with that permission`);
 }
 
 const SHOWN_BYTES = 100;

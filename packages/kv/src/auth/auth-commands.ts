@@ -1,4 +1,4 @@
-/** The replicated commands about users, roles and credentials, and their bytes. Passwords come hashed. */
+/** The replicated commands for users, roles and credentials, and their encoding. Passwords are already hashed. */
 import type { Permission } from '../auth-api.ts';
 import type { ByteReader, ByteWriter } from '../byte-codec.ts';
 import { readPermission, writePermission } from './auth-records.ts';
@@ -6,7 +6,7 @@ import { readPermission, writePermission } from './auth-records.ts';
 export type AuthCommand =
   | { readonly type: 'authEnable' }
   | { readonly type: 'authDisable' }
-  /** `authRevision` is that at which the password was found right; `token` is the random half of the new token. */
+  /** The password was verified at `authRevision`. `token` is the random half of the new token. */
   | {
       readonly type: 'authenticate';
       readonly name: string;
@@ -35,7 +35,7 @@ export type AuthCommand =
 
 export type AuthCommandType = AuthCommand['type'];
 
-/** In the order of their numbers in the log, after the other commands: only ever append. */
+/** Positions fix the numbers in the log. Never add or reorder here: it would renumber the later `KINDS`. */
 export const AUTH_COMMANDS = [
   'authEnable',
   'authDisable',

@@ -1,4 +1,4 @@
-/** Records of table `auth`: `m` is what belongs to no user, `u` and a name a user, `r` and a name a role. */
+/** Records of table `auth`. The key is `m` for global state, `u<name>` for a user and `r<name>` for a role. */
 import { utf8, utf8Text } from '@muster/base';
 import type { Permission, PermissionType } from '../auth-api.ts';
 import { ByteReader, ByteWriter } from '../byte-codec.ts';
@@ -14,7 +14,7 @@ export const PERMISSION_TYPES: readonly PermissionType[] = ['read', 'write', 're
 
 export const AUTH_META_KEY: Uint8Array = utf8('m');
 
-/** `hashedPassword` is bcrypt's text; empty of a user who can only come in by certificate. */
+/** `hashedPassword` is a bcrypt hash. It is empty for a user who authenticates only by certificate. */
 export type AuthUser = {
   readonly name: string;
   readonly hashedPassword: string;
@@ -49,8 +49,7 @@ export function authKey(key: Uint8Array): { readonly kind: 'meta' | 'user' | 'ro
 function open(bytes: Uint8Array, what: string): ByteReader {
   const reader = new ByteReader(bytes);
   const format = reader.u8();
-  if (format !== FORMAT)
-    throw new Error(`${what} is of format ${format}; this version reads format ${FORMAT}`);
+  if (format !== FORMAT) throw new Error(`${what} has format ${format}; this version reads format ${FORMAT}`);
   return reader;
 }
 

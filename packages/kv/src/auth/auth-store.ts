@@ -22,18 +22,17 @@ import { EVERY_RIGHT, GrantedRights, isPermissionRange, type KeyRights } from '.
 /** The user and the role that can do everything. The role need not be added for the user to hold it. */
 export const ROOT = 'root';
 
-/** etcd's: a cluster without users is at revision 1. */
+/** As in etcd, a cluster without users is at auth revision 1. */
 const FIRST_AUTH_REVISION = 1;
 
 export type AuthResult =
   | { readonly type: Exclude<AuthCommandType, 'authenticate'> }
-  /** What the client sends from now on: the random half, and where in the log the other half stands. */
+  /** The client's token: `<random half>.<log index>`. */
   | { readonly type: 'authenticate'; readonly token: string };
 
 /**
- * Users and roles as they are replicated (docs/etcd-behaviour.md#214-auth): in memory, and in table `auth`. Every
- * change moves the authentication revision by one; what finds nothing to change leaves it. Rights are gathered once per
- * user and revision.
+ * The replicated users and roles (docs/etcd-behaviour.md#214-auth), kept in memory and in table `auth`. Every change
+ * increments the auth revision; a command without effect does not. Each user's rights are cached until the next change.
  */
 export class AuthStore {
   readonly #engine: Engine;
@@ -83,7 +82,7 @@ export class AuthStore {
     return this.#users.get(username)?.roles.includes(ROOT) === true;
   }
 
-  /** What a user may do with keys now; `undefined` of one that is not there. */
+  /** Returns the user's current rights on keys, or `undefined` if there is no such user. */
   rightsOf(username: string): KeyRights | undefined {
     const known = this.#rights.get(username);
     if (known !== undefined) return known;
@@ -95,10 +94,7 @@ export class AuthStore {
     return rights;
   }
 
-  /**
-   * Applies one command of the log at `index`. Throws a `KvError` with nothing changed. Who may ask for it has been
-   * looked at before.
-   */
+  /** Applies the command at log `index`, whose permissions are already checked. A `KvError` changes nothing. */
   apply(command: AuthCommand, index: number): AuthResult {
     if (command.type === 'authenticate') return this.#authenticate(command, index);
     if (this.#change(command)) this.#moveRevision();
@@ -110,7 +106,7 @@ export class AuthStore {
     index: number,
   ): AuthResult {
     if (!this.#enabled) throw new KvError('AUTH_NOT_ENABLED');
-    // The password was compared with what may no longer be the user's: whoever asked compares again.
+    // The password may have changed since it was verified, so the proposer has to verify it again.
     if (authRevision !== this.#revision) {
       mark('kv: login-of-an-older-revision');
       throw new KvError('AUTH_OLD_REVISION');
@@ -178,7 +174,7 @@ export class AuthStore {
     return true;
   }
 
-  /** One without a password stays without, as in etcd. */
+  /** A user created without a password never gets one, as in etcd. */
   #changePassword(name: string, hashedPassword: string): boolean {
     const user = this.#userOr404(name);
     this.#putUser({ ...user, hashedPassword: user.noPassword ? '' : hashedPassword });
@@ -226,7 +222,7 @@ export class AuthStore {
   #grantPermission(name: string, permission: Permission): boolean {
     if (!isPermissionRange(permission.key, permission.rangeEnd)) {
       const detail =
-        'the permission is for no key: expected a key, and a range end above it or of one zero byte';
+        'the permission covers no key: expected a key, and a range end above it or one zero byte';
       throw new KvError('INVALID_AUTH_MANAGEMENT', { detail });
     }
     const role = this.#roleOr404(name);
@@ -277,7 +273,7 @@ function rootProtected(detail: string): KvError {
   return new KvError('INVALID_AUTH_MANAGEMENT', { detail: `${detail} while authentication is on` });
 }
 
-/** Own bytes, and no range end where it says nothing: what came in is a view of a larger message. */
+/** Copies a permission, whose bytes are views into a larger message, and drops an empty range end. */
 function kept({ type, key, rangeEnd }: Permission): Permission {
   if (rangeEnd === undefined || rangeEnd.length === 0) return { type, key: key.slice() };
   return { type, key: key.slice(), rangeEnd: rangeEnd.slice() };
@@ -293,7 +289,7 @@ function byName(a: { readonly name: string }, b: { readonly name: string }): num
   return byText(a.name, b.name);
 }
 
-/** The same everywhere, unlike an order that follows the language of the machine. */
+/** Compares by code unit, so that the order does not depend on the machine's locale. */
 function byText(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }

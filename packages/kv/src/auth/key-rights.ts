@@ -5,12 +5,12 @@ import { watchRange } from '../watch-filter.ts';
 
 /** What one user may do with keys. */
 export interface KeyRights {
-  /** Whether every key of the range, as etcd names ranges, may be read. A range without keys counts as its first. */
+  /** Whether every key of the range may be read. An empty range is treated as its start key. */
   mayRead(key: Uint8Array, rangeEnd?: Uint8Array): boolean;
   mayWrite(key: Uint8Array, rangeEnd?: Uint8Array): boolean;
 }
 
-/** Of a user with the role root. */
+/** The rights of a user with the root role. */
 export const EVERY_RIGHT: KeyRights = { mayRead: () => true, mayWrite: () => true };
 
 /** The union of the intervals granted: a range that no single permission covers may still be covered by several. */

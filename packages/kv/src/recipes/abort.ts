@@ -1,7 +1,7 @@
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '../api.ts';
 
-/** Why a caller gave up: its signal's reason where that is one of the table, such as a deadline. */
+/** Returns the signal's reason if it is a `KvError`, such as a deadline, and CANCELED otherwise. */
 export function reasonOf(signal: AbortSignal): KvError {
   return signal.reason instanceof KvError ? signal.reason : new KvError('CANCELED');
 }
@@ -10,7 +10,7 @@ export function throwIfAborted(signal: AbortSignal | undefined): void {
   if (signal?.aborted) throw reasonOf(signal);
 }
 
-/** Calls back once, at once where the signal has fired already. Returns how to stop listening. */
+/** Calls `run` on abort, or at once if the signal has already fired. Returns a function that stops listening. */
 export function onAbort(signal: AbortSignal | undefined, run: (reason: KvError) => void): () => void {
   if (signal === undefined) return () => {};
   if (signal.aborted) {
@@ -23,8 +23,8 @@ export function onAbort(signal: AbortSignal | undefined, run: (reason: KvError) 
 }
 
 /**
- * The options for a call whose outcome must be known, whether or not the caller still waits. Of the caller there stays
- * whose turn it is: his deadline would leave the outcome open, and an answer is not even read for one who is gone.
+ * Returns options for a call whose outcome must be learnt even if the client has gone. The signal, the deadline and the
+ * `over` flag would leave it unknown, so they are dropped. The caller's identity stays, for fair scheduling.
  */
 export function patiently({ signal: _, timeoutMs: __, caller, ...rest }: CallOptions): CallOptions {
   return caller === undefined

@@ -16,15 +16,14 @@ import {
 } from './queue.ts';
 
 /**
- * etcd's lock and election services over any store (docs/etcd-behaviour.md#211-lock-and-election). Errors are those of
- * the calls inside, and SESSION_EXPIRED and ELECTION_*; on the wire `grpcCodeOfRecipe` says their code.
+ * etcd's lock and election services over any store (docs/etcd-behaviour.md#211-lock-and-election). They throw the
+ * errors of the underlying calls, SESSION_EXPIRED and ELECTION_*; `grpcCodeOfRecipe` gives their gRPC code.
  *
- * A caller gives up through `signal` alone: its reason is what the call rejects with when that is a `KvError`, CANCELED
- * otherwise. The call then settles once its key is gone again. With a `clock` one who has left is noticed also when the
- * thread was busy with his key.
+ * Only `signal` aborts a call. The call removes its key and then rejects with the signal's reason if that is a
+ * `KvError`, or else with CANCELED. With a `clock`, a disconnect is noticed even if it came while the thread was busy.
  *
- * An answer that is sent counts as heard: who hung up while it was on its way holds what he asked for. That, and what a
- * member cannot take back because it ends or cannot write, goes with its lease.
+ * A client that disconnects while the response is in flight still holds the lock. Its key goes when its lease ends, as
+ * does a key that the member cannot remove because it is stopping or cannot write.
  */
 export function createConcurrency(api: EtcdApi, clock?: Clock): ConcurrencyApi {
   return new Recipes(api, clock);
@@ -110,7 +109,7 @@ class Recipes implements ConcurrencyApi {
     const api = this.#api;
     return {
       [Symbol.asyncIterator]() {
-        // A generator that waits does not hear `return`: it has to be woken first.
+        // A generator that is awaiting does not react to `return`, so an abort has to wake it first.
         const stop = new AbortController();
         const stopListening = onAbort(options.signal, () => stop.abort());
         const leaders = leadersOf(api, prefixOf(name), { ...options, signal: stop.signal });
@@ -142,7 +141,7 @@ class Recipes implements ConcurrencyApi {
     };
   }
 
-  /** Queues up and waits. Whatever ends the wait before the turn comes, the place is given back. */
+  /** Joins the queue and waits to be first. If the wait fails for any reason, it leaves the queue. */
   async #first(
     request: QueueRequest,
     options: CallOptions,
@@ -167,7 +166,7 @@ class Recipes implements ConcurrencyApi {
     }
   }
 
-  /** Resolves when what had come from clients by now has been read: it takes the next turn of the event loop to its end. */
+  /** Waits through a full turn of the event loop, so that any disconnect that has already arrived is noticed. */
   async #newsOfClients(): Promise<void> {
     const clock = this.#clock;
     if (clock === undefined) return;
@@ -237,7 +236,7 @@ async function firstPut(
   }
 }
 
-/** What a leader proclaims from now on, until its key or the history of it is gone; returns what was told last. */
+/** Yields a leader's new values until its key is deleted or its history compacted. Returns the last one. */
 async function* valuesOf(
   api: EtcdApi,
   { header, kv: first }: Leader,

@@ -3,7 +3,7 @@ import { KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, WatchHandle, WatchRequest, WatchResponse } from '../api.ts';
 import { onAbort, patiently } from './abort.ts';
 
-/** Batches that wait for a slow reader; the watch itself waits beyond that. */
+/** The most batches buffered for a slow reader before the watch is paused. */
 const QUEUE_MAX = 16;
 
 type EventsResponse = Extract<WatchResponse, { type: 'events' }>;

@@ -18,13 +18,13 @@ import type { Compare, KeyValue, RangeRequest, RequestOp, TxnResult } from '../t
 import { onAbort, patiently, throwIfAborted } from './abort.ts';
 import { KeyEvents } from './key-events.ts';
 
-/** Of a lease that the caller did not bring, in seconds. */
+/** The TTL of the lease that is granted when the caller brings none. */
 const OWN_LEASE_TTL_SECONDS = 60;
 /** How often leaving the queue is tried while the cluster is between leaders. Each try waits as long as a request may. */
 const LEAVE_ATTEMPTS = 5;
-/** Before the second try, and twice as long before each later one: a member with too much to do refuses at once. */
+/** The first pause between attempts; it doubles each time. An overloaded member refuses without any delay. */
 const LEAVE_PAUSE_MS = 100;
-/** Queues of which is remembered who came last, and how long their keys are at most. */
+/** Limits on the cache of each queue's newest key: the number of queues, and the length of a key. */
 const LAST_MAX = 1000;
 const LAST_KEY_BYTES = 1024;
 
@@ -34,31 +34,31 @@ export type Place = {
   readonly lease: bigint;
   /** The lease was granted for this place and goes with it. */
   readonly ownLease: boolean;
-  /** What orders the queue. */
+  /** The queue is ordered by this. */
   readonly createRevision: number;
-  /** False: the same lease stood in the queue before. */
+  /** False if the lease already had a key in the queue. */
   readonly created: boolean;
   readonly value: Uint8Array;
-  /** Nobody stood before it when it was taken. */
+  /** Whether the key was first in the queue when the call entered it. */
   readonly first: boolean;
-  /** A key that stood before it then, if one is known: whoever came just before. */
+  /** A key known to have been ahead at that time, most likely directly ahead. */
   readonly behind: Uint8Array | undefined;
   readonly header: ResponseHeader;
   readonly standing: Standing;
 };
 
-/** What has to be known of a place to take it back. */
+/** The fields needed to remove a place from the queue. */
 type Taken = Pick<Place, 'prefix' | 'key' | 'lease' | 'ownLease' | 'createRevision' | 'created'>;
 
-/** The calls of this process that are under way for one key: one lease under one name. */
+/** The state shared by this process's running calls for one key, that is, for one lease and name. */
 type Standing = {
   readonly id: string;
   calls: number;
-  /** Create revision of the place that one of them was told it holds. */
+  /** The create revision of the place, once one of the calls has reported it as held. */
   heldSince: number;
-  /** What one that gave up left to the others. */
+  /** A place that an aborted call has left for the last remaining call to remove. */
   left: Taken | undefined;
-  /** While the place is taken back. */
+  /** Set while the place is being removed. */
   removal: Promise<void> | undefined;
 };
 
@@ -73,7 +73,7 @@ export function prefixOf(name: Uint8Array): Uint8Array {
 }
 const SLASH = utf8('/');
 
-/** The key that stands first under a prefix. */
+/** A request for the oldest key under a prefix. */
 export function firstUnder(prefix: Uint8Array): RangeRequest {
   return { key: prefix, rangeEnd: prefixEnd(prefix), sortTarget: 'create', sortOrder: 'ascend', limit: 1 };
 }
@@ -87,7 +87,7 @@ export const createdAt = (key: Uint8Array, revision: number): Compare => ({
 
 const read = (range: RangeRequest): RequestOp => ({ type: 'range', range });
 
-/** One key if it is there, else what stands first: to find that all of the queue is looked through. */
+/** Reads `key` if it exists. Only otherwise does it run `first`, which has to scan the whole queue. */
 function readOneOr(key: Uint8Array, first: RequestOp): RequestOp {
   const isThere: Compare = {
     key,
@@ -116,14 +116,14 @@ export function revisionOf(header: ResponseHeader): number {
 }
 
 /**
- * Queues over any store. What stands in the queue is in the store alone; kept here is which calls are under way, so that
- * one that gives up does not take the place from another of the same lease, such as its own second try.
+ * Queues over any store. The queue itself lives in the store. This class tracks the running calls, so that an aborted
+ * call does not remove a key that another call with the same lease, such as its own retry, still needs.
  */
 export class Queue {
   readonly #api: EtcdApi;
   readonly #clock: Clock | undefined;
   readonly #standings = new Map<string, Standing>();
-  /** The newest key that was written to each queue from here: most likely the next one stands behind it. */
+  /** The newest key that this process wrote to each queue. It is the next key's likely predecessor. */
   readonly #last = new Map<string, Uint8Array>();
 
   constructor(api: EtcdApi, clock: Clock | undefined) {
@@ -132,8 +132,8 @@ export class Queue {
   }
 
   /**
-   * Takes a place, or finds the one that the lease has; `hold`, `letBe` or `leave` has to follow. The caller's signal does not
-   * cut the write short: only its outcome says what there is to take back.
+   * Takes a place, or finds the lease's existing one. `hold`, `letBe` or `leave` must follow. The caller's signal does
+   * not abort the write, because its outcome decides what has to be cleaned up.
    */
   async enter(request: QueueRequest, options: CallOptions): Promise<Place> {
     throwIfAborted(options.signal);
@@ -173,7 +173,7 @@ export class Queue {
       );
     } catch (error) {
       mark('kv: outcome-of-entering-a-queue-unknown');
-      // The lease is nobody else's: with it goes whatever an unknown outcome left.
+      // The lease was granted for this call, so revoking it removes the key if the write did happen.
       if (lease === 0n) await this.#take(() => this.#api.leaseRevoke({ id }, housekeeping(options)));
       throw error;
     }
@@ -193,7 +193,7 @@ export class Queue {
     };
   }
 
-  /** Another key that was written to the queue before `key`, which is the newest from now on. */
+  /** Records `key` as the queue's newest. Returns the previous newest key, if it is known and different. */
   #cameLast(prefix: Uint8Array, key: Uint8Array): Uint8Array | undefined {
     if (key.length > LAST_KEY_BYTES) return undefined;
     const name = binaryString(prefix);
@@ -205,15 +205,15 @@ export class Queue {
     return last === undefined || equalBytes(last, key) ? undefined : last;
   }
 
-  /** The write took place after all, when its call had failed. */
+  /** Removes a key whose write was applied although its call had failed. */
   async #takeBackLate(taken: Taken, options: CallOptions): Promise<void> {
     mark('kv: place-in-a-queue-taken-unnoticed');
     await this.leave({ ...taken, standing: await this.#join(taken.key) }, options);
   }
 
   /**
-   * Resolves with the header of the read that found nobody before the place. A lost place rejects with
-   * SESSION_EXPIRED, a fired signal with its reason; nothing is taken back here.
+   * Waits until the place is first, and returns the header of the read that showed it. Rejects with SESSION_EXPIRED if
+   * the key is gone, or with the signal's reason. It does not remove the key.
    */
   async turn(place: Place, options: CallOptions): Promise<ResponseHeader> {
     if (place.behind !== undefined) {
@@ -232,20 +232,20 @@ export class Queue {
     }
   }
 
-  /** The caller is told that it holds. */
+  /** Ends a call that has acquired the lock or leadership. */
   hold(place: Place, options: CallOptions): void {
     place.standing.heldSince = place.createRevision;
     void this.letBe(place, options);
   }
 
-  /** The caller gives up what it had before. */
+  /** Ends a call without asking for its key to be removed. */
   letBe({ standing }: Place, options: CallOptions): Promise<void> {
     return this.#part(standing, options);
   }
 
   /**
-   * The caller gives up. Its place goes with the last call that stands on it, unless one was told that it holds. Does not
-   * reject: where the cluster cannot be written for long, or this member ends, the lease's end does it.
+   * Ends an aborted call. The last call that uses the key removes it, unless one has reported it as held. This never
+   * rejects: if the cluster stays unwritable or this member stops, the key goes when its lease ends.
    */
   leave(
     { standing, ...taken }: Taken & { readonly standing: Standing },
@@ -256,7 +256,7 @@ export class Queue {
     return this.#part(standing, options);
   }
 
-  /** Counts a call in. A place that is being taken back must not be found: its end is waited for. */
+  /** Registers a call. It first waits for a removal in progress, so that the call does not adopt a doomed key. */
   async #join(key: Uint8Array, signal?: AbortSignal): Promise<Standing> {
     const id = binaryString(key);
     let standing = this.#standings.get(id);
@@ -284,8 +284,8 @@ export class Queue {
   }
 
   /**
-   * One that the lease had before stays when it has come first by now: a call through another member may have been told
-   * so.
+   * Removes a place. A key that predates the call stays if it is first by now, because a call through another member
+   * may have reported it as held.
    */
   #remove(
     { key, prefix, createRevision, lease, ownLease, created }: Taken,
@@ -333,7 +333,7 @@ export class Queue {
     );
   }
 
-  /** Resolves when one of the keys is deleted, or when that can no longer be told and has to be looked up. */
+  /** Resolves when one of the keys is deleted, or when compaction may have hidden a deletion. */
   async #deletionOf(keys: readonly Uint8Array[], startRevision: number, options: CallOptions): Promise<void> {
     const watches = keys.map(
       (key) => new KeyEvents(this.#api, { key, startRevision, filters: ['noput'] }, options),
@@ -377,7 +377,7 @@ export class Queue {
   }
 }
 
-/** The server takes back what it wrote for somebody who is gone, whatever that user may do by now. */
+/** Cleanup runs with the server's own rights, since the user may have lost the permission by now. */
 function housekeeping(options: CallOptions): CallOptions {
   return { ...patiently(options), internal: true };
 }
