@@ -3,16 +3,16 @@ import { type Prng, utf8 } from '@muster/base';
 import { type Command, etcdBuckets, MemoryEngine, StateMachine, type TxnRequest } from '@muster/kv';
 import { BoltWriter } from '../../packages/disk/src/bolt/writer.ts';
 import { BlockWriter, encodeSnapshotHeader } from '../../packages/disk/src/snapshot-format.ts';
-import type { LeaderAnswer, LeaderCall } from '../../packages/member/src/requests/member-call-codec.ts';
+import type { MemberAnswer, MemberCall } from '../../packages/member/src/requests/member-call-codec.ts';
 import { joined, randomBytes } from './mutate.ts';
 
-export function leaderCall(prng: Prng): LeaderCall {
+export function leaderCall(prng: Prng): MemberCall {
   const id = prng.uint64();
   const type = prng.pick(['keepAlive', 'timeToLive', 'isKnown', 'learnerReady', 'hashKv'] as const);
   return type === 'timeToLive' ? { type, id, keys: prng.chance(0.5) } : { type, id };
 }
 
-export function leaderAnswer(prng: Prng): LeaderAnswer {
+export function leaderAnswer(prng: Prng): MemberAnswer {
   const ttlSeconds = prng.int(-1, 2 ** 31);
   switch (prng.int(0, 6)) {
     case 0:

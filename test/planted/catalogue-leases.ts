@@ -11,9 +11,9 @@ export const LEASES: readonly Planted[] = [
     source: 'etcd-io/etcd#15247: a stuck leader revoked leases that had been renewed at the new one',
     edits: [
       {
-        file: 'packages/member/src/intake.ts',
-        find: 'doneOf(done), { onlyInTerm: this.#raft.term });',
-        replace: 'doneOf(done));',
+        file: 'packages/member/src/requests/proposer.ts',
+        find: 'done, { onlyInTerm: this.#member.raft.term });',
+        replace: 'done);',
       },
     ],
     oracle: ['lease'],
@@ -26,13 +26,13 @@ export const LEASES: readonly Planted[] = [
     edits: [
       {
         file: 'packages/member/src/member.ts',
-        find: "    if (soft.role !== 'leader' && this.#lessor.primary) this.#lessor.demote();\n",
+        find: "    if (soft.role !== 'leader' && this.lessor.primary) this.lessor.demote();\n",
         replace: '',
       },
       {
-        file: 'packages/member/src/intake.ts',
-        find: 'doneOf(done), { onlyInTerm: this.#raft.term });',
-        replace: 'doneOf(done));',
+        file: 'packages/member/src/requests/proposer.ts',
+        find: 'done, { onlyInTerm: this.#member.raft.term });',
+        replace: 'done);',
       },
     ],
     oracle: ['lease'],

@@ -4,6 +4,11 @@ import type { Planted } from './planted.ts';
 const APPLY_LOOP = 'packages/member/src/apply/apply-loop.ts';
 const PROPOSER = 'packages/member/src/requests/proposer.ts';
 const MEMBER_TS = 'packages/member/src/member.ts';
+const IMPORT_RAFT_META = {
+  file: APPLY_LOOP,
+  find: 'import { commitAt }',
+  replace: 'import { commitAt, encodeRaftMeta, RAFT_META_KEY }',
+};
 
 export const MEMBER: readonly Planted[] = [
   {
@@ -11,11 +16,12 @@ export const MEMBER: readonly Planted[] = [
     what: 'The applied index that is stored with a batch is the one before it.',
     source: 'etcd-io/etcd#13766: consistent index and data out of step after a crash',
     edits: [
+      IMPORT_RAFT_META,
       {
         file: APPLY_LOOP,
-        find: "    this.#meta = meta;\n    this.#engine.put('meta', RAFT_META_KEY, encodeRaftMeta(meta));\n",
+        find: '    commitAt(member.engine, member.machine, meta);\n',
         replace:
-          "    this.#engine.put('meta', RAFT_META_KEY, encodeRaftMeta(this.#meta));\n    this.#meta = meta;\n",
+          "    member.engine.put('meta', RAFT_META_KEY, encodeRaftMeta(before));\n    member.machine.flushMeta();\n    member.engine.commit(meta.index);\n",
       },
     ],
     oracle: ['store-hash', 'linearizability', 'durability'],
@@ -25,11 +31,12 @@ export const MEMBER: readonly Planted[] = [
     what: 'The applied index is committed in a unit of its own, ahead of the data.',
     source: 'etcd-io/etcd#13766: the consistent index was saved without the data of its entry',
     edits: [
+      IMPORT_RAFT_META,
       {
         file: APPLY_LOOP,
-        find: '    let { index, term, confState } = this.#meta;\n',
+        find: '    let { index, term, confState } = meta;\n',
         replace:
-          "    let { index, term, confState } = this.#meta;\n    const ahead = this.#queue[end - 1] as Entry;\n    const early = { index: ahead.index, term: ahead.term, confState };\n    this.#engine.put('meta', RAFT_META_KEY, encodeRaftMeta(early));\n    this.#engine.commit(ahead.index);\n",
+          "    let { index, term, confState } = meta;\n    const ahead = this.#queue[end - 1] as Entry;\n    const early = { index: ahead.index, term: ahead.term, confState };\n    engine.put('meta', RAFT_META_KEY, encodeRaftMeta(early));\n    engine.commit(ahead.index);\n",
       },
     ],
     oracle: ['store-hash', 'linearizability', 'durability'],
@@ -42,9 +49,9 @@ export const MEMBER: readonly Planted[] = [
     edits: [
       {
         file: APPLY_LOOP,
-        find: '    const steps = this.#machine.applySteps(decoded.command, decoded.origin, entry.index);',
+        find: '    const steps = this.#member.machine.applySteps(decoded.command, decoded.origin, entry.index);',
         replace:
-          "    const { command, requestId } = decoded;\n    const isForeign = command.type === 'leaseCheckpoint' && requestId.member !== this.#self;\n    const here = isForeign ? ({ type: 'noop' } as const) : command;\n    const steps = this.#machine.applySteps(here, decoded.origin, entry.index);",
+          "    const { command, requestId } = decoded;\n    const isForeign = command.type === 'leaseCheckpoint' && requestId.member !== this.#member.id;\n    const here = isForeign ? ({ type: 'noop' } as const) : command;\n    const steps = this.#member.machine.applySteps(here, decoded.origin, entry.index);",
       },
     ],
     oracle: ['store-hash'],
@@ -54,8 +61,8 @@ export const MEMBER: readonly Planted[] = [
     what: 'Between two turns of a command that takes several, reads see what it has done so far.',
     source: 'etcd API: a request that changes several keys is atomic',
     edits: [
-      { file: APPLY_LOOP, find: '      this.#engine.setAside();\n', replace: '' },
-      { file: APPLY_LOOP, find: '      this.#engine.takeUp();\n', replace: '' },
+      { file: APPLY_LOOP, find: '      this.#member.engine.setAside();\n', replace: '' },
+      { file: APPLY_LOOP, find: '      engine.takeUp();\n', replace: '' },
     ],
     oracle: ['linearizability', 'watch', 'store-hash', 'fatal'],
   },
@@ -66,8 +73,8 @@ export const MEMBER: readonly Planted[] = [
     edits: [
       {
         file: MEMBER_TS,
-        find: 'if (before.leader !== NONE) this.#proposer.noteLeaderLoss();',
-        replace: 'if (soft.leader !== NONE) this.#proposer.onNewTerm(soft.term);',
+        find: 'if (before.leader !== NONE) this.proposer.pending.noteLeaderLoss();',
+        replace: 'if (soft.leader !== NONE) this.proposer.onNewTerm(soft.term);',
       },
     ],
     oracle: ['linearizability'],
@@ -81,7 +88,7 @@ export const MEMBER: readonly Planted[] = [
         file: PROPOSER,
         find: '    if (this.#unsent.length === 0) return;\n',
         replace:
-          "    if (this.#raft.role !== 'leader') this.#queue.push(...this.#pending.lostBefore(this.#raft.term + 1));\n    if (this.#unsent.length === 0) return;\n",
+          "    if (this.#member.raft.role !== 'leader') this.#queue.push(...this.pending.lostBefore(this.#member.raft.term + 1));\n    if (this.#unsent.length === 0) return;\n",
       },
     ],
     oracle: ['linearizability', 'durability'],
@@ -94,7 +101,7 @@ export const MEMBER: readonly Planted[] = [
       {
         file: PROPOSER,
         find: '    const sequence = ++this.#sequence;\n',
-        replace: '    let sequence = 1;\n    while (this.#pending.has(sequence)) sequence++;\n',
+        replace: '    let sequence = 1;\n    while (this.pending.has(sequence)) sequence++;\n',
       },
     ],
     oracle: ['linearizability', 'durability'],
@@ -106,8 +113,8 @@ export const MEMBER: readonly Planted[] = [
     edits: [
       {
         file: 'packages/member/src/replication/log-keeper.ts',
-        find: 'const flushed = this.#engine.flushedTag;',
-        replace: 'const flushed = Math.max(this.#engine.flushedTag, log.lastIndex - 1);',
+        find: 'const flushed = engine.flushedTag;',
+        replace: 'const flushed = Math.max(engine.flushedTag, log.lastIndex - 1);',
       },
     ],
     oracle: ['raft', 'durability', 'fatal'],
@@ -129,7 +136,13 @@ export const MEMBER: readonly Planted[] = [
     id: 'watches-not-told-of-a-new-state',
     what: 'When a snapshot takes the place of the state, watches go on as if nothing had happened between.',
     source: 'etcd-io/etcd#8411: watches got nothing after a snapshot was restored',
-    edits: [{ file: MEMBER_TS, find: '    this.hub.reset();\n', replace: '' }],
+    edits: [
+      {
+        file: 'packages/member/src/apply/image-installer.ts',
+        find: '    member.hub.reset();\n',
+        replace: '',
+      },
+    ],
     oracle: ['watch'],
   },
   {

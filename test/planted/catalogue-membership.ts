@@ -106,9 +106,9 @@ export const MEMBERSHIP: readonly Planted[] = [
       'Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage" (FAST 2018), section 2; etcd refuses: "has already been bootstrapped"',
     edits: [
       {
-        file: 'packages/member/src/member-parts.ts',
-        find: 'isEmpty: start.log.lastIndex === 0,',
-        replace: 'isEmpty: false,',
+        file: 'packages/member/src/membership/admission.ts',
+        find: 'isEmpty = member.memoryLog.lastIndex === 0;',
+        replace: 'isEmpty = false;',
       },
     ],
     // A leader may first tell it of a commit that it has no entries for, and it ends itself over that, as etcd does.

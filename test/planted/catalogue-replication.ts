@@ -203,7 +203,7 @@ export const REPLICATION: readonly Planted[] = [
     edits: [
       {
         file: 'packages/member/src/replication/image-sender.ts',
-        find: 'this.#clock.schedule(backoffDelayMs(RETRY, failures, this.#prng), () => this.#report(to, false));',
+        find: 'clock.schedule(backoffDelayMs(RETRY, failures, prng), () => this.#report(to, false));',
         replace: '',
       },
     ],

@@ -52,7 +52,7 @@ export class Roster {
   audit(): void {
     for (const { id, member } of this.#machines) {
       // While an image is put in place one is newer than the other.
-      if (!member || member.counters().snapshotsInstalling > 0) continue;
+      if (!member || member.installer.busy) continue;
       const table = member.machine.members();
       const idsOf = (isLearner: boolean) =>
         table.filter((each) => each.isLearner === isLearner).map((each) => each.id);

@@ -241,7 +241,7 @@ class Run {
 function standing(node: SimNode): string {
   const { member } = node;
   if (!member) return `m${node.id} does not run`;
-  const { role, term, leader, commit, applied, lastIndex, peers } = member.raftStatus();
+  const { role, term, leader, commit, applied, lastIndex, peers } = member.raft.status();
   const views = peers
     .map((peer) => `; m${peer.id}: ${peer.state} match ${peer.match}, next ${peer.next}`)
     .join('');

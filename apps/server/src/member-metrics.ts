@@ -33,8 +33,8 @@ export function memberMetrics(parts: {
   const { member, engine, transport, quotaBytes, logBytes } = parts;
   return {
     sample() {
-      const counters = member.counters();
-      const { confState } = member.raftStatus();
+      const { counters } = member;
+      const { confState } = member.raft.status();
       const size = member.engine.size();
       const peers = transport.peerStats();
       const sum = (pick: (peer: (typeof peers)[number]) => number): number =>
@@ -49,10 +49,10 @@ export function memberMetrics(parts: {
         etcd_server_leader_changes_seen_total: counters.leaderChanges,
         etcd_server_proposals_committed_total: counters.proposalsCommitted,
         etcd_server_proposals_applied_total: counters.proposalsApplied,
-        etcd_server_proposals_pending: member.waiting.writes,
+        etcd_server_proposals_pending: member.proposer.pending.size,
         etcd_server_proposals_failed_total: counters.proposalsFailed,
         etcd_server_slow_read_indexes_total: counters.slowReadRounds,
-        etcd_server_read_indexes_failed_total: counters.readRoundsFailed,
+        etcd_server_read_indexes_failed_total: counters.readsFailed,
         etcd_server_quota_backend_bytes: quotaBytes,
         etcd_mvcc_db_total_size_in_bytes: size.total,
         etcd_mvcc_db_total_size_in_use_in_bytes: size.inUse,
@@ -78,9 +78,9 @@ export function memberMetrics(parts: {
         etcd_network_peer_sent_bytes_total: sum((peer) => peer.sentBytes),
         etcd_network_peer_received_bytes_total: transport.receivedBytes,
         etcd_network_peer_sent_failures_total: sum((peer) => peer.droppedMessages),
-        etcd_network_snapshot_send_success: counters.snapshotsSent,
-        etcd_network_snapshot_send_failures: counters.snapshotsFailed,
-        etcd_network_snapshot_receive_success: counters.snapshotsReceived,
+        etcd_network_snapshot_send_success: counters.imagesSent,
+        etcd_network_snapshot_send_failures: counters.imagesFailed,
+        etcd_network_snapshot_receive_success: counters.imagesReceived,
         etcd_network_snapshot_receive_failures: snapshotsLost,
         etcd_network_disconnected_peers_total: disconnected,
         etcd_network_peer_received_failures_total: malformed,
@@ -88,7 +88,7 @@ export function memberMetrics(parts: {
         etcd_server_heartbeat_send_failures_total: counters.lateHeartbeats,
         etcd_server_slow_apply_total: counters.slowApplies,
         etcd_server_learner_promote_successes: counters.learnersPromoted,
-        etcd_server_snapshot_apply_in_progress_total: counters.snapshotsInstalling,
+        etcd_server_snapshot_apply_in_progress_total: member.installer.busy ? 1 : 0,
       };
     },
   };

@@ -22,7 +22,7 @@ export function askOthers(member: Member, transport: TcpPeerTransport): NonNulla
 
 function ask(member: Member, id: bigint, question: Uint8Array): Promise<Uint8Array | undefined> {
   return new Promise((resolve) =>
-    member.callPeer(id, { type: 'gateway', question }, ANSWER_MS, (answer) =>
+    member.memberCalls.callPeer(id, { type: 'gateway', question }, ANSWER_MS, (answer) =>
       resolve(answer?.type === 'gateway' ? answer.answer : undefined),
     ),
   );

@@ -10,7 +10,7 @@ export function untilServing(member: Member, isStopping: () => boolean): Promise
   const done = deferred<void>();
   const attempt = (): void => {
     if (isStopping()) return done.reject(new Error('stopped before the member could serve'));
-    member.read(ATTEMPT_MS, (error) => {
+    member.reads.wait(ATTEMPT_MS, (error) => {
       if (error === undefined) done.resolve();
       // One that starts over or was removed refuses at once.
       else if (error.code === 'STOPPED') member.clock.schedule(PAUSE_MS, attempt);

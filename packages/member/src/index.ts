@@ -1,12 +1,11 @@
 export type { AuthPorts, PasswordHasher, SignedTokens, TokenClaims } from './api/auth-ports.ts';
 export { LocalApi } from './api/local-api.ts';
-export type { Observation } from './counters.ts';
 export { DEFAULT_LIMITS, type MemberLimits } from './limits.ts';
 export { Member } from './member.ts';
-export type { MemberLog } from './member-log.ts';
 export { REMOVED_TEXT } from './membership/membership.ts';
-export type { MemberCounters, MemberOptions, MembershipPolicy } from './options.ts';
+export type { MemberOptions, MembershipPolicy, Observation } from './options.ts';
 export {
+  type MemberLog,
   type PeerEvent,
   type PeerMessage,
   type PeerTransport,

@@ -84,7 +84,8 @@ export const DEFAULT_LIMITS: MemberLimits = {
 };
 
 /** Checks how the bounds relate; a contradiction is a programming error. */
-export function checkLimits(limits: MemberLimits): MemberLimits {
+export function resolveLimits(given: Partial<MemberLimits> = {}): MemberLimits {
+  const limits = { ...DEFAULT_LIMITS, ...given };
   assert(limits.proposalBatchBytesMax >= limits.requestBytesMax, 'a batch must hold the largest request');
   assert(limits.pendingBytesMax >= limits.requestBytesMax, 'pending bytes must hold the largest request');
   assert(limits.logCatchUpEntries <= limits.logEntriesMax, 'catch-up entries must fit into the kept log');

@@ -1,10 +1,8 @@
 import type { Clock, Prng, Slices } from '@muster/base';
 import type { Engine, MemberInfo } from '@muster/kv';
 import type { NodeId } from '@muster/raft';
-import type { Observation } from './counters.ts';
 import type { MemberLimits } from './limits.ts';
-import type { MemberLog } from './member-log.ts';
-import type { PeerTransport, SnapshotStore, Wal, WalContents } from './ports.ts';
+import type { MemberLog, PeerTransport, SnapshotStore, Wal, WalContents } from './ports.ts';
 
 export type MemberOptions = {
   readonly id: NodeId;
@@ -63,24 +61,5 @@ export type MembershipPolicy = {
   readonly unixSeconds: () => number;
 };
 
-/** Counters in etcd's terms, since start. */
-export type MemberCounters = {
-  readonly leaderChanges: number;
-  readonly proposalsFailed: number;
-  readonly proposalsCommitted: number;
-  readonly proposalsApplied: number;
-  readonly slowReadRounds: number;
-  readonly readRoundsFailed: number;
-  readonly leasesExpired: number;
-  readonly leasesRenewed: number;
-  readonly snapshotsSent: number;
-  readonly snapshotsFailed: number;
-  readonly snapshotsReceived: number;
-  readonly slowApplies: number;
-  /** Heartbeats that this member, leading, could not send in time. */
-  readonly lateHeartbeats: number;
-  /** Learners promoted by calls of this member. */
-  readonly learnersPromoted: number;
-  /** 1 while a snapshot takes the place of the state. */
-  readonly snapshotsInstalling: number;
-};
+/** A duration or size that is reported value by value, for a histogram. */
+export type Observation = 'leaseTtlSeconds' | 'compactionMs' | 'compactionPauseMs';

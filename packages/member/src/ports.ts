@@ -2,6 +2,7 @@
  * What a member needs from the machine. Completion is by callback, never by promise, so that a whole cluster can be
  * stepped synchronously and replayed from a seed. Callbacks never run from inside the call that takes them.
  */
+
 import type { MemberInfo, SnapshotChunk } from '@muster/kv';
 import type { Entry, HardState, Message, NodeId } from '@muster/raft';
 
@@ -122,3 +123,10 @@ export interface SnapshotStore {
    */
   prune(keep: number, last: string): void;
 }
+
+/** Where a member writes what an operator should know. Fields are plain values; bigint ids come as hex text. */
+export type MemberLog = (
+  level: 'debug' | 'info' | 'warn' | 'error',
+  text: string,
+  fields?: Readonly<Record<string, string | number | boolean>>,
+) => void;

@@ -1,39 +1,178 @@
-import { type ResponseHeader, StateMachine, WatchHub } from '@muster/kv';
-import { DEFAULT_LIMITS } from './limits.ts';
+import { type Clock, type Slices, slicesOf } from '@muster/base';
+import { type Engine, type ResponseHeader, type StateMachine, WatchHub } from '@muster/kv';
+import {
+  type HardState,
+  type MemoryLog,
+  NONE,
+  type NodeId,
+  RaftNode,
+  type SnapshotMeta,
+  type SoftState,
+} from '@muster/raft';
+import { Counters } from './counters.ts';
+import type { MemberLimits } from './limits.ts';
 import type { MemberOptions } from './options.ts';
 
-/** The replicated state as the engine holds it. Also after an installed snapshot: then a new one replaces the old. */
-export function openMachine(options: MemberOptions): StateMachine {
-  return new StateMachine(options.engine, {
-    // The proposer raises it to the minimum of its election timeout, which may be another one on each member.
-    minLeaseTtlSeconds: 1,
-    quotaBytes: options.quotaBytes,
-    readStepWeight: options.limits?.readStepWeight ?? DEFAULT_LIMITS.readStepWeight,
-  });
+/** What a member finds on its disk at start. */
+export type Recovered = {
+  readonly machine: StateMachine;
+  readonly log: MemoryLog;
+  readonly hardState: HardState;
+  readonly meta: SnapshotMeta;
+  /** The write-ahead log must start over after `meta`, for example after a crash while an image was installed. */
+  readonly resetLog: boolean;
+};
+
+/**
+ * Everything that the parts of a member share. Each part takes this object and keeps the rest of its data private. The
+ * comment on a mutable field names the part that writes it; all others only read it.
+ */
+export abstract class MemberState {
+  readonly options: MemberOptions;
+  readonly limits: MemberLimits;
+  readonly id: NodeId;
+  readonly clock: Clock;
+  readonly engine: Engine;
+  /** Runs long work in slices, so that it does not block the event loop. */
+  readonly slices: Slices;
+  readonly raft: RaftNode;
+  /** The durable entries that raft may still need. */
+  readonly memoryLog: MemoryLog;
+  readonly hub: WatchHub;
+  readonly counters: Counters;
+
+  /** The pump writes these two. */
+  phase: 'new' | 'running' | 'stopping' | 'stopped' = 'new';
+  soft: SoftState;
+  /** `Persister` keeps the newest term, vote and commit index here. They may not be durable yet. */
+  hardState: HardState;
+  /** `ImageInstaller` replaces the machine, so a reference to it goes stale across an `await`. */
+  machine: StateMachine;
+  /** `ApplyLoop` keeps the position of the last applied entry, and the index of the last entry in its queue. */
+  meta: SnapshotMeta;
+  committed: number;
+  /** `Membership` sets this once the member knows that it was removed from the cluster. */
+  removed = false;
+  /** `Persister`, `EngineGate` and `ImageInstaller` each set one of these while the disk refuses their writes. */
+  logFailure: Error | undefined;
+  engineFailure: Error | undefined;
+  imageFailure: Error | undefined;
+  #turnScheduled = false;
+
+  constructor(options: MemberOptions, limits: MemberLimits, { machine, log, hardState, meta }: Recovered) {
+    this.options = options;
+    this.limits = limits;
+    this.id = options.id;
+    this.clock = options.clock;
+    this.engine = options.engine;
+    this.slices = options.slices ?? slicesOf(options.clock);
+    this.memoryLog = log;
+    this.soft = { role: 'follower', leader: NONE, term: hardState.term };
+    this.hardState = hardState;
+    this.machine = machine;
+    this.meta = meta;
+    this.committed = meta.index;
+    this.raft = new RaftNode({
+      id: options.id,
+      log,
+      hardState,
+      confState: meta.confState,
+      applied: meta.index,
+      electionTicks: Math.max(2, Math.round(options.electionMs / options.heartbeatMs)),
+      heartbeatTicks: 1,
+      prng: options.prng,
+      snapshotMeta: () => this.meta,
+    });
+    this.hub = openHub(this);
+    this.counters = new Counters(options);
+  }
+
+  /** Does all the work that has been queued since the last turn. */
+  protected abstract turn(): void;
+
+  /** Schedules a turn of the pump. All calls before that turn share it, which is what batches writes and reads. */
+  wake(): void {
+    if (this.#turnScheduled || this.phase === 'new' || this.phase === 'stopped') return;
+    this.#turnScheduled = true;
+    this.clock.defer(() => {
+      this.#turnScheduled = false;
+      if (this.phase === 'stopped') return;
+      try {
+        this.turn();
+      } catch (error) {
+        this.options.onFatal(error as Error);
+      }
+    });
+  }
+
+  get applied(): number {
+    return this.meta.index;
+  }
+
+  get isServing(): boolean {
+    return this.phase === 'running' && !this.removed;
+  }
+
+  get isLeader(): boolean {
+    return this.soft.role === 'leader';
+  }
+
+  get isLearner(): boolean {
+    return this.raft.confState.learners.includes(this.id);
+  }
+
+  /** The member leads, or stores what the leader sends. With a full disk it still hears the leader but falls behind. */
+  get isFollowing(): boolean {
+    return this.isLeader || (this.soft.leader !== NONE && this.diskFull === undefined && !this.imageFailure);
+  }
+
+  /** The disk error for which writes are refused, if there is one. */
+  get diskFull(): string | undefined {
+    return (this.logFailure ?? this.engineFailure)?.message;
+  }
+
+  /** Any current disk error, including one that does not stop writes yet because the backlog fits in memory. */
+  get diskTrouble(): string | undefined {
+    return this.diskFull ?? (this.imageFailure ?? this.engine.failure)?.message;
+  }
+
+  isConnected(peer: NodeId): boolean {
+    return this.options.transport.connectedForMs(peer) !== undefined;
+  }
+
+  header(revision: number | undefined): ResponseHeader {
+    const { epoch } = this.machine;
+    const base = { clusterId: this.options.clusterId, memberId: this.id, raftTerm: this.soft.term, epoch };
+    return revision === undefined ? base : { ...base, revision };
+  }
+
+  /** How long a request may take: what its client asks for, but no more than etcd's request timeout. */
+  timeoutMs(askedMs?: number): number {
+    const maxMs = 5000 + 2 * this.options.electionMs;
+    return Math.min(askedMs ?? maxMs, maxMs);
+  }
+
+  /** A random start for request ids, so that the response to a request from before a restart matches no new one. */
+  firstRequestId(): number {
+    return this.options.prng.uint32() * 2 ** 20;
+  }
 }
 
-/** A hub over whichever state machine is in force. */
-export function makeHub(
-  options: MemberOptions,
-  member: {
-    readonly machine: () => StateMachine;
-    readonly header: (revision: number) => ResponseHeader;
-  },
-): WatchHub {
-  const { machine, header } = member;
-  const { clock, prng, watchProgressMs } = options;
+/** The hub outlives the state machine, so it looks the machine up on every access. */
+function openHub(member: MemberState): WatchHub {
+  const { clock, prng, watchProgressMs } = member.options;
   return new WatchHub({
     source: {
       get currentRevision() {
-        return machine().currentRevision;
+        return member.machine.currentRevision;
       },
       get compactRevision() {
-        return machine().compactRevision;
+        return member.machine.compactRevision;
       },
-      eventsBetween: (from, to, query) => machine().eventsBetween(from, to, query),
+      eventsBetween: (from, to, query) => member.machine.eventsBetween(from, to, query),
     },
     clock,
-    header,
+    header: (revision) => member.header(revision),
     prng,
     ...(watchProgressMs === undefined ? {} : { limits: { progressIntervalMs: watchProgressMs } }),
   });

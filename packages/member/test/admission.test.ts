@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, ManualClock, utf8 } from '@muster/base';
 import type { NodeId } from '@muster/raft';
-import type { PeerTransport } from '../src/index.ts';
 import { Admission } from '../src/membership/admission.ts';
 import { encodeAnswer } from '../src/requests/member-call-codec.ts';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';
+import { standIn } from './stand-in.ts';
 
 test('one that joins goes by the members that there are, not by those of when it asked', async () => {
   const cluster = new SimCluster(3, 61);
@@ -38,20 +38,20 @@ test('one that begins with an empty log gives those that it does not reach an el
   const clock = new ManualClock();
   const connected = new Set<NodeId>([2n]);
   let admitted = 0;
-  const admission = new Admission({
-    self: 1n,
-    voters: [1n, 2n, 3n],
-    isEmpty: true,
-    transport: {
-      send: () => true,
-      connectedForMs: (peer: NodeId) => (connected.has(peer) ? 1 : undefined),
-    } as unknown as PeerTransport,
-    clock,
-    graceMs: 1000,
-    requestId: 7,
-    onAdmitted: () => admitted++,
-    onRefused: (error) => assert.fail(error),
-  });
+  const initialMembers = [1n, 2n, 3n].map((id) => ({
+    id,
+    name: '',
+    peerUrls: [],
+    clientUrls: [],
+    isLearner: false,
+  }));
+  const transport = {
+    send: () => true,
+    connectedForMs: (peer: NodeId) => (connected.has(peer) ? 1 : undefined),
+  };
+  const admission = new Admission(
+    standIn({ clock, transport, initialMembers }, { firstRequestId: () => 7, wake: () => admitted++ }),
+  );
   const stranger = encodeAnswer({ type: 'isKnown', known: false, index: 0, voters: [1n, 2n, 3n] });
   admission.ask();
   admission.onResponse(2n, 7, stranger);
@@ -64,6 +64,7 @@ test('one that begins with an empty log gives those that it does not reach an el
   assert.equal(admitted, 0, 'it is there now, and will be heard');
   admission.onResponse(3n, 7, stranger);
   assert.equal(admitted, 1);
+  assert.ok(admission.admitted);
 });
 
 for (let seed = 1; seed <= 20; seed++) {

@@ -275,11 +275,11 @@ describe('calls', () => {
     const [a] = cluster.members as [SimMember];
     const ann = await login(cluster, a, 'ann');
     const member = (await cluster.elect()).member as Member;
-    const before = member.raftStatus().commit;
+    const before = member.raft.status().commit;
     for (let i = 0; i < 10; i++) {
       assert.equal(await cluster.wait(codeOf(put(a, 'x', ann))), 'PERMISSION_DENIED');
     }
-    assert.equal(member.raftStatus().commit, before);
+    assert.equal(member.raft.status().commit, before);
   });
 
   test('what was asked for without a user and applies after authentication came on is refused', async (t) => {
@@ -542,7 +542,7 @@ test('members stay equal while rights change under writes, leaders move and memb
     }
     // Those of killed members never end.
     await cluster.run(10_000);
-    const target = Math.max(...cluster.members.map((m) => (m.member as Member).raftStatus().commit));
+    const target = Math.max(...cluster.members.map((m) => (m.member as Member).raft.status().commit));
     await cluster.run(20_000, () => cluster.members.every((m) => (m.member as Member).applied >= target));
     const hashes = cluster.members.map((m) => (m.member as Member).machine.storeHash());
     assert.equal(new Set(hashes).size, 1, `seed ${seed}: ${hashes}`);

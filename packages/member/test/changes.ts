@@ -54,7 +54,7 @@ export class Changes {
   check(): void {
     for (const { id, member, disk } of this.#cluster.members) {
       if (!member) continue;
-      const { role, term } = member.raftStatus();
+      const { role, term } = member.raft.status();
       if (role === 'leader') {
         const other = this.#leaders.get(term) ?? id;
         assert.equal(id, other, `m${id} and m${other} lead in term ${term}`);

@@ -37,7 +37,7 @@ test('a member that gets an image has the epoch of the others', async () => {
   const second = cluster.join(added.member.id, first);
   const { header } = await cluster.wait(read(second));
   assert.equal(header.epoch, epochOf(first));
-  assert.equal(second.member?.counters().snapshotsReceived, 1);
+  assert.equal(second.member?.counters.imagesReceived, 1);
 });
 
 test('one that goes on alone begins another store: acknowledged writes may be missing', async () => {

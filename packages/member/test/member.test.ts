@@ -301,7 +301,7 @@ describe('three members', () => {
     };
     await batch(0);
     await batch(100);
-    const stable = follower.member?.raftStatus().stableIndex ?? 0;
+    const stable = follower.member?.raft.status().stableIndex ?? 0;
     const applied = follower.member?.applied ?? 0;
     assert.ok(applied < 20, `${applied} applied`);
     assert.ok(stable > 20 && stable < 60, `${stable} in the log`);

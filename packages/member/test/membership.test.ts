@@ -26,7 +26,7 @@ const started = (on: SimMember, id: bigint) => () =>
 /** Everybody's configuration and table say the same. */
 function assertAgreed(members: readonly SimMember[]): void {
   const views = members.map((m) => {
-    const { confState } = m.member?.raftStatus() ?? assert.fail('it runs');
+    const { confState } = m.member?.raft.status() ?? assert.fail('it runs');
     const table = m.member?.machine.members() ?? [];
     assert.deepEqual(
       confState.voters,
@@ -196,7 +196,7 @@ describe('members', () => {
     await cluster.run(500);
     const gone = cluster.members.find((m) => m !== leader) as SimMember;
     const removal = code(leader.api.memberRemove({ id: gone.id }));
-    assert.ok(await cluster.run(2000, () => gone.member?.membership.removed === true));
+    assert.ok(await cluster.run(2000, () => gone.member?.removed === true));
     assert.equal(await code(cluster.wait(removal)), 'no error');
     // That the change is committed was in its memory alone.
     cluster.crash(leader);
@@ -272,7 +272,7 @@ describe('members', () => {
     await cluster.run(5000);
     assert.ok(!learner.removed);
     cluster.network.heal();
-    learner.member?.read(undefined, () => {});
+    learner.member?.reads.wait(undefined, () => {});
     assert.ok(await cluster.run(5000, () => learner.removed));
   });
 

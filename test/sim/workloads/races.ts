@@ -74,5 +74,5 @@ export class Races {
 }
 
 function termOf({ member }: SimNode): number {
-  return member?.raftStatus().term ?? 0;
+  return member?.raft.status().term ?? 0;
 }

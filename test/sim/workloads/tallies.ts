@@ -36,8 +36,9 @@ export class Tallies implements Workload {
     return left === undefined;
   }
 
-  #judgeBounds(id: bigint, { limits, waiting }: Member): void {
-    const { writes, reads, leaderCalls } = waiting;
+  #judgeBounds(id: bigint, member: Member): void {
+    const { limits } = member;
+    const { writes, reads, leaderCalls } = waitingOf(member);
     if (writes <= limits.pendingMax && reads <= limits.pendingReadsMax && leaderCalls <= limits.forwardedMax)
       return;
     const text = `m${id} lets ${writes} writes, ${reads} reads and ${leaderCalls} calls to the leader wait`;
@@ -49,7 +50,7 @@ export class Tallies implements Workload {
       if (!member) continue;
       const { watchers, groups } = member.hub.stats();
       const members = member.machine.members().length;
-      const holds = { ...member.waiting, watchers, groups, peers: member.raftStatus().peers.length };
+      const holds = { ...waitingOf(member), watchers, groups, peers: member.raft.status().peers.length };
       const most = { writes: 0, reads: 0, leaderCalls: 0, watchers: 0, groups: 0, peers: members - 1 };
       for (const [what, held] of Object.entries(holds)) {
         const count = most[what as keyof typeof most];
@@ -58,4 +59,9 @@ export class Tallies implements Workload {
     }
     return undefined;
   }
+}
+
+/** Counts the requests that wait for their outcome, by kind. */
+function waitingOf({ proposer, reads, memberCalls }: Member) {
+  return { writes: proposer.pending.size, reads: reads.size, leaderCalls: memberCalls.size };
 }

@@ -1,5 +1,5 @@
 import type { Refusals } from '@muster/base';
-import type { MemberLog } from '../member-log.ts';
+import type { MemberLog } from '../ports.ts';
 
 /** A token's signed content. `revision` is the authentication revision it was issued at. */
 export type TokenClaims = { readonly username: string; readonly revision: number };

@@ -275,8 +275,8 @@ export class LocalAuth implements AuthApi {
 
   /** When the time of a call that begins now is over. */
   #endMs({ timeoutMs }: CallOptions): number {
-    const { clock, requestTimeoutMs } = this.#calls.member;
-    return clock.nowMs() + Math.min(timeoutMs ?? requestTimeoutMs, requestTimeoutMs);
+    const { member } = this.#calls;
+    return member.clock.nowMs() + member.timeoutMs(timeoutMs);
   }
 
   /** The same call with what is left of its time. */

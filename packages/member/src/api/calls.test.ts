@@ -1,17 +1,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, ManualClock, utf8 } from '@muster/base';
-import { MemoryEngine, StateMachine, WatchHub, type WatchResponse } from '@muster/kv';
-import { reasonAgainstWatch } from '../apply/watch-rights.ts';
-import type { Member } from '../member.ts';
+import type { KvError } from '@muster/contract';
+import type { WatchResponse } from '@muster/kv';
+import { standIn } from '../../test/stand-in.ts';
+import { revokeWatches } from '../apply/watch-rights.ts';
 import { LocalCalls } from './calls.ts';
 import { LocalApi } from './local-api.ts';
 
 const key = utf8('a');
 
 /** A state machine in which ann may read `a`, and what of a member a watch needs. */
-function standIn() {
-  const machine = new StateMachine(new MemoryEngine(), { minLeaseTtlSeconds: 1 });
+function withReader() {
+  const clock = new ManualClock();
+  const member = standIn(
+    { clock },
+    { reads: { wait: (_, done) => void Promise.resolve(undefined).then(done) } },
+  );
+  const { machine } = member;
   let index = 0;
   const apply = (command: Parameters<typeof machine.auth.apply>[0]) => machine.auth.apply(command, ++index);
   for (const name of ['root', 'ann'])
@@ -21,22 +27,17 @@ function standIn() {
   apply({ type: 'userGrantRole', user: 'root', role: 'root' });
   apply({ type: 'userGrantRole', user: 'ann', role: 'r' });
   apply({ type: 'authEnable' });
-  const clock = new ManualClock();
-  const header = () => ({ clusterId: 1n, memberId: 1n, raftTerm: 1, revision: machine.currentRevision });
-  const hub = new WatchHub({ source: machine, clock, header });
-  const read = (_: number | undefined, done: () => void): void => void Promise.resolve().then(done);
-  const member = { machine, hub, read, isLearner: false, soft: { leader: 1n }, applied: 0, clock, header };
   const revoke = (): void => {
     apply({ type: 'userRevokeRole', name: 'ann', role: 'r' });
-    hub.revoke((holder, range) => reasonAgainstWatch(machine.auth, holder, range));
+    revokeWatches(member);
   };
-  return { member: member as unknown as Member, machine, clock, revoke };
+  return { member, machine, clock, revoke };
 }
 
 test('a right that goes while a watch is judged is gone for the watch, whenever that happens', async (t) => {
   expectMarks(t, 'kv: watch-revoked', 'member: rights-gone-while-a-watch-waited');
   for (let turns = 0; turns < 20; turns++) {
-    const { member, machine, clock, revoke } = standIn();
+    const { member, machine, clock, revoke } = withReader();
     const claims = { username: 'ann', revision: machine.auth.revision };
     const signedTokens = { verify: async () => claims, sign: async () => '' };
     const told: WatchResponse[] = [];
@@ -54,14 +55,14 @@ test('a right that goes while a watch is judged is gone for the watch, whenever 
 
 test('a read shows nothing that was written after its right had gone, whenever that happens', async () => {
   for (let turns = 0; turns < 20; turns++) {
-    const { member, machine, revoke } = standIn();
+    const { member, machine, revoke } = withReader();
     const claims = { username: 'ann', revision: machine.auth.revision };
     const signedTokens = { verify: async () => claims, sign: async () => '' };
     const auth = { signedTokens, passwords: { atOnce: 1 } };
     const api = new LocalApi(member, { auth } as unknown as ConstructorParameters<typeof LocalApi>[1]);
     const read = api.range({ key }, { token: 't' }).then(
       ({ kvs }) => kvs.length,
-      () => 0,
+      (error: KvError) => (error.code === 'AUTH_OLD_REVISION' ? 0 : error),
     );
     for (let i = 0; i < turns; i++) await null;
     revoke();

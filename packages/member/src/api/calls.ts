@@ -1,23 +1,23 @@
 import { EMPTY_BYTES, mark, type Steps } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
-import type {
-  ApplyOutcome,
-  AuthStore,
-  CallOptions,
-  Command,
-  Origin,
-  StateMachine,
-  WatchHandle,
-  WatchRequest,
-  WatchSink,
-  WithHeader,
+import {
+  type ApplyOutcome,
+  type AuthStore,
+  type CallOptions,
+  type Command,
+  checkRead,
+  type Origin,
+  type StateMachine,
+  type WatchHandle,
+  type WatchRequest,
+  type WatchSink,
+  type WithHeader,
 } from '@muster/kv';
-import { checkRead } from '@muster/kv';
 import { NONE } from '@muster/raft';
 import { reasonAgainstWatch, watchReason } from '../apply/watch-rights.ts';
 import type { Member } from '../member.ts';
-import type { LeaderAnswer, LeaderCall } from '../requests/member-call-codec.ts';
-import type { WriteDone } from '../requests/proposer.ts';
+import type { MemberAnswer, MemberCall } from '../requests/member-call-codec.ts';
+import type { WriteDone } from '../requests/pending.ts';
 import { AuthGate } from './auth-gate.ts';
 import type { SignedTokens } from './auth-ports.ts';
 import { lateWatch } from './late-watch.ts';
@@ -235,7 +235,7 @@ export class LocalCalls {
     this.admit(options);
     return new Promise((resolve, reject) => {
       const stop = onAbort(options.signal, reject);
-      this.member.read(options.timeoutMs, (error) => {
+      this.member.reads.wait(options.timeoutMs, (error) => {
         stop();
         if (error) reject(error);
         else resolve();
@@ -340,7 +340,8 @@ export class LocalCalls {
         } else resolve(outcome.result as Result<T>);
       };
       const wantsLate = options.tookPlace !== undefined;
-      this.member.submit(command, options.timeoutMs, done, origin, options.caller?.connection, wantsLate);
+      const owner = options.caller?.connection;
+      this.member.proposer.submit(command, options.timeoutMs, done, { origin, owner, wantsLate });
     });
   }
 
@@ -368,19 +369,19 @@ export class LocalCalls {
   }
 
   async callLeader<T extends 'keepAlive' | 'timeToLive' | 'learnerReady'>(
-    call: LeaderCall,
+    call: MemberCall,
     options: CallOptions,
     type: T,
-  ): Promise<Extract<LeaderAnswer, { type: T }>> {
+  ): Promise<Extract<MemberAnswer, { type: T }>> {
     this.admit(options);
     return new Promise((resolve, reject) => {
       const stop = onAbort(options.signal, reject);
-      this.member.callLeader(call, options.timeoutMs, (answer, error) => {
+      this.member.memberCalls.callLeader(call, options.timeoutMs, (answer, error) => {
         stop();
         if (error) reject(error);
         else if (answer?.type !== type)
           reject(new KvError('INTERNAL', { detail: `${type} answered ${answer?.type}` }));
-        else resolve(answer as Extract<LeaderAnswer, { type: T }>);
+        else resolve(answer as Extract<MemberAnswer, { type: T }>);
       });
     });
   }

@@ -36,7 +36,7 @@ import {
   type WithHeader,
 } from '@muster/kv';
 import type { Member } from '../member.ts';
-import type { LeaderCall } from '../requests/member-call-codec.ts';
+import type { MemberCall } from '../requests/member-call-codec.ts';
 import { LocalAuth } from './auth.ts';
 import type { AuthPorts } from './auth-ports.ts';
 import { type Check, LocalCalls } from './calls.ts';
@@ -143,7 +143,7 @@ export class LocalApi implements EtcdApi {
     const physical = request.physical ?? false;
     await this.#calls.write({ type: 'compact', revision: request.revision, physical }, options, 'compact');
     if (physical) {
-      await new Promise<void>((resolve) => this.#member.whenCompacted(resolve));
+      await new Promise<void>((resolve) => this.#member.compactions.whenDone(resolve));
       await new Promise<void>((resolve, reject) =>
         this.#member.engine.flush((error) => (error ? reject(KvError.from(error)) : resolve())),
       );
@@ -157,7 +157,10 @@ export class LocalApi implements EtcdApi {
   ): Promise<WithHeader<LeaseGrantResult>> {
     if (this.#room.isFull) await this.#room.make(options);
     const id = request.id === 0n ? this.#newLeaseId() : request.id;
-    const ttlSeconds = Math.max(request.ttlSeconds, this.#member.minLeaseTtlSeconds);
+    const ttlSeconds = Math.max(
+      request.ttlSeconds,
+      Math.ceil((1.5 * this.#member.options.electionMs) / 1000),
+    );
     const command: Command = { type: 'leaseGrant', id, ttlSeconds };
     const result = await this.#calls.write(command, options, 'leaseGrant');
     return this.#calls.withHeader({ id: result.id, ttlSeconds: result.ttlSeconds });
@@ -196,7 +199,7 @@ export class LocalApi implements EtcdApi {
     request: { readonly id: bigint; readonly keys?: boolean },
     options: CallOptions = {},
   ): Promise<WithHeader<LeaseTimeToLiveResult>> {
-    const call: LeaderCall = { type: 'timeToLive', id: request.id, keys: request.keys ?? false };
+    const call: MemberCall = { type: 'timeToLive', id: request.id, keys: request.keys ?? false };
     await this.#calls.permit(options, checkUser);
     const { ttlSeconds, grantedTtlSeconds, keys } = await this.#calls.callLeader(call, options, 'timeToLive');
     await this.#calls.permit(options, (auth, origin) => checkReadAll(auth, origin, keys));
@@ -380,7 +383,7 @@ export class LocalApi implements EtcdApi {
   /** Positive and not in use here; a clash elsewhere is refused when it is applied. */
   #newLeaseId(): bigint {
     for (;;) {
-      const id = this.#member.prng.uint64() & 0x7fff_ffff_ffff_ffffn;
+      const id = this.#member.options.prng.uint64() & 0x7fff_ffff_ffff_ffffn;
       if (id !== 0n && !this.#member.machine.leases.get(id)) return id;
     }
   }

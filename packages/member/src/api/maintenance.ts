@@ -1,21 +1,22 @@
 import { KvError } from '@muster/contract';
-import type {
-  AdminApi,
-  Alarm,
-  AlarmRequest,
-  CallOptions,
-  CoreApi,
-  EngineView,
-  HashKvResult,
-  SnapshotChunk,
-  StatusResult,
-  WithHeader,
+import {
+  type AdminApi,
+  type Alarm,
+  type AlarmRequest,
+  type CallOptions,
+  type CoreApi,
+  type EngineView,
+  type HashKvResult,
+  hashKvOfView,
+  type SnapshotChunk,
+  type StatusResult,
+  storeHashOfView,
+  type WithHeader,
 } from '@muster/kv';
-import { hashKvOfView, storeHashOfView } from '@muster/kv';
 import { NONE } from '@muster/raft';
 import type { Member } from '../member.ts';
 import type { StorageUpkeep } from '../ports.ts';
-import { hashed } from '../upkeep/hashing.ts';
+import { hashView } from '../upkeep/hashing.ts';
 import type { LocalCalls } from './calls.ts';
 
 type Maintenance = Pick<CoreApi, 'status' | 'alarm' | 'hash' | 'hashKv' | 'moveLeader'> &
@@ -48,7 +49,7 @@ export class LocalMaintenance implements Maintenance {
 
   async status(..._: readonly unknown[]): Promise<WithHeader<StatusResult>> {
     const member = this.#member;
-    const raft = member.raftStatus();
+    const raft = member.raft.status();
     const { total, inUse } = member.machine.size();
     const errors = this.#alarms().map((a) => `memberID:${a.memberId} alarm:${a.alarm.toUpperCase()} `);
     if (raft.leader === NONE) errors.push('etcdserver: no leader');
@@ -99,7 +100,7 @@ export class LocalMaintenance implements Maintenance {
 
   async hash(options: CallOptions = {}): Promise<WithHeader<{ readonly hash: number }>> {
     this.#calls.admit(options);
-    return this.#calls.withHeader({ hash: await hashed(this.#member, storeHashOfView, options.signal) });
+    return this.#calls.withHeader({ hash: await hashView(this.#member, storeHashOfView, options.signal) });
   }
 
   async hashKv(
@@ -108,7 +109,7 @@ export class LocalMaintenance implements Maintenance {
   ): Promise<WithHeader<HashKvResult>> {
     this.#calls.admit(options);
     const steps = (view: EngineView) => hashKvOfView(view, request.revision);
-    return this.#calls.withHeader(await hashed(this.#member, steps, options.signal));
+    return this.#calls.withHeader(await hashView(this.#member, steps, options.signal));
   }
 
   async moveLeader(
@@ -118,13 +119,13 @@ export class LocalMaintenance implements Maintenance {
     this.#calls.admit(options);
     const member = this.#member;
     if (!member.isLeader) throw new KvError(member.soft.leader === NONE ? 'NO_LEADER' : 'NOT_LEADER');
-    if (!member.raftStatus().confState.voters.includes(request.targetId)) {
+    if (!member.raft.status().confState.voters.includes(request.targetId)) {
       throw new KvError('BAD_LEADER_TRANSFEREE');
     }
-    const timeoutMs = Math.min(options.timeoutMs ?? member.requestTimeoutMs, member.requestTimeoutMs);
-    const leads = await new Promise<boolean>((resolve) =>
-      member.transferLeadership(request.targetId, timeoutMs, resolve),
-    );
+    const leads = await new Promise<boolean>((resolve) => {
+      member.leadership.transfer(request.targetId, member.timeoutMs(options.timeoutMs), resolve);
+      member.wake();
+    });
     if (!leads) throw new KvError('TIMEOUT_LEADER_TRANSFER');
     return this.#calls.withHeader({});
   }

@@ -1,39 +1,12 @@
-import { assert, type Clock, mark, type Steps } from '@muster/base';
-import type { KvError } from '@muster/contract';
-import {
-  type ApplyOutcome,
-  type Command,
-  decodeCommand,
-  type Engine,
-  type Event,
-  type StateMachine,
-} from '@muster/kv';
-import {
-  type ConfChange,
-  type ConfState,
-  decodeConfChange,
-  type Entry,
-  type SnapshotMeta,
-} from '@muster/raft';
-import { encodeRaftMeta, RAFT_META_KEY } from '../replication/raft-meta.ts';
+import { assert, mark, type Steps } from '@muster/base';
+import { type ApplyOutcome, decodeCommand } from '@muster/kv';
+import { type ConfState, decodeConfChange, type Entry, type SnapshotMeta } from '@muster/raft';
+import { commitAt } from '../replication/raft-meta.ts';
+import { type Applying, afterResponse, beforeResponse, onTermApplied } from './effects.ts';
+import { revokeWatches } from './watch-rights.ts';
 
 type Decoded = ReturnType<typeof decodeCommand>;
 type Applied = { readonly decoded: Decoded; readonly outcome: ApplyOutcome };
-
-/** What the apply loop tells its member, after the unit is sealed and in the order of the log. */
-export type ApplyListener = {
-  /** A change that takes place: returns the configuration in force from now on. Called before the unit is sealed. */
-  readonly onConfig: (change: ConfChange) => ConfState;
-  /** The first entry of a term later than any applied before. */
-  readonly onNewTerm: (term: number) => void;
-  /** The events are complete if they were wanted as the change began (`StateMachine.wantPrevValues`). */
-  readonly onRevision: (revision: number, events: readonly Event[]) => void;
-  /** `sequence` is of this member's own requests; 0 for others'. */
-  readonly onCommand: (command: Command, outcome: ApplyOutcome, sequence: number) => void;
-  /** Users, roles or what they may do changed; after the events before the change and before any that follow. */
-  readonly onAuthChange: () => void;
-  readonly onApplied: (index: number) => void;
-};
 
 /** A command that takes more than one turn. */
 type Long = { readonly entry: Entry; readonly decoded: Decoded; readonly steps: Steps<ApplyOutcome> };
@@ -46,52 +19,16 @@ type Long = { readonly entry: Entry; readonly decoded: Decoded; readonly steps: 
  * see the state before it until it is whole, and a crash meanwhile leaves that state.
  */
 export class ApplyLoop {
-  readonly #engine: Engine;
-  readonly #clock: Pick<Clock, 'nowMs'>;
-  readonly #self: bigint;
-  readonly #batchMax: number;
-  readonly #sliceMs: number;
-  readonly #listener: ApplyListener;
-  #machine: StateMachine;
-  #meta: SnapshotMeta;
+  readonly #member: Applying;
   #queue: Entry[] = [];
   #head = 0;
   #long: Long | undefined;
   /** The newest that was told. */
   #revision: number;
 
-  constructor(options: {
-    readonly engine: Engine;
-    readonly clock: Pick<Clock, 'nowMs'>;
-    readonly machine: StateMachine;
-    readonly self: bigint;
-    readonly meta: SnapshotMeta;
-    readonly batchMax: number;
-    /** How long one `run` may take, in milliseconds, about. */
-    readonly sliceMs: number;
-    readonly listener: ApplyListener;
-  }) {
-    this.#engine = options.engine;
-    this.#clock = options.clock;
-    this.#machine = options.machine;
-    this.#revision = options.machine.currentRevision;
-    this.#self = options.self;
-    this.#meta = options.meta;
-    this.#batchMax = options.batchMax;
-    this.#sliceMs = options.sliceMs;
-    this.#listener = options.listener;
-  }
-
-  get applied(): number {
-    return this.#meta.index;
-  }
-
-  get meta(): SnapshotMeta {
-    return this.#meta;
-  }
-
-  get queued(): number {
-    return this.#queue.length - this.#head;
+  constructor(member: Applying) {
+    this.#member = member;
+    this.#revision = member.machine.currentRevision;
   }
 
   /** True while a command is half done: nothing else may write to the engine. */
@@ -101,34 +38,44 @@ export class ApplyLoop {
 
   push(entries: readonly Entry[]): void {
     for (const entry of entries) this.#queue.push(entry);
+    this.#member.committed += entries.length;
+    this.#member.counters.proposalsCommitted += entries.length;
   }
 
   /** A snapshot took the place of everything. */
-  restart(machine: StateMachine, meta: SnapshotMeta): void {
+  restart(meta: SnapshotMeta): void {
     if (this.#long) mark('member: image-ends-a-long-command');
     this.#long = undefined;
-    this.#machine = machine;
-    this.#revision = machine.currentRevision;
-    this.#meta = meta;
+    this.#member.committed = meta.index;
+    this.#revision = this.#member.machine.currentRevision;
+    this.#member.meta = meta;
     this.#queue = [];
     this.#head = 0;
   }
 
   /** Applies one batch, or goes on with a long command; true when there is more. */
   run(): boolean {
-    const endMs = this.#clock.nowMs() + this.#sliceMs;
+    const { machine, hub, counters } = this.#member;
+    // Previous values cost a read each, and only watches need them. `#publish` covers a watch that starts later.
+    if (!this.busy) machine.wantPrevValues = hub.active;
+    return counters.applying(() => this.#applyBatch());
+  }
+
+  #applyBatch(): boolean {
+    const { machine, engine, clock, limits, meta } = this.#member;
+    const endMs = clock.nowMs() + limits.applySliceMs;
     if (this.#long) {
-      this.#engine.takeUp();
+      engine.takeUp();
       return this.#goOn(this.#long, endMs);
     }
-    const end = Math.min(this.#queue.length, this.#head + this.#batchMax);
+    const end = Math.min(this.#queue.length, this.#head + limits.applyBatchMax);
     if (this.#head === end) return false;
     const done: Applied[] = [];
-    const authBefore = this.#machine.auth.revision;
-    let { index, term, confState } = this.#meta;
+    const authBefore = machine.auth.revision;
+    let { index, term, confState } = meta;
     let long: Long | undefined;
     // A change of rights ends the batch: watches are judged by it before they get what follows.
-    while (this.#head < end && this.#machine.auth.revision === authBefore) {
+    while (this.#head < end && machine.auth.revision === authBefore) {
       const entry = this.#queue[this.#head] as Entry;
       assert(entry.index === index + 1, () => `applying entry ${entry.index} after ${index}`);
       if (entry.type === 'config') confState = this.#configure(entry, confState, done);
@@ -139,11 +86,11 @@ export class ApplyLoop {
       this.#head++;
       index = entry.index;
       term = entry.term;
-      if (this.#clock.nowMs() >= endMs) break;
+      if (clock.nowMs() >= endMs) break;
     }
-    if (this.#machine.auth.revision !== authBefore && this.#head < end)
+    if (machine.auth.revision !== authBefore && this.#head < end)
       mark('member: change-of-rights-cuts-a-batch');
-    if (index > this.#meta.index) this.#seal({ index, term, confState }, done, authBefore);
+    if (index > meta.index) this.#commit({ index, term, confState }, done, authBefore);
     return long ? this.#goOn(long, endMs) : this.#head < this.#queue.length;
   }
 
@@ -158,27 +105,29 @@ export class ApplyLoop {
         this.#head++;
         const { index, term } = entry;
         const done = [{ decoded, outcome: step.value }];
-        this.#seal({ ...this.#meta, index, term }, done, this.#machine.auth.revision);
+        this.#commit({ ...this.#member.meta, index, term }, done, this.#member.machine.auth.revision);
         return this.#head < this.#queue.length;
       }
-      if (this.#clock.nowMs() < endMs) continue;
+      if (this.#member.clock.nowMs() < endMs) continue;
       mark('member: long-command-left-for-other-work');
-      this.#engine.setAside();
+      this.#member.engine.setAside();
       return true;
     }
   }
 
-  /** Ends the unit and tells what is in it. */
-  #seal(meta: SnapshotMeta, done: readonly Applied[], authBefore: number): void {
-    const termBefore = this.#meta.term;
+  /** Commits the engine's transaction, and then reports what it holds in the order of the log. */
+  #commit(meta: SnapshotMeta, done: readonly Applied[], authBefore: number): void {
+    const member = this.#member;
+    const before = member.meta;
     this.#trim();
-    this.#meta = meta;
-    this.#engine.put('meta', RAFT_META_KEY, encodeRaftMeta(meta));
-    this.#machine.flushMeta();
-    this.#engine.commit(meta.index);
-    this.#report(done, termBefore);
-    if (this.#machine.auth.revision !== authBefore) this.#listener.onAuthChange();
-    this.#listener.onApplied(meta.index);
+    member.meta = meta;
+    commitAt(member.engine, member.machine, meta);
+    for (const { outcome } of done) if (outcome.revision !== this.#revision) this.#publish(outcome);
+    for (const applied of done) this.#respond(applied);
+    if (meta.term > before.term) onTermApplied(member, meta.term);
+    if (member.machine.auth.revision !== authBefore) revokeWatches(member);
+    member.raft.onApplied(meta.index);
+    member.reads.onApplied(meta.index);
   }
 
   /**
@@ -189,38 +138,43 @@ export class ApplyLoop {
     const change = decodeConfChange(entry.data);
     if (change.context.length > 0) {
       const decoded = decodeCommand(change.context);
-      const outcome = this.#machine.apply(decoded.command, decoded.origin, entry.index);
+      const outcome = this.#member.machine.apply(decoded.command, decoded.origin, entry.index);
       done.push({ decoded, outcome });
-      if (outcomeError(outcome)) {
+      if ('error' in outcome) {
         mark('member: committed-membership-change-does-not-take-place');
         return before;
       }
     }
-    return this.#listener.onConfig(change);
+    return this.#member.raft.applyConfChange(change);
   }
 
   /** Applies a command, or returns it after its first step, which changes nothing. */
   #apply(entry: Entry, done: Applied[]): Long | undefined {
     const decoded = decodeCommand(entry.data);
-    const steps = this.#machine.applySteps(decoded.command, decoded.origin, entry.index);
+    const steps = this.#member.machine.applySteps(decoded.command, decoded.origin, entry.index);
     const first = steps.next();
     if (!first.done) return { entry, decoded, steps };
     done.push({ decoded, outcome: first.value });
     return undefined;
   }
 
-  #report(done: readonly Applied[], termBefore: number): void {
-    for (const { outcome } of done) {
-      if (outcome.revision === this.#revision) continue;
-      this.#revision = outcome.revision;
-      this.#listener.onRevision(outcome.revision, outcome.events);
-    }
-    for (const { decoded, outcome } of done) {
-      const { requestId, command } = decoded;
-      const sequence = requestId.member === this.#self ? requestId.sequence : 0;
-      this.#listener.onCommand(command, outcome, sequence);
-    }
-    if (this.#meta.term > termBefore) this.#listener.onNewTerm(this.#meta.term);
+  #publish({ revision, events }: ApplyOutcome): void {
+    const { hub, machine } = this.#member;
+    this.#revision = revision;
+    if (machine.wantPrevValues || !hub.active) return hub.publish(revision, events);
+    // Nobody watched when the command began, so its events are incomplete and have to be read back from the store.
+    mark('member: watch-begins-during-a-long-command');
+    const whole = { maxRevisions: 1, maxBytes: Number.POSITIVE_INFINITY };
+    hub.publish(revision, machine.eventsBetween(revision, revision, whole).events);
+  }
+
+  #respond({ decoded: { requestId, command }, outcome }: Applied): void {
+    const member = this.#member;
+    const isOwn = requestId.member === member.id;
+    member.counters.onApplied(command, outcome, isOwn);
+    beforeResponse(member, command, outcome);
+    if (isOwn) member.proposer.pending.complete(requestId.sequence, outcome);
+    afterResponse(member, command);
   }
 
   #trim(): void {
@@ -228,9 +182,4 @@ export class ApplyLoop {
     this.#queue = this.#queue.slice(this.#head);
     this.#head = 0;
   }
-}
-
-/** The error of an outcome, or `undefined`. */
-export function outcomeError(outcome: ApplyOutcome): KvError | undefined {
-  return 'error' in outcome ? outcome.error : undefined;
 }

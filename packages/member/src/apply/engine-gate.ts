@@ -1,5 +1,5 @@
 import { mark } from '@muster/base';
-import type { Engine } from '@muster/kv';
+import type { MemberState } from '../state.ts';
 
 /**
  * Watches how far the engine is behind in making durable what was applied. Half full it is asked whether it still can:
@@ -7,38 +7,18 @@ import type { Engine } from '@muster/kv';
  * pauses.
  */
 export class EngineGate {
-  readonly #engine: Engine;
-  readonly #maxBytes: number;
-  readonly #onFailure: (error: Error) => void;
-  readonly #wake: () => void;
+  readonly #member: MemberState;
   #asking = false;
-  #failure: Error | undefined;
 
-  constructor(options: {
-    readonly engine: Engine;
-    /** Sealed bytes that wait to become durable at which applying pauses. */
-    readonly maxBytes: number;
-    /** Told once, until it works again. */
-    readonly onFailure: (error: Error) => void;
-    /** There may be room again. */
-    readonly wake: () => void;
-  }) {
-    this.#engine = options.engine;
-    this.#maxBytes = options.maxBytes;
-    this.#onFailure = options.onFailure;
-    this.#wake = options.wake;
-  }
-
-  /** Why the engine cannot write (a full disk), once that matters. */
-  get failure(): Error | undefined {
-    return this.#failure;
+  constructor(member: MemberState) {
+    this.#member = member;
   }
 
   /** Whether another batch may be applied. Called each turn, and at least once a tick. */
   open(): boolean {
-    const bytes = this.#engine.pendingBytes;
-    if (bytes > this.#maxBytes / 2 || this.#failure) this.#ask();
-    if (bytes <= this.#maxBytes) return true;
+    const bytes = this.#member.engine.pendingBytes;
+    if (bytes > this.#member.limits.engineBacklogBytesMax / 2 || this.#member.engineFailure) this.#ask();
+    if (bytes <= this.#member.limits.engineBacklogBytesMax) return true;
     mark('member: applying-pauses-for-the-engine');
     return false;
   }
@@ -46,16 +26,16 @@ export class EngineGate {
   #ask(): void {
     if (this.#asking) return;
     this.#asking = true;
-    this.#engine.flush((error) => {
+    this.#member.engine.flush((error) => {
       this.#asking = false;
-      if (error && !this.#failure) {
+      if (error && !this.#member.engineFailure) {
         mark('member: engine-cannot-write');
-        this.#onFailure(error);
+        this.#member.options.log('error', 'the engine cannot write', { error: error.message });
       }
-      if (!error && this.#failure) mark('member: engine-writes-again');
-      this.#failure = error;
+      if (!error && this.#member.engineFailure) mark('member: engine-writes-again');
+      this.#member.engineFailure = error;
       // After a failure the next tick asks again.
-      if (!error) this.#wake();
+      if (!error) this.#member.wake();
     });
   }
 }

@@ -2,14 +2,37 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks } from '@muster/base';
 import { EMPTY_CONF_STATE, type Ready } from '@muster/raft';
+import { standIn } from '../../test/stand-in.ts';
+import { DEFAULT_LIMITS } from '../limits.ts';
 import type { SnapshotStore } from '../ports.ts';
-import type { Persister } from '../replication/persister.ts';
-import { Installer } from './image-installer.ts';
+import { PendingWrites } from '../requests/pending.ts';
+import { ImageInstaller } from './image-installer.ts';
+
+/** `finish` reports that the log has started over after the installed image. */
+function installing(snapshots: Partial<SnapshotStore>) {
+  const resets: (() => void)[] = [];
+  const member = standIn(
+    { snapshots, limits: { snapshotsKept: 1 } },
+    {
+      persister: {
+        whenIdle: (run) => run(),
+        reset: (_ready, _index, _term, done) => resets.push(done),
+        acknowledge() {},
+      },
+      applyLoop: { restart() {} },
+      proposer: { pending: new PendingWrites(DEFAULT_LIMITS) },
+      membership: { refresh() {} },
+      tokens: { clear() {} },
+      reads: { onApplied() {} },
+      compactions: { settle() {} },
+    },
+  );
+  return { member, installer: new ImageInstaller(member), finish: () => resets.shift()?.() };
+}
 
 test('images that came in while one was installed stay until raft has said which it wants', () => {
   const images = new Set<string>();
   const installed: string[] = [];
-  const fail = (error: Error) => assert.fail(error);
   const store: Partial<SnapshotStore> = {
     install(name, done) {
       installed.push(name);
@@ -20,15 +43,7 @@ test('images that came in while one was installed stay until raft has said which
       for (const name of old.slice(0, -keep)) images.delete(name);
     },
   };
-  const persister: Partial<Persister> = { whenIdle: (run) => run(), reset: () => {} };
-  const installer = new Installer({
-    store: store as SnapshotStore,
-    persister: persister as Persister,
-    log: () => {},
-    keep: 1,
-    onReplaced: () => {},
-    onFatal: fail,
-  });
+  const { installer, finish } = installing(store);
   const receive = (index: number) => {
     images.add(`${index}.snap`);
     installer.onReceived(index, `${index}.snap`);
@@ -40,35 +55,25 @@ test('images that came in while one was installed stay until raft has said which
   install(10);
   receive(20);
   receive(30);
-  installer.finish(metaOf(10));
+  finish();
   install(20);
   assert.deepEqual(installed, ['10.snap', '20.snap']);
-  installer.finish(metaOf(20));
+  finish();
   install(30);
-  installer.finish(metaOf(30));
+  finish();
   assert.deepEqual([...images], ['30.snap']);
 });
 
 test('an image for which the disk has no room is installed once there is room, and nothing waits for it to stop', (t) => {
   expectMarks(t, 'member: image-waits-for-room-on-the-disk');
   let isFull = true;
-  let isReplaced = false;
   const full = Object.assign(new Error('no space left'), { retryable: true });
   const store: Partial<SnapshotStore> = { install: (_, done) => done(isFull ? full : undefined) };
-  const persister: Partial<Persister> = { whenIdle: (run) => run(), reset: () => {} };
-  const installer = new Installer({
-    store: store as SnapshotStore,
-    persister: persister as Persister,
-    log: () => {},
-    keep: 1,
-    onReplaced: () => {
-      isReplaced = true;
-    },
-    onFatal: (error) => assert.fail(error),
-  });
+  const { installer, member } = installing(store);
+  const before = member.machine;
   installer.onReceived(10, '10.snap');
   installer.install({ snapshot: { index: 10, term: 1, confState: EMPTY_CONF_STATE } } as Ready);
-  assert.equal(installer.stalledBy, full);
+  assert.equal(member.imageFailure, full);
   let isIdle = false;
   installer.whenIdle(() => {
     isIdle = true;
@@ -76,6 +81,6 @@ test('an image for which the disk has no room is installed once there is room, a
   assert.ok(isIdle);
   isFull = false;
   installer.retry(60_000);
-  assert.ok(isReplaced);
-  assert.equal(installer.stalledBy, undefined);
+  assert.notEqual(member.machine, before);
+  assert.equal(member.imageFailure, undefined);
 });

@@ -2,7 +2,7 @@ import type { Clock } from '@muster/base';
 import type { ApplyResult, Command } from '@muster/kv';
 
 /** etcd's `auth-token-ttl`. */
-export const TOKEN_TTL_SECONDS = 300;
+const TOKEN_TTL_SECONDS = 300;
 /** Tokens alive at a time; the one that was not used for longest goes first. Each of them took a password check. */
 export const TOKENS_MAX = 65_536;
 /** Uses of a token within this time move its place in the order once. */
@@ -20,7 +20,7 @@ export class SimpleTokens {
   /** The one used longest ago first. */
   readonly #tokens = new Map<string, Token>();
 
-  constructor(clock: Clock, ttlSeconds: number) {
+  constructor(clock: Clock, ttlSeconds = TOKEN_TTL_SECONDS) {
     this.#clock = clock;
     this.#ttlMs = ttlSeconds * 1000;
   }

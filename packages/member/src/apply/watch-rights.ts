@@ -1,5 +1,6 @@
 import { GrpcCode, KvError } from '@muster/contract';
 import { type AuthStore, checkRead, type Origin } from '@muster/kv';
+import type { MemberState } from '../state.ts';
 
 const CODE_NAMES: Readonly<Record<number, string>> = {
   [GrpcCode.INVALID_ARGUMENT]: 'InvalidArgument',
@@ -7,6 +8,11 @@ const CODE_NAMES: Readonly<Record<number, string>> = {
   [GrpcCode.UNAUTHENTICATED]: 'Unauthenticated',
   [GrpcCode.UNAVAILABLE]: 'Unavailable',
 };
+
+/** Cancels every watch whose user has lost the right to read its range, for example with a role. */
+export function revokeWatches({ hub, machine }: MemberState): void {
+  hub.revoke((holder, range) => reasonAgainstWatch(machine.auth, holder, range));
+}
 
 /** What etcd writes as the reason of a watch that is not allowed: a gRPC status as text. */
 export function watchReason(thrown: unknown): string {

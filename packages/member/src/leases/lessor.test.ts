@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { expectMarks, ManualClock } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { type Command, MemoryEngine, StateMachine } from '@muster/kv';
+import type { Command } from '@muster/kv';
+import { standIn } from '../../test/stand-in.ts';
 import { DEFAULT_LIMITS } from '../limits.ts';
 import { Lessor } from './lessor.ts';
 
@@ -11,16 +12,14 @@ type Proposal = { readonly command: Command; readonly done: (error: KvError | un
 /** A lessor whose proposals wait until they are applied one by one, as a log would. */
 function harness() {
   const clock = new ManualClock();
-  const machine = new StateMachine(new MemoryEngine(), { minLeaseTtlSeconds: 1 });
-  const { leases } = machine;
   const log: Proposal[] = [];
-  const lessor = new Lessor({
-    clock,
-    leases: () => leases,
-    propose: (command, done) => log.push({ command, done }),
-    limits: DEFAULT_LIMITS,
-    electionTimeoutMs: 1000,
-  });
+  const member = standIn(
+    { clock },
+    { proposer: { proposeAsLeader: (command, done) => log.push({ command, done }) } },
+  );
+  const { machine, counters } = member;
+  const { leases } = machine;
+  const lessor = new Lessor(member);
   const applyNext = () => {
     const { command, done } = log.shift() as Proposal;
     machine.apply(command);
@@ -32,7 +31,7 @@ function harness() {
       lessor.tick(100);
     }
   };
-  return { clock, leases, log, lessor, applyNext, pass };
+  return { counters, clock, leases, log, lessor, applyNext, pass };
 }
 
 describe('lessor', () => {
@@ -69,14 +68,14 @@ describe('lessor', () => {
   });
 
   test('very many leases cost nothing while none of them has anything to do', () => {
-    const { lessor, pass } = harness();
+    const { lessor, pass, counters } = harness();
     lessor.promote();
     for (let id = 1n; id <= 200_000n; id++) lessor.onGranted(id, 1_000_000);
     lessor.onGranted(0n, 5);
     const before = process.cpuUsage();
     pass(60_000);
     const { user, system } = process.cpuUsage(before);
-    assert.equal(lessor.expiredTotal, 1);
+    assert.equal(counters.leasesExpired, 1);
     assert.ok(user + system < 600_000, `600 looks took ${(user + system) / 1000} ms`);
   });
 

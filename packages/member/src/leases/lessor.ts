@@ -1,7 +1,7 @@
-import { assert, type Clock, mark } from '@muster/base';
+import { assert, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { Command, LeaseTable } from '@muster/kv';
-import type { MemberLimits } from '../limits.ts';
+import type { Command } from '@muster/kv';
+import type { Requesting } from '../requests/requests.ts';
 
 type Deadline = {
   readonly id: bigint;
@@ -34,11 +34,7 @@ const SORTED_MAX = 10_000;
  * what a deposed leader concluded about time must never reach the log through another one.
  */
 export class Lessor {
-  readonly #clock: Clock;
-  readonly #leases: () => LeaseTable;
-  readonly #propose: (command: Command, done: (error: KvError | undefined) => void) => void;
-  readonly #limits: MemberLimits;
-  readonly #extensionMs: number;
+  readonly #member: Requesting;
   readonly #deadlines = new Map<bigint, Deadline>();
   /** By when they are to be looked at. One that was renewed or revoked since is passed over then. */
   readonly #slots = new Map<number, Deadline[]>();
@@ -49,21 +45,9 @@ export class Lessor {
   #primary = false;
   #revokeBudget = 0;
   #checkpointing = false;
-  expiredTotal = 0;
-  renewedTotal = 0;
 
-  constructor(options: {
-    readonly clock: Clock;
-    readonly leases: () => LeaseTable;
-    readonly propose: (command: Command, done: (error: KvError | undefined) => void) => void;
-    readonly limits: MemberLimits;
-    readonly electionTimeoutMs: number;
-  }) {
-    this.#clock = options.clock;
-    this.#leases = options.leases;
-    this.#propose = options.propose;
-    this.#limits = options.limits;
-    this.#extensionMs = options.electionTimeoutMs;
+  constructor(member: Requesting) {
+    this.#member = member;
   }
 
   get primary(): boolean {
@@ -74,10 +58,10 @@ export class Lessor {
   promote(): void {
     this.#primary = true;
     this.#clear();
-    for (const lease of this.#leases().list()) {
+    for (const lease of this.#member.machine.leases.list()) {
       if (lease.remainingTtlSeconds > 0) mark('member: new-leader-goes-by-a-checkpoint');
       const seconds = lease.remainingTtlSeconds > 0 ? lease.remainingTtlSeconds : lease.ttlSeconds;
-      this.#start(lease.id, seconds * 1000 + this.#extensionMs);
+      this.#start(lease.id, seconds * 1000 + this.#member.options.electionMs);
     }
   }
 
@@ -101,9 +85,9 @@ export class Lessor {
    */
   renew(id: bigint, done: (ttlSeconds: number, error: KvError | undefined) => void): void {
     assert(this.#primary, 'only the leader renews leases');
-    const lease = this.#leases().get(id);
+    const lease = this.#member.machine.leases.get(id);
     const deadline = this.#deadlines.get(id);
-    const now = this.#clock.nowMs();
+    const now = this.#member.clock.nowMs();
     if (deadline && (deadline.revoking || deadline.expiresMs <= now)) mark('member: renewal-comes-too-late');
     if (!lease || !deadline || deadline.revoking || deadline.expiresMs <= now) return done(0, undefined);
     const finish = () => {
@@ -115,7 +99,7 @@ export class Lessor {
       if (current?.revoking) mark('member: lease-ends-during-its-renewal');
       if (!current || current.revoking) return done(0, undefined);
       this.#start(id, lease.ttlSeconds * 1000);
-      this.renewedTotal++;
+      this.#member.counters.leasesRenewed++;
       done(lease.ttlSeconds, undefined);
     };
     if (lease.remainingTtlSeconds === 0 && !deadline.checkpointed) return finish();
@@ -123,7 +107,7 @@ export class Lessor {
     mark('member: renewal-takes-a-checkpoint-back');
     // Until it is applied no further checkpoint may be made: that one would come behind it.
     deadline.renewing++;
-    this.#propose(command, (error) => {
+    this.#member.proposer.proposeAsLeader(command, (error) => {
       deadline.renewing--;
       if (error) done(0, error);
       else finish();
@@ -134,7 +118,7 @@ export class Lessor {
   remainingSeconds(id: bigint): number {
     const deadline = this.#deadlines.get(id);
     if (!deadline) return -1;
-    return Math.max(0, Math.floor((deadline.expiresMs - this.#clock.nowMs()) / 1000));
+    return Math.max(0, Math.floor((deadline.expiresMs - this.#member.clock.nowMs()) / 1000));
   }
 
   /** Those that end soonest first, where this member knows; very many are left as they come. */
@@ -152,7 +136,7 @@ export class Lessor {
       deadline.expiresMs -= ms;
       deadline.checkpointDueMs -= ms;
       this.#file(deadline);
-      if (deadline.expiresMs <= this.#clock.nowMs()) over.push(id);
+      if (deadline.expiresMs <= this.#member.clock.nowMs()) over.push(id);
     }
     return over;
   }
@@ -160,9 +144,9 @@ export class Lessor {
   /** Proposes what has fallen due. `sinceLastMs` feeds the revoke budget. */
   tick(sinceLastMs: number): void {
     if (!this.#primary) return;
-    const max = this.#limits.leaseRevokesPerSecondMax;
+    const max = this.#member.limits.leaseRevokesPerSecondMax;
     this.#revokeBudget = Math.min(max, this.#revokeBudget + (max * sinceLastMs) / 1000);
-    const now = this.#clock.nowMs();
+    const now = this.#member.clock.nowMs();
     const due = this.#look(now);
     if (due.length > 0) this.#checkpoint(due, now);
     for (const deadline of this.#over) {
@@ -174,7 +158,7 @@ export class Lessor {
 
   /** Notes what is over; returns what is to be checkpointed now. */
   #look(now: number): Deadline[] {
-    const most = this.#checkpointing ? 0 : this.#limits.leaseCheckpointBatchMax;
+    const most = this.#checkpointing ? 0 : this.#member.limits.leaseCheckpointBatchMax;
     const due: Deadline[] = [];
     const early: Deadline[] = [];
     const last = slotOf(now);
@@ -204,9 +188,9 @@ export class Lessor {
   #expire(deadline: Deadline): void {
     const { id } = deadline;
     this.#revokeBudget--;
-    this.expiredTotal++;
+    this.#member.counters.leasesExpired++;
     deadline.revoking = true;
-    this.#propose({ type: 'leaseRevoke', id }, (error) => {
+    this.#member.proposer.proposeAsLeader({ type: 'leaseRevoke', id }, (error) => {
       // Whatever went wrong, the lease is over: it is proposed again unless it is gone.
       if (error && error.code !== 'LEASE_NOT_FOUND' && this.#deadlines.get(id) === deadline) {
         mark('member: revoke-proposed-again');
@@ -226,14 +210,14 @@ export class Lessor {
       this.#file(deadline);
       return { id: deadline.id, remainingTtlSeconds: Math.ceil(leftMs / 1000) };
     });
-    this.#propose({ type: 'leaseCheckpoint', checkpoints }, () => {
+    this.#member.proposer.proposeAsLeader({ type: 'leaseCheckpoint', checkpoints }, () => {
       this.#checkpointing = false;
     });
   }
 
   /** A lease has so much time from now on. */
   #start(id: bigint, forMs: number): void {
-    const now = this.#clock.nowMs();
+    const now = this.#member.clock.nowMs();
     const deadline: Deadline = {
       id,
       expiresMs: now + forMs,
@@ -247,7 +231,7 @@ export class Lessor {
   }
 
   #uncheckedMs(leftMs: number): number {
-    return Math.max(this.#limits.leaseCheckpointMs, leftMs * UNCHECKED_SHARE);
+    return Math.max(this.#member.limits.leaseCheckpointMs, leftMs * UNCHECKED_SHARE);
   }
 
   #file(deadline: Deadline): void {
@@ -261,6 +245,6 @@ export class Lessor {
     this.#deadlines.clear();
     this.#slots.clear();
     this.#over.clear();
-    this.#slot = slotOf(this.#clock.nowMs());
+    this.#slot = slotOf(this.#member.clock.nowMs());
   }
 }

@@ -1,7 +1,7 @@
-import { type Clock, mark } from '@muster/base';
+import { mark } from '@muster/base';
 import type { NodeId } from '@muster/raft';
-import type { PeerTransport } from '../ports.ts';
-import { decodeAnswer, encodeCall, type LeaderAnswer } from '../requests/member-call-codec.ts';
+import { decodeAnswer, encodeCall, type MemberAnswer } from '../requests/member-call-codec.ts';
+import type { MemberState } from '../state.ts';
 
 /** Voters of the cluster as of a log index: whose word is needed. */
 type View = { readonly index: number; readonly voters: readonly NodeId[] };
@@ -22,13 +22,8 @@ class DataLost extends Error {
  * may have changed since this member was told: the newest word that knows it as a member counts.
  */
 export class Admission {
-  readonly #self: NodeId;
-  readonly #transport: PeerTransport;
-  readonly #clock: Clock;
-  readonly #graceMs: number;
+  readonly #member: MemberState;
   readonly #requestId: number;
-  readonly #onAdmitted: () => void;
-  readonly #onRefused: (error: Error) => void;
   /** Those that this member was told of, and those that came to it. */
   readonly #asked: Set<NodeId>;
   readonly #strangerTo = new Set<NodeId>();
@@ -36,45 +31,38 @@ export class Admission {
   #sinceMs: number | undefined;
   #state: 'asking' | 'admitted' | 'refused';
 
-  /** `voters` are those of the cluster; `isEmpty` says that nothing was ever in this member's log. */
-  constructor(options: {
-    readonly self: NodeId;
-    readonly voters: readonly NodeId[];
-    readonly isEmpty: boolean;
-    readonly transport: PeerTransport;
-    readonly clock: Clock;
-    /** How long others have to become reachable, in milliseconds. */
-    readonly graceMs: number;
-    /** Random: answers to a former life are not ours. */
-    readonly requestId: number;
-    readonly onAdmitted: () => void;
-    readonly onRefused: (error: Error) => void;
-  }) {
-    this.#self = options.self;
-    this.#view = { index: 0, voters: options.voters };
-    this.#asked = new Set(options.voters.filter((id) => id !== options.self));
-    this.#transport = options.transport;
-    this.#clock = options.clock;
-    this.#graceMs = options.graceMs;
-    this.#requestId = options.requestId;
-    this.#onAdmitted = options.onAdmitted;
-    this.#onRefused = options.onRefused;
-    this.#state = options.isEmpty && this.#asked.size > 0 ? 'asking' : 'admitted';
+  constructor(member: MemberState) {
+    this.#member = member;
+    const joined = member.options.joining?.filter(({ isLearner }) => !isLearner).map(({ id }) => id);
+    const voters = joined ?? member.meta.confState.voters;
+    this.#view = { index: 0, voters };
+    this.#asked = new Set(voters.filter((id) => id !== member.id));
+    this.#requestId = member.firstRequestId();
+    const isEmpty = member.memoryLog.lastIndex === 0;
+    this.#state = isEmpty && this.#asked.size > 0 ? 'asking' : 'admitted';
   }
 
   get admitted(): boolean {
     return this.#state === 'admitted';
   }
 
+  /** Takes part in raft if the member is admitted, and asks the others if not. A lone voter campaigns at once. */
+  start(): void {
+    if (!this.admitted) return this.ask();
+    const { voters } = this.#member.meta.confState;
+    if (voters.length === 1 && voters[0] === this.#member.id) this.#member.raft.campaign();
+    this.#member.wake();
+  }
+
   /** Called each tick, for an answer may be lost, and at once when a peer is connected. */
   ask(connected?: NodeId): void {
     if (this.#state !== 'asking') return;
-    this.#sinceMs ??= this.#clock.nowMs();
+    this.#sinceMs ??= this.#member.clock.nowMs();
     if (connected !== undefined) this.#asked.add(connected);
-    const body = encodeCall({ type: 'isKnown', id: this.#self });
+    const body = encodeCall({ type: 'isKnown', id: this.#member.id });
     for (const peer of this.#asked) {
       if (this.#strangerTo.has(peer)) continue;
-      this.#transport.send(peer, { type: 'request', id: this.#requestId, body });
+      this.#member.options.transport.send(peer, { type: 'request', id: this.#requestId, body });
     }
     this.#judge();
   }
@@ -87,7 +75,7 @@ export class Admission {
     if (answer.known) {
       mark('member: wiped-member-refused');
       this.#state = 'refused';
-      this.#onRefused(new DataLost(refusalText(this.#self, from)));
+      this.#member.options.onFatal(new DataLost(refusalText(this.#member.id, from)));
       return true;
     }
     this.#strangerTo.add(from);
@@ -100,23 +88,23 @@ export class Admission {
   }
 
   #judge(): void {
-    const others = this.#view.voters.filter((id) => id !== this.#self);
+    const others = this.#view.voters.filter((id) => id !== this.#member.id);
     const heard = others.filter((id) => this.#strangerTo.has(id)).length;
     if (heard < Math.ceil(others.length / 2)) return;
     const silent = [...this.#asked].filter((id) => !this.#strangerTo.has(id));
-    if (silent.some((id) => this.#transport.connectedForMs(id) !== undefined)) return;
-    const now = this.#clock.nowMs();
-    if (silent.length > 0 && now - (this.#sinceMs ?? now) < this.#graceMs) {
+    if (silent.some((id) => this.#member.isConnected(id))) return;
+    const now = this.#member.clock.nowMs();
+    if (silent.length > 0 && now - (this.#sinceMs ?? now) < this.#member.options.electionMs) {
       mark('member: new-member-gives-others-time');
       return;
     }
     this.#state = 'admitted';
-    this.#onAdmitted();
+    this.start();
   }
 }
 
 /** `undefined` when it makes no sense: it is asked again. */
-function decoded(body: Uint8Array): LeaderAnswer | undefined {
+function decoded(body: Uint8Array): MemberAnswer | undefined {
   try {
     return decodeAnswer(body);
   } catch {

@@ -1,6 +1,7 @@
 import { mark } from '@muster/base';
 import { ERRORS } from '@muster/contract';
-import type { ResponseHeader, WatchHandle, WatchRequest, WatchSink } from '@muster/kv';
+import type { WatchHandle, WatchRequest, WatchSink } from '@muster/kv';
+import type { MemberState } from '../state.ts';
 
 /** Checks in a row without a leader after which a watch that wants one is canceled (etcd: 3). */
 const MISSED_MAX = 3;
@@ -13,23 +14,14 @@ const ENDS_MAX = 500;
  * what it says does not.
  */
 export class LeaderWatchdog {
-  readonly #electionMs: number;
-  readonly #isFollowing: () => boolean;
-  readonly #header: () => ResponseHeader;
+  readonly #member: MemberState;
   readonly #lost = new Set<() => void>();
   #missed = 0;
   #hasFollowed = false;
   #nextMs = 0;
 
-  constructor(options: {
-    readonly electionMs: number;
-    /** The member leads, or takes in what a leader sends. */
-    readonly isFollowing: () => boolean;
-    readonly header: () => ResponseHeader;
-  }) {
-    this.#electionMs = options.electionMs;
-    this.#isFollowing = options.isFollowing;
-    this.#header = options.header;
+  constructor(member: MemberState) {
+    this.#member = member;
   }
 
   /** There has been no leader for so long that this is no election. */
@@ -39,7 +31,9 @@ export class LeaderWatchdog {
 
   /** It has been with a majority in this life, and is still. */
   get hasMajority(): boolean {
-    return this.#isFollowing() || (this.#hasFollowed && !this.lost);
+    // A learner is no part of a majority, and never gives its leader up.
+    if (this.#member.isLearner) return false;
+    return this.#member.isFollowing || (this.#hasFollowed && !this.lost);
   }
 
   /** `start` starts the watch itself. */
@@ -55,7 +49,12 @@ export class LeaderWatchdog {
     const lost = (): void => {
       handle.cancel();
       const reason = ERRORS.NO_LEADER.text;
-      sink({ type: 'canceled', header: this.#header(), compactRevision: 0, reason });
+      sink({
+        type: 'canceled',
+        header: this.#member.header(this.#member.machine.currentRevision),
+        compactRevision: 0,
+        reason,
+      });
     };
     this.#lost.add(lost);
     return {
@@ -77,11 +76,11 @@ export class LeaderWatchdog {
   /** Called with each heartbeat. Thousands of watches end over several: members that look for a leader need the time. */
   tick(nowMs: number): void {
     if (nowMs >= this.#nextMs) {
-      this.#nextMs = nowMs + this.#electionMs;
-      this.#missed = this.#isFollowing() ? 0 : this.#missed + 1;
+      this.#nextMs = nowMs + this.#member.options.electionMs;
+      this.#missed = this.#member.isFollowing ? 0 : this.#missed + 1;
       if (this.#missed === 0) this.#hasFollowed = true;
     }
-    if (!this.lost || this.#lost.size === 0 || this.#isFollowing()) return;
+    if (!this.lost || this.#lost.size === 0 || this.#member.isFollowing) return;
     mark('member: watches-end-without-a-leader');
     for (const end of [...this.#lost].slice(0, ENDS_MAX)) {
       this.#lost.delete(end);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, ManualClock } from '@muster/base';
 import type { Engine, StateMachine } from '@muster/kv';
-import type { MemberOptions } from '../options.ts';
+import { standIn } from '../../test/stand-in.ts';
 import type { PeerTransport } from '../ports.ts';
 import { Membership } from './membership.ts';
 
@@ -19,19 +19,8 @@ function knowing(removed: readonly bigint[], self = { isLearner: false }) {
     members: () => [{ id: 1n, name: 'm1', peerUrls: [], clientUrls: [], ...self }],
     removedMembers: () => removed,
   };
-  const options: Partial<MemberOptions> = {
-    id: 1n,
-    electionMs: 1000,
-    clock,
-    engine: engine as Engine,
-    transport: transport as PeerTransport,
-  };
-  const membership = new Membership(options as MemberOptions, {
-    machine: () => machine as StateMachine,
-    onRemoved: () => assert.fail('it is a member'),
-    isRunning: () => true,
-    hasMajority: () => false,
-  });
+  const onRemoved = () => assert.fail('it is a member');
+  const membership = new Membership(standIn({ clock, transport, onRemoved }, { machine, engine }));
   return { membership, clock, answers, told };
 }
 

@@ -1,35 +1,19 @@
 import { mark, type Timer } from '@muster/base';
-import type { Command, MemberInfo, StateMachine } from '@muster/kv';
-import type { ConfChangeStep, NodeId } from '@muster/raft';
-import type { MemberOptions, MembershipPolicy } from '../options.ts';
+import type { MemberInfo } from '@muster/kv';
+import type { NodeId } from '@muster/raft';
+import { failRequests, type Requesting } from '../requests/requests.ts';
+import type { LeaderWatchdog } from './leader-watchdog.ts';
 
 /** Election timeouts that a removed member stays for the others' sake while none of them says that it knows. */
 const PATIENCE_ELECTIONS = 60;
 /** And once one does, while the rest may hear of it from that one. Who is down, or removed since, is not waited for. */
 const SPREAD_ELECTIONS = 10;
 
-/** What a command changes of raft's configuration; `undefined` when nothing. */
-export function confChangeSteps(command: Command): readonly ConfChangeStep[] | undefined {
-  switch (command.type) {
-    case 'memberAdd':
-      return [{ type: command.isLearner ? 'addLearner' : 'addVoter', node: command.id }];
-    case 'memberPromote':
-      return [{ type: 'addVoter', node: command.id }];
-    case 'memberRemove':
-      return [{ type: 'remove', node: command.id }];
-    default:
-      return undefined;
-  }
-}
+type Parts = Requesting & { readonly watchdog: LeaderWatchdog };
 
 /** Where a change of the members leads besides the state: whom this member connects to, and its own end. */
 export class Membership {
-  readonly #options: MemberOptions;
-  readonly #machine: () => StateMachine;
-  readonly #onRemoved: () => void;
-  readonly #isRunning: () => boolean;
-  readonly #hasMajority: () => boolean;
-  #removed = false;
+  readonly #member: Parts;
   /** Who said that this member was removed, while a majority went on with it. */
   #doubted: NodeId | undefined;
   #departure: Timer | undefined;
@@ -41,36 +25,14 @@ export class Membership {
   #peers: ReadonlyMap<NodeId, readonly string[]> = new Map();
   #hasLeft = false;
 
-  constructor(
-    options: MemberOptions,
-    parts: {
-      readonly machine: () => StateMachine;
-      /** This member is one no longer; called once. */
-      readonly onRemoved: () => void;
-      readonly isRunning: () => boolean;
-      /** It leads, or follows a leader, and has not been without one for more than an election. */
-      readonly hasMajority: () => boolean;
-    },
-  ) {
-    this.#options = options;
-    this.#machine = parts.machine;
-    this.#onRemoved = parts.onRemoved;
-    this.#isRunning = parts.isRunning;
-    this.#hasMajority = parts.hasMajority;
-  }
-
-  get removed(): boolean {
-    return this.#removed;
-  }
-
-  get policy(): MembershipPolicy {
-    return this.#options.membership;
+  constructor(member: Parts) {
+    this.#member = member;
   }
 
   /** As far as is known here: one that joins has been told, until the state itself says. */
   members(): readonly MemberInfo[] {
-    const members = this.#machine().members();
-    return members.length > 0 ? members : (this.#options.joining ?? []);
+    const members = this.#member.machine.members();
+    return members.length > 0 ? members : (this.#member.options.joining ?? []);
   }
 
   /** The table of members may be another one now. */
@@ -78,11 +40,11 @@ export class Membership {
     const removed = this.#removedMembers();
     this.#connect(removed);
     if (!this.#announcing) this.#announce();
-    if (removed.has(this.#options.id)) this.#leaveByOwnLog();
+    if (removed.has(this.#member.id)) this.#leaveByOwnLog();
   }
 
   #removedMembers(): ReadonlySet<NodeId> {
-    return new Set(this.#machine().removedMembers());
+    return new Set(this.#member.machine.removedMembers());
   }
 
   /**
@@ -90,22 +52,23 @@ export class Membership {
    * itself, must not make another leave whose vote they may need for that.
    */
   get #mayAnnounce(): boolean {
-    return this.members().some(({ id, isLearner }) => id === this.#options.id && !isLearner);
+    return this.members().some(({ id, isLearner }) => id === this.#member.id && !isLearner);
   }
 
   /** One flush at a time, for their answers may come in any order; one that fails, as on a full disk, is tried again. */
   #announce(): void {
     const removed = this.#removedMembers();
-    this.#announcing = this.#isRunning() && this.#mayAnnounce && removed.size > this.#announced.size;
+    this.#announcing =
+      this.#member.phase === 'running' && this.#mayAnnounce && removed.size > this.#announced.size;
     if (!this.#announcing) return;
-    const { clock, electionMs, engine } = this.#options;
+    const { clock, engine, options } = this.#member;
     engine.flush((error) => {
       if (error) {
         mark('member: removal-is-announced-later');
-        clock.schedule(electionMs, () => this.#announce());
+        clock.schedule(options.electionMs, () => this.#announce());
         return;
       }
-      if (this.#isRunning()) {
+      if (this.#member.phase === 'running') {
         this.#announced = removed;
         this.#connect(this.#removedMembers());
       }
@@ -115,7 +78,7 @@ export class Membership {
 
   /** Who is `removed` stays connected until that is announced here. */
   #connect(removed: ReadonlySet<NodeId>): void {
-    const { id, transport } = this.#options;
+    const { id, transport } = this.#member.options;
     const members = this.members();
     const peers = new Map<NodeId, readonly string[]>();
     for (const member of members) if (member.id !== id) peers.set(member.id, member.peerUrls);
@@ -131,26 +94,27 @@ export class Membership {
    * `force-new-cluster` says so of all the others, who may be well and have newer writes: a majority does not believe it.
    */
   onToldOfRemoval(peer: NodeId): void {
-    if (!this.#removed) {
-      if (!this.#hasMajority()) return this.#believe(peer);
+    if (!this.#member.removed) {
+      if (!this.#member.watchdog.hasMajority) return this.#believe(peer);
       if (this.#doubted === undefined) {
         mark('member: majority-does-not-believe-in-its-removal');
         const by = peer.toString(16);
-        this.#options.log('error', DOUBTED_TEXT, { by });
+        this.#member.options.log('error', DOUBTED_TEXT, { by });
       }
       this.#doubted = peer;
       return;
     }
     const isFirst = this.#knowing.size === 0;
     this.#knowing.add(peer);
-    const staying = this.members().filter(({ id, isLearner }) => id !== this.#options.id && !isLearner);
+    const staying = this.members().filter(({ id, isLearner }) => id !== this.#member.id && !isLearner);
     if (2 * this.#knowing.size >= staying.length) this.#departIn(0);
-    else if (isFirst) this.#departIn(SPREAD_ELECTIONS * this.#options.electionMs);
+    else if (isFirst) this.#departIn(SPREAD_ELECTIONS * this.#member.options.electionMs);
   }
 
   /** Called now and then: whom the leader has left, too, was removed indeed. */
   tick(): void {
-    if (this.#doubted !== undefined && !this.#removed && !this.#hasMajority()) this.#believe(this.#doubted);
+    if (this.#doubted !== undefined && !this.#member.removed && !this.#member.watchdog.hasMajority)
+      this.#believe(this.#doubted);
   }
 
   #believe(peer: NodeId): void {
@@ -165,24 +129,26 @@ export class Membership {
    * that stay know, without whom the rest would have no majority anyway.
    */
   #leaveByOwnLog(): void {
-    if (this.#removed) return;
+    if (this.#member.removed) return;
     mark('member: removed-by-its-own-log');
     this.#retire('its own log');
-    this.#departIn(PATIENCE_ELECTIONS * this.#options.electionMs);
+    this.#departIn(PATIENCE_ELECTIONS * this.#member.options.electionMs);
   }
 
   #retire(source: string): void {
-    this.#removed = true;
-    this.#options.log('error', REMOVED_TEXT, { source });
+    this.#member.removed = true;
+    this.#member.options.log('error', REMOVED_TEXT, { source });
   }
 
   #departIn(delayMs: number): void {
     if (this.#hasLeft) return;
-    const { clock } = this.#options;
+    const { clock } = this.#member.options;
     if (this.#departure) clock.cancel(this.#departure);
     this.#departure = clock.schedule(delayMs, () => {
       this.#hasLeft = true;
-      this.#onRemoved();
+      if (this.#member.phase !== 'running') return;
+      failRequests(this.#member);
+      this.#member.options.onRemoved();
     });
   }
 }

@@ -1,28 +1,33 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks } from '@muster/base';
-import type { Command, MemberInfo } from '@muster/kv';
+import { KvError } from '@muster/contract';
+import type { Command } from '@muster/kv';
+import { standIn } from '../../test/stand-in.ts';
 import { Publisher } from './publisher.ts';
 
 test('a name that could not be published is published again, and only then is it known', (t) => {
   expectMarks(t, 'member: publishing-tried-again');
-  const proposed: { readonly command: Command; readonly done: (ok: boolean) => void }[] = [];
+  const proposed: { readonly command: Command; readonly done: (error: KvError | undefined) => void }[] = [];
   const clientUrls = ['http://10.0.0.1:2379'];
-  const publisher = new Publisher({
-    id: 1n,
-    name: 'one',
-    clientUrls,
-    propose: (command, done) => void proposed.push({ command, done }),
-  });
-  const members: MemberInfo[] = [{ id: 1n, name: '', peerUrls: [], clientUrls: [], isLearner: false }];
-  publisher.run(members);
-  publisher.run(members);
+  const publisher = new Publisher(
+    standIn(
+      { name: 'one', clientUrls },
+      {
+        soft: { leader: 2n },
+        meta: { index: 1 },
+        proposer: { propose: (command, done) => proposed.push({ command, done }) },
+      },
+    ),
+  );
+  publisher.run();
+  publisher.run();
   assert.deepEqual([proposed.length, publisher.fresh, publisher.known], [1, false, false]);
-  proposed[0]?.done(false);
-  publisher.run(members);
+  proposed[0]?.done(new KvError('TIMEOUT'));
+  publisher.run();
   assert.deepEqual([proposed.length, publisher.known], [2, false]);
   assert.deepEqual(proposed[1]?.command, { type: 'memberAttributes', id: 1n, name: 'one', clientUrls });
-  proposed[1]?.done(true);
-  publisher.run(members);
+  proposed[1]?.done(undefined);
+  publisher.run();
   assert.deepEqual([proposed.length, publisher.known], [2, true]);
 });

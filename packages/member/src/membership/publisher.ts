@@ -1,28 +1,18 @@
 import { mark } from '@muster/base';
-import type { Command, MemberInfo } from '@muster/kv';
+import { NONE } from '@muster/raft';
+import type { Requesting } from '../requests/requests.ts';
 
 /**
  * Tells the cluster this member's name and client URLs, once it can, when they are not what is known. As in etcd nobody is
  * served before that is done, so that who finds a member healthy finds it in the list of members too.
  */
 export class Publisher {
-  readonly #id: bigint;
-  readonly #name: string;
-  readonly #clientUrls: readonly string[];
-  readonly #propose: (command: Command, done: (ok: boolean) => void) => void;
+  readonly #member: Requesting;
   #fresh = true;
   #state: 'due' | 'proposed' | 'known' = 'due';
 
-  constructor(options: {
-    readonly id: bigint;
-    readonly name: string;
-    readonly clientUrls: readonly string[];
-    readonly propose: (command: Command, done: (ok: boolean) => void) => void;
-  }) {
-    this.#id = options.id;
-    this.#name = options.name;
-    this.#clientUrls = options.clientUrls;
-    this.#propose = options.propose;
+  constructor(member: Requesting) {
+    this.#member = member;
   }
 
   /** Not tried yet: at once, once there is a leader; later attempts wait for a tick. */
@@ -34,26 +24,24 @@ export class Publisher {
     return this.#state === 'known';
   }
 
-  /** Called while there is a leader. */
-  run(members: readonly MemberInfo[]): void {
-    if (this.#state !== 'due') return;
-    const known = members.find((member) => member.id === this.#id);
+  run(): void {
+    const { soft, applied, machine, proposer, options } = this.#member;
+    // The log must have entries first: `Admission` takes a published member with an empty log for one that lost its data.
+    if (this.#state !== 'due' || soft.leader === NONE || applied === 0) return;
+    const { id, name, clientUrls } = options;
+    const known = machine.members().find((member) => member.id === id);
     if (!known) return;
     this.#fresh = false;
-    if (known.name === this.#name && known.clientUrls.join() === this.#clientUrls.join()) {
+    if (known.name === name && known.clientUrls.join() === clientUrls.join()) {
       this.#state = 'known';
       return;
     }
     this.#state = 'proposed';
-    const command: Command = {
-      type: 'memberAttributes',
-      id: this.#id,
-      name: this.#name,
-      clientUrls: [...this.#clientUrls],
-    };
-    this.#propose(command, (ok) => {
-      if (!ok) mark('member: publishing-tried-again');
-      this.#state = ok ? 'known' : 'due';
+    proposer.propose({ type: 'memberAttributes', id, name, clientUrls: [...clientUrls] }, (error) => {
+      if (error) mark('member: publishing-tried-again');
+      this.#state = error ? 'due' : 'known';
+      // Reads may have been waiting for this.
+      this.#member.wake();
     });
   }
 }

@@ -1,21 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, ManualClock } from '@muster/base';
-import type { RaftNode } from '@muster/raft';
+import { standIn } from '../../test/stand-in.ts';
 import { HandOver } from './hand-over.ts';
 
 test('a transfer whose target goes away is over at once, not when its time is', (t) => {
   expectMarks(t, 'member: successor-went-away');
   const clock = new ManualClock();
-  const raft = { id: 1n, leader: 1n, transferLeadership: () => ({ accepted: true }) };
+  const raft = { id: 1n, leader: 1n, transferLeadership: () => ({ accepted: true }) as const };
   const up = new Set([2n, 3n]);
-  const handOver = new HandOver({
-    raft: raft as unknown as RaftNode,
-    clock,
-    connected: (peer) => up.has(peer),
-    electionMs: 1000,
-    log: () => {},
-  });
+  const handOver = new HandOver(standIn({ clock }, { raft, isConnected: (peer: bigint) => up.has(peer) }));
   const outcomes: boolean[] = [];
   handOver.transfer(2n, 5000, (leads) => outcomes.push(leads));
   up.delete(3n);

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, ManualClock, Prng } from '@muster/base';
+import { expectMarks, ManualClock } from '@muster/base';
 import { EMPTY_CONF_STATE, type NodeId } from '@muster/raft';
-import type { PeerTransport, SnapshotStore } from '../ports.ts';
-import { Snapshotter } from './image-sender.ts';
+import { standIn } from '../../test/stand-in.ts';
+import type { SnapshotStore } from '../ports.ts';
+import { ImageSender } from './image-sender.ts';
 import { encodeRaftMeta } from './raft-meta.ts';
 
 const meta = { index: 50, term: 3, confState: { ...EMPTY_CONF_STATE, voters: [1n] } };
@@ -14,26 +15,26 @@ test('peers that ask while an image is made share it; one that fails is told of 
   const made: Parameters<SnapshotStore['create']>[0][] = [];
   const sent: [to: NodeId, name: string, index: number][] = [];
   const reports: [to: NodeId, ok: boolean][] = [];
-  const snapshotter = new Snapshotter({
-    store: {
-      create: (done) => void made.push(done),
-      prune: () => {},
-    } as Partial<SnapshotStore> as SnapshotStore,
-    transport: {
-      sendSnapshot(to, { snapshot }, name, done) {
-        sent.push([to, name, snapshot.index]);
-        done(to === 3n ? new Error('not connected') : undefined);
+  const member = standIn(
+    {
+      snapshots: {
+        create: (done) => void made.push(done),
+        prune: () => {},
       },
-    } as PeerTransport,
-    clock,
-    prng: new Prng(1),
-    log: () => {},
-    keep: 2,
-    report: (to, ok) => reports.push([to, ok]),
-  });
+      transport: {
+        sendSnapshot(to, { snapshot }, name, done) {
+          sent.push([to, name, snapshot.index]);
+          done(to === 3n ? new Error('not connected') : undefined);
+        },
+      },
+      clock,
+    },
+    { raft: { reportSnapshot: (to, ok) => reports.push([to, ok]) } },
+  );
+  const sender = new ImageSender(member);
   const message = { type: 'snapshot', from: 1n, term: 3, snapshot: { ...meta, index: 40 } } as const;
-  for (const to of [2n, 3n]) snapshotter.send({ ...message, to });
-  assert.deepEqual([made.length, snapshotter.holdIndex()], [1, 0]);
+  for (const to of [2n, 3n]) sender.send({ ...message, to });
+  assert.deepEqual([made.length, sender.holdIndex()], [1, 0]);
   made[0]?.(undefined, { name: 'one', raftMeta: encodeRaftMeta(meta) });
   assert.deepEqual(sent, [
     [2n, 'one', 50],
@@ -45,5 +46,5 @@ test('peers that ask while an image is made share it; one that fails is told of 
     [2n, true],
     [3n, false],
   ]);
-  assert.deepEqual([snapshotter.sent, snapshotter.failed], [1, 1]);
+  assert.deepEqual([member.counters.imagesSent, member.counters.imagesFailed], [1, 1]);
 });

@@ -1,7 +1,6 @@
-import { backoffDelayMs, type Clock, mark, type Prng } from '@muster/base';
+import { backoffDelayMs, mark } from '@muster/base';
 import type { Message, NodeId, SnapshotMeta } from '@muster/raft';
-import type { MemberLog } from '../member-log.ts';
-import type { PeerTransport, SnapshotStore } from '../ports.ts';
+import type { MemberState } from '../state.ts';
 import { decodeRaftMeta } from './raft-meta.ts';
 
 type SnapshotMessage = Message & { readonly type: 'snapshot' };
@@ -13,38 +12,16 @@ const RETRY = { firstMs: 100, maxMs: 10_000 } as const;
  * Sends the whole state to a peer whose next entries are no longer in the log. Raft asks with the state of the
  * moment; what leaves is an image of that or a later index, and its message says which.
  */
-export class Snapshotter {
-  readonly #store: SnapshotStore;
-  readonly #transport: PeerTransport;
-  readonly #log: MemberLog;
-  readonly #clock: Clock;
-  readonly #prng: Prng;
-  readonly #keep: number;
-  readonly #report: (to: NodeId, ok: boolean) => void;
+export class ImageSender {
+  readonly #member: MemberState;
   readonly #sending = new Set<NodeId>();
   /** Failures in a row. */
   readonly #failures = new Map<NodeId, number>();
   #image: { readonly name: string; readonly meta: SnapshotMeta } | undefined;
   #waiters: ((error: Error | undefined) => void)[] = [];
-  sent = 0;
-  failed = 0;
 
-  constructor(options: {
-    readonly store: SnapshotStore;
-    readonly transport: PeerTransport;
-    readonly clock: Clock;
-    readonly prng: Prng;
-    readonly log: MemberLog;
-    readonly keep: number;
-    readonly report: (to: NodeId, ok: boolean) => void;
-  }) {
-    this.#store = options.store;
-    this.#transport = options.transport;
-    this.#log = options.log;
-    this.#clock = options.clock;
-    this.#prng = options.prng;
-    this.#keep = options.keep;
-    this.#report = options.report;
+  constructor(member: MemberState) {
+    this.#member = member;
   }
 
   /** The lowest index that images under way stand at: the log behind it must stay, or they would be in vain. */
@@ -60,12 +37,13 @@ export class Snapshotter {
     this.#withImage(message.snapshot.index, (error) => {
       const image = this.#image;
       if (error || !image) return this.#finish(to, error ?? new Error('no image was made'));
-      this.#log('info', 'sending a snapshot', {
+      this.#member.options.log('info', 'sending a snapshot', {
         to: to.toString(16),
         index: image.meta.index,
         name: image.name,
       });
-      this.#transport.sendSnapshot(to, { ...message, snapshot: image.meta }, image.name, (failure) =>
+      const { transport } = this.#member.options;
+      transport.sendSnapshot(to, { ...message, snapshot: image.meta }, image.name, (failure) =>
         this.#finish(to, failure),
       );
     });
@@ -73,20 +51,26 @@ export class Snapshotter {
 
   /** Raft asks again as soon as it hears of a failure: it hears of it later each time. */
   #finish(to: NodeId, error: Error | undefined): void {
+    const { snapshots, log, clock, prng } = this.#member.options;
     this.#sending.delete(to);
     if (!error) {
-      this.sent++;
+      this.#member.counters.imagesSent++;
       this.#failures.delete(to);
-      if (this.#image) this.#store.prune(this.#keep, this.#image.name);
+      if (this.#image) snapshots.prune(this.#member.limits.snapshotsKept, this.#image.name);
       return this.#report(to, true);
     }
     mark('member: image-not-sent');
-    this.failed++;
+    this.#member.counters.imagesFailed++;
     this.#image = undefined;
     const failures = this.#failures.get(to) ?? 0;
     this.#failures.set(to, failures + 1);
-    this.#log('warn', 'sending a snapshot failed', { to: to.toString(16), error: error.message });
-    this.#clock.schedule(backoffDelayMs(RETRY, failures, this.#prng), () => this.#report(to, false));
+    log('warn', 'sending a snapshot failed', { to: to.toString(16), error: error.message });
+    clock.schedule(backoffDelayMs(RETRY, failures, prng), () => this.#report(to, false));
+  }
+
+  #report(to: NodeId, ok: boolean): void {
+    this.#member.raft.reportSnapshot(to, ok);
+    this.#member.wake();
   }
 
   /** An image of at least `index`; peers that ask while one is being made share it. */
@@ -97,7 +81,7 @@ export class Snapshotter {
       mark('member: peers-share-an-image');
       return;
     }
-    this.#store.create((error, image) => {
+    this.#member.options.snapshots.create((error, image) => {
       if (!error) this.#image = { name: image.name, meta: decodeRaftMeta(image.raftMeta) };
       const waiters = this.#waiters;
       this.#waiters = [];

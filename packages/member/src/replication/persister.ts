@@ -1,11 +1,19 @@
 import { assert, mark } from '@muster/base';
-import type { HardState, Ready } from '@muster/raft';
-import type { Wal, WalBatch, WalError } from '../ports.ts';
+import type { Message, Ready } from '@muster/raft';
+import type { WalBatch, WalError } from '../ports.ts';
+import type { Requesting } from '../requests/requests.ts';
+import type { ImageSender } from './image-sender.ts';
 
 /** Acknowledgements kept of what waits for room on the disk; older ones are lost, as messages may be. */
 const STALLED_MESSAGES_MAX = 256;
 
-type Job = { readonly ready: Ready; readonly batch: WalBatch; readonly sync: boolean };
+type Job = {
+  readonly ready: Ready;
+  readonly batch: WalBatch;
+  readonly sync: boolean;
+  readonly done?: () => void;
+};
+type Parts = Requesting & { readonly imageSender: ImageSender };
 
 /**
  * Takes Readys to the log in order and acknowledges them in order. A commit index alone is not worth a write: it is
@@ -14,53 +22,50 @@ type Job = { readonly ready: Ready; readonly batch: WalBatch; readonly sync: boo
  * A full disk is waited out: what could not be written stays here, in order, and is tried again by `retry`.
  */
 export class Persister {
-  readonly #wal: Wal;
-  readonly #onPersisted: (ready: Ready) => void;
-  readonly #onFatal: (error: WalError) => void;
-  #hardState: HardState;
+  readonly #member: Parts;
   #outstanding = 0;
   #stalled: Job[] = [];
   #stalledBy: WalError | undefined;
-  /** The same, and while it is tried again: until something is written. */
-  #full: WalError | undefined;
   /** Starting over waits for room on the disk; nothing else is handed over meanwhile. */
   #stalledReset: (() => void) | undefined;
   #onIdle: (() => void) | undefined;
 
-  constructor(options: {
-    readonly wal: Wal;
-    readonly hardState: HardState;
-    /** Runs in order of the Readys' numbers, sometimes from inside `persist`. */
-    readonly onPersisted: (ready: Ready) => void;
-    readonly onFatal: (error: WalError) => void;
-  }) {
-    this.#wal = options.wal;
-    this.#hardState = options.hardState;
-    this.#onPersisted = options.onPersisted;
-    this.#onFatal = options.onFatal;
-  }
-
-  get hardState(): HardState {
-    return this.#hardState;
-  }
-
-  /** Why writes cannot be made durable at the moment (a full disk), or `undefined`. */
-  get stalledBy(): WalError | undefined {
-    return this.#full;
+  constructor(member: Parts) {
+    this.#member = member;
   }
 
   persist(ready: Ready): void {
     assert(!ready.snapshot, 'a Ready with a snapshot is installed, not appended');
-    if (ready.hardState) this.#hardState = ready.hardState;
+    this.#send(ready.messages);
+    if (ready.hardState) this.#member.hardState = ready.hardState;
     const sync = ready.mustPersist || ready.entries.length > 0;
-    if (!sync && this.#outstanding === 0 && !this.#stalledBy) {
-      this.#onPersisted(ready);
-      return;
-    }
-    const batch = sync ? { hardState: this.#hardState, entries: ready.entries } : { entries: [] };
+    if (!sync && this.#outstanding === 0 && !this.#stalledBy) return this.acknowledge(ready);
+    const batch = sync ? { hardState: this.#member.hardState, entries: ready.entries } : { entries: [] };
     const job: Job = { ready, batch, sync };
     if (this.#stalledBy) this.#keep(job);
     else this.#append(job);
+  }
+
+  /** Tells raft that a Ready is durable, and sends the messages that had to wait for that. */
+  acknowledge(ready: Ready): void {
+    const { memoryLog, raft } = this.#member;
+    if (ready.entries.length > 0) memoryLog.append(ready.entries);
+    raft.onPersisted(ready.number);
+    // A Ready with an image has not passed `persist`, so none of its messages has left yet.
+    if (ready.snapshot) this.#send(ready.messages);
+    this.#send(ready.messagesAfterPersist);
+    if (!ready.snapshot && raft.hasReady) this.#member.wake();
+  }
+
+  #send(messages: readonly Message[]): void {
+    const { imageSender, options, raft, proposer } = this.#member;
+    for (const message of messages) {
+      if (message.type === 'snapshot') imageSender.send(message);
+      else if (!options.transport.send(message.to, { type: 'raft', message })) {
+        if (message.type === 'append') raft.reportUnreachable(message.to);
+        if (message.type === 'propose') proposer.onUnsent(message.context);
+      }
+    }
   }
 
   /** Readys without anything to write go on coming for as long as the disk is full: they become one. */
@@ -102,41 +107,42 @@ export class Persister {
   }
 
   /** Starts the log over behind an installed snapshot, and goes on with the entries that came with it. */
-  reset(ready: Ready, index: number, term: number): void {
-    if (ready.hardState) this.#hardState = ready.hardState;
-    this.#hardState = { ...this.#hardState, commit: Math.max(this.#hardState.commit, index) };
+  reset(ready: Ready, index: number, term: number, done: () => void): void {
+    const hardState = ready.hardState ?? this.#member.hardState;
+    this.#member.hardState = { ...hardState, commit: Math.max(hardState.commit, index) };
     const { entries } = ready;
-    const batch = { hardState: this.#hardState, entries };
+    const batch = { hardState: this.#member.hardState, entries };
     this.#outstanding++;
-    this.#wal.reset(index, term, this.#hardState, (error) => {
+    this.#member.options.wal.reset(index, term, this.#member.hardState, (error) => {
       this.#outstanding--;
-      this.#full = error?.retryable ? error : undefined;
+      this.#member.logFailure = error?.retryable ? error : undefined;
       if (error?.retryable) {
         this.#stalledBy = error;
         mark('member: installed-image-waits-for-room-in-the-log');
-        this.#stalledReset = () => this.reset(ready, index, term);
-      } else if (error) this.#onFatal(error);
+        this.#stalledReset = () => this.reset(ready, index, term, done);
+      } else if (error) this.#member.options.onFatal(error);
       else if (entries.length > 0) {
         mark('member: entries-come-with-an-image');
-        this.#append({ ready, batch, sync: true });
-      } else this.#onPersisted(ready);
+        this.#append({ ready, batch, sync: true, done });
+      } else done();
     });
   }
 
   #append(job: Job): void {
     this.#outstanding++;
-    this.#wal.append(job.batch, job.sync, (error) => {
+    this.#member.options.wal.append(job.batch, job.sync, (error) => {
       this.#outstanding--;
-      this.#full = error?.retryable ? error : undefined;
+      this.#member.logFailure = error?.retryable ? error : undefined;
       if (!error) {
         assert(!this.#stalledBy, 'the log wrote a batch although one before it failed');
-        this.#onPersisted(job.ready);
+        if (job.done) job.done();
+        else this.acknowledge(job.ready);
         this.#settleIdle();
       } else if (error.retryable) {
         this.#stalledBy = error;
         this.#stalled.push(job);
       } else {
-        this.#onFatal(error);
+        this.#member.options.onFatal(error);
       }
     });
   }

@@ -1,4 +1,5 @@
 import { assert, utf8 } from '@muster/base';
+import type { Engine, StateMachine } from '@muster/kv';
 import type { ConfState, NodeId, SnapshotMeta } from '@muster/raft';
 
 /** Where in table `meta` the member keeps which index the engine's state stands at. */
@@ -9,6 +10,13 @@ const VERSION = 1;
 const scratch = new Uint8Array(1024);
 const view = new DataView(scratch.buffer);
 const LISTS = ['voters', 'votersOutgoing', 'learners', 'learnersNext'] as const;
+
+/** Commits the engine's open transaction together with its position in the log, so that no crash can separate them. */
+export function commitAt(engine: Engine, machine: StateMachine, meta: SnapshotMeta): void {
+  engine.put('meta', RAFT_META_KEY, encodeRaftMeta(meta));
+  machine.flushMeta();
+  engine.commit(meta.index);
+}
 
 /** Layout: version u8, auto-leave u8, index u64, term u64, then per list a count u16 and ids u64. Big-endian. */
 export function encodeRaftMeta(meta: SnapshotMeta): Uint8Array {

@@ -1,28 +1,32 @@
-import { mark } from '@muster/base';
-import type { Engine, EngineReader, MemberInfo, StateMachine } from '@muster/kv';
+import { assert, mark, runSteps } from '@muster/base';
+import { decodeCommand, type Engine, type EngineReader, StateMachine } from '@muster/kv';
 import {
+  decodeConfChange,
   EMPTY_CONF_STATE,
   type Entry,
   type HardState,
   MemoryLog,
   NONE,
   nextConfState,
-  RaftNode,
   type SnapshotMeta,
 } from '@muster/raft';
-import { ApplyLoop } from '../apply/apply-loop.ts';
+import type { MemberLimits } from '../limits.ts';
 import type { MemberOptions } from '../options.ts';
-import type { WalContents } from '../ports.ts';
-import { decodeRaftMeta, encodeRaftMeta, RAFT_META_KEY } from './raft-meta.ts';
+import type { Recovered } from '../state.ts';
+import { commitAt, decodeRaftMeta, RAFT_META_KEY } from './raft-meta.ts';
 
-/** What raft starts from. */
-export type RaftStart = {
-  readonly log: MemoryLog;
-  readonly hardState: HardState;
-  readonly meta: SnapshotMeta;
-  /** The log must start over behind `meta`: an installed snapshot was not yet followed by its log. */
-  readonly resetLog: boolean;
-};
+/** Opens the member's data, or seeds it for a new cluster. Throws if the data cannot be used. */
+export function recover(options: MemberOptions, limits: MemberLimits): Recovered {
+  const found = openRaftState(options, openMachine(options, limits));
+  return options.forceNewCluster ? startAlone(found, options) : found;
+}
+
+/** Opens the state machine over what the engine holds: at start, and again after an image is installed. */
+export function openMachine({ engine, quotaBytes }: MemberOptions, limits: MemberLimits): StateMachine {
+  // `leaseGrant` applies the real minimum before it proposes, because election timeouts may differ between members.
+  const minLeaseTtlSeconds = 1;
+  return new StateMachine(engine, { minLeaseTtlSeconds, quotaBytes, readStepWeight: limits.readStepWeight });
+}
 
 /**
  * Brings the engine's applied index and the log together, or seeds a new cluster. The engine may stand behind the
@@ -31,13 +35,9 @@ export type RaftStart = {
  * @throws Error when entries between the two are missing: the member's data is damaged
  */
 export function openRaftState(
-  options: {
-    readonly engine: Engine;
-    readonly walContents: WalContents;
-    readonly initialMembers: readonly MemberInfo[];
-  },
+  options: Pick<MemberOptions, 'engine' | 'walContents' | 'initialMembers'>,
   machine: StateMachine,
-): RaftStart {
+): Recovered {
   const { walContents: wal, engine } = options;
   const stored = engine.get('meta', RAFT_META_KEY);
   const meta = stored ? decodeRaftMeta(stored) : seed(options, machine);
@@ -67,7 +67,7 @@ export function openRaftState(
     vote: hard.term === term ? hard.vote : NONE,
     commit: Math.max(Math.min(hard.commit, log.lastIndex), meta.index),
   };
-  return { log, hardState, meta, resetLog };
+  return { machine, log, hardState, meta, resetLog };
 }
 
 /** True of the state of one that joins and has not been sent anything yet: it has to ask the others again. */
@@ -84,15 +84,11 @@ export function isUnfilled(engine: EngineReader): boolean {
  *
  * @throws Error when the member was removed
  */
-export function startAlone(
-  start: RaftStart,
-  { id: self, engine }: { readonly id: bigint; readonly engine: Engine },
-  machine: StateMachine,
-): RaftStart {
+function startAlone(start: Recovered, { id: self, engine }: MemberOptions): Recovered {
   if (isUnfilled(engine)) return start;
   mark('member: goes-on-alone');
-  const { log } = start;
-  const meta = start.resetLog ? start.meta : appliedWhole(start, engine, machine);
+  const { log, machine } = start;
+  const meta = start.resetLog ? start.meta : appliedWhole(start, engine);
   const member = machine.members().find(({ id }) => id === self);
   if (member === undefined) {
     mark('member: removed-member-cannot-go-on-alone');
@@ -106,16 +102,15 @@ export function startAlone(
   // What the others had acknowledged may be missing.
   machine.forgetEpoch();
   const alone: SnapshotMeta = { ...meta, confState: { ...EMPTY_CONF_STATE, voters: [self] } };
-  engine.put('meta', RAFT_META_KEY, encodeRaftMeta(alone));
-  machine.flushMeta();
-  engine.commit(alone.index);
+  commitAt(engine, machine, alone);
   log.reset(alone.index, alone.term);
   const term = Math.max(start.hardState.term, alone.term);
-  return { log, hardState: { ...start.hardState, term, commit: alone.index }, meta: alone, resetLog: true };
+  const hardState = { ...start.hardState, term, commit: alone.index };
+  return { machine, log, hardState, meta: alone, resetLog: true };
 }
 
 /** Where the state stands once every entry of the log is applied. */
-function appliedWhole({ log, meta }: RaftStart, engine: Engine, machine: StateMachine): SnapshotMeta {
+function appliedWhole({ log, meta, machine }: Recovered, engine: Engine): SnapshotMeta {
   if (log.lastIndex === meta.index) return meta;
   const entries = log.entries(meta.index + 1, log.lastIndex + 1, Number.POSITIVE_INFINITY);
   return applyAll(engine, machine, meta, entries);
@@ -128,53 +123,25 @@ export function applyAll(
   meta: SnapshotMeta,
   entries: readonly Entry[],
 ): SnapshotMeta {
-  let { confState } = meta;
-  const loop = new ApplyLoop({
-    engine,
-    machine,
-    self: NONE,
-    meta,
-    batchMax: entries.length,
-    clock: { nowMs: () => 0 },
-    sliceMs: Number.POSITIVE_INFINITY,
-    listener: {
-      onConfig: (change) => {
-        const next = nextConfState(confState, change);
-        if (typeof next !== 'string') confState = next;
-        return confState;
-      },
-      onNewTerm: () => {},
-      onRevision: () => {},
-      onAuthChange: () => {},
-      onCommand: () => {},
-      onApplied: () => {},
-    },
-  });
-  loop.push(entries);
-  while (loop.run());
-  return loop.meta;
-}
-
-export function openRaft(
-  options: Pick<MemberOptions, 'id' | 'electionMs' | 'heartbeatMs' | 'prng'>,
-  start: RaftStart,
-  snapshotMeta: () => SnapshotMeta,
-): RaftNode {
-  return new RaftNode({
-    id: options.id,
-    log: start.log,
-    hardState: start.hardState,
-    confState: start.meta.confState,
-    applied: start.meta.index,
-    electionTicks: Math.max(2, Math.round(options.electionMs / options.heartbeatMs)),
-    heartbeatTicks: 1,
-    prng: options.prng,
-    snapshotMeta,
-  });
+  let { index, term, confState } = meta;
+  for (const entry of entries) {
+    assert(entry.index === index + 1, () => `applying entry ${entry.index} after ${index}`);
+    ({ index, term } = entry);
+    const change = entry.type === 'config' ? decodeConfChange(entry.data) : undefined;
+    const data = change?.context ?? entry.data;
+    if (data.length > 0) {
+      const { command, origin } = decodeCommand(data);
+      if ('error' in runSteps(machine.applySteps(command, origin, index))) continue;
+    }
+    const next = change ? nextConfState(confState, change) : confState;
+    if (typeof next !== 'string') confState = next;
+  }
+  if (entries.length > 0) commitAt(engine, machine, { index, term, confState });
+  return { index, term, confState };
 }
 
 function seed(
-  options: { readonly engine: Engine; readonly initialMembers: readonly MemberInfo[] },
+  options: Pick<MemberOptions, 'engine' | 'initialMembers'>,
   machine: StateMachine,
 ): SnapshotMeta {
   const members = options.initialMembers;
@@ -190,8 +157,6 @@ function seed(
     },
   };
   for (const member of members) machine.setMember(member);
-  options.engine.put('meta', RAFT_META_KEY, encodeRaftMeta(meta));
-  machine.flushMeta();
-  options.engine.commit(0);
+  commitAt(options.engine, machine, meta);
   return meta;
 }

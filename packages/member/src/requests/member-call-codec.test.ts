@@ -6,27 +6,27 @@ import {
   decodeCall,
   encodeAnswer,
   encodeCall,
-  type LeaderAnswer,
-  type LeaderCall,
+  type MemberAnswer,
+  type MemberCall,
 } from './member-call-codec.ts';
 
 const id = fc.bigInt({ min: -(1n << 63n), max: (1n << 63n) - 1n });
 
 test('calls survive their codec', () => {
-  const call: fc.Arbitrary<LeaderCall> = fc.oneof(
-    id.map((lease): LeaderCall => ({ type: 'keepAlive', id: lease })),
-    fc.tuple(id, fc.boolean()).map(([lease, keys]): LeaderCall => ({ type: 'timeToLive', id: lease, keys })),
-    fc.uint8Array().map((question): LeaderCall => ({ type: 'gateway', question })),
+  const call: fc.Arbitrary<MemberCall> = fc.oneof(
+    id.map((lease): MemberCall => ({ type: 'keepAlive', id: lease })),
+    fc.tuple(id, fc.boolean()).map(([lease, keys]): MemberCall => ({ type: 'timeToLive', id: lease, keys })),
+    fc.uint8Array().map((question): MemberCall => ({ type: 'gateway', question })),
   );
   fc.assert(fc.property(call, (c) => assert.deepEqual(decodeCall(encodeCall(c)), c)));
 });
 
 test('answers survive their codec', () => {
   const seconds = fc.integer({ min: -1, max: 9_000_000_000 });
-  const answer: fc.Arbitrary<LeaderAnswer> = fc.oneof(
-    seconds.map((ttlSeconds): LeaderAnswer => ({ type: 'keepAlive', ttlSeconds })),
+  const answer: fc.Arbitrary<MemberAnswer> = fc.oneof(
+    seconds.map((ttlSeconds): MemberAnswer => ({ type: 'keepAlive', ttlSeconds })),
     fc.tuple(seconds, seconds, fc.array(fc.uint8Array({ minLength: 1, maxLength: 20 }))).map(
-      ([ttlSeconds, grantedTtlSeconds, keys]): LeaderAnswer => ({
+      ([ttlSeconds, grantedTtlSeconds, keys]): MemberAnswer => ({
         type: 'timeToLive',
         ttlSeconds,
         grantedTtlSeconds,
@@ -35,9 +35,9 @@ test('answers survive their codec', () => {
     ),
     fc
       .tuple(fc.boolean(), fc.nat(), fc.array(fc.bigInt({ min: 1n, max: (1n << 64n) - 1n })))
-      .map(([known, index, voters]): LeaderAnswer => ({ type: 'isKnown', known, index, voters })),
-    fc.uint8Array().map((answer): LeaderAnswer => ({ type: 'gateway', answer })),
-    fc.constant<LeaderAnswer>({ type: 'error', code: 'NOT_LEADER' }),
+      .map(([known, index, voters]): MemberAnswer => ({ type: 'isKnown', known, index, voters })),
+    fc.uint8Array().map((answer): MemberAnswer => ({ type: 'gateway', answer })),
+    fc.constant<MemberAnswer>({ type: 'error', code: 'NOT_LEADER' }),
   );
   fc.assert(fc.property(answer, (a) => assert.deepEqual(decodeAnswer(encodeAnswer(a)), a)));
 });

@@ -7,7 +7,7 @@ import type { HashKvResult } from '@muster/kv';
  * remaining times (etcd forwards these over its peer port too), and how far a learner has come. `isKnown` is for any
  * member: see `Admission`.
  */
-export type LeaderCall =
+export type MemberCall =
   | { readonly type: 'keepAlive'; readonly id: bigint }
   | { readonly type: 'timeToLive'; readonly id: bigint; readonly keys: boolean }
   | { readonly type: 'isKnown'; readonly id: bigint }
@@ -17,7 +17,7 @@ export type LeaderCall =
   /** Of any member, from gateway to gateway: the words are theirs. */
   | { readonly type: 'gateway'; readonly question: Uint8Array };
 
-export type LeaderAnswer =
+export type MemberAnswer =
   | { readonly type: 'keepAlive'; readonly ttlSeconds: number }
   | {
       readonly type: 'timeToLive';
@@ -44,7 +44,7 @@ const CALLS = ['keepAlive', 'timeToLive', 'isKnown', 'learnerReady', 'hashKv', '
 const ANSWERS = ['keepAlive', 'timeToLive', 'error', 'isKnown', 'learnerReady', 'hashKv', 'gateway'] as const;
 
 /** Layout: kind u8, then a gateway's question as it is, or id i64 and flags u8. Big-endian. */
-export function encodeCall(call: LeaderCall): Uint8Array {
+export function encodeCall(call: MemberCall): Uint8Array {
   if (call.type === 'gateway') return textBytes(CALLS.indexOf(call.type), call.question);
   const bytes = new Uint8Array(10);
   const view = new DataView(bytes.buffer);
@@ -55,7 +55,7 @@ export function encodeCall(call: LeaderCall): Uint8Array {
 }
 
 /** `undefined` when the bytes are none of ours: the caller answers with an error. */
-export function decodeCall(bytes: Uint8Array): LeaderCall | undefined {
+export function decodeCall(bytes: Uint8Array): MemberCall | undefined {
   if (bytes[0] === CALLS.indexOf('gateway')) return { type: 'gateway', question: bytes.slice(1) };
   if (bytes.length !== 10) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -74,7 +74,7 @@ export function decodeCall(bytes: Uint8Array): LeaderCall | undefined {
   }
 }
 
-export function encodeAnswer(answer: LeaderAnswer): Uint8Array {
+export function encodeAnswer(answer: MemberAnswer): Uint8Array {
   const kind = ANSWERS.indexOf(answer.type);
   switch (answer.type) {
     case 'keepAlive': {
@@ -122,7 +122,7 @@ export function encodeAnswer(answer: LeaderAnswer): Uint8Array {
 }
 
 /** @throws KvError `INTERNAL` when the bytes make no sense */
-export function decodeAnswer(bytes: Uint8Array): LeaderAnswer {
+export function decodeAnswer(bytes: Uint8Array): MemberAnswer {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   try {
     const type = ANSWERS[view.getUint8(0)];

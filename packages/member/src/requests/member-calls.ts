@@ -1,64 +1,46 @@
-import { type Clock, mark } from '@muster/base';
+import { mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { NONE, type NodeId } from '@muster/raft';
-import type { PeerTransport } from '../ports.ts';
+import type { MemberState } from '../state.ts';
 import {
   decodeAnswer,
   decodeCall,
   encodeAnswer,
   encodeCall,
-  type LeaderAnswer,
-  type LeaderCall,
+  type MemberAnswer,
+  type MemberCall,
 } from './member-call-codec.ts';
 
 type Waiting = {
-  readonly call: LeaderCall;
+  readonly call: MemberCall;
   readonly deadlineMs: number;
-  readonly done: (answer: LeaderAnswer | undefined, error: KvError | undefined) => void;
+  readonly done: (answer: MemberAnswer | undefined, error: KvError | undefined) => void;
   /** Who is asked, whoever leads; `undefined` for the leader. */
-  readonly member: NodeId | undefined;
+  readonly peer: NodeId | undefined;
   /** Whom it was sent to last, NONE while nobody leads. */
   sentTo: NodeId;
   sentMs: number;
 };
 
+/** It answers the calls that reach this member. The error `NOT_LEADER` makes the caller try the next leader. */
+type Handler = { answer(call: MemberCall, done: (answer: MemberAnswer) => void): void };
+
 /**
  * Calls to whoever leads, or to one certain member: answered here when that is this one, else sent over the peer transport,
  * and sent again when the leader changes or who was asked stays silent (all of them may safely be asked twice).
  */
-export class LeaderLink {
-  readonly #clock: Clock;
-  readonly #transport: PeerTransport;
-  readonly #self: NodeId;
-  readonly #leader: () => NodeId;
-  readonly #answerHere: (call: LeaderCall, done: (answer: LeaderAnswer) => void) => void;
-  readonly #countMax: number;
-  readonly #retryMs: number;
+export class MemberCalls {
+  readonly #member: MemberState;
+  readonly #handler: Handler;
   readonly #waiting = new Map<number, Waiting>();
   /** What other members asked and wait for, by member and number. */
   readonly #answering = new Set<string>();
   #lastId: number;
 
-  constructor(options: {
-    readonly clock: Clock;
-    readonly transport: PeerTransport;
-    readonly self: NodeId;
-    readonly leader: () => NodeId;
-    /** Answers a call as the leader; an `error` of code NOT_LEADER makes the asker try the next leader. */
-    readonly answerHere: (call: LeaderCall, done: (answer: LeaderAnswer) => void) => void;
-    readonly countMax: number;
-    readonly retryMs: number;
-    /** Random: an answer to this process's former life must not be taken for one to this. */
-    readonly firstId: number;
-  }) {
-    this.#lastId = options.firstId;
-    this.#clock = options.clock;
-    this.#transport = options.transport;
-    this.#self = options.self;
-    this.#leader = options.leader;
-    this.#answerHere = options.answerHere;
-    this.#countMax = options.countMax;
-    this.#retryMs = options.retryMs;
+  constructor(member: MemberState, handler: Handler) {
+    this.#member = member;
+    this.#handler = handler;
+    this.#lastId = member.firstRequestId();
   }
 
   /** Calls under way. */
@@ -66,10 +48,18 @@ export class LeaderLink {
     return this.#waiting.size;
   }
 
-  call(call: LeaderCall, deadlineMs: number, done: Waiting['done'], member?: NodeId): void {
-    if (this.#waiting.size >= this.#countMax) return done(undefined, new KvError('TOO_MANY_REQUESTS'));
+  callLeader(call: MemberCall, timeoutMs: number | undefined, done: Waiting['done']): void {
+    if (!this.#member.isServing) return done(undefined, new KvError('STOPPED'));
+    this.callPeer(undefined, call, this.#member.timeoutMs(timeoutMs), done);
+  }
+
+  /** Fails with `TIMEOUT` if the peer stays silent. The request timeout does not cap `timeoutMs`. */
+  callPeer(peer: Waiting['peer'], call: MemberCall, timeoutMs: number, done: Waiting['done']): void {
+    const deadlineMs = this.#member.clock.nowMs() + timeoutMs;
+    if (this.#waiting.size >= this.#member.limits.forwardedMax)
+      return done(undefined, new KvError('TOO_MANY_REQUESTS'));
     const id = ++this.#lastId;
-    const waiting: Waiting = { call, deadlineMs, done, member, sentTo: NONE, sentMs: 0 };
+    const waiting: Waiting = { call, deadlineMs, done, peer, sentTo: NONE, sentMs: 0 };
     this.#waiting.set(id, waiting);
     this.#send(id, waiting);
   }
@@ -81,12 +71,12 @@ export class LeaderLink {
     // Who asks again because the answer takes long gets that one.
     if (this.#answering.has(asked)) return;
     this.#answering.add(asked);
-    const reply = (answer: LeaderAnswer) => {
+    const reply = (answer: MemberAnswer) => {
       this.#answering.delete(asked);
-      this.#transport.send(from, { type: 'response', id, body: encodeAnswer(answer) });
+      this.#member.options.transport.send(from, { type: 'response', id, body: encodeAnswer(answer) });
     };
     if (!call) reply({ type: 'error', code: 'BAD_REQUEST' });
-    else this.#answerHere(call, reply);
+    else this.#handler.answer(call, reply);
   }
 
   onResponse(from: NodeId, id: number, body: Uint8Array): void {
@@ -95,7 +85,7 @@ export class LeaderLink {
       mark('member: late-answer-of-a-leader-ignored');
       return;
     }
-    let answer: LeaderAnswer;
+    let answer: MemberAnswer;
     try {
       answer = decodeAnswer(body);
     } catch (error) {
@@ -108,7 +98,7 @@ export class LeaderLink {
   /** Everything that the former leader was asked is asked again. */
   onLeaderChange(): void {
     for (const [id, waiting] of [...this.#waiting]) {
-      if (waiting.member !== undefined) continue;
+      if (waiting.peer !== undefined) continue;
       mark('member: call-goes-to-the-next-leader');
       waiting.sentTo = NONE;
       this.#send(id, waiting);
@@ -120,7 +110,10 @@ export class LeaderLink {
       if (waiting.deadlineMs <= nowMs) {
         this.#waiting.delete(id);
         waiting.done(undefined, new KvError('TIMEOUT'));
-      } else if (nowMs - waiting.sentMs >= this.#retryMs && waiting.sentTo !== this.#self) {
+      } else if (
+        nowMs - waiting.sentMs >= this.#member.limits.readIndexRetryMs &&
+        waiting.sentTo !== this.#member.id
+      ) {
         this.#send(id, waiting);
       }
     }
@@ -134,21 +127,21 @@ export class LeaderLink {
   }
 
   #send(id: number, waiting: Waiting): void {
-    const to = waiting.member ?? this.#leader();
-    waiting.sentMs = this.#clock.nowMs();
+    const to = waiting.peer ?? this.#member.soft.leader;
+    waiting.sentMs = this.#member.clock.nowMs();
     waiting.sentTo = to;
     if (to === NONE) return;
-    if (to !== this.#self) {
-      this.#transport.send(to, { type: 'request', id, body: encodeCall(waiting.call) });
+    if (to !== this.#member.id) {
+      this.#member.options.transport.send(to, { type: 'request', id, body: encodeCall(waiting.call) });
       return;
     }
-    this.#answerHere(waiting.call, (answer) => {
-      if (this.#waiting.get(id) === waiting && waiting.sentTo === this.#self)
+    this.#handler.answer(waiting.call, (answer) => {
+      if (this.#waiting.get(id) === waiting && waiting.sentTo === this.#member.id)
         this.#settle(id, waiting, answer);
     });
   }
 
-  #settle(id: number, waiting: Waiting, answer: LeaderAnswer): void {
+  #settle(id: number, waiting: Waiting, answer: MemberAnswer): void {
     if (answer.type === 'error') {
       // A member that no longer leads: ask again once the leader is known (sweep, or the change itself).
       if (answer.code === 'NOT_LEADER' || answer.code === 'LEADER_CHANGED') {

@@ -3,6 +3,8 @@ import { KvError } from '@muster/contract';
 import type { ApplyOutcome } from '@muster/kv';
 import type { ConfChangeStep } from '@muster/raft';
 
+export type WriteDone = (outcome: ApplyOutcome | undefined, error: KvError | undefined) => void;
+
 /** A request of this member that waits for its own apply. */
 export type PendingWrite = {
   readonly sequence: number;
@@ -11,7 +13,7 @@ export type PendingWrite = {
   readonly steps: readonly ConfChangeStep[] | undefined;
   /** In the clock's monotonic milliseconds. */
   readonly deadlineMs: number;
-  readonly done: (outcome: ApplyOutcome | undefined, error: KvError | undefined) => void;
+  readonly done: WriteDone;
   /** Whose writes keep their order, if somebody's do. */
   readonly owner: unknown;
   /** Means something only while this member leads in that term; it is never proposed in another. */
@@ -38,6 +40,9 @@ export class PendingWrites {
   readonly #countMax: number;
   readonly #bytesMax: number;
   #bytes = 0;
+  /** Large writes that were proposed and are not applied yet. */
+  readonly large = new Set<PendingWrite>();
+  #hasRoom = false;
 
   constructor(limits: { readonly pendingMax: number; readonly pendingBytesMax: number }) {
     this.#countMax = limits.pendingMax;
@@ -77,8 +82,31 @@ export class PendingWrites {
     if (this.#overdue.size > this.#countMax && oldest !== undefined) this.#overdue.delete(oldest);
   }
 
-  /** An own command was applied after its deadline. */
-  completeLate(sequence: number, outcome: ApplyOutcome): void {
+  largeBytes(): number {
+    let bytes = 0;
+    for (const write of this.large) {
+      if (write.proposedAs === 0 || !this.has(write.sequence)) this.large.delete(write);
+      else bytes += write.data.length;
+    }
+    return bytes;
+  }
+
+  /** Returns whether a large write has completed since the last call. */
+  takeRoom(): boolean {
+    const hasRoom = this.#hasRoom;
+    this.#hasRoom = false;
+    return hasRoom;
+  }
+
+  /** Passes the outcome of an applied command to the request that waits for it. */
+  complete(sequence: number, outcome: ApplyOutcome): void {
+    const write = this.take(sequence);
+    if (write === undefined) return this.#completeLate(sequence, outcome);
+    if (this.large.delete(write)) this.#hasRoom = true;
+    write.done(outcome, undefined);
+  }
+
+  #completeLate(sequence: number, outcome: ApplyOutcome): void {
     const write = this.#overdue.get(sequence);
     if (write === undefined) return;
     mark('member: write-applied-after-its-deadline');

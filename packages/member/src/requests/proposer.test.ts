@@ -3,7 +3,8 @@ import { test } from 'node:test';
 import { expectMarks, ManualClock, utf8 } from '@muster/base';
 import type { Command } from '@muster/kv';
 import type { ConfChangeResult, RaftNode } from '@muster/raft';
-import { DEFAULT_LIMITS, type MemberLimits } from '../limits.ts';
+import { standIn } from '../../test/stand-in.ts';
+import type { MemberLimits } from '../limits.ts';
 import { Proposer } from './proposer.ts';
 
 const command: Command = { type: 'put', put: { key: utf8('k'), value: utf8('v') } };
@@ -11,17 +12,11 @@ const command: Command = { type: 'put', put: { key: utf8('k'), value: utf8('v') 
 test('writes whose time is over do not stay queued while nobody leads', () => {
   const clock = new ManualClock();
   const raft = { id: 1n, term: 3, role: 'follower' } as RaftNode;
-  const proposer = new Proposer({
-    raft,
-    clock,
-    limits: { ...DEFAULT_LIMITS, pendingMax: 10 },
-    firstSequence: 0,
-    beforeChange: () => {},
-  });
+  const member = standIn({ clock, limits: { pendingMax: 10 } }, { raft });
+  const proposer = new Proposer(member, { beforeChange() {} });
   const errors: (string | undefined)[] = [];
   for (let round = 0; round < 20; round++) {
-    for (let i = 0; i < 10; i++)
-      proposer.submit(command, 100, undefined, (_outcome, error) => errors.push(error?.code));
+    for (let i = 0; i < 10; i++) proposer.submit(command, 100, (_outcome, error) => errors.push(error?.code));
     clock.advance(100);
     proposer.expire(clock.nowMs());
   }
@@ -35,16 +30,11 @@ test('what a leader concluded in its term is refused once it leads in another, o
   const clock = new ManualClock();
   const raft = { id: 1n, term: 3, role: 'leader' };
   const node = { ...raft, propose: () => ({ accepted: true }) as const };
-  const proposer = new Proposer({
-    raft: node as unknown as RaftNode,
-    clock,
-    limits: DEFAULT_LIMITS,
-    firstSequence: 0,
-    beforeChange: () => {},
-  });
+  const member = standIn({ clock }, { raft: node as unknown as RaftNode });
+  const proposer = new Proposer(member, { beforeChange() {} });
   const errors: string[] = [];
   const submit = () =>
-    proposer.submit(command, 5000, undefined, (_outcome, error) => errors.push(error?.code ?? 'ok'), {
+    proposer.submit(command, 5000, (_outcome, error) => errors.push(error?.code ?? 'ok'), {
       onlyInTerm: node.term,
     });
   submit();
@@ -57,7 +47,7 @@ test('what a leader concluded in its term is refused once it leads in another, o
   node.term = 6;
   proposer.onNewTerm(6);
   assert.deepEqual(errors, ['LEADER_CHANGED', 'LEADER_CHANGED'], 'it was proposed and lost');
-  assert.equal(proposer.queued + proposer.pending, 0);
+  assert.equal(proposer.queued + proposer.pending.size, 0);
 });
 
 /** A proposer before a raft that answers as told and notes how many commands came in each batch. */
@@ -73,17 +63,12 @@ function before(answer: () => ConfChangeResult, limits: Partial<MemberLimits> = 
       return answer();
     },
   };
-  const proposer = new Proposer({
-    raft: raft as unknown as RaftNode,
-    clock,
-    limits: { ...DEFAULT_LIMITS, ...limits },
-    firstSequence: 0,
-    beforeChange: () => {},
-  });
+  const member = standIn({ clock, limits }, { raft: raft as unknown as RaftNode });
+  const proposer = new Proposer(member, { beforeChange() {} });
   const errors: string[] = [];
   const submit = (timeoutMs = 5000) =>
-    proposer.submit(command, timeoutMs, undefined, (_outcome, error) => errors.push(error?.code ?? 'ok'));
-  return { clock, batches, proposer, errors, submit };
+    proposer.submit(command, timeoutMs, (_outcome, error) => errors.push(error?.code ?? 'ok'));
+  return { member, clock, batches, proposer, errors, submit };
 }
 
 test('a batch is no larger than its bounds, and all that waits goes in one turn', () => {
@@ -98,14 +83,17 @@ test('a batch is no larger than its bounds, and all that waits goes in one turn'
 });
 
 test('what the leader has no room for is refused, and what waits for room is bounded', () => {
-  const { proposer, errors, submit } = before(() => ({ accepted: false, reason: 'overloaded' }), {
+  const { member, proposer, errors, submit } = before(() => ({ accepted: false, reason: 'overloaded' }), {
     pendingMax: 2,
   });
-  assert.deepEqual([submit(), submit(), submit()], [true, true, false]);
+  submit();
+  submit();
+  assert.equal(proposer.queued, 2);
+  submit();
   assert.deepEqual(errors, ['TOO_MANY_REQUESTS']);
   proposer.proposeQueued();
   assert.deepEqual(errors, ['TOO_MANY_REQUESTS', 'TOO_MANY_REQUESTS', 'TOO_MANY_REQUESTS']);
-  assert.deepEqual([proposer.queued, proposer.pending, proposer.failed], [0, 0, 3]);
+  assert.deepEqual([proposer.queued, proposer.pending.size, member.counters.proposalsFailed], [0, 0, 3]);
 });
 
 test('what was refused for a transfer goes again in its order, what is over by then does not', () => {
@@ -121,7 +109,7 @@ test('what was refused for a transfer goes again in its order, what is over by t
   proposer.expire(clock.nowMs());
   transferring = false;
   proposer.proposeQueued();
-  assert.deepEqual([batches, errors, proposer.pending], [[2, 1], ['TIMEOUT'], 1]);
+  assert.deepEqual([batches, errors, proposer.pending.size], [[2, 1], ['TIMEOUT'], 1]);
 });
 
 test('a small write passes large ones that wait for room, but none of its own connection', (t) => {
@@ -136,21 +124,15 @@ test('a small write passes large ones that wait for room, but none of its own co
       return { accepted: true } as const;
     },
   };
-  const proposer = new Proposer({
-    raft: node as unknown as RaftNode,
-    clock: new ManualClock(),
-    limits: { ...DEFAULT_LIMITS, largeFromBytes: 1000, largeBytesMax: 1500 },
-    firstSequence: 0,
-    beforeChange: () => {},
-  });
+  const member = standIn(
+    { clock: new ManualClock(), limits: { largeFromBytes: 1000, largeBytesMax: 1500 } },
+    { raft: node as unknown as RaftNode },
+  );
+  const proposer = new Proposer(member, { beforeChange() {} });
   const put = (bytes: number, owner?: string) =>
-    proposer.submit(
-      { type: 'put', put: { key: utf8('k'), value: new Uint8Array(bytes) } },
-      5000,
-      undefined,
-      () => {},
-      { owner },
-    );
+    proposer.submit({ type: 'put', put: { key: utf8('k'), value: new Uint8Array(bytes) } }, 5000, () => {}, {
+      owner,
+    });
   const sizes = () => proposed.splice(0).map((batch) => batch.map((bytes) => Math.floor(bytes / 100)));
   for (const owner of ['a', 'b', 'c', 'c']) put(1000, owner);
   put(200, 'c');
@@ -161,12 +143,12 @@ test('a small write passes large ones that wait for room, but none of its own co
   assert.equal(proposer.takeRoom(), false);
   proposer.proposeQueued();
   assert.deepEqual(sizes(), []);
-  proposer.complete(1, { revision: 2, events: [], result: { type: 'noop' } });
+  proposer.pending.complete(1, { revision: 2, events: [], result: { type: 'noop' } });
   assert.deepEqual([proposer.takeRoom(), proposer.takeRoom()], [true, false]);
   proposer.proposeQueued();
   assert.deepEqual(sizes(), [[10]]);
   for (const sequence of [2, 3])
-    proposer.complete(sequence, { revision: 2, events: [], result: { type: 'noop' } });
+    proposer.pending.complete(sequence, { revision: 2, events: [], result: { type: 'noop' } });
   proposer.proposeQueued();
   assert.deepEqual(sizes(), [[10, 2]]);
   assert.equal(proposer.queued, 0);
@@ -177,13 +159,9 @@ test('who wants to hear of a late outcome does, for as long as there can be one'
   const { clock, proposer } = before(() => ({ accepted: true }));
   const heard: string[] = [];
   const submit = (name: string, wantsLate: boolean) =>
-    proposer.submit(
-      command,
-      100,
-      undefined,
-      (_outcome, error) => heard.push(`${name} ${error?.code ?? 'applied'}`),
-      { wantsLate },
-    );
+    proposer.submit(command, 100, (_outcome, error) => heard.push(`${name} ${error?.code ?? 'applied'}`), {
+      wantsLate,
+    });
   const expire = () => {
     clock.advance(100);
     proposer.expire(clock.nowMs());
@@ -195,7 +173,7 @@ test('who wants to hear of a late outcome does, for as long as there can be one'
   submit('never proposed', true);
   assert.deepEqual(expire(), ['a TIMEOUT', 'b TIMEOUT', 'never proposed TIMEOUT']);
   const complete = (sequence: number) =>
-    proposer.complete(sequence, { revision: 2, events: [], result: { type: 'noop' } });
+    proposer.pending.complete(sequence, { revision: 2, events: [], result: { type: 'noop' } });
   for (const sequence of [1, 1, 2, 3]) complete(sequence);
   assert.deepEqual(heard.splice(0), ['a applied']);
   submit('c', true);

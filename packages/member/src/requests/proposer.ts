@@ -1,11 +1,15 @@
-import { type Clock, mark } from '@muster/base';
+import { mark } from '@muster/base';
 import { type ErrorCode, KvError } from '@muster/contract';
-import { type ApplyOutcome, type Command, encodeCommand, type Origin } from '@muster/kv';
-import type { ConfChangeResult, ConfChangeStep, ProposalRefusal, RaftNode } from '@muster/raft';
-import type { MemberLimits } from '../limits.ts';
-import { type PendingWrite, PendingWrites } from './pending.ts';
+import { type Command, encodeCommand, type Origin } from '@muster/kv';
+import type { ConfChangeResult, ConfChangeStep, ProposalRefusal } from '@muster/raft';
+import type { MemberState } from '../state.ts';
+import { type PendingWrite, PendingWrites, type WriteDone } from './pending.ts';
 
-export type WriteDone = (outcome: ApplyOutcome | undefined, error: KvError | undefined) => void;
+type Done = (error: KvError | undefined) => void;
+/** It hears of a membership change just before raft does, so that a leader can hand over before its own removal. */
+type Leadership = { beforeChange(steps: readonly ConfChangeStep[]): void };
+/** `origin` says in whose name the command runs; the default is the member's own. */
+type WriteOptions = Partial<Pick<PendingWrite, 'owner' | 'wantsLate' | 'onlyInTerm'> & { origin: Origin }>;
 
 /**
  * From a command to its outcome: stamps an id, queues, proposes all that waits in one call, and completes it when
@@ -13,36 +17,20 @@ export type WriteDone = (outcome: ApplyOutcome | undefined, error: KvError | und
  * that the first proposal never will be applied.
  */
 export class Proposer {
-  readonly #raft: RaftNode;
-  readonly #clock: Clock;
-  readonly #limits: MemberLimits;
-  readonly #pending: PendingWrites;
-  readonly #beforeChange: (steps: readonly ConfChangeStep[]) => void;
+  readonly #member: MemberState;
+  readonly #leadership: Leadership;
+  readonly pending: PendingWrites;
   #queue: PendingWrite[] = [];
-  /** Large writes that were proposed, until they are applied. */
-  readonly #large = new Set<PendingWrite>();
   #unsent: PendingWrite[] = [];
-  #hasRoom = false;
   #sequence: number;
   #context: number;
-  failed = 0;
 
-  /** `firstSequence` is random, so that what an earlier life of this member proposed is not taken for ours. It is never 0. */
-  constructor(options: {
-    readonly raft: RaftNode;
-    readonly clock: Clock;
-    readonly limits: MemberLimits;
-    readonly firstSequence: number;
-    /** Told of a change of raft's configuration right before it is proposed. */
-    readonly beforeChange: (steps: readonly ConfChangeStep[]) => void;
-  }) {
-    this.#raft = options.raft;
-    this.#clock = options.clock;
-    this.#limits = options.limits;
-    this.#pending = new PendingWrites(options.limits);
-    this.#beforeChange = options.beforeChange;
-    this.#sequence = options.firstSequence;
-    this.#context = options.firstSequence;
+  constructor(member: MemberState, leadership: Leadership) {
+    this.#member = member;
+    this.#leadership = leadership;
+    this.pending = new PendingWrites(member.limits);
+    this.#sequence = member.firstRequestId();
+    this.#context = this.#sequence;
   }
 
   /** Writes that wait to be proposed. */
@@ -50,57 +38,46 @@ export class Proposer {
     return this.#queue.length + this.#unsent.length;
   }
 
-  get pending(): number {
-    return this.#pending.size;
-  }
-
   /**
-   * Queues a command, or completes it with the refusal at once. True when it was queued. One with `onlyInTerm` is
-   * what the leader of that term concluded (a lease is over): no other leader may be handed it. With `steps` it goes
-   * with a change of raft's configuration, one of which can be under way: it waits for others.
+   * Queues a command. `done` gets the outcome of applying it on this member, or the reason why that is unknown. The
+   * command is refused at once if a limit is reached or the disk is full. Without a leader it waits until its deadline.
    */
-  submit(
-    command: Command,
-    timeoutMs: number,
-    refusal: KvError | undefined,
-    done: WriteDone,
-    special: {
-      readonly onlyInTerm?: number;
-      readonly steps?: readonly ConfChangeStep[];
-      /** In whose name; the servers' own when left out. */
-      readonly origin?: Origin;
-      /** Whose writes are proposed in the order in which they come. Others may pass one that is large. */
-      readonly owner?: unknown;
-      /** `done` is called once more when the command is applied although its time was over. */
-      readonly wantsLate?: boolean;
-    } = {},
-  ): boolean {
+  submit(command: Command, timeoutMs: number | undefined, done: WriteDone, options: WriteOptions = {}): void {
+    const member = this.#member;
     const sequence = ++this.#sequence;
-    const origin = special.origin ?? 'internal';
-    const data = encodeCommand({ member: this.#raft.id, sequence }, command, origin);
-    const error = refusal ?? this.#refusal(data.length);
-    if (error) {
-      this.failed++;
-      done(undefined, error);
-      return false;
+    const data = encodeCommand({ member: member.id, sequence }, command, options.origin ?? 'internal');
+    const refusal = this.#refusal(data.length);
+    if (refusal) {
+      member.counters.proposalsFailed++;
+      return done(undefined, refusal);
     }
-    const deadlineMs = this.#clock.nowMs() + timeoutMs;
-    const { onlyInTerm, steps, owner, wantsLate = false } = special;
-    const fresh = { proposedInTerm: 0, proposedAs: 0, sawLeaderLoss: false };
     const write: PendingWrite = {
       sequence,
       data,
-      deadlineMs,
+      deadlineMs: member.clock.nowMs() + member.timeoutMs(timeoutMs),
       done,
-      onlyInTerm,
-      steps,
-      owner,
-      wantsLate,
-      ...fresh,
+      onlyInTerm: options.onlyInTerm,
+      steps: confChangeSteps(command),
+      owner: options.owner,
+      wantsLate: options.wantsLate ?? false,
+      proposedInTerm: 0,
+      proposedAs: 0,
+      sawLeaderLoss: false,
     };
-    this.#pending.add(write);
+    this.pending.add(write);
     this.#queue.push(write);
-    return true;
+    member.wake();
+  }
+
+  /** Submits a command of the member's own. `done` gets the error of proposing it or of applying it. */
+  propose(command: Command, done: Done, options?: WriteOptions): void {
+    const finish: WriteDone = (outcome, error) => done(outcome && 'error' in outcome ? outcome.error : error);
+    this.submit(command, undefined, finish, options);
+  }
+
+  /** Proposes a decision of this leader, such as a lease's expiry. It never reaches the log through another leader. */
+  proposeAsLeader(command: Command, done: Done): void {
+    this.propose(command, done, { onlyInTerm: this.#member.raft.term });
   }
 
   /**
@@ -115,27 +92,16 @@ export class Proposer {
 
   /** True once after a large write is over while others wait: the next may go. */
   takeRoom(): boolean {
-    const hasRoom = this.#hasRoom && this.#queue.length > 0;
-    this.#hasRoom = false;
-    return hasRoom;
-  }
-
-  #largeBytes(): number {
-    let bytes = 0;
-    for (const write of this.#large) {
-      if (write.proposedAs === 0 || !this.#pending.has(write.sequence)) this.#large.delete(write);
-      else bytes += write.data.length;
-    }
-    return bytes;
+    return this.pending.takeRoom() && this.#queue.length > 0;
   }
 
   /** Takes large writes for which there is no room out of the queue, and what has to stay behind them. */
   #holdBack(): PendingWrite[] {
-    const { largeFromBytes, largeBytesMax } = this.#limits;
+    const { largeFromBytes, largeBytesMax } = this.#member.limits;
     if (!this.#queue.some((write) => write.data.length >= largeFromBytes)) return [];
     const heldBack: PendingWrite[] = [];
     const owners = new Set<unknown>();
-    let bytes = this.#largeBytes();
+    let bytes = this.pending.largeBytes();
     this.#queue = this.#queue.filter((write) => {
       const isLarge = write.data.length >= largeFromBytes;
       if (!owners.has(write.owner) && (!isLarge || bytes < largeBytesMax)) {
@@ -158,9 +124,9 @@ export class Proposer {
         const result = this.#hand(batch, context);
         if (result.accepted) {
           for (const write of batch) {
-            write.proposedInTerm = this.#raft.term;
+            write.proposedInTerm = this.#member.raft.term;
             write.proposedAs = context;
-            if (write.data.length >= this.#limits.largeFromBytes) this.#large.add(write);
+            if (write.data.length >= this.#member.limits.largeFromBytes) this.pending.large.add(write);
           }
         } else if (result.reason === 'noLeader' || result.reason === 'transferring') {
           mark('member: writes-wait-for-a-leader');
@@ -176,38 +142,31 @@ export class Proposer {
   /** A membership change travels alone. */
   #hand(batch: readonly PendingWrite[], context: number): ConfChangeResult {
     const [first] = batch;
-    if (first?.steps) this.#beforeChange(first.steps);
-    if (first?.steps)
-      return this.#raft.proposeConfChange({ steps: first.steps, context: first.data }, context);
-    return this.#raft.propose(
+    if (first?.steps) {
+      this.#leadership.beforeChange(first.steps);
+      return this.#member.raft.proposeConfChange({ steps: first.steps, context: first.data }, context);
+    }
+    return this.#member.raft.propose(
       batch.map((write) => write.data),
       context,
     );
   }
 
-  /** An own command was applied. */
-  complete(sequence: number, outcome: ApplyOutcome): void {
-    const write = this.#pending.take(sequence);
-    if (write && this.#large.delete(write)) this.#hasRoom = true;
-    if (write === undefined) this.#pending.completeLate(sequence, outcome);
-    else write.done(outcome, undefined);
-  }
-
   /** The first entry of `term` was applied: what was proposed before and is still pending never will be. */
   onNewTerm(term: number): void {
-    for (const write of this.#pending.lostBefore(term)) this.#requeue(write);
+    for (const write of this.pending.lostBefore(term)) this.#requeue(write);
   }
 
   /** A forwarded proposal never left this member: it waits for `retryUnsent`. */
   onUnsent(context: number): void {
     mark('member: forwarded-write-never-left');
-    this.#postpone(this.#pending.proposedAs(context));
+    this.#postpone(this.pending.proposedAs(context));
   }
 
   /** Whom a proposal was forwarded to did not take it. It was delivered at most once, so it may go again. */
   onRefused(context: number, reason: ProposalRefusal): void {
     mark('member: forwarded-write-refused');
-    this.#refused(this.#pending.proposedAs(context), reason);
+    this.#refused(this.pending.proposedAs(context), reason);
   }
 
   #refused(writes: readonly PendingWrite[], reason: ProposalRefusal): void {
@@ -232,21 +191,12 @@ export class Proposer {
     this.#unsent = [];
   }
 
-  noteLeaderLoss(): void {
-    this.#pending.noteLeaderLoss();
-  }
-
-  /** A snapshot may hold what is pending: only the deadline ends those. */
-  forbidRetry(): void {
-    this.#pending.forbidRetry();
-  }
-
   expire(nowMs: number): void {
-    const expired = this.#pending.expire(nowMs);
+    const expired = this.pending.expire(nowMs);
     if (expired === 0) return;
-    this.failed += expired;
+    this.#member.counters.proposalsFailed += expired;
     // Without a leader nothing else takes them off: their bytes would pile up for as long as that lasts.
-    const alive = (write: PendingWrite) => this.#pending.has(write.sequence);
+    const alive = (write: PendingWrite) => this.pending.has(write.sequence);
     this.#queue = this.#queue.filter(alive);
     this.#unsent = this.#unsent.filter(alive);
   }
@@ -254,7 +204,7 @@ export class Proposer {
   failAll(error: KvError): void {
     this.#queue = [];
     this.#unsent = [];
-    this.#pending.failAll(error);
+    this.pending.failAll(error);
   }
 
   #nextBatch(): { batch: PendingWrite[]; taken: number } {
@@ -262,14 +212,14 @@ export class Proposer {
     let bytes = 0;
     let taken = 0;
     for (const write of this.#queue) {
-      if (batch.length === this.#limits.proposalBatchMax) break;
+      if (batch.length === this.#member.limits.proposalBatchMax) break;
       if (batch.length > 0 && (write.steps || batch[0]?.steps)) {
         mark('member: membership-change-travels-alone');
         break;
       }
-      if (bytes > 0 && bytes + write.data.length > this.#limits.proposalBatchBytesMax) break;
+      if (bytes > 0 && bytes + write.data.length > this.#member.limits.proposalBatchBytesMax) break;
       taken++;
-      if (!this.#pending.has(write.sequence)) continue;
+      if (!this.pending.has(write.sequence)) continue;
       if (this.#outlived(write)) {
         this.#drop(write);
         continue;
@@ -282,18 +232,21 @@ export class Proposer {
 
   #fail(batch: readonly PendingWrite[], code: ErrorCode): void {
     for (const write of batch) {
-      this.failed++;
-      this.#pending.take(write.sequence)?.done(undefined, new KvError(code));
+      this.#member.counters.proposalsFailed++;
+      this.pending.take(write.sequence)?.done(undefined, new KvError(code));
     }
   }
 
   #outlived({ onlyInTerm }: PendingWrite): boolean {
-    return onlyInTerm !== undefined && (this.#raft.role !== 'leader' || this.#raft.term !== onlyInTerm);
+    return (
+      onlyInTerm !== undefined &&
+      (this.#member.raft.role !== 'leader' || this.#member.raft.term !== onlyInTerm)
+    );
   }
 
   #drop(write: PendingWrite): void {
     mark('member: conclusion-of-a-former-leader-dropped');
-    this.#pending.take(write.sequence)?.done(undefined, new KvError('LEADER_CHANGED'));
+    this.pending.take(write.sequence)?.done(undefined, new KvError('LEADER_CHANGED'));
   }
 
   #requeue(write: PendingWrite): void {
@@ -305,8 +258,26 @@ export class Proposer {
   }
 
   #refusal(bytes: number): KvError | undefined {
-    if (bytes > this.#limits.requestBytesMax) return new KvError('REQUEST_TOO_LARGE');
-    if (this.#pending.full(bytes)) return new KvError('TOO_MANY_REQUESTS');
+    const { isServing, diskFull, committed, applied, limits } = this.#member;
+    if (!isServing) return new KvError('STOPPED');
+    if (diskFull !== undefined) return new KvError('DISK_FULL', { detail: diskFull });
+    if (committed - applied > limits.applyLagMax) return new KvError('TOO_MANY_REQUESTS');
+    if (bytes > limits.requestBytesMax) return new KvError('REQUEST_TOO_LARGE');
+    if (this.pending.full(bytes)) return new KvError('TOO_MANY_REQUESTS');
     return undefined;
+  }
+}
+
+/** What a command changes of raft's configuration; `undefined` when nothing. */
+export function confChangeSteps(command: Command): readonly ConfChangeStep[] | undefined {
+  switch (command.type) {
+    case 'memberAdd':
+      return [{ type: command.isLearner ? 'addLearner' : 'addVoter', node: command.id }];
+    case 'memberPromote':
+      return [{ type: 'addVoter', node: command.id }];
+    case 'memberRemove':
+      return [{ type: 'remove', node: command.id }];
+    default:
+      return undefined;
   }
 }

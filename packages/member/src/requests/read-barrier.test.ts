@@ -1,33 +1,30 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks } from '@muster/base';
-import type { KvError } from '@muster/contract';
+import { NONE } from '@muster/raft';
+import { standIn } from '../../test/stand-in.ts';
 import { ReadBarrier } from './read-barrier.ts';
 
 function setUp(options: { countMax?: number } = {}) {
   const asked: number[] = [];
-  const state = { canAsk: true };
-  const barrier = new ReadBarrier({
-    ask: (context) => {
-      if (state.canAsk) asked.push(context);
-      return state.canAsk;
-    },
-    countMax: options.countMax ?? 100,
-    retryMs: 500,
-    firstContext: 0,
-  });
+  const readIndex = (context: number) => {
+    asked.push(context);
+    return { accepted: true } as const;
+  };
+  const soft = { leader: 2n };
+  const limits = { pendingReadsMax: options.countMax ?? 100 };
+  const barrier = new ReadBarrier(standIn({ limits }, { soft, raft: { readIndex } }));
   const results: (string | undefined)[] = [];
-  const add = (deadlineMs = 7000) =>
-    barrier.add({ deadlineMs, done: (error: KvError | undefined) => results.push(error?.code) });
-  return { barrier, asked, state, results, add };
+  const add = (timeoutMs?: number) => barrier.wait(timeoutMs, (error) => results.push(error?.code));
+  return { barrier, asked, soft, results, add };
 }
 
 test('all the reads of one turn share a round', () => {
   const { barrier, asked, results, add } = setUp();
   add();
   add();
-  barrier.start(0);
-  barrier.start(0);
+  barrier.start(0, true);
+  barrier.start(0, true);
   assert.deepEqual(asked, [1]);
   barrier.onIndex(1, 5, 5);
   assert.deepEqual(results, [undefined, undefined]);
@@ -38,7 +35,7 @@ test('a read waits until its index is applied', (t) => {
   expectMarks(t, 'member: read-waits-for-its-index');
   const { barrier, results, add } = setUp();
   add();
-  barrier.start(0);
+  barrier.start(0, true);
   barrier.onIndex(1, 9, 5);
   barrier.onApplied(8);
   assert.deepEqual(results, []);
@@ -49,7 +46,7 @@ test('a read waits until its index is applied', (t) => {
 test('a read that came after a round began is not answered by it', () => {
   const { barrier, results, add } = setUp();
   add();
-  barrier.start(0);
+  barrier.start(0, true);
   add();
   barrier.onIndex(1, 1, 1);
   assert.deepEqual(results, [undefined]);
@@ -57,13 +54,13 @@ test('a read that came after a round began is not answered by it', () => {
 });
 
 test('without a leader reads wait, and are asked when there is one', () => {
-  const { barrier, asked, state, add } = setUp();
-  state.canAsk = false;
+  const { barrier, asked, soft, add } = setUp();
+  soft.leader = NONE;
   add();
-  barrier.start(0);
+  barrier.start(0, true);
   assert.deepEqual(asked, []);
-  state.canAsk = true;
-  barrier.start(10);
+  soft.leader = 2n;
+  barrier.start(10, true);
   assert.deepEqual(asked, [2]);
 });
 
@@ -71,12 +68,12 @@ test('an unanswered round is asked again, and an answer to the old one is ignore
   expectMarks(t, 'member: answer-to-a-given-up-read-round', 'member: silent-read-round-asked-again');
   const { barrier, asked, results, add } = setUp();
   add();
-  barrier.start(0);
+  barrier.start(0, true);
   barrier.sweep(499);
-  barrier.start(499);
+  barrier.start(499, true);
   assert.deepEqual(asked, [1]);
   barrier.sweep(500);
-  barrier.start(500);
+  barrier.start(500, true);
   assert.deepEqual(asked, [1, 2]);
   barrier.onIndex(1, 1, 1);
   assert.deepEqual(results, []);
@@ -87,7 +84,7 @@ test('an unanswered round is asked again, and an answer to the old one is ignore
 test('deadlines end reads wherever they wait', () => {
   const { barrier, results, add } = setUp();
   add(100);
-  barrier.start(0);
+  barrier.start(0, true);
   barrier.onIndex(1, 50, 0);
   add(150);
   barrier.sweep(100);
@@ -98,7 +95,9 @@ test('deadlines end reads wherever they wait', () => {
 });
 
 test('a full barrier refuses', () => {
-  const { add } = setUp({ countMax: 1 });
-  assert.equal(add(), true);
-  assert.equal(add(), false);
+  const { add, results } = setUp({ countMax: 1 });
+  add();
+  assert.deepEqual(results, []);
+  add();
+  assert.deepEqual(results, ['TOO_MANY_REQUESTS']);
 });

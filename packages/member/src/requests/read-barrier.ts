@@ -1,5 +1,7 @@
 import { mark } from '@muster/base';
 import { KvError } from '@muster/contract';
+import { NONE } from '@muster/raft';
+import type { MemberState } from '../state.ts';
 
 /** One linearizable read; `done` runs once it may read locally, or with the error. */
 type ReadWaiter = {
@@ -14,52 +16,39 @@ type Round = { readonly context: number; readonly startedMs: number; readonly wa
  * gets no answer (leader lost, message lost) is asked again with its waiters: asking later is always safe.
  */
 export class ReadBarrier {
-  readonly #ask: (context: number) => boolean;
-  readonly #countMax: number;
-  readonly #retryMs: number;
+  readonly #member: MemberState;
   #queued: ReadWaiter[] = [];
   readonly #rounds = new Map<number, Round>();
   /** Rounds whose index is known but not yet applied. Few: scanned. */
   #known: { index: number; waiters: ReadWaiter[] }[] = [];
   #count = 0;
   #context: number;
-  slowRounds = 0;
-  /** Reads that ended without an index to read at. */
-  failedRounds = 0;
 
-  /**
-   * `ask` starts a read-index round, false when there is nobody to ask. `firstContext` is random: the answer to a
-   * read of this process's former life must not complete one of this life, which may have to see later writes.
-   */
-  constructor(options: {
-    readonly ask: (context: number) => boolean;
-    readonly countMax: number;
-    readonly retryMs: number;
-    readonly firstContext: number;
-  }) {
-    this.#context = options.firstContext;
-    this.#ask = options.ask;
-    this.#countMax = options.countMax;
-    this.#retryMs = options.retryMs;
+  constructor(member: MemberState) {
+    this.#member = member;
+    this.#context = member.firstRequestId();
   }
 
   get size(): number {
     return this.#count;
   }
 
-  /** Fails at once with "too many requests" when full. */
-  add(waiter: ReadWaiter): boolean {
-    if (this.#count >= this.#countMax) return false;
+  /** Calls `done` once a local read is linearizable, or with the reason why it is not. */
+  wait(timeoutMs: number | undefined, done: ReadWaiter['done']): void {
+    const member = this.#member;
+    if (!member.isServing) return done(new KvError('STOPPED'));
+    if (this.#count >= member.limits.pendingReadsMax) return done(new KvError('TOO_MANY_REQUESTS'));
     this.#count++;
-    this.#queued.push(waiter);
-    return true;
+    this.#queued.push({ deadlineMs: member.clock.nowMs() + member.timeoutMs(timeoutMs), done });
+    member.wake();
   }
 
   /** Called once a turn: starts a round for what is queued. */
-  start(nowMs: number): void {
+  start(nowMs: number, mayServe: boolean): void {
     if (this.#queued.length === 0) return;
     const context = ++this.#context;
-    if (!this.#ask(context)) return;
+    const { soft, raft } = this.#member;
+    if (!mayServe || soft.leader === NONE || !raft.readIndex(context).accepted) return;
     this.#rounds.set(context, { context, startedMs: nowMs, waiters: this.#queued });
     this.#queued = [];
   }
@@ -96,8 +85,8 @@ export class ReadBarrier {
   /** Fails what is over its deadline and asks again what got no answer. */
   sweep(nowMs: number): void {
     for (const round of [...this.#rounds.values()]) {
-      if (nowMs - round.startedMs < this.#retryMs) continue;
-      this.slowRounds++;
+      if (nowMs - round.startedMs < this.#member.limits.readIndexRetryMs) continue;
+      this.#member.counters.slowReadRounds++;
       mark('member: silent-read-round-asked-again');
       this.#rounds.delete(round.context);
       this.#queued.push(...round.waiters);
@@ -105,10 +94,12 @@ export class ReadBarrier {
     this.#queued = this.#expire(this.#queued, nowMs);
     for (const known of this.#known) known.waiters = this.#expire(known.waiters, nowMs);
     this.#known = this.#known.filter((k) => k.waiters.length > 0);
+    const detail = this.#member.diskFull;
+    if (detail !== undefined) this.#failBehind(new KvError('NO_LEADER', { detail }));
   }
 
   /** This member cannot catch up: who waits for that had better ask another one. */
-  failBehind(error: KvError): void {
+  #failBehind(error: KvError): void {
     const behind = this.#known.flatMap((k) => k.waiters);
     if (behind.length === 0) return;
     mark('member: read-behind-a-full-disk-refused');
@@ -135,7 +126,7 @@ export class ReadBarrier {
 
   #complete(waiters: readonly ReadWaiter[], error: KvError | undefined): void {
     this.#count -= waiters.length;
-    if (error !== undefined) this.failedRounds += waiters.length;
+    if (error !== undefined) this.#member.counters.readsFailed += waiters.length;
     for (const waiter of waiters) waiter.done(error);
   }
 }

@@ -1,11 +1,11 @@
 import type { Timer } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { type HashKvResult, hashKvOfView } from '@muster/kv';
+import type { HashKvResult } from '@muster/kv';
 import type { NodeId } from '@muster/raft';
-import type { Member } from '../member.ts';
-import type { MemberLog } from '../member-log.ts';
+import type { MemberLog } from '../ports.ts';
+import type { Requesting } from '../requests/requests.ts';
 import { type Answer, deviating } from './deviating.ts';
-import { hashed } from './hashing.ts';
+import { hashKeys } from './hashing.ts';
 
 /** Of a store that is empty. */
 const FIRST_REVISION = 1;
@@ -30,13 +30,13 @@ export type CorruptionOptions = {
  * Hashes count only where the compact revision is the same: then they depend on the data alone.
  */
 export class CorruptionMonitor {
-  readonly #member: Member;
+  readonly #member: Requesting;
   readonly #options: CorruptionOptions;
   readonly #timers = new Map<string, Timer>();
   #checkedCompaction = 0;
   #stopped = false;
 
-  constructor(member: Member, options: CorruptionOptions) {
+  constructor(member: Requesting, options: CorruptionOptions) {
     this.#member = member;
     this.#options = options;
   }
@@ -58,10 +58,10 @@ export class CorruptionMonitor {
    * asked, that are behind or that have compacted more are passed over, as in etcd.
    */
   async checkInitial(): Promise<void> {
-    const own = await this.#hash(0);
+    const own = await hashKeys(this.#member, 0);
     // Nothing was ever written: a new cluster's members start together, and cannot answer each other yet.
     if (own.hashRevision <= FIRST_REVISION) return;
-    const timeoutMs = this.#member.requestTimeoutMs;
+    const timeoutMs = this.#member.timeoutMs();
     const others = await Promise.all(
       this.#others().map((id) => this.#ask(id, own.hashRevision, { timeoutMs, retries: 0 })),
     );
@@ -82,9 +82,9 @@ export class CorruptionMonitor {
     const member = this.#member;
     if (!member.isLeader) return;
     await new Promise<void>((resolve, reject) =>
-      member.read(undefined, (error) => (error ? reject(error) : resolve())),
+      member.reads.wait(undefined, (error) => (error ? reject(error) : resolve())),
     );
-    const own: Answer = { member: member.id, result: await this.#hash(revision) };
+    const own: Answer = { member: member.id, result: await hashKeys(this.#member, revision) };
     const at = own.result.hashRevision;
     const others = await Promise.all(this.#others().map((id) => this.#ask(id, at)));
     const answers = [own, ...others.filter((other) => other !== undefined)];
@@ -108,7 +108,7 @@ export class CorruptionMonitor {
       revision,
     });
     await new Promise<void>((resolve, reject) =>
-      this.#member.submit(
+      this.#member.proposer.submit(
         { type: 'alarm', action: 'activate', memberId, alarm: 'corrupt' },
         undefined,
         (_, error) => (error ? reject(error) : resolve()),
@@ -122,10 +122,6 @@ export class CorruptionMonitor {
       .members()
       .filter((member) => member.id !== id)
       .map((member) => member.id);
-  }
-
-  #hash(revision: number): Promise<HashKvResult> {
-    return hashed(this.#member, (view) => hashKvOfView(view, revision));
   }
 
   /** `undefined` when it could not be had, which is said in the log. */
@@ -154,8 +150,9 @@ export class CorruptionMonitor {
   }
 
   #askOnce(to: NodeId, revision: number, timeoutMs: number): Promise<HashKvResult> {
+    const call = { type: 'hashKv', id: BigInt(revision) } as const;
     return new Promise((resolve, reject) =>
-      this.#member.callPeer(to, { type: 'hashKv', id: BigInt(revision) }, timeoutMs, (answer, error) => {
+      this.#member.memberCalls.callPeer(to, call, timeoutMs, (answer, error) => {
         if (answer?.type === 'hashKv') resolve(answer.result);
         else reject(error ?? new KvError('INTERNAL', { detail: `hashKv answered ${answer?.type}` }));
       }),

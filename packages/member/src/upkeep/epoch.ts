@@ -1,23 +1,12 @@
 import { mark } from '@muster/base';
-import type { Command, StateMachine } from '@muster/kv';
+import type { Command } from '@muster/kv';
+import { NONE } from '@muster/raft';
+import type { Requesting } from '../requests/requests.ts';
 
 /** The first version of the peer protocol whose members know the command `storeEpoch`. */
 const KNOWN_SINCE = 2;
 /** Heartbeats with a leader for which answers wait: beyond them the log takes nothing, as on a full disk. */
 const PATIENCE = 50;
-
-type Options = {
-  readonly machine: () => StateMachine;
-  readonly leads: () => boolean;
-  readonly hasLeader: () => boolean;
-  /** Of the peer protocol, the oldest that a connected peer speaks. */
-  readonly oldestPeer: () => number;
-  readonly random: () => bigint;
-  readonly propose: (command: Command, done: (error: unknown) => void) => void;
-  /** What this member has may be older than what it had. */
-  readonly isCopy: boolean;
-  readonly onCopySettled: () => void;
-};
 
 /**
  * Gives the store a name of its own, without which a revision says nothing: after a wipe or a restore the same numbers
@@ -27,15 +16,15 @@ type Options = {
  * the first to lead, the store gets another name; if it follows, it hears the rest from those who have it.
  */
 export class StoreEpoch {
-  readonly #options: Options;
+  readonly #member: Requesting;
   #fresh = true;
   #proposed = false;
   #waited = 0;
   #isCopy: boolean;
 
-  constructor(options: Options) {
-    this.#options = options;
-    this.#isCopy = options.isCopy;
+  constructor(member: Requesting) {
+    this.#member = member;
+    this.#isCopy = member.options.isCopy === true;
   }
 
   /**
@@ -47,44 +36,45 @@ export class StoreEpoch {
   }
 
   get #isNamed(): boolean {
-    return this.#options.machine().epoch !== undefined && !this.#isCopy;
+    return this.#member.machine.epoch !== undefined && !this.#isCopy;
   }
 
   get #isKnownToAll(): boolean {
-    return this.#options.oldestPeer() >= KNOWN_SINCE;
+    return this.#member.options.transport.oldestProtocol() >= KNOWN_SINCE;
   }
 
   /** Called in every turn: proposes at once where this member leads a store without a name. */
   run(): void {
-    if (this.#isCopy && this.#options.hasLeader() && !this.#options.leads()) this.#settleCopy();
+    if (this.#isCopy && this.#member.soft.leader !== NONE && !this.#member.isLeader) this.#settleCopy();
     if (this.#fresh) this.#propose();
   }
 
   /** Called now and then: an attempt that failed is made again. */
   tick(): void {
     this.#fresh = true;
-    if (this.#waited <= PATIENCE && this.#options.hasLeader()) this.#waited++;
+    if (this.#waited <= PATIENCE && this.#member.soft.leader !== NONE) this.#waited++;
     this.#propose();
   }
 
   #propose(): void {
-    const { leads, machine, random, propose } = this.#options;
-    if (this.#proposed || !leads() || this.#isNamed || !this.#isKnownToAll) return;
+    const member = this.#member;
+    if (this.#proposed || !member.isLeader || this.#isNamed || !this.#isKnownToAll) return;
     this.#proposed = true;
     this.#fresh = false;
-    const epoch = random();
-    const [before] = machine().epochs;
-    const instead = machine().epoch === undefined ? undefined : before;
-    propose({ type: 'storeEpoch', epoch, ...(instead !== undefined && { instead }) }, () => {
+    const epoch = member.options.prng.uint64();
+    const [before] = member.machine.epochs;
+    const instead = member.machine.epoch === undefined ? undefined : before;
+    const command: Command = { type: 'storeEpoch', epoch, ...(instead !== undefined && { instead }) };
+    member.proposer.proposeAsLeader(command, () => {
       this.#proposed = false;
       // Another one may have been in the log, not applied yet: then it is tried again.
-      if (this.#isCopy && machine().epochs[0] === epoch) this.#settleCopy();
+      if (this.#isCopy && member.machine.epochs[0] === epoch) this.#settleCopy();
     });
   }
 
   #settleCopy(): void {
     mark('member: copy-of-a-store-settled');
     this.#isCopy = false;
-    this.#options.onCopySettled();
+    this.#member.options.onCopySettled?.();
   }
 }

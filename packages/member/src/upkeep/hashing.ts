@@ -1,14 +1,14 @@
 import type { Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { EngineView } from '@muster/kv';
-import type { Member } from '../member.ts';
+import { type EngineView, type HashKvResult, hashKvOfView } from '@muster/kv';
+import type { MemberState } from '../state.ts';
 
 /**
  * Hashes a view of this member's engine, a slice a turn: the view stays as it is while writes and compactions go on.
  * Rejects with a `KvError`.
  */
-export async function hashed<T>(
-  member: Pick<Member, 'engine' | 'slices'>,
+export async function hashView<T>(
+  member: MemberState,
   stepsOf: (view: EngineView) => Steps<T>,
   signal?: AbortSignal,
 ): Promise<T> {
@@ -22,6 +22,11 @@ export async function hashed<T>(
   } finally {
     view.close();
   }
+}
+
+/** Hashes the keys and their history up to `revision`; 0 means the current revision. */
+export function hashKeys(member: MemberState, revision: number, signal?: AbortSignal): Promise<HashKvResult> {
+  return hashView(member, (view) => hashKvOfView(view, revision), signal);
 }
 
 function* untilAborted<T>(steps: Steps<T>, signal: AbortSignal | undefined): Steps<T> {

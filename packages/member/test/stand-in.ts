@@ -1,0 +1,44 @@
+import { ManualClock, Prng } from '@muster/base';
+import { MemoryEngine } from '@muster/kv';
+import { DEFAULT_LIMITS } from '../src/limits.ts';
+import type { Member } from '../src/member.ts';
+import type { MemberOptions } from '../src/options.ts';
+import { recover } from '../src/replication/recovery.ts';
+import { MemberState } from '../src/state.ts';
+
+type Fakes<T> = { readonly [K in keyof T]?: Partial<T[K]> };
+
+class WithoutPump extends MemberState {
+  protected turn(): void {}
+
+  override firstRequestId(): number {
+    return 0;
+  }
+}
+
+/**
+ * A real `MemberState` for the test of one part: member 1, running, with an empty store and no pump. It has only the
+ * ports in `given` and the parts in `fakes`, so a part that uses anything else throws.
+ */
+export function standIn(given: Fakes<MemberOptions> = {}, fakes: Fakes<Member> = {}): Member {
+  const options = {
+    id: 1n,
+    clusterId: 1n,
+    initialMembers: [{ id: 1n, name: '', peerUrls: [], clientUrls: [], isLearner: false }],
+    heartbeatMs: 100,
+    electionMs: 1000,
+    quotaBytes: 0,
+    clock: new ManualClock(),
+    prng: new Prng(1),
+    engine: new MemoryEngine(),
+    walContents: { hardState: undefined, entries: [], compactedIndex: 0, compactedTerm: 0 },
+    log: () => {},
+    onFatal: (error: Error) => {
+      throw error;
+    },
+    ...given,
+  } as MemberOptions;
+  const limits = { ...DEFAULT_LIMITS, ...options.limits };
+  const state: MemberState = new WithoutPump(options, limits, recover(options, limits));
+  return Object.assign(state, { phase: 'running' }, fakes) as Member;
+}
