@@ -35,7 +35,8 @@ export type {
 export type { LossReason } from '../core/lease-session.ts';
 export type { Lease, Leases } from '../core/leases.ts';
 export type { Auth } from '../core/login.ts';
-export type { Health, RegistrationEvent, RegistrationState } from '../core/registration.ts';
+export type { Health, RegistrationEvent } from '../core/registration.ts';
+export type { RegistrationState } from '../core/registration-session.ts';
 export type {
   Diff,
   DiscoverOptions,

@@ -49,6 +49,8 @@ export const KEEPALIVE_BACKOFF = { firstMs: 100, maxMs: 1_000 } as const;
 export const REGISTER_BACKOFF = { firstMs: 100, maxMs: 10_000 } as const;
 /** A registration that holds this long is sound again: its repair backoff starts anew. */
 export const REPAIR_CALM_MS = 30_000;
+/** A registration remembers this many of its lease ids, to recognize its own late puts. */
+export const OWN_LEASES_MAX = 16;
 /** How long the first registration waits for the instance to say how it is. */
 export const FIRST_HEALTH_MS = 1_000;
 /** How long a member may take to carry out a registration: what was given up must not come back to life after that. */

@@ -6,13 +6,8 @@ import { ttlSeconds } from './leases.ts';
 import { DEREGISTER_TIMEOUT_MS, LEAVE_WAIT_MS, REGISTRATION_TTL_MS } from './limits.ts';
 import { checkEvent, checkOptions } from './options.ts';
 import { pause } from './pause.ts';
-import {
-  type Health,
-  Reconciler,
-  type RegistrarOptions,
-  type RegistrationEvent,
-  type RegistrationState,
-} from './registration.ts';
+import { type Health, Reconciler, type RegistrarOptions, type RegistrationEvent } from './registration.ts';
+import type { RegistrationState } from './registration-session.ts';
 import { checkName, type DiscoverOptions, discover, type ServiceView } from './service-view.ts';
 import type { Off } from './status.ts';
 import type { Waits } from './waits.ts';
@@ -173,7 +168,7 @@ async function register(
   if (signal?.aborted) onAbort();
   try {
     const call = `register(${JSON.stringify(name)})`;
-    const confirmed = Promise.race([givenUp.promise, reconciler.settled()]);
+    const confirmed = Promise.race([givenUp.promise, reconciler.nextConfirmation()]);
     await options.waits.follow(call, confirmed, () => reconciler.lastError);
   } catch (error) {
     const closed = registration.close();
