@@ -165,7 +165,11 @@ describe('behind a proxy', { skip: isMissing }, () => {
     }
     stopped = true;
     await Promise.all(work);
-    assert.deepEqual(failures, [], `${answered} were answered`);
+    assert.deepEqual(
+      failures,
+      [],
+      [...failures, `${answered} were answered`, ...proxies.map((proxy) => proxy.log())].join('\n'),
+    );
     await clients[0]?.kv.put('restarted', 'all');
     for (const watch of watches) assert.equal((await watch.next()).value?.type, 'put');
   });

@@ -69,7 +69,7 @@ export class GatewayServer {
     const { beginStop, gateway, port, upstream, shutdownMs } = this.#parts;
     beginStop();
     await port.takeWaiting();
-    await Promise.all([gateway.drain(), port.close(shutdownMs)]);
+    await Promise.all([port.close(shutdownMs), gateway.drain()]);
     gateway.close();
     upstream.close();
   }

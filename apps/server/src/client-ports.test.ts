@@ -20,7 +20,7 @@ const grpc: GrpcDoor = {
         stream.respond({ ':status': 200, 'grpc-status': '0' }, { endStream: true });
       }
     }),
-  close: async () => {},
+  endStreams() {},
 };
 
 async function withPorts(

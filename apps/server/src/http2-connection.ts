@@ -4,6 +4,7 @@ import { constants } from 'node:os';
 import { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { Http2Frames } from './http2-frames.ts';
+import { shutDownSession } from './http2-shutdown.ts';
 
 /** Of answers to frames that are none of Node's; who sends more of those and reads nothing is cut off. */
 const UNREAD_BYTES_MAX = 1024 * 1024;
@@ -29,15 +30,16 @@ const OF_SOCKET = [
 
 /**
  * Hands a connection to Node's HTTP/2, with `Http2Frames` between the two. The client has `timeoutMs` for the preface and
- * the beginning of its settings.
+ * the beginning of its settings. Returns a function that shuts the connection down gracefully.
  */
-export function serveHttp2(server: Http2Server, socket: Socket, timeoutMs: number): void {
+export function serveHttp2(server: Http2Server, socket: Socket, timeoutMs: number): () => void {
   const connection = new Http2Connection(socket, timeoutMs);
   const lend = (session: ServerHttp2Session) => connection.bind(session);
   // Node makes the session, and says so, before `emit` returns.
   server.prependOnceListener('session', lend);
   server.emit('connection', connection);
   server.off('session', lend);
+  return () => connection.shutDown();
 }
 
 /**
@@ -126,6 +128,13 @@ class Http2Connection extends Duplex {
       this.#frames.pingsSent++;
       return Reflect.apply(ping, session, args);
     };
+  }
+
+  shutDown(): void {
+    if (this.#session === undefined) return;
+    shutDownSession(this.#session, (frame) => {
+      if (this.writable) this.write(frame);
+    });
   }
 
   override _read(): void {

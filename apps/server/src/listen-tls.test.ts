@@ -58,7 +58,7 @@ class FakeGrpc implements GrpcDoor {
       );
     });
   };
-  async close(): Promise<void> {
+  endStreams(): void {
     this.closed++;
   }
 }

@@ -43,8 +43,8 @@ export type ClientDoor = {
 export type GrpcDoor = {
   readonly http2Options: ServerOptions;
   attach(server: Http2Server): void;
-  /** Tells clients to go elsewhere, lets calls finish and ends streams. */
-  close(graceMs: number): Promise<void>;
+  /** Ends streaming calls, now and from now on. Unary calls are still served. */
+  endStreams(): void;
 };
 
 type ListenOptions = {
@@ -84,7 +84,8 @@ export class ClientPort {
   /** Those that listen nowhere: they are handed what speaks TLS on a port that serves both. */
   readonly #behind: Server[] = [];
   readonly #http2: Http2Server;
-  readonly #sessions = new Set<ServerHttp2Session>();
+  /** For each HTTP/2 connection, the function that shuts it down gracefully. */
+  readonly #shutdowns = new Set<() => void>();
   readonly #sockets = new Set<Socket>();
   /** Those of them that have not said yet what they speak. */
   readonly #undecided = new Set<Socket>();
@@ -139,9 +140,11 @@ export class ClientPort {
       for (const server of [...this.#servers, ...this.#behind]) server.closeIdleConnections();
       for (const socket of this.#undecided) socket.destroy();
     });
-    const grpc = this.#options.grpc?.close(graceMs);
-    for (const session of this.#sessions) session.close();
-    await Promise.all([closed, grpc]);
+    // GOAWAY goes first, so that clients open their streams again on another member.
+    for (const shutDown of this.#shutdowns) shutDown();
+    this.#shutdowns.clear();
+    this.#options.grpc?.endStreams();
+    await closed;
     clearTimeout(cut);
     this.destroy();
   }
@@ -268,7 +271,12 @@ export class ClientPort {
 
   #serveHttp2(socket: Socket): void {
     const { headersTimeoutMs } = this.#options.limits;
-    this.#inputs.serve(socket, () => serveHttp2(this.#http2, socket, headersTimeoutMs));
+    this.#inputs.serve(socket, () => {
+      const shutDown = serveHttp2(this.#http2, socket, headersTimeoutMs);
+      if (this.#closing) return shutDown();
+      this.#shutdowns.add(shutDown);
+      socket.once('close', () => this.#shutdowns.delete(shutDown));
+    });
   }
 
   /** Listens nowhere: it is handed the connections that speak HTTP/2. */
@@ -276,11 +284,8 @@ export class ClientPort {
     const { grpc, door } = this.#options;
     const server = createHttp2Server({ ...grpc?.http2Options });
     server.on('session', (session) => {
-      this.#sessions.add(session);
-      session.once('close', () => this.#sessions.delete(session));
       session.on('error', () => {});
       this.#placeStreams(session);
-      if (this.#closing) session.close();
     });
     serveHttp2Requests(server, door?.request.bind(door), grpc !== undefined);
     grpc?.attach(server);

@@ -111,15 +111,20 @@ export class GrpcServer {
     });
   }
 
+  /** Ends streaming calls with UNAVAILABLE, now and from now on. Unary calls are still served and connections stay open. */
+  endStreams(): void {
+    this.#closing = true;
+    for (const call of [...this.#host.calls]) call.stop();
+  }
+
   /**
    * Tells clients to go elsewhere (GOAWAY), ends streams, and lets calls with one answer finish for `graceMs`; then
    * cuts what is left.
    */
   async close(graceMs: number): Promise<void> {
-    this.#closing = true;
     const closed = [...this.#sessions.keys()].map((session) => whenClosed(session));
     for (const session of this.#sessions.keys()) session.close();
-    for (const call of [...this.#host.calls]) call.stop();
+    this.endStreams();
     const cut = this.#host.clock.schedule(graceMs, () => {
       for (const session of this.#sessions.keys()) session.destroy();
     });

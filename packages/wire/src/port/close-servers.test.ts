@@ -16,3 +16,19 @@ test('who is connected when a server closes is answered, though it has not taken
   await closeServers([server], 5_000, () => {});
   assert.deepEqual(new Set(await Promise.all(answers)), new Set(['answer']));
 });
+
+test('a client that connects during a long last turn is accepted too', async () => {
+  const server = createServer((socket) => socket.end('answer')).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  const answer = new Promise((resolve) => {
+    const connectAndWork = () => {
+      resolve(text(connect(port, '127.0.0.1')).catch(String));
+      process.nextTick(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5));
+    };
+    setImmediate(() => setImmediate(connectAndWork));
+  });
+  await takeWaiting([server]);
+  await closeServers([server], 5_000, () => {});
+  assert.equal(await answer, 'answer');
+});

@@ -9,6 +9,8 @@ const SWEEP_MS = 10;
 
 /** For so long those are taken that wait to be, at most. */
 const TAKEN_MS = 200;
+/** During a longer turn of the event loop, a client may well have connected unseen. */
+const SHORT_TURN_MS = 0.1;
 
 /**
  * Takes no more connections, and resolves when all are closed. Requests on the others are still answered, and end them. A
@@ -55,7 +57,9 @@ export async function takeWaiting(servers: readonly Server[]): Promise<void> {
   // The first turn may be one that has looked for connections already.
   for (const endMs = performance.now() + TAKEN_MS; quietTurns < 2 && performance.now() < endMs; ) {
     quietTurns++;
+    const startMs = performance.now();
     await nextTurn();
+    if (performance.now() - startMs > SHORT_TURN_MS) quietTurns = Math.min(quietTurns, 1);
   }
   for (const server of servers) server.off('connection', came);
 }
