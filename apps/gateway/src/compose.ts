@@ -15,14 +15,8 @@ import {
   openRateLimit,
   PageGuard,
 } from '@muster/gateway';
-import {
-  connectionsThatFit,
-  descriptorLimit,
-  NodeClock,
-  Places,
-  TlsFilesRefused,
-  TlsIdentity,
-} from '@muster/wire';
+import { connectionsThatFit, descriptorLimit, Places, TlsFilesRefused, TlsIdentity } from '@muster/port';
+import { NodeClock } from '@muster/port/clock';
 import { type FlagValues, StartRefused } from './flags.ts';
 import { HttpPort } from './http-port.ts';
 import type { Logger } from './logger.ts';

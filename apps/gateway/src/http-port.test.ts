@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { Agent, get, type IncomingMessage, type ServerResponse } from 'node:http';
 import { Server } from 'node:net';
 import { test } from 'node:test';
-import { Places } from '@muster/wire';
+import { Places } from '@muster/port';
 import { HttpPort } from './http-port.ts';
 
 test('connections in use stay, and idle ones make room', async () => {

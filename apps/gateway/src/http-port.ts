@@ -9,15 +9,8 @@ import { createServer as createHttpsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { assert, type ByteBudget, deferred } from '@muster/base';
-import {
-  closeServers,
-  guardTls,
-  InputTurns,
-  NodeClock,
-  type Places,
-  type TlsIdentity,
-  takeWaiting,
-} from '@muster/wire';
+import { closeServers, guardTls, InputTurns, type Places, type TlsIdentity, takeWaiting } from '@muster/port';
+import { NodeClock } from '@muster/port/clock';
 import { StartRefused } from './flags.ts';
 
 type HttpPortOptions = {

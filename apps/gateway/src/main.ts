@@ -1,5 +1,5 @@
 /** The gateway alone: `muster-gateway [flags]`. */
-import { LogOutput } from '@muster/wire/log-output';
+import { LogOutput } from '@muster/daemon/log-output';
 import manifest from '../package.json' with { type: 'json' };
 import { GatewayServer } from './compose.ts';
 import { helpText, readCommandLine, StartRefused } from './flags.ts';

@@ -2,14 +2,15 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { describe, it } from 'node:test';
-import { Places } from '@muster/wire';
+import type { ClientDoor, GrpcDoor } from '@muster/port';
+import { Places } from '@muster/port';
 import { ClientPorts } from './client-ports.ts';
 import { readCommandLine } from './command-line.ts';
 import { configOf } from './config.ts';
-import type { ClientDoor, GrpcDoor } from './listen.ts';
 
 const door: ClientDoor = {
   request: (req, res) => void res.end(`answer to ${req.url}`),
+  shouldUpgrade: (req) => /websocket/i.test(req.headers.upgrade ?? ''),
   upgrade: (_, socket) => void socket.destroy(),
 };
 const grpc: GrpcDoor = {

@@ -1,9 +1,8 @@
 /** Everything a member listens on for clients: the client URLs, and what HTTP and metrics have for themselves. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ByteBudget } from '@muster/base';
-import { Places, type TlsIdentity } from '@muster/wire';
+import { type ClientDoor, ClientPort, type GrpcDoor, Places, type TlsIdentity } from '@muster/port';
 import type { Config } from './config.ts';
-import { type ClientDoor, ClientPort, type GrpcDoor } from './listen.ts';
 
 type ClientPortsOptions = {
   readonly config: Config;
@@ -76,6 +75,7 @@ export class ClientPorts {
 
 function metricsDoor(door: ClientDoor): ClientDoor {
   return {
+    ...door,
     request(req: IncomingMessage, res: ServerResponse) {
       if (METRICS_PATH.test(req.url ?? '')) return door.request(req, res);
       res.writeHead(404, ['Content-Type', 'text/plain; charset=utf-8', 'X-Content-Type-Options', 'nosniff']);

@@ -1,7 +1,9 @@
 /** Wires one member out of its parts, and takes it down again in order. */
+
 import { randomBytes } from 'node:crypto';
 import { ByteBudget, hex, Prng, Refusals } from '@muster/base';
 import { KvError } from '@muster/contract';
+import type { Logger } from '@muster/daemon/logger';
 import { memberIdOf } from '@muster/disk/member-ids';
 import {
   createGateway,
@@ -17,30 +19,27 @@ import {
   type V1,
 } from '@muster/gateway';
 import { type ConcurrencyApi, createConcurrency } from '@muster/kv';
+import type { MemberLog } from '@muster/member';
 import { CorruptionMonitor, isUnfilled, LocalApi, Member } from '@muster/member';
+import { bindRefusal, connectionsThatFit, descriptorLimit, Places, tcpAddress } from '@muster/port';
+import { NodeClock } from '@muster/port/clock';
+import { StartRefused } from '@muster/port/start-refused';
 import {
-  connectionsThatFit,
-  descriptorLimit,
   ENVELOPE_BYTES,
   fetchClusterInfo,
   GrpcServer,
   type GrpcServerOptions,
   idText,
-  NodeClock,
-  Places,
   TcpPeerTransport,
 } from '@muster/wire';
 import { openAuthPorts } from './auth/auth-ports.ts';
 import { AutoCompactor } from './auto-compactor.ts';
-import { bindRefusal, peerBindAddress } from './bind.ts';
 import { type Identity, identify, join } from './bootstrap.ts';
 import { ClientPorts } from './client-ports.ts';
-import { StartRefused } from './command-line.ts';
 import { type Config, dashboardDirOf } from './config.ts';
 import type { Arrival } from './container/place.ts';
 import { checkEnvironment } from './environment.ts';
 import { KeyTotal } from './key-total.ts';
-import { type Logger, memberLog } from './logger.ts';
 import { featuresOf, memberMetrics, OBSERVED } from './member-metrics.ts';
 import { askOthers } from './other-gateways.ts';
 import { ReadinessGate } from './readiness-gate.ts';
@@ -320,7 +319,11 @@ async function open(options: ServerOptions, undo: (() => Promise<void>)[]): Prom
   );
   const port = await ClientPorts.open({
     config,
-    door: { request: readiness.listener, upgrade: gateway.upgrade },
+    door: {
+      request: readiness.listener,
+      upgrade: gateway.upgrade,
+      shouldUpgrade: gateway.serverOptions.shouldUpgradeCallback,
+    },
     grpc,
     tls: tls.client,
     places: new Places(connections, refusals),
@@ -393,7 +396,7 @@ async function openTransport(
     readonly isNewcomer: boolean;
   },
 ): Promise<TcpPeerTransport> {
-  const listen = config.listenPeerUrls.map(peerBindAddress);
+  const listen = config.listenPeerUrls.map((url) => ({ ...tcpAddress(url), tls: url.startsWith('https:') }));
   try {
     return await TcpPeerTransport.listen({
       clusterId: parts.identity.clusterId,
@@ -529,5 +532,13 @@ export function limitsOf(config: Config): Partial<GatewayLimits> {
     keyBytes: Math.min(DEFAULT_LIMITS.keyBytes, valueBytes),
     outFrameBytes: Math.min(DEFAULT_LIMITS.outFrameBytes, gateway.bufferedBytes),
     txnOps: maxTxnOps,
+  };
+}
+
+/** The logger as the member's port. */
+function memberLog(logger: Logger): MemberLog {
+  return (level, text, fields) => {
+    if (fields === undefined) logger[level](text);
+    else logger[level](fields, text);
   };
 }

@@ -1,9 +1,9 @@
 /** `--config-file`: YAML whose keys are the names of flags, with two maps for TLS as in etcd's sample. */
 import { readFileSync } from 'node:fs';
+import { StartRefused } from '@muster/port/start-refused';
 import { parseDocument } from 'yaml';
 import { FLAGS, type FlagName } from './flag-table.ts';
 import { parseDuration, parsePositiveDuration } from './flag-values.ts';
-import { StartRefused } from './start-refused.ts';
 
 /** Keys inside `client-transport-security` and `peer-transport-security`, as the flags that they stand for. */
 const SECURITY: Readonly<Record<string, Readonly<Record<string, string>>>> = {

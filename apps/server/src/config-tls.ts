@@ -1,6 +1,7 @@
 /** What the flags say about TLS on one of the two ports. */
-import type { TlsIdentityOptions } from '@muster/wire';
-import { flagsRefused, StartRefused } from './command-line.ts';
+import type { TlsIdentityOptions } from '@muster/port';
+import { StartRefused } from '@muster/port/start-refused';
+import { flagsRefused } from './command-line.ts';
 import type { FlagValues } from './flag-table.ts';
 
 export type TlsConfig = {

@@ -1,7 +1,8 @@
 import { fileURLToPath } from 'node:url';
+import type { Level } from '@muster/daemon/logger';
 import { defaultClientBytes, listensOnLoopback } from '@muster/gateway';
-import type { Level } from 'pino';
-import { type CommandLine, flagsRefused, StartRefused } from './command-line.ts';
+import { StartRefused } from '@muster/port/start-refused';
+import { type CommandLine, flagsRefused } from './command-line.ts';
 import { type TlsConfig, tlsConfigOf } from './config-tls.ts';
 import { FLAGS } from './flag-table.ts';
 import { BadValue, durationMs, parseUnsigned, parseUrls } from './flag-values.ts';

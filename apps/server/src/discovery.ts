@@ -1,7 +1,7 @@
 /** `--discovery-srv`: the members of a new cluster out of DNS. */
 import { lookup, resolveSrv } from 'node:dns/promises';
+import { StartRefused } from '@muster/port/start-refused';
 import type { Config } from './config.ts';
-import { StartRefused } from './start-refused.ts';
 
 /** What is asked of DNS. */
 export type Resolver = {

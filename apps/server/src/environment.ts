@@ -1,6 +1,6 @@
 import type { MemberInfo } from '@muster/kv';
+import { StartRefused } from '@muster/port/start-refused';
 import { idText } from '@muster/wire';
-import { StartRefused } from './command-line.ts';
 import type { Config } from './config.ts';
 import { sameUrls } from './peer-urls.ts';
 

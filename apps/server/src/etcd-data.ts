@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { StartRefused } from './start-refused.ts';
+import { StartRefused } from '@muster/port/start-refused';
 
 /** Refuses a data directory in which an etcd has run: its files are not read, and must not be started beside. */
 export function refuseEtcdData(dataDir: string): void {

@@ -1,9 +1,10 @@
 /** Joining a running cluster: its members say who they are, and which of them this one is to be. */
 import type { MemberInfo } from '@muster/kv';
+import { StartRefused } from '@muster/port/start-refused';
 import { type ClusterInfo, idText, speaksWith } from '@muster/wire';
 import type { Config } from './config.ts';
+import { LostMember } from './lost-member.ts';
 import { sameUrls } from './peer-urls.ts';
-import { LostMember, StartRefused } from './start-refused.ts';
 
 type JoinedCluster = {
   readonly memberId: bigint;

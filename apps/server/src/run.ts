@@ -1,7 +1,9 @@
 /** The process of one member, whichever program it is started by. */
 import nodeModule from 'node:module';
 import { AssertionFailed } from '@muster/base';
-import { readCommandLine, refusalText, StartRefused } from './command-line.ts';
+import { createLogger, type Logger } from '@muster/daemon/logger';
+import { StartRefused } from '@muster/port/start-refused';
+import { readCommandLine, refusalText } from './command-line.ts';
 import { keepCompiledCode } from './compiled-code.ts';
 import type { Server } from './compose.ts';
 import { type Config, configOf } from './config.ts';
@@ -9,8 +11,7 @@ import type { Arrival } from './container/place.ts';
 import { discovered } from './discovery.ts';
 import { refuseEtcdData } from './etcd-data.ts';
 import { helpText } from './flags.ts';
-import { createLogger, type Logger } from './logger.ts';
-import { LostMember } from './start-refused.ts';
+import { LostMember } from './lost-member.ts';
 import { versionText } from './version.ts';
 
 const SIGNALS = { SIGINT: 2, SIGTERM: 15 } as const;

@@ -1,6 +1,6 @@
 import type { Clock } from '@muster/base';
+import type { Logger } from '@muster/daemon/logger';
 import type { GrpcMethod } from '@muster/gateway';
-import type { Logger } from './logger.ts';
 
 /** Between lines: where one call is slow, mostly all are. */
 const PERIOD_MS = 1000;

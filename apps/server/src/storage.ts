@@ -2,6 +2,7 @@
 import { mkdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { AssertionFailed } from '@muster/base';
+import type { Logger } from '@muster/daemon/logger';
 import {
   openBackups,
   openDataDir,
@@ -13,10 +14,9 @@ import {
 } from '@muster/disk';
 import type { Engine } from '@muster/kv';
 import type { SnapshotStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
+import { StartRefused } from '@muster/port/start-refused';
 import type { SnapshotFiles } from '@muster/wire';
 import type { Identity } from './bootstrap.ts';
-import { StartRefused } from './command-line.ts';
-import type { Logger } from './logger.ts';
 import { ETCD_BACKUP_VERSION } from './version.ts';
 
 export type OpenParts = {

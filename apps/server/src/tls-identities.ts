@@ -2,11 +2,11 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { selfSigned, TlsFilesRefused, TlsIdentity } from '@muster/wire';
-import { StartRefused } from './command-line.ts';
+import type { Logger } from '@muster/daemon/logger';
+import { selfSigned, TlsFilesRefused, TlsIdentity } from '@muster/port';
+import { StartRefused } from '@muster/port/start-refused';
 import type { Config } from './config.ts';
 import type { TlsConfig } from './config-tls.ts';
-import type { Logger } from './logger.ts';
 
 export type TlsIdentities = {
   /** `undefined` where a port speaks no TLS. */

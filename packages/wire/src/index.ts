@@ -1,4 +1,4 @@
-export { NodeClock } from './client/node-clock.ts';
+export { NodeClock } from '@muster/port/clock';
 export type { ClientCredentials, ClientLog, ClientTls, ConnectOptions } from './client/options.ts';
 export { connectEtcd, type RemoteEtcd } from './client/remote-etcd.ts';
 export { ENVELOPE_BYTES, GRPC_LIMITS, type GrpcLimits } from './grpc/grpc-limits.ts';
@@ -12,10 +12,3 @@ export type { PeerStats } from './peer/outbound.ts';
 export { type PeerAddress, peerAddressOf } from './peer/peer-url.ts';
 export type { SnapshotFiles, SnapshotSink, SnapshotSource } from './peer/snapshot-files.ts';
 export { TcpPeerTransport, type TcpPeerTransportOptions } from './peer/transport.ts';
-export { closeServers, takeWaiting } from './port/close-servers.ts';
-export { connectionsThatFit, descriptorLimit } from './port/descriptors.ts';
-export { InputTurns } from './port/input-turns.ts';
-export { Places } from './port/places.ts';
-export { guardTls } from './tls/guard.ts';
-export { TlsFilesRefused, TlsIdentity, type TlsIdentityOptions } from './tls/identity.ts';
-export { selfSigned } from './tls/self-signed.ts';

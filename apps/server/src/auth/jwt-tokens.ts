@@ -2,8 +2,8 @@ import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } fr
 import { readFile } from 'node:fs/promises';
 import { KvError } from '@muster/contract';
 import type { SignedTokens, TokenClaims } from '@muster/member';
+import { StartRefused } from '@muster/port/start-refused';
 import { errors, jwtVerify, SignJWT } from 'jose';
-import { StartRefused } from '../start-refused.ts';
 import type { SignMethod, TokenOptions } from './token-options.ts';
 
 /** Tokens found good lately, so that a busy client's is not computed again for each call. */

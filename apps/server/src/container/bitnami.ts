@@ -1,7 +1,7 @@
 /** The variables and the volume of Bitnami's image of etcd: people have them in their files. */
 import { readFileSync } from 'node:fs';
 import { passwordOf } from '@muster/base';
-import { StartRefused } from '../start-refused.ts';
+import { StartRefused } from '@muster/port/start-refused';
 
 type Environment = Record<string, string | undefined>;
 

@@ -1,7 +1,7 @@
 /** What an operator would type after the first start, or after a new member has caught up. */
 import { KvError } from '@muster/contract';
+import type { Logger } from '@muster/daemon/logger';
 import type { EtcdApi } from '@muster/kv';
-import type { Logger } from '../logger.ts';
 
 const INTERNAL = { internal: true } as const;
 const ROOT = 'root';

@@ -1,9 +1,10 @@
 /** A member that finds its place in a cluster by itself, where pods and their disks come and go. */
+
+import type { Logger } from '@muster/daemon/logger';
 import type { MemberInfo } from '@muster/kv';
 import { type ClusterInfo, idText } from '@muster/wire';
 import type { Config } from '../config.ts';
 import type { AskMember } from '../join.ts';
-import type { Logger } from '../logger.ts';
 import { sameUrls } from '../peer-urls.ts';
 import type { ClusterAdmin } from './cluster-admin.ts';
 

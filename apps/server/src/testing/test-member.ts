@@ -6,12 +6,12 @@ import {
   KvError,
   servicesPrefix,
 } from '@muster/contract';
+import { createLogger } from '@muster/daemon/logger';
 import type { LocalApi } from '@muster/member';
 import { readCommandLine } from '../command-line.ts';
 import { Server } from '../compose.ts';
 import { configOf } from '../config.ts';
 import { durationMs } from '../flag-values.ts';
-import { createLogger } from '../logger.ts';
 import { type HeldPort, holdPort } from './held-port.ts';
 import { memoryStorage } from './memory-storage.ts';
 

@@ -7,6 +7,7 @@ import { gzipSync } from 'node:zlib';
 import { deferred, ManualClock, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { type CallOptions, type ConcurrencyApi, createConcurrency, type PutRequest } from '@muster/kv';
+import { NodeClock } from '@muster/port/clock';
 import {
   CONCURRENCY_METHODS,
   ETCD_METHODS,
@@ -18,7 +19,6 @@ import { putRequest } from '../../../etcd/src/protobuf/kv-requests.ts';
 import { watchRequest, watchResponse } from '../../../etcd/src/protobuf/watch.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { exchange, RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
-import { NodeClock } from '../client/node-clock.ts';
 import { percentEncoded } from './grpc-status.ts';
 
 const PUT = ETCD_METHODS.put.path;

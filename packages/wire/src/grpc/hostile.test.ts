@@ -6,13 +6,13 @@ import { test } from 'node:test';
 import { ByteBudget, deferred, utf8 } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
+import { NodeClock } from '@muster/port/clock';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support/http2-frames.ts';
 import { ETCD_METHODS, STREAM_METHODS } from '../../../etcd/src/methods.ts';
 import { encodeFramed } from '../../../etcd/src/protobuf/codec.ts';
 import { watchRequest, watchResponse } from '../../../etcd/src/protobuf/watch.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
-import { NodeClock } from '../client/node-clock.ts';
 import type { GrpcLimits } from './grpc-limits.ts';
 
 const TYPE = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goaway: 7, continuation: 9 } as const;

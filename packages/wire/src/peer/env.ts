@@ -1,7 +1,7 @@
 import type { Clock, Prng } from '@muster/base';
 import type { PeerEvent } from '@muster/member';
+import type { TlsIdentity } from '@muster/port';
 import type { NodeId } from '@muster/raft';
-import type { TlsIdentity } from '../tls/identity.ts';
 import type { Self } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
 import type { SnapshotFiles } from './snapshot-files.ts';

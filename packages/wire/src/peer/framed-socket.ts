@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Clock, Timer } from '@muster/base';
-import { tlsReason } from '../tls/alerts.ts';
+import { tlsReason } from '@muster/port';
 import { MalformedFrame } from './bytes.ts';
 import { FRAME, type Frame, FrameReader } from './frames.ts';
 import { decodeGoodbye, encodeGoodbye, type Goodbye } from './handshake.ts';

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 import type { Timer } from '@muster/base';
 import type { PeerMessage } from '@muster/member';
+import { Places } from '@muster/port';
 import type { NodeId } from '@muster/raft';
-import { Places } from '../port/places.ts';
 import { MalformedFrame } from './bytes.ts';
 import { checkQuery } from './cluster-info.ts';
 import { decodePeerMessage } from './codec.ts';

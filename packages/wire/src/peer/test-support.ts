@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { type Clock, concatBytes, Prng, type Timer } from '@muster/base';
 import type { PeerEvent } from '@muster/member';
-import { TlsIdentity, type TlsIdentityOptions } from '../tls/identity.ts';
+import { TlsIdentity, type TlsIdentityOptions } from '@muster/port';
 import type { PeerLog } from './env.ts';
 import type { PeerLimits } from './limits.ts';
 import type { SnapshotFiles, SnapshotSink, SnapshotSource } from './snapshot-files.ts';

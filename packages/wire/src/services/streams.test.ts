@@ -4,12 +4,12 @@ import { test } from 'node:test';
 import { deferred, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, RangeRequest, SnapshotChunk } from '@muster/kv';
+import { NodeClock } from '@muster/port/clock';
 import { STREAM_METHODS } from '../../../etcd/src/methods.ts';
 import { encodeFramed } from '../../../etcd/src/protobuf/codec.ts';
 import type { RangePart } from '../../../etcd/src/protobuf/kv-responses.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { RawCall, startGrpc } from '../../test/grpc-harness.ts';
-import { NodeClock } from '../client/node-clock.ts';
 
 const { leaseKeepAlive, rangeStream, snapshot, observe } = STREAM_METHODS;
 

@@ -4,11 +4,11 @@ import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
 import { utf8, utf8Text } from '@muster/base';
 import type { CallOptions, Event, ResponseHeader, WatchRequest, WatchSink } from '@muster/kv';
+import { NodeClock } from '@muster/port/clock';
 import { STREAM_METHODS } from '../../../etcd/src/methods.ts';
 import { type WatchMessage, watchRequest, watchResponse } from '../../../etcd/src/protobuf/watch.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { RawCall, type Rig, startGrpc } from '../../test/grpc-harness.ts';
-import { NodeClock } from '../client/node-clock.ts';
 import type { GrpcLimits } from '../grpc/grpc-limits.ts';
 
 class Watching {

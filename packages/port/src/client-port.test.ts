@@ -4,10 +4,10 @@ import { readFileSync } from 'node:fs';
 import { type IncomingMessage, request, type ServerResponse } from 'node:http';
 import { connect, Server, type Socket } from 'node:net';
 import { describe, it } from 'node:test';
-import { Places } from '@muster/wire';
 import { bindAddress } from './bind.ts';
-import { StartRefused } from './command-line.ts';
-import { type ClientDoor, ClientPort } from './listen.ts';
+import { type ClientDoor, ClientPort } from './client-port.ts';
+import { Places } from './places.ts';
+import { StartRefused } from './start-refused.ts';
 
 const LIMITS = { headerBytes: 2048, headersTimeoutMs: 200 };
 
@@ -15,6 +15,7 @@ const REST = { grpc: undefined, tls: undefined, limits: LIMITS };
 
 const hello: ClientDoor = {
   request: (_, res) => void res.end('hello'),
+  shouldUpgrade: (req) => /websocket/i.test(req.headers.upgrade ?? ''),
   upgrade: (_, socket) => void socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'),
 };
 

@@ -1,5 +1,4 @@
-import type { PeerAddress } from '@muster/wire';
-import { StartRefused } from './command-line.ts';
+import { StartRefused } from './start-refused.ts';
 
 /** Where to bind: a port, or a Unix socket. */
 export type BindAddress = { readonly host: string; readonly port: number } | { readonly path: string };
@@ -13,12 +12,7 @@ export function bindAddress(url: string): BindAddress {
   return socket === undefined ? tcpAddress(url) : { path: socket };
 }
 
-/** Where to bind for a peer URL. */
-export function peerBindAddress(url: string): PeerAddress {
-  return { ...tcpAddress(url), tls: url.startsWith('https:') };
-}
-
-function tcpAddress(url: string): { readonly host: string; readonly port: number } {
+export function tcpAddress(url: string): { readonly host: string; readonly port: number } {
   const match = /^[^:]*:\/\/(.*):(\d+)$/.exec(url);
   const host = (match?.[1] ?? '').replace(/^\[(.*)\]$/, '$1');
   return { host: host === 'localhost' ? '127.0.0.1' : host, port: Number(match?.[2]) };

@@ -2,11 +2,13 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { describe, it, type TestContext } from 'node:test';
-import { createConcurrency } from '@muster/kv';
-import { GrpcServer, NodeClock, Places } from '@muster/wire';
-import { StoreApi } from '../../../packages/gateway/test/store-api.ts';
-import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../test/support/http2-frames.ts';
-import { ClientPort } from './listen.ts';
+import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support/http2-frames.ts';
+import { StoreApi } from '../../../gateway/test/store-api.ts';
+import { createConcurrency } from '../../../kv/src/index.ts';
+import { GrpcServer } from '../../../wire/src/index.ts';
+import { ClientPort } from '../client-port.ts';
+import { NodeClock } from '../node-clock.ts';
+import { Places } from '../places.ts';
 
 const [DATA, HEADERS, SETTINGS, PING, GOAWAY] = [0, 1, 4, 6, 7];
 const [ACK, END_STREAM, END_HEADERS] = [1, 1, 4];

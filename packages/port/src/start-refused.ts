@@ -17,6 +17,3 @@ export class StartRefused extends Error {
     this.hint = options.hint ?? '';
   }
 }
-
-/** The cluster knows this member, whose data is gone: it can only join as another one. */
-export class LostMember extends StartRefused {}

@@ -3,13 +3,15 @@ import { constants } from 'node:http2';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
-import { createConcurrency } from '@muster/kv';
-import { GrpcServer, NodeClock, Places } from '@muster/wire';
-import { STREAM_METHODS } from '../../../packages/etcd/src/methods.ts';
-import { encodeFramed } from '../../../packages/etcd/src/protobuf/codec.ts';
-import { StoreApi } from '../../../packages/gateway/test/store-api.ts';
-import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../test/support/http2-frames.ts';
-import { type ClientDoor, ClientPort } from './listen.ts';
+import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support/http2-frames.ts';
+import { STREAM_METHODS } from '../../../etcd/src/methods.ts';
+import { encodeFramed } from '../../../etcd/src/protobuf/codec.ts';
+import { StoreApi } from '../../../gateway/test/store-api.ts';
+import { createConcurrency } from '../../../kv/src/index.ts';
+import { GrpcServer } from '../../../wire/src/index.ts';
+import { type ClientDoor, ClientPort } from '../client-port.ts';
+import { NodeClock } from '../node-clock.ts';
+import { Places } from '../places.ts';
 
 const TYPE = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goaway: 7 } as const;
 const FLAG = { endStream: 1, ack: 1, endHeaders: 4 } as const;
@@ -60,6 +62,7 @@ const ENDS = {
 
 const hello: ClientDoor = {
   request: (_, res) => void res.end('hello'),
+  shouldUpgrade: (req) => /websocket/i.test(req.headers.upgrade ?? ''),
   upgrade: (_, socket) => void socket.destroy(),
 };
 

@@ -1,5 +1,5 @@
 import { type Clock, longTimers, type Timer } from '@muster/base';
-import { deferWork } from '../port/arrivals.ts';
+import { deferWork } from './arrivals.ts';
 
 /** Not before Node 23.9. */
 const { threadCpuUsage } = process as { readonly threadCpuUsage?: () => NodeJS.CpuUsage };

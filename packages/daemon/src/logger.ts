@@ -1,10 +1,9 @@
 import { openSync } from 'node:fs';
-import type { MemberLog } from '@muster/member';
-import { LogOutput } from '@muster/wire/log-output';
+import { StartRefused } from '@muster/port/start-refused';
 import { type DestinationStream, type Level, type Logger, multistream, pino, stdTimeFunctions } from 'pino';
-import { StartRefused } from './start-refused.ts';
+import { LogOutput } from './log-output.ts';
 
-export type { Logger } from 'pino';
+export type { Level, Logger } from 'pino';
 
 type LogOptions = {
   readonly level: Level;
@@ -57,12 +56,4 @@ function forPeople(line: string): string {
   const { level, time, pid: _, msg, ...rest } = JSON.parse(line) as Record<string, unknown>;
   const fields = Object.keys(rest).length === 0 ? '' : `\t${JSON.stringify(rest)}`;
   return `${time}\t${level}\t${msg ?? ''}${fields}\n`;
-}
-
-/** The logger as the member's port. */
-export function memberLog(logger: Logger): MemberLog {
-  return (level, text, fields) => {
-    if (fields === undefined) logger[level](text);
-    else logger[level](fields, text);
-  };
 }

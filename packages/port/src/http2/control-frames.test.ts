@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { HTTP2_PREFACE, http2Frame } from '../../../test/support/http2-frames.ts';
-import { Http2Frames } from './http2-frames.ts';
+import { HTTP2_PREFACE, http2Frame } from '../../../../test/support/http2-frames.ts';
+import { Http2Frames } from './frames.ts';
 
 const TYPE = { data: 0, headers: 1, priority: 2, reset: 3, settings: 4, ping: 6, window: 8 } as const;
 const SETTINGS = http2Frame(TYPE.settings, 0);

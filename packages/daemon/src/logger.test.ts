@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { StartRefused } from '@muster/port/start-refused';
 import { temporaryDirectory } from '../../../test/support/at-exit.ts';
 import { createLogger } from './logger.ts';
-import { StartRefused } from './start-refused.ts';
 
 describe('the log', () => {
   const directory = temporaryDirectory('log');

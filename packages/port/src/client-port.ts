@@ -18,25 +18,23 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { assert, type ByteBudget, deferred } from '@muster/base';
-import { asksForSocket } from '@muster/gateway';
-import {
-  closeServers,
-  guardTls,
-  InputTurns,
-  NodeClock,
-  type Places,
-  type TlsIdentity,
-  takeWaiting,
-} from '@muster/wire';
 import { type BindAddress, bindAddress, bindRefusal } from './bind.ts';
-import { serveHttp2 } from './http2-connection.ts';
-import { serveHttp2Requests } from './http2-requests.ts';
+import { closeServers, takeWaiting } from './close-servers.ts';
+import { serveHttp2 } from './http2/connection.ts';
+import { serveHttp2Requests } from './http2/requests.ts';
+import { InputTurns } from './input-turns.ts';
+import { NodeClock } from './node-clock.ts';
+import type { Places } from './places.ts';
 import { sniff } from './sniff.ts';
+import { guardTls } from './tls/guard.ts';
+import type { TlsIdentity } from './tls/identity.ts';
 
 /** What answers HTTP on the port. */
 export type ClientDoor = {
   request(req: IncomingMessage, res: ServerResponse): void;
   upgrade(req: IncomingMessage, socket: Duplex, head: Buffer): void;
+  /** Chooses the upgrade offers that go to `upgrade`. Other offers are ignored and the request is served as usual. */
+  readonly shouldUpgrade: (req: IncomingMessage) => boolean;
 };
 
 /** What answers gRPC on the port: it takes the streams whose content type is gRPC's, and leaves the others alone. */
@@ -221,7 +219,7 @@ export class ClientPort {
       // HTTP/2 has no idle time: of a client's machine that is gone without a word nobody else would hear.
       keepAlive: true,
       keepAliveInitialDelay: PROBE_MS,
-      shouldUpgradeCallback: asksForSocket,
+      shouldUpgradeCallback: this.#options.door?.shouldUpgrade ?? (() => false),
     };
   }
 

@@ -4,8 +4,8 @@ import { connect as connectHttp2, createServer, type ServerHttp2Stream } from 'n
 import { type AddressInfo, connect, createServer as createTcpServer, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { describe, it } from 'node:test';
-import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../test/support/http2-frames.ts';
-import { serveHttp2 } from './http2-connection.ts';
+import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support/http2-frames.ts';
+import { serveHttp2 } from './connection.ts';
 
 /** A server that says which authority it saw, and over which address. */
 async function withServer(timeoutMs: number, run: (port: number) => Promise<void>): Promise<void> {

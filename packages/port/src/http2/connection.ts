@@ -3,8 +3,8 @@ import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { Http2Frames } from './http2-frames.ts';
-import { shutDownSession } from './http2-shutdown.ts';
+import { Http2Frames } from './frames.ts';
+import { shutDownSession } from './shutdown.ts';
 
 /** Of answers to frames that are none of Node's; who sends more of those and reads nothing is cut off. */
 const UNREAD_BYTES_MAX = 1024 * 1024;

@@ -8,12 +8,13 @@ import { connect as connectTcp, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
-import { Places, TlsIdentity, type TlsIdentityOptions } from '@muster/wire';
 import { temporaryDirectory } from '../../../test/support/at-exit.ts';
 import { CertificateAuthority, type KeyPair } from '../../../test/support/certificates.ts';
 import { HTTP2_PREFACE, http2Frame } from '../../../test/support/http2-frames.ts';
 import { freePorts } from '../../../test/support/ports.ts';
-import { type ClientDoor, ClientPort, type GrpcDoor } from './listen.ts';
+import { type ClientDoor, ClientPort, type GrpcDoor } from './client-port.ts';
+import { Places } from './places.ts';
+import { TlsIdentity, type TlsIdentityOptions } from './tls/identity.ts';
 
 const LIMITS = { headerBytes: 8192, headersTimeoutMs: 2000 };
 const POLICY = {
@@ -39,6 +40,7 @@ const echo: ClientDoor = {
       res.end(JSON.stringify({ httpVersion, method, url, host, body: Buffer.concat(chunks).toString() }));
     });
   },
+  shouldUpgrade: (req) => /websocket/i.test(req.headers.upgrade ?? ''),
   upgrade(req, socket) {
     socket.end(
       `HTTP/1.1 101 Switching Protocols\r\nUpgrade: ${req.headers.upgrade}\r\nConnection: Upgrade\r\n\r\n`,

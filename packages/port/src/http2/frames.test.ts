@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { HTTP2_PREFACE, http2Frame } from '../../../test/support/http2-frames.ts';
-import { Http2Frames } from './http2-frames.ts';
+import { HTTP2_PREFACE, http2Frame } from '../../../../test/support/http2-frames.ts';
+import { Http2Frames } from './frames.ts';
 
 const TYPE = {
   data: 0,
