@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { readCommandLine } from '../../apps/server/src/command-line.ts';
-import { type Config, configOf } from '../../apps/server/src/config.ts';
+import { readCommandLine } from '../../apps/server/src/config/command-line.ts';
+import { type Config, configOf } from '../../apps/server/src/config/config.ts';
 
 /** The config of a start, which must not have been warned of anything but the missing TLS. */
 export function startOf(args: readonly string[], env: Readonly<Record<string, string>>): Config {

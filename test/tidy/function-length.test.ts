@@ -9,8 +9,8 @@ const MAX_LINES = 70;
 /** Files whose long functions are being split. Remove a file when it is done; add none. */
 const NOT_YET = new Set([
   'apps/gateway/src/compose.ts',
-  'apps/server/src/compose.ts',
-  'apps/server/src/member-metrics.ts',
+  'apps/server/src/compose/server.ts',
+  'apps/server/src/monitoring/member-metrics.ts',
   'apps/server/src/run.ts',
   'packages/member/src/member.ts',
   'packages/sdk/src/core/client.ts',

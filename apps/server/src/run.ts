@@ -3,15 +3,15 @@ import nodeModule from 'node:module';
 import { AssertionFailed } from '@muster/base';
 import { createLogger, type Logger } from '@muster/daemon/logger';
 import { StartRefused } from '@muster/port/start-refused';
-import { readCommandLine, refusalText } from './command-line.ts';
+import { refuseEtcdData } from './bootstrap/etcd-data.ts';
+import { LostMember } from './bootstrap/lost-member.ts';
 import { keepCompiledCode } from './compiled-code.ts';
-import type { Server } from './compose.ts';
-import { type Config, configOf } from './config.ts';
+import type { Server } from './compose/server.ts';
+import { readCommandLine, refusalText } from './config/command-line.ts';
+import { type Config, configOf } from './config/config.ts';
+import { discovered } from './config/discovery.ts';
+import { helpText } from './config/flags.ts';
 import type { Arrival } from './container/place.ts';
-import { discovered } from './discovery.ts';
-import { refuseEtcdData } from './etcd-data.ts';
-import { helpText } from './flags.ts';
-import { LostMember } from './lost-member.ts';
 import { versionText } from './version.ts';
 
 const SIGNALS = { SIGINT: 2, SIGTERM: 15 } as const;
@@ -84,7 +84,10 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
     process.on(signal, () => stop(signal));
   keepCompiledCode();
   // What a refused start, --help and --version do not need is not loaded for them.
-  const [compose, { openStorage }] = await Promise.all([import('./compose.ts'), import('./storage.ts')]);
+  const [compose, { openStorage }] = await Promise.all([
+    import('./compose/server.ts'),
+    import('./compose/storage.ts'),
+  ]);
   // Written now, before anything runs that must not wait: a process that is killed would not write it at its end.
   flushCompileCache?.();
   let leaving: number | undefined;

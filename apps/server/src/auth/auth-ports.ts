@@ -2,7 +2,7 @@ import { createHmac, randomBytes, randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import type { Refusals } from '@muster/base';
 import type { AuthPorts, MemberLog, PasswordHasher } from '@muster/member';
-import type { Config } from '../config.ts';
+import type { Config } from '../config/config.ts';
 import { JwtTokens } from './jwt-tokens.ts';
 import { tokenOptions } from './token-options.ts';
 

@@ -1,5 +1,5 @@
 import { StartRefused } from '@muster/port/start-refused';
-import { durationMs } from '../flag-values.ts';
+import { durationMs } from '../config/flag-values.ts';
 
 /** What `--auth-token` asks for. */
 export type TokenOptions =

@@ -3,9 +3,9 @@
 import type { Logger } from '@muster/daemon/logger';
 import type { MemberInfo } from '@muster/kv';
 import { type ClusterInfo, idText } from '@muster/wire';
-import type { Config } from '../config.ts';
-import type { AskMember } from '../join.ts';
-import { sameUrls } from '../peer-urls.ts';
+import type { AskMember } from '../bootstrap/join.ts';
+import { sameUrls } from '../bootstrap/peer-urls.ts';
+import type { Config } from '../config/config.ts';
 import type { ClusterAdmin } from './cluster-admin.ts';
 
 const PAUSE_MS = 1_000;

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { request as plain } from 'node:http';
 import { request as secure } from 'node:https';
-import type { Config } from '../config.ts';
+import type { Config } from '../config/config.ts';
 
 const TIMEOUT_MS = 3_000;
 

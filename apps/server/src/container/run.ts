@@ -1,7 +1,7 @@
 /** What the image runs: a member that also knows the variables of Bitnami's image, and the ways of a StatefulSet. */
 import { readFileSync } from 'node:fs';
-import { readCommandLine } from '../command-line.ts';
-import { configOf } from '../config.ts';
+import { readCommandLine } from '../config/command-line.ts';
+import { configOf } from '../config/config.ts';
 import { runMember } from '../run.ts';
 import { bitnamiDataDir, takeBitnamiVariables } from './bitnami.ts';
 import { promoteLearners, secure } from './housekeeping.ts';

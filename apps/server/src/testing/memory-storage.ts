@@ -4,8 +4,8 @@ import { MemoryEngine } from '@muster/kv';
 import type { SnapshotStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
 import { type HardState, MemoryLog } from '@muster/raft';
 import type { SnapshotFiles } from '@muster/wire';
-import type { Identity } from '../bootstrap.ts';
-import type { OpenStorage } from '../storage.ts';
+import type { Identity } from '../bootstrap/bootstrap.ts';
+import type { OpenStorage } from '../compose/storage.ts';
 
 const IN_MEMORY = 'this member keeps its data in memory alone: it makes no images and no backups';
 

@@ -8,10 +8,10 @@ import {
 } from '@muster/contract';
 import { createLogger } from '@muster/daemon/logger';
 import type { LocalApi } from '@muster/member';
-import { readCommandLine } from '../command-line.ts';
-import { Server } from '../compose.ts';
-import { configOf } from '../config.ts';
-import { durationMs } from '../flag-values.ts';
+import { Server } from '../compose/server.ts';
+import { readCommandLine } from '../config/command-line.ts';
+import { configOf } from '../config/config.ts';
+import { durationMs } from '../config/flag-values.ts';
 import { type HeldPort, holdPort } from './held-port.ts';
 import { memoryStorage } from './memory-storage.ts';
 

@@ -1,7 +1,7 @@
 import type { MemberInfo } from '@muster/kv';
 import { StartRefused } from '@muster/port/start-refused';
 import { idText } from '@muster/wire';
-import type { Config } from './config.ts';
+import type { Config } from '../config/config.ts';
 import { sameUrls } from './peer-urls.ts';
 
 /**

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import type { Logger } from '@muster/daemon/logger';
 import { selfSigned, TlsFilesRefused, TlsIdentity } from '@muster/port';
 import { StartRefused } from '@muster/port/start-refused';
-import type { Config } from './config.ts';
-import type { TlsConfig } from './config-tls.ts';
+import type { Config } from '../config/config.ts';
+import type { TlsConfig } from '../config/config-tls.ts';
 
 export type TlsIdentities = {
   /** `undefined` where a port speaks no TLS. */

@@ -411,5 +411,5 @@ function wholeNumber(text: string): number | undefined {
 
 /** Where things are inside the data directory that this program, and not the disk package, looks after. */
 export function dashboardDirOf(config: Config): string {
-  return config.dashboardDir ?? fileURLToPath(new URL('../../dashboard/dist/', import.meta.url));
+  return config.dashboardDir ?? fileURLToPath(new URL('../../../dashboard/dist/', import.meta.url));
 }

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '@muster/base';
-import type { AutoCompaction } from './config.ts';
+import type { AutoCompaction } from '../config/config.ts';
 
 const HOUR_MS = 3_600_000;
 const REVISION_PERIOD_MS = 5 * 60_000;

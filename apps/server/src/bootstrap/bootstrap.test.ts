@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { MemberInfo } from '@muster/kv';
 import { StartRefused } from '@muster/port/start-refused';
+import { readCommandLine } from '../config/command-line.ts';
+import { type Config, configOf } from '../config/config.ts';
 import { foundedCluster, identify, join } from './bootstrap.ts';
-import { readCommandLine } from './command-line.ts';
-import { type Config, configOf } from './config.ts';
 import type { AskMember } from './join.ts';
 
 const P = 'http://127.0.0.1:';

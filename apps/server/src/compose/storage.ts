@@ -16,8 +16,8 @@ import type { Engine } from '@muster/kv';
 import type { SnapshotStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
 import { StartRefused } from '@muster/port/start-refused';
 import type { SnapshotFiles } from '@muster/wire';
-import type { Identity } from './bootstrap.ts';
-import { ETCD_BACKUP_VERSION } from './version.ts';
+import type { Identity } from '../bootstrap/bootstrap.ts';
+import { ETCD_BACKUP_VERSION } from '../version.ts';
 
 export type OpenParts = {
   /** `openViews`: how many views of the state are read. */

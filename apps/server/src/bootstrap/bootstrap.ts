@@ -3,7 +3,7 @@ import { clusterIdOf, memberIdOf } from '@muster/disk/member-ids';
 import type { MemberInfo } from '@muster/kv';
 import { StartRefused } from '@muster/port/start-refused';
 import { idText, peerAddressOf } from '@muster/wire';
-import type { Config } from './config.ts';
+import type { Config } from '../config/config.ts';
 import { type AskMember, joinedCluster } from './join.ts';
 import { resolved, sameTexts } from './peer-urls.ts';
 

@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ByteBudget } from '@muster/base';
 import { type ClientDoor, ClientPort, type GrpcDoor, Places, type TlsIdentity } from '@muster/port';
-import type { Config } from './config.ts';
+import type { Config } from '../config/config.ts';
 
 type ClientPortsOptions = {
   readonly config: Config;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { gatewayLimits } from '@muster/gateway';
-import { readCommandLine } from './command-line.ts';
-import { limitsOf } from './compose.ts';
-import { configOf } from './config.ts';
+import { readCommandLine } from '../config/command-line.ts';
+import { configOf } from '../config/config.ts';
+import { limitsOf } from './server.ts';
 
 describe("the gateway's limits", () => {
   const of = (...args: string[]) => gatewayLimits(limitsOf(configOf(readCommandLine(args, {}))));

@@ -4,9 +4,9 @@ import { connect as connectHttp2 } from 'node:http2';
 import { describe, it } from 'node:test';
 import type { ClientDoor, GrpcDoor } from '@muster/port';
 import { Places } from '@muster/port';
+import { readCommandLine } from '../config/command-line.ts';
+import { configOf } from '../config/config.ts';
 import { ClientPorts } from './client-ports.ts';
-import { readCommandLine } from './command-line.ts';
-import { configOf } from './config.ts';
 
 const door: ClientDoor = {
   request: (req, res) => void res.end(`answer to ${req.url}`),

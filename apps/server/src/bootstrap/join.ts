@@ -2,7 +2,7 @@
 import type { MemberInfo } from '@muster/kv';
 import { StartRefused } from '@muster/port/start-refused';
 import { type ClusterInfo, idText, speaksWith } from '@muster/wire';
-import type { Config } from './config.ts';
+import type { Config } from '../config/config.ts';
 import { LostMember } from './lost-member.ts';
 import { sameUrls } from './peer-urls.ts';
 

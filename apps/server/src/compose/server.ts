@@ -32,24 +32,24 @@ import {
   idText,
   TcpPeerTransport,
 } from '@muster/wire';
-import { openAuthPorts } from './auth/auth-ports.ts';
+import { openAuthPorts } from '../auth/auth-ports.ts';
+import { type Identity, identify, join } from '../bootstrap/bootstrap.ts';
+import { checkEnvironment } from '../bootstrap/environment.ts';
+import { type Config, dashboardDirOf } from '../config/config.ts';
+import type { Arrival } from '../container/place.ts';
+import { KeyTotal } from '../monitoring/key-total.ts';
+import { featuresOf, memberMetrics, OBSERVED } from '../monitoring/member-metrics.ts';
+import { slowCallLog } from '../monitoring/slow-calls.ts';
+import { StallMonitor } from '../monitoring/stall-monitor.ts';
+import { ETCD_CLUSTER_VERSION, ETCD_STORAGE_VERSION, ETCD_VERSION, MUSTER_VERSION } from '../version.ts';
 import { AutoCompactor } from './auto-compactor.ts';
-import { type Identity, identify, join } from './bootstrap.ts';
 import { ClientPorts } from './client-ports.ts';
-import { type Config, dashboardDirOf } from './config.ts';
-import type { Arrival } from './container/place.ts';
-import { checkEnvironment } from './environment.ts';
-import { KeyTotal } from './key-total.ts';
-import { featuresOf, memberMetrics, OBSERVED } from './member-metrics.ts';
 import { askOthers } from './other-gateways.ts';
 import { ReadinessGate } from './readiness-gate.ts';
 import { untilServing } from './ready.ts';
-import { slowCallLog } from './slow-calls.ts';
-import { StallMonitor } from './stall-monitor.ts';
 import { loadStatic } from './static.ts';
 import type { OpenParts, OpenStorage, Storage } from './storage.ts';
 import { openTls, type TlsIdentities } from './tls-identities.ts';
-import { ETCD_CLUSTER_VERSION, ETCD_STORAGE_VERSION, ETCD_VERSION, MUSTER_VERSION } from './version.ts';
 
 type ServerOptions = {
   readonly config: Config;

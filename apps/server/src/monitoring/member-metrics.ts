@@ -1,9 +1,9 @@
 import type { HistogramName, MetricsIdentity, MetricsSource } from '@muster/gateway';
 import type { Member, Observation } from '@muster/member';
 import type { TcpPeerTransport } from '@muster/wire';
-import type { Config } from './config.ts';
-import { FEATURES } from './flag-values.ts';
-import type { OpenParts } from './storage.ts';
+import type { OpenParts } from '../compose/storage.ts';
+import type { Config } from '../config/config.ts';
+import { FEATURES } from '../config/flag-values.ts';
 
 /** Where a member's observations go. */
 export const OBSERVED = {

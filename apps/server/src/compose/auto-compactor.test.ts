@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ManualClock } from '@muster/base';
+import type { AutoCompaction } from '../config/config.ts';
 import { AutoCompactor } from './auto-compactor.ts';
-import type { AutoCompaction } from './config.ts';
 
 const MINUTE = 60_000;
 

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { StartRefused } from '@muster/port/start-refused';
-import { temporaryDirectory } from '../../../test/support/at-exit.ts';
+import { temporaryDirectory } from '../../../../test/support/at-exit.ts';
 import { readCommandLine, refusalText } from './command-line.ts';
 import { type Config, configOf } from './config.ts';
 import { FLAGS, type Flag, FORMER_NAMES } from './flag-table.ts';
