@@ -105,12 +105,18 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../../packages/contract
+      '@muster/daemon':
+        specifier: workspace:*
+        version: link:../../packages/daemon
       '@muster/gateway':
         specifier: workspace:*
         version: link:../../packages/gateway
       '@muster/kv':
         specifier: workspace:*
         version: link:../../packages/kv
+      '@muster/port':
+        specifier: workspace:*
+        version: link:../../packages/port
       '@muster/wire':
         specifier: workspace:*
         version: link:../../packages/wire
@@ -154,6 +160,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../../packages/contract
+      '@muster/daemon':
+        specifier: workspace:*
+        version: link:../../packages/daemon
       '@muster/disk':
         specifier: workspace:*
         version: link:../../packages/disk
@@ -166,6 +175,9 @@ importers:
       '@muster/member':
         specifier: workspace:*
         version: link:../../packages/member
+      '@muster/port':
+        specifier: workspace:*
+        version: link:../../packages/port
       '@muster/raft':
         specifier: workspace:*
         version: link:../../packages/raft
@@ -178,9 +190,6 @@ importers:
       jose:
         specifier: ^6.2.17
         version: 6.2.17
-      pino:
-        specifier: ^10.4.0
-        version: 10.4.0
       prom-client:
         specifier: ^15.1.3
         version: 15.1.3
@@ -207,6 +216,21 @@ importers:
       '@muster/base':
         specifier: workspace:*
         version: link:../base
+
+  packages/daemon:
+    dependencies:
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
+      '@muster/gateway':
+        specifier: workspace:*
+        version: link:../gateway
+      '@muster/port':
+        specifier: workspace:*
+        version: link:../port
+      pino:
+        specifier: ^10.4.0
+        version: 10.4.0
 
   packages/disk:
     dependencies:
@@ -331,6 +355,12 @@ importers:
         specifier: workspace:*
         version: link:../raft
 
+  packages/port:
+    dependencies:
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
+
   packages/raft:
     dependencies:
       '@muster/base':
@@ -369,6 +399,9 @@ importers:
       '@muster/member':
         specifier: workspace:*
         version: link:../member
+      '@muster/port':
+        specifier: workspace:*
+        version: link:../port
       '@muster/raft':
         specifier: workspace:*
         version: link:../raft
@@ -381,6 +414,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../packages/contract
+      '@muster/daemon':
+        specifier: workspace:*
+        version: link:../packages/daemon
       '@muster/disk':
         specifier: workspace:*
         version: link:../packages/disk
@@ -396,6 +432,9 @@ importers:
       '@muster/member':
         specifier: workspace:*
         version: link:../packages/member
+      '@muster/port':
+        specifier: workspace:*
+        version: link:../packages/port
       '@muster/raft':
         specifier: workspace:*
         version: link:../packages/raft
