@@ -1,3 +1,4 @@
+import { isServiceKey } from '@muster/contract';
 import type { Change, Diff, Instance, RawValue } from '@muster/sdk/browser';
 
 /** What one line of the feed is about; it chooses the colour. */
@@ -16,8 +17,6 @@ export type FeedDraft = Omit<FeedLine, 'id' | 'at'>;
 
 /** Characters of a value that are shown. */
 const PREVIEW_MAX = 80;
-/** Instances have lines of their own, better than those of the keys that they are stored under. */
-const INSTANCE_KEY = /^\/muster\/[^/]+\/services\//;
 
 /** What happened to instances, in words. */
 export function linesOfDiff(diff: Diff): FeedDraft[] {
@@ -52,7 +51,8 @@ export function linesOfDiff(diff: Diff): FeedDraft[] {
 export function lineOfChange(change: Change<RawValue>, revision: number): FeedDraft | undefined {
   if (change.type === 'synced') return undefined;
   const key = change.type === 'put' ? change.entry.key : change.key;
-  if (INSTANCE_KEY.test(key)) return undefined;
+  // `linesOfDiff` describes instances better than their keys would.
+  if (isServiceKey(key)) return undefined;
   if (change.type === 'delete') return { kind: 'delete', subject: key, text: 'deleted', revision };
   return { kind: 'put', subject: key, text: previewOf(change.entry.value), revision };
 }

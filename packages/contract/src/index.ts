@@ -1,3 +1,4 @@
+export { ifAbsent, ifLease, ifModRevision } from './compares.ts';
 export {
   CONFIG_VERSIONS_CHARS_MAX,
   CONFIG_VERSIONS_MAX,
@@ -84,7 +85,13 @@ export type {
   TxnResultResource,
 } from './resources.ts';
 export { INSTANCE_HEALTHS, INSTANCE_STATUSES } from './resources.ts';
-export { DEFAULT_NAMESPACE, instanceOfKey, OVERRIDE_SUFFIX, servicesPrefix } from './service-keys.ts';
+export {
+  DEFAULT_NAMESPACE,
+  instanceOfKey,
+  isServiceKey,
+  OVERRIDE_SUFFIX,
+  servicesPrefix,
+} from './service-keys.ts';
 export {
   type ChangeKind,
   CLOSE_BAD_FRAME,

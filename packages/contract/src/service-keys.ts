@@ -21,3 +21,6 @@ export function instanceOfKey(
   const [, namespace, service, id] = INSTANCE.exec(key) ?? [];
   return namespace && service && id ? { namespace, service, id } : undefined;
 }
+
+/** Whether the key lies under the `servicesPrefix` of any namespace. */
+export const isServiceKey = (key: string): boolean => /^\/muster\/[^/]+\/services\//.test(key);
