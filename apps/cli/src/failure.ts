@@ -54,3 +54,8 @@ function textOf(thrown: unknown): string {
   const text = thrown.message === ERRORS.INTERNAL.text ? (thrown.detail ?? thrown.message) : thrown.message;
   return `rpc error: code = ${CODE_NAMES.get(grpc) ?? grpc} desc = ${text}`;
 }
+
+export function onlyArg(args: readonly string[], otherwise: string): string {
+  if (args.length !== 1) throw badArgs(otherwise);
+  return args[0] as string;
+}

@@ -1,4 +1,4 @@
-import { utf8TextOrUndefined } from '@muster/base';
+import { prefixEnd, utf8TextOrUndefined } from '@muster/base';
 import { badArgs } from './failure.ts';
 import { sequenceLength } from './print/go-text.ts';
 
@@ -30,19 +30,6 @@ export function bytesOf(text: string): Uint8Array {
   );
 }
 
-/** The first key behind all those that begin with `key`; one zero byte, "to the end", where there is none. */
-export function prefixEnd(key: Uint8Array): Uint8Array {
-  for (let i = key.length - 1; i >= 0; i--) {
-    const byte = key[i] as number;
-    if (byte < 0xff) {
-      const end = key.slice(0, i + 1);
-      end[i] = byte + 1;
-      return end;
-    }
-  }
-  return FROM_HERE;
-}
-
 export type KeyRange = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
 
 /** etcdctl's way from arguments and --prefix, --from-key to a range. An empty key then means the first one. */
@@ -57,10 +44,14 @@ export function rangeOf(
   if (end !== undefined && (flags.prefix || flags['from-key'])) {
     throw badArgs('too many arguments, only accept one argument when `--prefix` or `--from-key` is set');
   }
+  if (flags.prefix) return prefixRange(first);
   const key = bytesOf(first);
-  if (flags.prefix || flags['from-key']) {
-    if (key.length === 0) return { key: FROM_HERE, rangeEnd: FROM_HERE };
-    return { key, rangeEnd: flags.prefix ? prefixEnd(key) : FROM_HERE };
-  }
+  if (flags['from-key']) return { key: key.length === 0 ? FROM_HERE : key, rangeEnd: FROM_HERE };
   return end === undefined ? { key } : { key, rangeEnd: bytesOf(end) };
+}
+
+/** The empty prefix selects all keys. */
+export function prefixRange(prefix: string): Required<KeyRange> {
+  const key = bytesOf(prefix);
+  return { key: key.length === 0 ? FROM_HERE : key, rangeEnd: prefixEnd(key) };
 }

@@ -5,10 +5,8 @@ import { doneView } from '../print/cluster-views.ts';
 import { omitEmpty } from '../print/go-text.ts';
 import { headerFields, headerJson } from '../print/header.ts';
 
-type NoFlags = Record<never, never>;
-
 /** A root user without the role of that name is given it first. */
-export const authEnable: Run<NoFlags> = async (call) => {
+export const authEnable: Run = async (call) => {
   if (call.args.length > 0) throw badArgs('auth enable command does not accept any arguments');
   const { api, options } = await call.connect();
   const enable = () => api.authEnable(options(call.signal));
@@ -30,14 +28,14 @@ function unless(code: KvError['code']): (error: unknown) => void {
   };
 }
 
-export const authDisable: Run<NoFlags> = async (call) => {
+export const authDisable: Run = async (call) => {
   if (call.args.length > 0) throw badArgs('auth disable command does not accept any arguments');
   const { api, options } = await call.connect();
   const result = await api.authDisable(options(call.signal));
   await call.printer.print(doneView('Authentication Disabled\n', 'AuthDisableResponse', result));
 };
 
-export const authStatus: Run<NoFlags> = async (call) => {
+export const authStatus: Run = async (call) => {
   if (call.args.length > 0) throw badArgs('auth status command does not accept any arguments');
   const { api, options } = await call.connect();
   const { header, enabled, authRevision } = await api.authStatus(options(call.signal));

@@ -1,4 +1,6 @@
 /** Configuration as the store has it: what is written, and the versions that are kept beside it. */
+
+import { prefixEnd } from '@muster/base';
 import {
   CONFIG_VERSIONS_CHARS_MAX,
   CONFIG_VERSIONS_MAX,
@@ -7,12 +9,13 @@ import {
   configVersionsPrefix,
   decodeConfigVersion,
   encodeConfigVersion,
+  ifModRevision,
   KvError,
 } from '@muster/contract';
 import type { EtcdApi, KeyValue, RequestOp } from '@muster/kv';
 import { Failure } from '../failure.ts';
 import type { Call } from '../line/command.ts';
-import { bytesOf, prefixEnd, textOf } from '../range.ts';
+import { bytesOf, textOf } from '../range.ts';
 
 /** So many changes that others made since the last version are taken in: a transaction has room for no more than 128. */
 const TAKEN_IN_MAX = 20;
@@ -112,10 +115,9 @@ export async function writeConfig(
     const written: ConfigVersion = { number, text, by, at, ...said };
     const isSame = text === config.text;
     const added = isSame ? config.unkept : [...config.unkept, written];
-    const operand = { kind: 'mod', number: config.current?.modRevision ?? 0 } as const;
     const { succeeded } = await api.txn(
       {
-        compare: [{ key, target: 'mod', result: 'equal', operand }],
+        compare: [ifModRevision(key, config.current?.modRevision)],
         success: [
           // Also where it stays: versions are told by their revision from what was written after them.
           { type: 'put', put: { key, value: bytesOf(text) } },

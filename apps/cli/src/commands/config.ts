@@ -1,11 +1,11 @@
 import { hostname, userInfo } from 'node:os';
-import { printable } from '@muster/base';
+import { prefixEnd, printable } from '@muster/base';
 import { type ConfigVersion, configKey, isConfigName } from '@muster/contract';
 import { badArgs, Exit, Failure } from '../failure.ts';
 import { readAll } from '../io.ts';
 import type { Call, Run } from '../line/command.ts';
 import { rowText } from '../print/printer.ts';
-import { bytesOf, prefixEnd, textOf } from '../range.ts';
+import { bytesOf, textOf } from '../range.ts';
 import type { WRITE_CONFIG_FLAGS } from '../tree/config.ts';
 import { differences } from './config-diff.ts';
 import { type Config, readConfig, writeConfig } from './config-versions.ts';

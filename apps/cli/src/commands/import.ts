@@ -3,26 +3,20 @@ import type { Event, KeyValue, RequestOp } from '@muster/kv';
 import type { EtcdClient } from '../client.ts';
 import { connectDestination } from '../destination.ts';
 import { watchMessages } from '../events.ts';
-import { badArgs, Failure } from '../failure.ts';
+import { badArgs, Failure, onlyArg } from '../failure.ts';
 import { copyAuth } from '../import/auth.ts';
 import { stateBatches } from '../import/batches.ts';
 import { ImportedLeases } from '../import/leases.ts';
 import { type Marker, MarkerKey } from '../import/marker.ts';
 import { Pipeline } from '../import/pipeline.ts';
-import {
-  type KeyRange,
-  pagesByChange,
-  pagesByKey,
-  rangeOfPrefix,
-  type SourceState,
-  sourceState,
-} from '../import/source.ts';
+import { type KeyRange, pagesByChange, pagesByKey, type SourceState, sourceState } from '../import/source.ts';
 import { ImportTarget } from '../import/target.ts';
 import { verifySame } from '../import/verify.ts';
 import type { Call, Run } from '../line/command.ts';
 import { idText } from '../print/cluster-views.ts';
 import { canceledWatchText } from '../print/kv-views.ts';
 import { bar, type Progress, progressLine } from '../progress.ts';
+import { prefixRange } from '../range.ts';
 import { byRevision, operationOf, type Revision } from '../replay.ts';
 import type { IMPORT_FLAGS } from '../tree/other.ts';
 
@@ -37,8 +31,7 @@ type Step = Revision & { readonly operations: readonly RequestOp[]; readonly mar
 
 export const importCluster: Run<typeof IMPORT_FLAGS> = async (call) => {
   const { args, flags, signal } = call;
-  const [destination] = args;
-  if (destination === undefined || args.length !== 1) throw badArgs('import takes one destination argument');
+  const destination = onlyArg(args, 'import takes one destination argument');
   if (flags['max-txn-ops'] < OPS_MIN) throw badArgs(`--max-txn-ops: expected at least ${OPS_MIN}`);
   const source = await call.connect();
   const target = await connectDestination(call, destination);
@@ -72,7 +65,7 @@ class Importer {
     this.#source = source;
     this.#target = target;
     this.#state = state;
-    this.#range = rangeOfPrefix(flags.prefix);
+    this.#range = prefixRange(flags.prefix);
     const id = idText(state.clusterId);
     this.#markerKey = new MarkerKey(target, flags.marker === '' ? `/muster/import/${id}` : flags.marker);
     this.#writes = new ImportTarget(target, this.#markerKey, flags['max-txn-ops'], signal);

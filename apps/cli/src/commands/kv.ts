@@ -9,7 +9,7 @@ import type {
   WithHeader,
 } from '@muster/kv';
 import type { EtcdClient } from '../client.ts';
-import { badArgs, Exit, Failure } from '../failure.ts';
+import { badArgs, Exit, Failure, onlyArg } from '../failure.ts';
 import { readAll } from '../io.ts';
 import type { Call, Run } from '../line/command.ts';
 import type { FlagValues } from '../line/flag.ts';
@@ -167,8 +167,7 @@ export function deleteRequest(
 }
 
 export const compaction: Run<typeof COMPACTION_FLAGS> = async (call) => {
-  const [text] = call.args;
-  if (text === undefined || call.args.length !== 1) throw badArgs('compaction command needs 1 argument');
+  const text = onlyArg(call.args, 'compaction command needs 1 argument');
   const revision = decimalOf(text, (reason) => new Failure(reason));
   const { api, options } = await call.connect();
   // Removal of many revisions takes as long as it takes.

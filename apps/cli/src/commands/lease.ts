@@ -1,5 +1,5 @@
 import { ERRORS, KvError } from '@muster/contract';
-import { badArgs, Exit, errorText, Failure } from '../failure.ts';
+import { badArgs, Exit, errorText, Failure, onlyArg } from '../failure.ts';
 import type { Run } from '../line/command.ts';
 import { decimalOf, leaseIdOf } from '../numbers.ts';
 import { pause } from '../pause.ts';
@@ -13,21 +13,18 @@ import {
 } from '../print/lease-views.ts';
 import type { KEEP_ALIVE_FLAGS, TIME_TO_LIVE_FLAGS } from '../tree/lease.ts';
 
-type NoFlags = Record<never, never>;
 const BAD_ID = 'bad lease ID arg';
 
-export const leaseGrant: Run<NoFlags> = async (call) => {
-  const [text] = call.args;
-  if (text === undefined || call.args.length !== 1) throw badArgs('lease grant command needs TTL argument');
+export const leaseGrant: Run = async (call) => {
+  const text = onlyArg(call.args, 'lease grant command needs TTL argument');
   const ttlSeconds = decimalOf(text, (reason) => badArgs(`bad TTL (${reason})`));
   const { api, options } = await call.connect();
   const granted = api.leaseGrant({ id: 0n, ttlSeconds }, options(call.signal));
   await call.printer.print(grantView(await granted.catch(explained('grant'))));
 };
 
-export const leaseRevoke: Run<NoFlags> = async (call) => {
-  const [text] = call.args;
-  if (text === undefined || call.args.length !== 1) throw badArgs('lease revoke command needs 1 argument');
+export const leaseRevoke: Run = async (call) => {
+  const text = onlyArg(call.args, 'lease revoke command needs 1 argument');
   const id = leaseIdOf(text, BAD_ID);
   const { api, options } = await call.connect();
   const revoked = api.leaseRevoke({ id }, options(call.signal));
@@ -43,10 +40,7 @@ function explained(what: string): (error: unknown) => never {
 }
 
 export const leaseTimeToLive: Run<typeof TIME_TO_LIVE_FLAGS> = async (call) => {
-  const [text] = call.args;
-  if (text === undefined || call.args.length !== 1) {
-    throw badArgs('lease timetolive command needs lease ID as argument');
-  }
+  const text = onlyArg(call.args, 'lease timetolive command needs lease ID as argument');
   const id = leaseIdOf(text, BAD_ID);
   const { keys } = call.flags;
   const { api, options } = await call.connect();
@@ -55,17 +49,14 @@ export const leaseTimeToLive: Run<typeof TIME_TO_LIVE_FLAGS> = async (call) => {
   );
 };
 
-export const leaseList: Run<NoFlags> = async (call) => {
+export const leaseList: Run = async (call) => {
   const { api, options } = await call.connect();
   await call.printer.print(leasesView(await api.leaseLeases(options(call.signal))));
 };
 
 /** Renews three times per TTL until the lease is gone or the command is stopped. */
 export const leaseKeepAlive: Run<typeof KEEP_ALIVE_FLAGS> = async (call) => {
-  const [text] = call.args;
-  if (text === undefined || call.args.length !== 1) {
-    throw badArgs('lease keep-alive command needs lease ID as argument');
-  }
+  const text = onlyArg(call.args, 'lease keep-alive command needs lease ID as argument');
   const id = leaseIdOf(text, BAD_ID);
   const { api, options } = await call.connect();
   if (call.flags.once) {

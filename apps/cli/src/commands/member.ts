@@ -1,4 +1,4 @@
-import { badArgs, Failure } from '../failure.ts';
+import { badArgs, Failure, onlyArg } from '../failure.ts';
 import type { Call, Run } from '../line/command.ts';
 import { memberIdOf } from '../numbers.ts';
 import {
@@ -9,8 +9,6 @@ import {
   memberListView,
 } from '../print/cluster-views.ts';
 import type { MEMBER_ADD_FLAGS, MEMBER_LIST_FLAGS, MEMBER_UPDATE_FLAGS } from '../tree/cluster.ts';
-
-type NoFlags = Record<never, never>;
 
 export const memberAdd: Run<typeof MEMBER_ADD_FLAGS> = async (call) => {
   const [name] = call.args;
@@ -32,13 +30,13 @@ export const memberList: Run<typeof MEMBER_LIST_FLAGS> = async (call) => {
   await call.printer.print(memberListView(await api.memberList(request, options(call.signal))));
 };
 
-export const memberRemove: Run<NoFlags> = (call) =>
+export const memberRemove: Run = (call) =>
   change(call, 'removed from', 'MemberRemoveResponse', async (id) => {
     const { api, options } = await call.connect();
     return api.memberRemove({ id }, options(call.signal));
   });
 
-export const memberPromote: Run<NoFlags> = (call) =>
+export const memberPromote: Run = (call) =>
   change(call, 'promoted in', 'MemberPromoteResponse', async (id) => {
     const { api, options } = await call.connect();
     return api.memberPromote({ id }, options(call.signal));
@@ -57,8 +55,7 @@ async function change(
   message: string,
   act: (id: bigint) => Promise<Members>,
 ): Promise<void> {
-  const [text] = call.args;
-  if (text === undefined || call.args.length !== 1) throw badArgs('member ID is not provided');
+  const text = onlyArg(call.args, 'member ID is not provided');
   const id = memberIdOf(text);
   const result = await act(id);
   const line = `Member ${padded(id)} ${done} cluster ${padded(result.header.clusterId)}\n`;

@@ -1,10 +1,10 @@
 import type { EtcdClient } from '../client.ts';
 import { connectDestination } from '../destination.ts';
 import { watchMessages } from '../events.ts';
-import { badArgs, Failure } from '../failure.ts';
+import { badArgs, Failure, onlyArg } from '../failure.ts';
 import type { Call, Run } from '../line/command.ts';
 import { canceledWatchText } from '../print/kv-views.ts';
-import { bytesOf, prefixEnd } from '../range.ts';
+import { bytesOf, prefixRange } from '../range.ts';
 import { byRevision, operationOf } from '../replay.ts';
 import type { MIRROR_FLAGS } from '../tree/other.ts';
 
@@ -24,9 +24,7 @@ type Mirror = {
 /** Copies what is there, then every change, until it is stopped. */
 export const makeMirror: Run<typeof MIRROR_FLAGS> = async (call) => {
   const { args, flags } = call;
-  const [destination] = args;
-  if (destination === undefined || args.length !== 1)
-    throw badArgs('make-mirror takes one destination argument');
+  const destination = onlyArg(args, 'make-mirror takes one destination argument');
   if (flags['dest-prefix'] !== '' && flags['no-dest-prefix']) {
     throw badArgs('`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one');
   }
@@ -59,7 +57,7 @@ function renamer(flags: MirrorCall['flags']): (key: Uint8Array) => Uint8Array {
 /** Pages of one revision, in the order of keys. Gives that revision. */
 async function copyAll(mirror: Mirror, { flags }: MirrorCall): Promise<number> {
   const { source, target, signal } = mirror;
-  const range = mirrored(flags.prefix);
+  const range = prefixRange(flags.prefix);
   let { key } = range;
   let revision = 0;
   for (;;) {
@@ -78,15 +76,9 @@ async function copyAll(mirror: Mirror, { flags }: MirrorCall): Promise<number> {
   }
 }
 
-function mirrored(prefix: string) {
-  if (prefix === '') return { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
-  const key = bytesOf(prefix);
-  return { key, rangeEnd: prefixEnd(key) };
-}
-
 async function follow(mirror: Mirror, prefix: string, startRevision: number): Promise<void> {
   const { source, target, signal } = mirror;
-  for await (const message of watchMessages(source.api, { ...mirrored(prefix), startRevision }, signal)) {
+  for await (const message of watchMessages(source.api, { ...prefixRange(prefix), startRevision }, signal)) {
     if (message.type === 'canceled') throw new Failure(`watch was canceled (${canceledWatchText(message)})`);
     if (message.type !== 'events') continue;
     for (const { events } of byRevision(message.batch.events)) {

@@ -1,8 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { parseSeconds } from '@muster/contract';
-import type { Compare } from '@muster/kv';
+import { ifModRevision, parseSeconds } from '@muster/contract';
 import type { EtcdClient } from '../client.ts';
-import { badArgs, errorText, Failure } from '../failure.ts';
+import { badArgs, errorText, Failure, onlyArg } from '../failure.ts';
 import type { Call, Run } from '../line/command.ts';
 import { aborted, pause } from '../pause.ts';
 import { bytesOf } from '../range.ts';
@@ -23,8 +22,7 @@ type RegisterCall = Call<typeof REGISTER_FLAGS>;
 
 /** Holds the registration under a lease of its own until the command is stopped, and makes it again when it was lost. */
 export const serviceRegister: Run<typeof REGISTER_FLAGS> = async (call) => {
-  const [service = ''] = call.args;
-  if (call.args.length !== 1) throw badArgs('service register command needs a service as its argument');
+  const service = onlyArg(call.args, 'service register command needs a service as its argument');
   const { id = '' } = call.flags;
   const name = { service, id: id === '' ? randomBytes(8).toString('hex') : id };
   if (!SERVICE.test(service))
@@ -103,15 +101,9 @@ async function write(call: RegisterCall, client: EtcdClient, registration: Regis
     const override = before ? objectOf(stored?.override) : set && documentIn(set.value);
     const registeredAt = stored?.registeredAt ?? new Date().toISOString();
     const value = bytesOf(JSON.stringify({ ...document, registeredAt, ...(override && { override }) }));
-    const unchanged = (at: Uint8Array, number = 0): Compare => ({
-      key: at,
-      target: 'mod',
-      result: 'equal',
-      operand: { kind: 'mod', number },
-    });
     const { succeeded } = await api.txn(
       {
-        compare: [unchanged(key, before?.modRevision), unchanged(overrideKey(key), set?.modRevision)],
+        compare: [ifModRevision(key, before?.modRevision), ifModRevision(overrideKey(key), set?.modRevision)],
         success: [{ type: 'put', put: { key, value, lease } }],
         failure: [],
       },

@@ -1,35 +1,33 @@
 import type { PermissionType } from '@muster/kv';
-import { badArgs } from '../failure.ts';
+import { badArgs, onlyArg } from '../failure.ts';
 import type { Run } from '../line/command.ts';
 import { namesView, rangeText, roleView } from '../print/auth-views.ts';
 import { doneView } from '../print/cluster-views.ts';
 import type { Text } from '../print/printer.ts';
-import { bytesOf, type KeyRange, prefixEnd } from '../range.ts';
+import { bytesOf, type KeyRange, rangeOf } from '../range.ts';
 import type { PERMISSION_FLAGS } from '../tree/auth.ts';
 
-type NoFlags = Record<never, never>;
-
-export const roleAdd: Run<NoFlags> = async (call) => {
+export const roleAdd: Run = async (call) => {
   const name = roleName(call.args, 'add');
   const { api, options } = await call.connect();
   const result = await api.roleAdd({ name }, options(call.signal));
   await call.printer.print(doneView(`Role ${name} created\n`, 'AuthRoleAddResponse', result));
 };
 
-export const roleDelete: Run<NoFlags> = async (call) => {
+export const roleDelete: Run = async (call) => {
   const role = roleName(call.args, 'delete');
   const { api, options } = await call.connect();
   const result = await api.roleDelete({ role }, options(call.signal));
   await call.printer.print(doneView(`Role ${role} deleted\n`, 'AuthRoleDeleteResponse', result));
 };
 
-export const roleGet: Run<NoFlags> = async (call) => {
+export const roleGet: Run = async (call) => {
   const role = roleName(call.args, 'get');
   const { api, options } = await call.connect();
   await call.printer.print(roleView(role, await api.roleGet({ role }, options(call.signal))));
 };
 
-export const roleList: Run<NoFlags> = async (call) => {
+export const roleList: Run = async (call) => {
   if (call.args.length > 0) throw badArgs('role list command requires no arguments');
   const { api, options } = await call.connect();
   const result = await api.roleList(options(call.signal));
@@ -37,8 +35,7 @@ export const roleList: Run<NoFlags> = async (call) => {
 };
 
 function roleName(args: readonly string[], action: string): string {
-  if (args.length !== 1) throw badArgs(`role ${action} command requires role name as its argument`);
-  return args[0] as string;
+  return onlyArg(args, `role ${action} command requires role name as its argument`);
 }
 
 export const roleGrantPermission: Run<typeof PERMISSION_FLAGS> = async (call) => {
@@ -77,22 +74,16 @@ export const roleRevokePermission: Run<typeof PERMISSION_FLAGS> = async (call) =
   await call.printer.print({ ...view, simple: () => text });
 };
 
-const FROM_HERE = Uint8Array.of(0);
-
-/** An empty key is the first one where a prefix or all that follows is meant. */
+/** etcdctl words these errors differently here than for `get` and `del`. */
 function permissionRange(
-  [first, end]: readonly string[],
+  args: readonly string[],
   flags: { readonly prefix: boolean; readonly 'from-key': boolean },
 ): KeyRange {
-  const key = bytesOf(first as string);
+  const [, end] = args;
   if (flags.prefix && flags['from-key'])
     throw badArgs('--from-key and --prefix flags are mutually exclusive');
   if (end !== undefined && flags.prefix) throw badArgs('unexpected endkey argument with --prefix flag');
   if (end !== undefined && flags['from-key'])
     throw badArgs('unexpected endkey argument with --from-key flag');
-  if (flags.prefix || flags['from-key']) {
-    if (key.length === 0) return { key: FROM_HERE, rangeEnd: FROM_HERE };
-    return { key, rangeEnd: flags.prefix ? prefixEnd(key) : FROM_HERE };
-  }
-  return end === undefined ? { key } : { key, rangeEnd: bytesOf(end) };
+  return rangeOf(args, flags);
 }

@@ -6,8 +6,8 @@ import {
   type StoredInstance,
   servicesPrefix,
 } from '@muster/contract';
-import type { Event, KeyValue, RangeRequest, ResponseHeader } from '@muster/kv';
-import { bytesOf, prefixEnd } from '../range.ts';
+import type { Event, KeyValue, ResponseHeader } from '@muster/kv';
+import { bytesOf } from '../range.ts';
 
 /** An instance of a service as its key holds it: what the owner said, under what an operator has set. */
 export type InstanceDocument = {
@@ -33,11 +33,6 @@ export function instanceKey(namespace: string, service: string, id: string): Uin
 /** Holds what an operator has set of an instance, whether or not it is registered. */
 export function overrideKey(instance: Uint8Array): Uint8Array {
   return Buffer.concat([instance, bytesOf(OVERRIDE_SUFFIX)]);
-}
-
-export function prefixRange(prefix: string): Required<Pick<RangeRequest, 'key' | 'rangeEnd'>> {
-  const key = bytesOf(prefix);
-  return { key, rangeEnd: prefixEnd(key) };
 }
 
 /** Undefined for a key that is no instance's. */

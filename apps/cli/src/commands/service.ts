@@ -1,12 +1,20 @@
-import { DEFAULT_NAMESPACE, decodeStored, etcdEndpoint, servicesPrefix } from '@muster/contract';
-import type { Compare, RequestOp } from '@muster/kv';
+import {
+  DEFAULT_NAMESPACE,
+  decodeStored,
+  etcdEndpoint,
+  ifAbsent,
+  ifLease,
+  ifModRevision,
+  servicesPrefix,
+} from '@muster/contract';
+import type { RequestOp } from '@muster/kv';
 import { watchMessages } from '../events.ts';
 import { badArgs, Failure } from '../failure.ts';
 import type { Call, Run } from '../line/command.ts';
 import type { GoValue } from '../print/go-text.ts';
 import { leaseText } from '../print/lease-views.ts';
 import { rowText } from '../print/printer.ts';
-import { bytesOf } from '../range.ts';
+import { bytesOf, prefixRange } from '../range.ts';
 import type { DRAIN_FLAGS, SERVICE_FLAGS } from '../tree/service.ts';
 import {
   changeOf,
@@ -16,7 +24,6 @@ import {
   instanceKey,
   instanceOf,
   overrideKey,
-  prefixRange,
   type Snapshot,
 } from './service-documents.ts';
 
@@ -160,7 +167,7 @@ export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
     const value = bytesOf(documentOf(own, override));
     const { succeeded } = await api.txn(
       {
-        compare: [{ key, target: 'mod', result: 'equal', operand: { kind: 'mod', number: kv.modRevision } }],
+        compare: [ifModRevision(key, kv.modRevision)],
         success: [
           { type: 'put', put: { key, value, ignoreLease: true } },
           ...forGo({ namespace, service, id }, value, kv.lease),
@@ -195,21 +202,15 @@ function forGo(
   const endpoint = stored && etcdEndpoint(id, stored);
   if (!endpoint || lease === 0n) return [];
   const key = bytesOf(endpoint.key);
-  const isOwn: Compare = { key, target: 'lease', result: 'equal', operand: { kind: 'lease', id: lease } };
+  const isOwn = ifLease(key, lease);
   if (endpoint.value === undefined) {
     const success: RequestOp[] = [{ type: 'deleteRange', deleteRange: { key } }];
     return [{ type: 'txn', txn: { compare: [isOwn], success, failure: [] } }];
   }
-  const isAbsent: Compare = {
-    key,
-    target: 'create',
-    result: 'equal',
-    operand: { kind: 'create', number: 0 },
-  };
   const usual = `${namespace === DEFAULT_NAMESPACE ? '' : `${namespace}/`}${service}/${id}`;
   const success: RequestOp[] = [{ type: 'put', put: { key, value: bytesOf(endpoint.value), lease } }];
   return [
-    { type: 'txn', txn: { compare: [endpoint.key === usual ? isAbsent : isOwn], success, failure: [] } },
+    { type: 'txn', txn: { compare: [endpoint.key === usual ? ifAbsent(key) : isOwn], success, failure: [] } },
   ];
 }
 
@@ -221,10 +222,9 @@ async function undrainAbsent(call: Call<typeof DRAIN_FLAGS>, instance: Uint8Arra
   const override = kv && documentIn(kv.value);
   if (override?.status === undefined) return false;
   const { status: _, ...others } = override;
-  const operand = { kind: 'mod', number: kv?.modRevision ?? 0 } as const;
   const { succeeded } = await api.txn(
     {
-      compare: [{ key, target: 'mod', result: 'equal', operand }],
+      compare: [ifModRevision(key, kv?.modRevision)],
       success: [keptOverride(instance, others)],
       failure: [],
     },

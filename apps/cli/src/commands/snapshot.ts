@@ -3,23 +3,20 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { SnapshotChunk } from '@muster/kv';
 import { fileErrorText } from '../client.ts';
-import { badArgs, Exit, errorText, Failure } from '../failure.ts';
+import { badArgs, Exit, errorText, Failure, onlyArg } from '../failure.ts';
 import type { Io } from '../io.ts';
 import type { Run } from '../line/command.ts';
 import { humanBytes } from '../print/go-text.ts';
 import { bar, progressLine } from '../progress.ts';
 import type { RESTORE_FLAGS } from '../tree/other.ts';
 
-type NoFlags = Record<never, never>;
-
 const HASH_BYTES = 32;
 /** Database pages are multiples of this, so what is over is the hash. */
 const PAGE_UNIT = 512;
 
 /** Into FILE.part first: FILE is there only when it is whole, checked and on disk. */
-export const snapshotSave: Run<NoFlags> = async (call) => {
-  const [path] = call.args;
-  if (path === undefined || call.args.length !== 1) throw badArgs('snapshot save expects one argument');
+export const snapshotSave: Run = async (call) => {
+  const path = onlyArg(call.args, 'snapshot save expects one argument');
   const { endpoints } = call.globals;
   if (endpoints.length !== 1) {
     throw new Failure(
@@ -90,11 +87,8 @@ async function syncFolder(path: string): Promise<void> {
   }
 }
 
-export const snapshotStatusOf: Run<NoFlags> = async (call) => {
-  const [path] = call.args;
-  if (path === undefined || call.args.length !== 1) {
-    throw badArgs('snapshot status requires exactly one argument');
-  }
+export const snapshotStatusOf: Run = async (call) => {
+  const path = onlyArg(call.args, 'snapshot status requires exactly one argument');
   const { snapshotStatus } = await import('@muster/disk');
   const { hash, revision, totalKeys, totalSize } = statusOf(snapshotStatus, path);
   const row = [hash.toString(16), String(revision), String(totalKeys), humanBytes(totalSize)];
@@ -118,10 +112,7 @@ function statusOf<T>(read: (path: string) => T, path: string): T {
 
 export const snapshotRestore: Run<typeof RESTORE_FLAGS> = async (call) => {
   const { args, flags } = call;
-  const [path] = args;
-  if (path === undefined || args.length !== 1) {
-    throw badArgs('snapshot restore requires exactly one argument');
-  }
+  const path = onlyArg(args, 'snapshot restore requires exactly one argument');
   const dataDir = flags['data-dir'] === '' ? `${flags.name}.etcd` : flags['data-dir'];
   if (flags['wal-dir'] !== '' && !flags['wal-dir'].startsWith(`${dataDir}/`)) {
     throw badArgs(`--wal-dir ${flags['wal-dir']}: Muster keeps its log in the data directory ${dataDir}`);

@@ -1,22 +1,21 @@
 import type { Alarm } from '@muster/kv';
-import { badArgs, Exit, errorText, Failure } from '../failure.ts';
+import { badArgs, Exit, errorText, Failure, onlyArg } from '../failure.ts';
 import type { Run } from '../line/command.ts';
 import { hexOf } from '../numbers.ts';
 import { alarmView, doneView, idText } from '../print/cluster-views.ts';
 import type { CLUSTER_FLAGS } from '../tree/cluster.ts';
 import { endpointsOf } from './endpoint.ts';
 
-type NoFlags = Record<never, never>;
 const ALL_ALARMS = { action: 'get', memberId: 0n, alarm: 'none' } as const;
 
-export const alarmList: Run<NoFlags> = async (call) => {
+export const alarmList: Run = async (call) => {
   if (call.args.length > 0) throw badArgs('alarm list command accepts no arguments');
   const { api, options } = await call.connect();
   await call.printer.print(alarmView(await api.alarm(ALL_ALARMS, options(call.signal))));
 };
 
 /** Puts out every alarm that is up, and prints those. */
-export const alarmDisarm: Run<NoFlags> = async (call) => {
+export const alarmDisarm: Run = async (call) => {
   if (call.args.length > 0) throw badArgs('alarm disarm command accepts no arguments');
   const { api, options } = await call.connect();
   const raised = await api.alarm(ALL_ALARMS, options(call.signal));
@@ -47,9 +46,8 @@ export const defrag: Run<typeof CLUSTER_FLAGS> = async (call) => {
 };
 
 /** Asks the leader, which must be among the endpoints. */
-export const moveLeader: Run<NoFlags> = async (call) => {
-  const [text] = call.args;
-  if (text === undefined || call.args.length !== 1) throw badArgs('move-leader command needs 1 argument');
+export const moveLeader: Run = async (call) => {
+  const text = onlyArg(call.args, 'move-leader command needs 1 argument');
   const targetId = hexOf(text, 'ParseUint');
   if (typeof targetId !== 'bigint') throw badArgs(targetId.reason);
   for (const endpoint of call.globals.endpoints) {
@@ -63,7 +61,7 @@ export const moveLeader: Run<NoFlags> = async (call) => {
   throw badArgs(`no leader endpoint given at [${call.globals.endpoints.join(' ')}]`);
 };
 
-export function downgradeTo(action: 'validate' | 'enable' | 'cancel'): Run<NoFlags> {
+export function downgradeTo(action: 'validate' | 'enable' | 'cancel'): Run {
   return async (call) => {
     const [version = ''] = call.args;
     if (action !== 'cancel' && version === '') throw badArgs('TARGET_VERSION not provided');

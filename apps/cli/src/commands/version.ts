@@ -4,6 +4,6 @@ import type { Run } from '../line/command.ts';
 /** The etcd API whose messages it speaks. */
 const API_VERSION = '3.7';
 
-export const version: Run<Record<never, never>> = async (call) => {
+export const version: Run = async (call) => {
   call.io.out(`musterctl version: ${manifest.version}\nAPI version: ${API_VERSION}\n`);
 };

@@ -1,3 +1,4 @@
+import { ifAbsent } from '@muster/contract';
 import type { Compare } from '@muster/kv';
 import type { EtcdClient } from '../client.ts';
 import { Failure } from '../failure.ts';
@@ -34,7 +35,7 @@ export class MarkerKey {
   guard(): Compare {
     const { key } = this;
     return this.#bytes === undefined
-      ? { key, target: 'create', result: 'equal', operand: { kind: 'create', number: 0 } }
+      ? ifAbsent(key)
       : { key, target: 'value', result: 'equal', operand: { kind: 'value', bytes: this.#bytes } };
   }
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EtcdApi, KeyValue, RangeRequest } from '@muster/kv';
 import type { EtcdClient } from '../client.ts';
-import { bytesOf } from '../range.ts';
-import { pagesByChange, pagesByKey, rangeOfPrefix } from './source.ts';
+import { bytesOf, prefixRange } from '../range.ts';
+import { pagesByChange, pagesByKey } from './source.ts';
 
 const header = { clusterId: 1n, memberId: 1n, revision: 9_999, raftTerm: 1 };
 
@@ -42,7 +42,7 @@ function kvOf(name: string, modRevision: number, size = 1): KeyValue {
 }
 
 const signal = new AbortController().signal;
-const everything = rangeOfPrefix('');
+const everything = prefixRange('');
 
 test('pages by change bring every key once, in order, and no revision in two pages', async () => {
   const all = [

@@ -2,7 +2,7 @@ import { KvError } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
 import type { EtcdClient } from '../client.ts';
 import { watchMessages } from '../events.ts';
-import { bytesOf, prefixEnd } from '../range.ts';
+import { bytesOf } from '../range.ts';
 
 /** About how many bytes one page of keys brings. */
 const PAGE_BYTES = 4 * 1024 * 1024;
@@ -10,12 +10,6 @@ const PAGE_KEYS_FIRST = 100;
 const PAGE_KEYS_MAX = 10_000;
 
 export type KeyRange = { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
-
-export function rangeOfPrefix(prefix: string): KeyRange {
-  if (prefix === '') return { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
-  const key = bytesOf(prefix);
-  return { key, rangeEnd: prefixEnd(key) };
-}
 
 /** How many keys to ask for next, so that a page has about `PAGE_BYTES`. */
 function nextLimit(kvs: readonly KeyValue[]): number {

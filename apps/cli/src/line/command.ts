@@ -21,7 +21,7 @@ export type Call<F extends Flags = Flags> = {
   dial(spec: ConnectSpec): Promise<EtcdClient>;
 };
 
-export type Run<F extends Flags> = (call: Call<F>) => Promise<void>;
+export type Run<F extends Flags = Record<never, never>> = (call: Call<F>) => Promise<void>;
 
 /** A verb; `load` brings its code in when it runs. */
 export type Verb<F extends Flags = Flags> = {

@@ -1,5 +1,5 @@
+import { equalBytes, prefixEnd } from '@muster/base';
 import type { Permission, WithHeader } from '@muster/kv';
-import { prefixEnd } from '../range.ts';
 import { type GoValue, goQuote, omitEmpty } from './go-text.ts';
 import { headerFields, headerJson } from './header.ts';
 import type { Text, View } from './printer.ts';
@@ -79,11 +79,7 @@ export function roleText(name: string, permissions: readonly Permission[]): Text
 /** `key`, `[a, b)` or `[a, <open ended>`; with the prefix that the range is. */
 export function rangeText(key: Uint8Array, rangeEnd: Uint8Array | undefined, withPrefix: boolean): Text {
   if (!rangeEnd || rangeEnd.length === 0) return [key];
-  if (equal(rangeEnd, OPEN_ENDED)) return ['[', key, ', <open ended>'];
-  const isPrefix = withPrefix && equal(prefixEnd(key), rangeEnd);
+  if (equalBytes(rangeEnd, OPEN_ENDED)) return ['[', key, ', <open ended>'];
+  const isPrefix = withPrefix && equalBytes(prefixEnd(key), rangeEnd);
   return ['[', key, ', ', rangeEnd, ')', ...(isPrefix ? [' (prefix ', key, ')'] : [])];
-}
-
-function equal(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, i) => byte === b[i]);
 }
