@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { BudgetShare, ByteBudget, Clock } from '@muster/base';
 import type { Context } from 'hono';
 import { holderOf } from './request-body.ts';
+import { nodeEnv } from './source.ts';
 
 /** The polling interval. The server can write only a small part of its budget in this time. */
 const LOOK_MS = 100;
@@ -111,6 +112,6 @@ export function cutAnswer(req: IncomingMessage, res: ServerResponse): void {
 }
 
 export function cutAnswerIn(c: Context): void {
-  const { incoming, outgoing } = (c.env ?? {}) as { incoming?: IncomingMessage; outgoing?: ServerResponse };
+  const { incoming, outgoing } = nodeEnv(c);
   if (incoming !== undefined && outgoing !== undefined) cutAnswer(incoming, outgoing);
 }

@@ -6,7 +6,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP, type Socket } from 'node:net';
 import type { RefusalReason, Refusals } from '@muster/base';
-import { isEncrypted } from './source.ts';
+import { firstValue, isEncrypted } from './source.ts';
 
 export type PageRules = {
   /** Allowed origins, as `scheme://host:port` in the browsers' spelling. `*` allows all. */
@@ -163,7 +163,7 @@ function originUrl(text: string): URL | undefined {
 function embedderOf(headers: IncomingHttpHeaders): string | undefined {
   const site = headers['sec-fetch-site'];
   if (site === undefined || site === 'same-origin' || site === 'none') return undefined;
-  const isWithinPage = FRAMES.has(textOf(headers['sec-fetch-dest']) ?? '');
+  const isWithinPage = FRAMES.has(firstValue(headers['sec-fetch-dest']) ?? '');
   if (headers['sec-fetch-mode'] === 'navigate' && !isWithinPage) return undefined;
   return headers.referer ?? 'null';
 }
@@ -190,12 +190,12 @@ function isOwnOrigin(origin: URL, headers: IncomingHttpHeaders, socket: Socket |
   const site = headers['sec-fetch-site'];
   if (site !== undefined) return site === 'same-origin';
   // A page cannot forge `X-Forwarded-*` without passing a preflight.
-  const scheme = textOf(headers['x-forwarded-proto']) ?? (isEncrypted(socket) ? 'https' : 'http');
+  const scheme = firstValue(headers['x-forwarded-proto']) ?? (isEncrypted(socket) ? 'https' : 'http');
   // A page loaded without TLS may have been tampered with. Traefik reports `wss` for sockets. Chained proxies build a
   // list, in which the first entry is the client's scheme.
   if (origin.protocol === 'http:' && /^\s*(?:https|wss)\b/i.test(scheme)) return false;
-  const host = headers.host ?? textOf(headers[':authority']);
-  const hosts = [host, ...(textOf(headers['x-forwarded-host'])?.split(',') ?? [])];
+  const host = headers.host ?? firstValue(headers[':authority']);
+  const hosts = [host, ...(firstValue(headers['x-forwarded-host'])?.split(',') ?? [])];
   return hosts.some((one) => one !== undefined && isSameHost(origin, one.trim(), socket));
 }
 
@@ -209,9 +209,6 @@ function isSameHost(origin: URL, host: string, socket: Socket | undefined): bool
   const isPortLost = !/:(?!80$|443$)\d+$/.test(host) && socket?.localPort !== 80 && socket?.localPort !== 443;
   return isPortLost && url.hostname === origin.hostname;
 }
-
-const textOf = (value: string | string[] | undefined): string | undefined =>
-  Array.isArray(value) ? value[0] : value;
 
 /** Strips the port, brackets and trailing dot: `[::1]:80` becomes `::1`, `localhost.:80` becomes `localhost`. */
 function nameOf(host: string): string {

@@ -1,7 +1,8 @@
 import type { IncomingMessage } from 'node:http';
 import type { Http2ServerRequest } from 'node:http2';
-import { type ByteBudget, Collector, type Holder } from '@muster/base';
+import { type ByteBudget, Collector, EMPTY_BYTES, type Holder } from '@muster/base';
 import type { Context } from 'hono';
+import { nodeEnv } from './source.ts';
 
 export type BodyFailure =
   /** `length` is the declared length, or the number of bytes received so far. */
@@ -23,7 +24,7 @@ export function holderOf(req: IncomingMessage): Holder {
 
 /** A request that did not come through Node's HTTP server counts as a client of its own. */
 export function holderIn(c: Context): Holder {
-  const { incoming } = (c.env ?? {}) as { readonly incoming?: IncomingMessage };
+  const { incoming } = nodeEnv(c);
   return incoming === undefined ? { address: '', connection: c } : holderOf(incoming);
 }
 
@@ -61,15 +62,13 @@ export function readRequestBody(
       finish({ why: 'tooLarge', length: collector.length + chunk.length });
     } else collector.push(chunk);
   });
-  req.on('end', () => finish(whole ?? collector?.bytes ?? EMPTY));
+  req.on('end', () => finish(whole ?? collector?.bytes ?? EMPTY_BYTES));
   req.on('close', () => {
     over = true;
     collector?.clear();
   });
   if (announced > maxBytes) finish({ why: 'tooLarge', length: announced });
 }
-
-const EMPTY = new Uint8Array(0);
 
 /** Reads the body of a request that did not come through Node's HTTP server, as in tests. */
 export async function readFetchBody(request: Request, maxBytes: number): Promise<Uint8Array | BodyFailure> {

@@ -1,22 +1,29 @@
-import type { IncomingHttpHeaders } from 'node:http';
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Context } from 'hono';
 
-type NodeEnv = { readonly incoming?: { readonly socket?: Socket; readonly headers: IncomingHttpHeaders } };
+type NodeEnv = {
+  readonly incoming?: IncomingMessage & { rawBody?: Buffer };
+  readonly outgoing?: ServerResponse;
+};
 
 /** Also works on the proxy object that HTTP/2 puts in place of the socket. */
 export function isEncrypted(socket: Socket | undefined): boolean {
   return (socket as { readonly encrypted?: boolean } | undefined)?.encrypted === true;
 }
 
-const incoming = (c: Context): NodeEnv['incoming'] => ((c.env ?? {}) as NodeEnv).incoming;
+/** Node's request and response. Both are absent if the request did not come through Node's HTTP server. */
+export const nodeEnv = (c: Context): NodeEnv => c.env ?? {};
+
+export const firstValue = (header: string | string[] | undefined) =>
+  Array.isArray(header) ? header[0] : header;
 
 export function socketOf(c: Context): Socket | undefined {
-  return incoming(c)?.socket;
+  return nodeEnv(c).incoming?.socket;
 }
 
 export function headersOf(c: Context): IncomingHttpHeaders {
-  return incoming(c)?.headers ?? Object.fromEntries(c.req.raw.headers);
+  return nodeEnv(c).incoming?.headers ?? Object.fromEntries(c.req.raw.headers);
 }
 
 /** The peer's address. `X-Forwarded-For` is not trusted. */

@@ -234,18 +234,11 @@ export class Metrics {
 
   /** Repeats two process metrics under etcd's names. */
   #addFileLimits(): void {
-    const { registry } = this;
-    const copy = (name: string, help: string, source: string): void => {
-      new Gauge({
-        name,
-        help,
-        registers: [registry],
-        async collect() {
-          const values = (await registry.getSingleMetric(source)?.get())?.values ?? [];
-          this.set(Number(values[0]?.value ?? 0));
-        },
+    const copy = (name: string, help: string, source: string): void =>
+      this.addGauge(name, help, async () => {
+        const metric = await this.registry.getSingleMetric(source)?.get();
+        return Number(metric?.values[0]?.value ?? 0);
       });
-    };
     copy('os_fd_used', 'Open file descriptors.', 'process_open_fds');
     copy('os_fd_limit', 'File descriptors that may be open.', 'process_max_fds');
   }
@@ -253,27 +246,16 @@ export class Metrics {
   #addSampled(name: SampledName): void {
     const { kind, help } = SAMPLED[name];
     const read = (): number => this.#sampled[name] ?? 0;
-    const registers = [this.registry];
-    if (kind === 'gauge') {
-      new Gauge({
-        name,
-        help,
-        registers,
-        collect() {
-          this.set(read());
-        },
-      });
-    } else {
-      new Counter({
-        name,
-        help,
-        registers,
-        collect() {
-          this.reset();
-          this.inc(read());
-        },
-      });
-    }
+    if (kind === 'gauge') return this.addGauge(name, help, read);
+    new Counter({
+      name,
+      help,
+      registers: [this.registry],
+      collect() {
+        this.reset();
+        this.inc(read());
+      },
+    });
   }
 }
 

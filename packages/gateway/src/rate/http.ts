@@ -5,12 +5,10 @@ import { errorBody, StatusError } from '@muster/etcd';
 import type { MiddlewareHandler } from 'hono';
 import { callOptions } from '../etcd-json/etcd-json.ts';
 import type { RawHeaders } from '../middleware/cors.ts';
-import { sourceOf } from '../middleware/source.ts';
+import { firstValue, nodeEnv, sourceOf } from '../middleware/source.ts';
 import { bearerToken } from '../v1/credentials.ts';
 import { problemResponse } from '../v1/errors.ts';
 import type { RateLimit, RateVerdict } from './rate-limit.ts';
-
-type NodeEnv = { readonly outgoing?: ServerResponse };
 
 const seconds = (ms: number): string => String(Math.max(1, Math.ceil(ms / 1000)));
 
@@ -33,7 +31,7 @@ export function rateLimited(rate: RateLimit | undefined): MiddlewareHandler {
     const verdict = rate.take({ address: sourceOf(c), token }, c.req.path);
     const headers = headersOf(verdict, rate.windowMs);
     if (verdict.ok) {
-      const { outgoing } = (c.env ?? {}) as NodeEnv;
+      const { outgoing } = nodeEnv(c);
       for (const [name, value] of Object.entries(headers)) outgoing?.setHeader(name, value);
       return next();
     }
@@ -53,7 +51,9 @@ export function refusedByRate(
   res: ServerResponse,
   cors: RawHeaders,
 ): boolean {
-  const { token } = callOptions((name) => (name === 'grpc-timeout' ? undefined : textOf(req.headers[name])));
+  const { token } = callOptions((name) =>
+    name === 'grpc-timeout' ? undefined : firstValue(req.headers[name]),
+  );
   const path = (req.url as string).split('?', 1)[0] as string;
   const verdict = rate.take({ address: req.socket.remoteAddress, token }, path);
   if (verdict.ok) return false;
@@ -73,6 +73,3 @@ export function refusedByRate(
   req.resume();
   return true;
 }
-
-const textOf = (value: string | string[] | undefined): string | undefined =>
-  Array.isArray(value) ? value[0] : value;

@@ -3,8 +3,9 @@ import { compareBytes } from '@muster/base';
 import { fromBase64, KvError, toBase64Url } from '@muster/contract';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
 import { revisionOf, type V1Context } from './context.ts';
-import type { KeySpan } from './keys.ts';
-import { keyAfter, scan } from './scan.ts';
+import { badRequest } from './errors.ts';
+import { type KeySpan, keyAfter } from './keys.ts';
+import { scan } from './scan.ts';
 
 /** The next page starts `skip` keys after `position`. */
 export type PagePosition = { readonly position: Uint8Array; readonly skip: number };
@@ -84,9 +85,9 @@ export function parseCursor(text: string): Cursor {
   const revision = Number(match?.[2]);
   const position = match?.[3] === undefined ? undefined : fromBase64(match[3]);
   if (!match || !Number.isSafeInteger(revision) || (match[3] !== undefined && position === undefined)) {
-    throw new KvError('BAD_REQUEST', {
-      detail: `${JSON.stringify(text.slice(0, 100))} is not a cursor; one that an answer gave out is expected`,
-    });
+    throw badRequest(
+      `${JSON.stringify(text.slice(0, 100))} is not a cursor; one that an answer gave out is expected`,
+    );
   }
   const cursor = { epoch: match[1] as string, revision };
   return position === undefined ? cursor : { ...cursor, page: { position, skip: Number(match[4] ?? 0) } };

@@ -35,19 +35,18 @@ function valueMembers(
   if (encoding === 'base64') return { valueBase64: toBase64(value) };
   const text = utf8TextOrUndefined(value);
   if (text === undefined) return { valueBase64: toBase64(value) };
-  if (encoding === 'json' && passedBound(value, SHOWN_AS_JSON) === undefined) {
-    try {
-      JSON.parse(text);
-      return { json: new JsonText(text) };
-    } catch {
-      return { value: text };
-    }
-  }
-  return { value: text };
+  const asJson = encoding === 'json' && passedBound(value, SHOWN_AS_JSON) === undefined && isJson(text);
+  return asJson ? { json: new JsonText(text) } : { value: text };
 }
 
-const BRACE = 0x7b;
-const BRACKET = 0x5b;
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
 
 /**
  * Infers the content type from the value, so that it does not depend on which API stored it. The result is never a type
@@ -56,16 +55,5 @@ const BRACKET = 0x5b;
 export function contentTypeOf(value: Uint8Array): string {
   const text = utf8TextOrUndefined(value);
   if (text === undefined) return 'application/octet-stream';
-  let first = 0;
-  while (value[first] === 0x20 || value[first] === 0x0a || value[first] === 0x0d || value[first] === 0x09)
-    first++;
-  if (value[first] === BRACE || value[first] === BRACKET) {
-    try {
-      JSON.parse(text);
-      return 'application/json';
-    } catch {
-      return 'text/plain; charset=utf-8';
-    }
-  }
-  return 'text/plain; charset=utf-8';
+  return /^[ \n\r\t]*[{[]/.test(text) && isJson(text) ? 'application/json' : 'text/plain; charset=utf-8';
 }

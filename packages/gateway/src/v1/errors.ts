@@ -43,3 +43,10 @@ export function problemResponse(
     },
   });
 }
+
+/** `pointer` is a JSON pointer into the part of the request that `in` names: path, query, header or body. */
+export type Violation = { readonly in: string; readonly pointer: string; readonly expected: string };
+
+export function badRequest(detail: string, errors?: readonly Violation[]): KvError {
+  return new KvError('BAD_REQUEST', { detail, ...(errors && { extra: { errors } }) });
+}

@@ -1,7 +1,7 @@
 /** ETags and conditional requests (RFC 9110 sections 8.8.3 and 13.1). */
 import { createHash, type Hash } from 'node:crypto';
 import { binaryString } from '@muster/base';
-import { KvError } from '@muster/contract';
+import { badRequest } from './errors.ts';
 
 /** A key's strong ETag includes the epoch, because another store reuses the same revisions. */
 export function keyEtag(epoch: string, modRevision: number): string {
@@ -46,10 +46,10 @@ export function parseEtags(header: string | undefined, name: string): EtagList |
   for (let rest = header; rest.trim() !== ''; ) {
     const match = TAG.exec(rest);
     if (!match) {
-      throw new KvError('BAD_REQUEST', {
-        detail: `${name}: ${JSON.stringify(header)} is not a list of ETags; "42" in quotes, or * expected`,
-        extra: { errors: [{ in: 'header', pointer: `/${name}`, expected: 'ETags in quotes, or *' }] },
-      });
+      throw badRequest(
+        `${name}: ${JSON.stringify(header)} is not a list of ETags; "42" in quotes, or * expected`,
+        [{ in: 'header', pointer: `/${name}`, expected: 'ETags in quotes, or *' }],
+      );
     }
     tags.push({ tag: match[2] as string, weak: match[1] !== undefined });
     rest = rest.slice(match[0].length);

@@ -1,6 +1,12 @@
 /** Mirrors instances to the keys that etcd's resolver for Go reads. A mirror key shares its instance's lease. */
 import { equalBytes, utf8 } from '@muster/base';
-import { DEFAULT_NAMESPACE, etcdEndpoint, type InstancePut, type StoredInstance } from '@muster/contract';
+import {
+  DEFAULT_NAMESPACE,
+  etcdEndpoint,
+  type InstancePut,
+  ifModRevision,
+  type StoredInstance,
+} from '@muster/contract';
 import type { CallOptions, Compare, KeyValue, RequestOp } from '@muster/kv';
 import type { V1Context } from './context.ts';
 import type { InstanceId } from './instances.ts';
@@ -48,8 +54,7 @@ export async function mirrored(
     const mayWrite = isOwner || isOwn || (kv === undefined && text === usual);
     if (value !== undefined ? !mayWrite : !isOwn) continue;
     if (value !== undefined && kv?.lease === after.lease && equalBytes(kv.value, value)) continue;
-    const number = kv?.modRevision ?? 0;
-    also.push({ key, target: 'mod', result: 'equal', operand: { kind: 'mod', number } });
+    also.push(ifModRevision(key, kv?.modRevision));
     if (value === undefined) ops.push({ type: 'deleteRange', deleteRange: { key } });
     else ops.push({ type: 'put', put: { key, value, lease: after.lease } });
   }

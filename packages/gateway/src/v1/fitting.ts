@@ -1,5 +1,4 @@
-/** Refuses query parameters that would have no effect, because a client that sends one relies on it. */
-import { KvError } from '@muster/contract';
+import { badRequest } from './errors.ts';
 
 /** A parameter with its default value is always accepted. */
 const DEFAULTS: Readonly<Record<string, unknown>> = {
@@ -18,17 +17,17 @@ export function requireFitting(query: object, what: string, fitting: readonly st
     .filter((name) => !fitting.includes(name));
   if (idle.length === 0) return;
   const expected = `one of ${fitting.join(', ')}`;
-  throw new KvError('BAD_REQUEST', {
-    detail: `query: ${idle.join(', ')} ${idle.length === 1 ? 'does' : 'do'} not go with ${what}: ${expected} expected`,
-    extra: { errors: idle.map((name) => ({ in: 'query', pointer: `/${name}`, expected })) },
-  });
+  throw badRequest(
+    `query: ${idle.join(', ')} ${idle.length === 1 ? 'does' : 'do'} not go with ${what}: ${expected} expected`,
+    idle.map((name) => ({ in: 'query', pointer: `/${name}`, expected })),
+  );
 }
 
 /** Refuses `encoding` unless the response contains values in JSON. */
 export function requireValues(encoding: string | undefined, hasValues: boolean, expected: string): void {
   if (hasValues || encoding === undefined || encoding === DEFAULTS.encoding) return;
-  throw new KvError('BAD_REQUEST', {
-    detail: `query: encoding is for values in JSON, of which this answer has none: ${expected} expected`,
-    extra: { errors: [{ in: 'query', pointer: '/encoding', expected }] },
-  });
+  throw badRequest(
+    `query: encoding is for values in JSON, of which this answer has none: ${expected} expected`,
+    [{ in: 'query', pointer: '/encoding', expected }],
+  );
 }

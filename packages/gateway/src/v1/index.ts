@@ -13,7 +13,7 @@ import { Registry } from './registry.ts';
 import { V1Router } from './router.ts';
 import { login } from './routes/auth.ts';
 import { getStatus, listMembers } from './routes/cluster.ts';
-import { deleteKey, getKey, pathKey, putKey } from './routes/kv.ts';
+import { deleteKey, getKey, putKey } from './routes/kv.ts';
 import { deleteKeys, listKeys } from './routes/kv-prefix.ts';
 import {
   getLease,
@@ -121,9 +121,9 @@ function addKv(router: V1Router, context: V1Context): void {
     .on('listKeys', (request) => listKeys(context, request))
     .on('putKeyByQuery', (request) => putKey(context, request, requireQueryKey(request.query)))
     .on('deleteKeys', (request) => deleteKeys(context, request))
-    .on('getKey', (request) => getKey(context, request, pathKey(context, request)))
-    .on('putKey', (request) => putKey(context, request, pathKey(context, request)))
-    .on('deleteKey', (request) => deleteKey(context, request, pathKey(context, request)))
+    .on('getKey', (request) => getKey(context, request, request.keyInPath()))
+    .on('putKey', (request) => putKey(context, request, request.keyInPath()))
+    .on('deleteKey', (request) => deleteKey(context, request, request.keyInPath()))
     .on('txn', (request) => txn(context, request))
     .on('batch', (request) => batch(context, request));
 }

@@ -15,12 +15,12 @@ import { type KeySpan, prefixSpan } from './keys.ts';
 
 export type InstanceId = { readonly ns: string; readonly service: string; readonly id: string };
 
-export function instanceKey(ns: string, service: string, id: string): Uint8Array {
+export function instanceKey({ ns, service, id }: InstanceId): Uint8Array {
   return utf8(`${servicesPrefix(ns, service)}${id}`);
 }
 
 export function overrideKey({ ns, service, id }: InstanceId): Uint8Array {
-  return instanceKey(ns, service, `${id}${OVERRIDE_SUFFIX}`);
+  return instanceKey({ ns, service, id: `${id}${OVERRIDE_SUFFIX}` });
 }
 
 /** The key range of one service, or of the whole namespace if `service` is `*`. */
@@ -58,10 +58,7 @@ export function encodeStored(stored: StoredInstance): Uint8Array {
 }
 
 /** Returns `undefined` unless the key is that of an instance in `ns`. */
-export function instanceName(
-  key: Uint8Array,
-  ns: string,
-): { readonly service: string; readonly id: string } | undefined {
+export function instanceName(key: Uint8Array, ns: string): Omit<InstanceId, 'ns'> | undefined {
   const text = utf8TextOrUndefined(key);
   const prefix = servicesPrefix(ns);
   if (!text?.startsWith(prefix)) return undefined;
@@ -71,10 +68,7 @@ export function instanceName(
 }
 
 /** Returns `undefined` unless the key is that of an override in `ns`. */
-export function overrideName(
-  key: Uint8Array,
-  ns: string,
-): { readonly service: string; readonly id: string } | undefined {
+export function overrideName(key: Uint8Array, ns: string): Omit<InstanceId, 'ns'> | undefined {
   const text = utf8TextOrUndefined(key);
   return text?.endsWith(OVERRIDE_SUFFIX)
     ? instanceName(utf8(text.slice(0, -OVERRIDE_SUFFIX.length)), ns)

@@ -1,6 +1,7 @@
 /** Turns the parameters of a request into keys and key ranges. */
-import { EMPTY_BYTES, prefixEnd, utf8 } from '@muster/base';
-import { fromBase64, KvError } from '@muster/contract';
+import { concatBytes, EMPTY_BYTES, prefixEnd, utf8 } from '@muster/base';
+import { fromBase64, KvError, type KvSelection } from '@muster/contract';
+import { badRequest } from './errors.ts';
 
 /** A range as etcd defines it. Without `rangeEnd` it is a single key. */
 export type KeySpan = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
@@ -14,7 +15,7 @@ export function prefixSpan(prefix: Uint8Array): Required<KeySpan> {
 }
 
 /** `end` is exclusive. Without it the span reaches to the end of the keyspace. */
-export function intervalSpan(start: Uint8Array, end: Uint8Array | undefined): Required<KeySpan> {
+function intervalSpan(start: Uint8Array, end: Uint8Array | undefined): Required<KeySpan> {
   return { key: start.length === 0 ? ZERO : start, rangeEnd: end ?? ZERO };
 }
 
@@ -22,27 +23,27 @@ export function intervalSpan(start: Uint8Array, end: Uint8Array | undefined): Re
 export function textBytes(text: string, name: string): Uint8Array {
   if (text.isWellFormed()) return utf8(text);
   const detail = `${name} has half of a surrogate pair, which UTF-8 cannot hold; for other bytes there is base64`;
-  throw new KvError('BAD_REQUEST', { detail });
+  throw badRequest(detail);
 }
 
 /** The schema has checked the alphabet; this throws BAD_REQUEST for a wrong length. */
 export function base64Bytes(text: string, name: string): Uint8Array {
   const bytes = fromBase64(text);
-  if (bytes === undefined)
-    throw new KvError('BAD_REQUEST', { detail: `${name} is not base64: its length is off` });
+  if (bytes === undefined) throw badRequest(`${name} is not base64: its length is off`);
   return bytes;
 }
 
-type SpanQuery = {
-  readonly key?: string;
-  readonly keyB64?: string;
-  readonly prefix?: string;
-  readonly prefixB64?: string;
-  readonly start?: string;
-  readonly startB64?: string;
-  readonly end?: string;
-  readonly endB64?: string;
-};
+/** The keys that a transaction's operation or a `sub` frame names. */
+export function spanOf(from: KvSelection): KeySpan {
+  if (from.key !== undefined) return { key: textBytes(from.key, 'key') };
+  if (from.keyBase64 !== undefined) return { key: base64Bytes(from.keyBase64, 'keyBase64') };
+  if (from.prefix !== undefined) return prefixSpan(textBytes(from.prefix, 'prefix'));
+  if (from.prefixBase64 !== undefined) return prefixSpan(base64Bytes(from.prefixBase64, 'prefixBase64'));
+  const end = from.end === undefined ? undefined : textBytes(from.end, 'end');
+  return intervalSpan(textBytes(from.start ?? '', 'start'), end);
+}
+
+type SpanQuery = { readonly [Name in (typeof SPAN_PARAMETERS)[number]]?: string };
 
 export const SPAN_PARAMETERS = [
   'key',
@@ -55,11 +56,16 @@ export const SPAN_PARAMETERS = [
   'endB64',
 ] as const;
 
-export function keyOfQuery(query: Pick<SpanQuery, 'key' | 'keyB64'>): Uint8Array | undefined {
-  if (query.key !== undefined && query.keyB64 !== undefined) throw oneOf('key, keyB64');
-  if (query.key !== undefined) return utf8(query.key);
-  return query.keyB64 === undefined ? undefined : base64Bytes(query.keyB64, 'keyB64');
+function queryBytes(query: SpanQuery, name: 'key' | 'prefix' | 'start' | 'end'): Uint8Array | undefined {
+  const text = query[name];
+  const base64 = query[`${name}B64`];
+  if (text !== undefined && base64 !== undefined) throw oneOf(`${name}, ${name}B64`);
+  if (text !== undefined) return utf8(text);
+  return base64 === undefined ? undefined : base64Bytes(base64, `${name}B64`);
 }
+
+export const keyOfQuery = (query: SpanQuery) => queryBytes(query, 'key');
+export const prefixOfQuery = (query: SpanQuery) => queryBytes(query, 'prefix') ?? EMPTY_BYTES;
 
 export function requireQueryKey(query: Pick<SpanQuery, 'key' | 'keyB64'>): Uint8Array {
   const key = keyOfQuery(query);
@@ -69,18 +75,9 @@ export function requireQueryKey(query: Pick<SpanQuery, 'key' | 'keyB64'>): Uint8
 
 /** Returns `undefined` if the query has neither a prefix nor an interval. */
 export function spanOfQuery(query: SpanQuery): Required<KeySpan> | undefined {
-  const bytes = (
-    text: string | undefined,
-    base64: string | undefined,
-    name: string,
-  ): Uint8Array | undefined => {
-    if (text !== undefined && base64 !== undefined) throw oneOf(`${name}, ${name}B64`);
-    if (text !== undefined) return utf8(text);
-    return base64 === undefined ? undefined : base64Bytes(base64, `${name}B64`);
-  };
-  const prefix = bytes(query.prefix, query.prefixB64, 'prefix');
-  const start = bytes(query.start, query.startB64, 'start');
-  const end = bytes(query.end, query.endB64, 'end');
+  const prefix = queryBytes(query, 'prefix');
+  const start = queryBytes(query, 'start');
+  const end = queryBytes(query, 'end');
   if (keyOfQuery(query) !== undefined && (prefix ?? start ?? end) !== undefined)
     throw oneOf('key, prefix, start');
   if (prefix !== undefined && (start ?? end) !== undefined) throw oneOf('prefix, start and end');
@@ -89,23 +86,20 @@ export function spanOfQuery(query: SpanQuery): Required<KeySpan> | undefined {
   return intervalSpan(start ?? EMPTY_BYTES, end);
 }
 
-export function prefixOfQuery(query: SpanQuery): Uint8Array {
-  if (query.prefix !== undefined) return utf8(query.prefix);
-  return query.prefixB64 === undefined ? EMPTY_BYTES : base64Bytes(query.prefixB64, 'prefixB64');
-}
-
 export function requireKeySize(key: Uint8Array, limit: number): void {
   if (key.length === 0) throw new KvError('EMPTY_KEY');
   if (key.length > limit) {
-    throw new KvError('BAD_REQUEST', {
-      detail: `the key has ${key.length} bytes; at most ${limit} expected`,
-    });
+    throw badRequest(`the key has ${key.length} bytes; at most ${limit} expected`);
   }
 }
 
 function oneOf(names: string): KvError {
-  return new KvError('BAD_REQUEST', {
-    detail: `query: exactly one of ${names} expected`,
-    extra: { errors: [{ in: 'query', pointer: '', expected: `exactly one of ${names}` }] },
-  });
+  return badRequest(`query: exactly one of ${names} expected`, [
+    { in: 'query', pointer: '', expected: `exactly one of ${names}` },
+  ]);
+}
+
+/** Returns the smallest key greater than `key`. */
+export function keyAfter(key: Uint8Array): Uint8Array {
+  return concatBytes(key, ZERO);
 }

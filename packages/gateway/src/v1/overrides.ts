@@ -1,5 +1,5 @@
 /** Overrides are an operator's settings for an instance. Their keys have no lease and outlive the registration. */
-import { decodeOverride, type InstanceOverride, KvError } from '@muster/contract';
+import { decodeOverride, type InstanceOverride, ifAbsent, ifModRevision, KvError } from '@muster/contract';
 import type { CallOptions, Compare, RequestOp, ResponseHeader } from '@muster/kv';
 import type { V1Context } from './context.ts';
 import {
@@ -42,11 +42,7 @@ export async function readOverride(
     const own = await read({ ...call, internal: true }).catch(denied);
     return { override: own && own !== 'denied' ? decodeOverride(own.value) : undefined, unchanged: [] };
   }
-  const operand = { kind: 'mod', number: kv?.modRevision ?? 0 } as const;
-  return {
-    override: kv && decodeOverride(kv.value),
-    unchanged: [{ key, target: 'mod', result: 'equal', operand }],
-  };
+  return { override: kv && decodeOverride(kv.value), unchanged: [ifModRevision(key, kv?.modRevision)] };
 }
 
 /** Returns the operation that stores the override, or deletes it if it is empty. */
@@ -64,7 +60,7 @@ export async function forgetOverride(
 ): Promise<ResponseHeader | undefined> {
   const { header, succeeded, responses } = await api.txn(
     {
-      compare: [absent(instanceKey(name.ns, name.service, name.id))],
+      compare: [ifAbsent(instanceKey(name))],
       success: [{ type: 'deleteRange', deleteRange: { key: overrideKey(name) } }],
       failure: [],
     },
@@ -87,8 +83,4 @@ export async function pruneOverrides(context: V1Context, of: InstanceId, call: C
     )
     .sort((a, b) => b.modRevision - a.modRevision);
   for (const { id } of left.slice(UNREGISTERED_MAX)) await forgetOverride(context, { ns, service, id }, call);
-}
-
-function absent(key: Uint8Array): Compare {
-  return { key, target: 'create', result: 'equal', operand: { kind: 'create', number: 0 } };
 }

@@ -1,4 +1,4 @@
-import { KvError } from '@muster/contract';
+import { badRequest } from './errors.ts';
 
 /** Throws BAD_REQUEST for invalid escapes instead of guessing. */
 export function percentDecode(text: string, where: string): string {
@@ -6,12 +6,11 @@ export function percentDecode(text: string, where: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    throw new KvError('BAD_REQUEST', {
-      detail:
-        `${where}: bad percent-encoding; each % must begin two hex digits and all of it be UTF-8 ` +
+    throw badRequest(
+      `${where}: bad percent-encoding; each % must begin two hex digits and all of it be UTF-8 ` +
         `(for other bytes there is keyB64)`,
-      extra: { errors: [{ in: where.split(' ')[0], pointer: '', expected: 'percent-encoded UTF-8' }] },
-    });
+      [{ in: where.split(' ')[0] as string, pointer: '', expected: 'percent-encoded UTF-8' }],
+    );
   }
 }
 

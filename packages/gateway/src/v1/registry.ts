@@ -8,6 +8,8 @@ import {
   type InstancePatch,
   type InstancePut,
   idToHex,
+  ifLease,
+  ifModRevision,
   isInstanceHost,
   isInstanceUrl,
   KvError,
@@ -18,6 +20,7 @@ import {
 } from '@muster/contract';
 import type { CallOptions, Compare, KeyValue, PutRequest, RequestOp, ResponseHeader } from '@muster/kv';
 import { revisionOf, type V1Context } from './context.ts';
+import { badRequest } from './errors.ts';
 import { type EtagList, matchRevisions } from './etags.ts';
 import { mirrored } from './etcd-naming.ts';
 import { encodeOverride, encodeStored, type InstanceId, instanceKey, storedFromPut } from './instances.ts';
@@ -29,7 +32,7 @@ import {
   readOverride,
 } from './overrides.ts';
 import { ownLeaseId, revokeFormer, revokeUnused } from './own-leases.ts';
-import { preconditionFailed } from './routes/kv.ts';
+import { preconditionFailed } from './responses.ts';
 
 export type Registered = {
   readonly header: ResponseHeader;
@@ -57,13 +60,12 @@ export class Registry {
   async register(name: InstanceId, put: InstancePut, call: CallOptions): Promise<Registered> {
     const ttlSeconds = this.#ttl(put.ttl);
     const wanted = put.leaseId === undefined ? undefined : (leaseIdFromHex(put.leaseId) as bigint);
-    if (wanted === 0n)
-      throw new KvError('BAD_REQUEST', { detail: 'body /leaseId: an id other than 0 expected' });
+    if (wanted === 0n) throw badRequest('body /leaseId: an id other than 0 expected');
     if (put.url !== undefined && !isInstanceUrl(put.url))
-      throw new KvError('BAD_REQUEST', { detail: 'body /url: one such as http://10.0.0.7:8080 expected' });
+      throw badRequest('body /url: one such as http://10.0.0.7:8080 expected');
     if (put.address !== undefined && !isInstanceHost(put.address)) {
       const detail = 'body /address: the name or the IP address of a host expected, such as 10.0.0.7';
-      throw new KvError('BAD_REQUEST', { detail });
+      throw badRequest(detail);
     }
     let granted: Held | undefined;
     let used: Held | undefined;
@@ -95,7 +97,7 @@ export class Registry {
         used = held;
         // The lease changes if the owner asks for another TTL or lease id.
         if (current.kv?.lease !== held.lease) {
-          await revokeFormer(this.#context, instanceKey(name.ns, name.service, name.id), current.kv, call);
+          await revokeFormer(this.#context, instanceKey(name), current.kv, call);
         }
         return { header, created: !current.kv, ...held, modRevision: revisionOf(header) };
       }
@@ -139,7 +141,7 @@ export class Registry {
     for (let attempt = 0; attempt < this.#context.limits.casAttempts; attempt++) {
       const current = await this.#read(name, call);
       const { kv } = current;
-      if (!kv) throw missing(name);
+      if (!kv) throw noSuchInstance(name);
       const epoch = this.#context.epochOf(current.header);
       if (match && match !== '*' && !matchRevisions(match, epoch).includes(kv.modRevision)) {
         throw preconditionFailed(this.#context, kv, current.header);
@@ -188,11 +190,8 @@ export class Registry {
 
   /** Deletes the registration, and revokes its lease unless other keys are attached. */
   async deregister(name: InstanceId, lease: bigint | undefined, call: CallOptions): Promise<ResponseHeader> {
-    const key = instanceKey(name.ns, name.service, name.id);
-    const compare: Compare[] =
-      lease === undefined
-        ? []
-        : [{ key, target: 'lease', result: 'equal', operand: { kind: 'lease', id: lease } }];
+    const key = instanceKey(name);
+    const compare = lease === undefined ? [] : [ifLease(key, lease)];
     const result = await this.#context.api.txn(
       {
         compare,
@@ -208,7 +207,7 @@ export class Registry {
         : response?.type === 'range'
           ? response.range.kvs[0]
           : undefined;
-    if (!kv) throw missing(name);
+    if (!kv) throw noSuchInstance(name);
     if (!result.succeeded) throw takenOver(name, kv.lease);
     await this.#forgetMirror(name, kv, call);
     if (kv.lease !== 0n) await revokeUnused(this.#context, kv.lease, call);
@@ -221,12 +220,7 @@ export class Registry {
     const endpoint = stored && etcdEndpoint(id, stored);
     if (!endpoint || kv.lease === 0n) return;
     const key = utf8(endpoint.key);
-    const isOwn: Compare = {
-      key,
-      target: 'lease',
-      result: 'equal',
-      operand: { kind: 'lease', id: kv.lease },
-    };
+    const isOwn = ifLease(key, kv.lease);
     const success = [{ type: 'deleteRange', deleteRange: { key } } as const];
     try {
       await this.#context.api.txn({ compare: [isOwn], success, failure: [] }, { ...call, internal: true });
@@ -244,16 +238,15 @@ export class Registry {
     } = this.#context.limits;
     const seconds = ttl === undefined ? instanceTtlSeconds : (parseSeconds(ttl) as number);
     if (seconds < least || seconds > most) {
-      throw new KvError('BAD_REQUEST', {
-        detail: `body /ttl: ${seconds} s given, ${least} to ${most} s expected`,
-        extra: { errors: [{ in: 'body', pointer: '/ttl', expected: `${least} to ${most} seconds` }] },
-      });
+      throw badRequest(`body /ttl: ${seconds} s given, ${least} to ${most} s expected`, [
+        { in: 'body', pointer: '/ttl', expected: `${least} to ${most} seconds` },
+      ]);
     }
     return seconds;
   }
 
   async #read(name: InstanceId, call: CallOptions, serializable = false): Promise<Current> {
-    const key = instanceKey(name.ns, name.service, name.id);
+    const key = instanceKey(name);
     const { header, kvs } = await this.#context.api.range({ key, serializable }, call);
     return { header, kv: kvs[0] };
   }
@@ -281,14 +274,14 @@ export class Registry {
 
   /** If the caller's chosen lease exists already, this is taken for a retry and the lease is renewed. */
   async #grant(
-    { ns, service, id: instance }: InstanceId,
+    name: InstanceId,
     wanted: bigint | undefined,
     ttlSeconds: number,
     ttlNamed: boolean,
     call: CallOptions,
   ): Promise<Held> {
     const { api, prng } = this.#context;
-    const id = wanted ?? ownLeaseId(prng, instanceKey(ns, service, instance));
+    const id = wanted ?? ownLeaseId(prng, instanceKey(name));
     try {
       const granted = await api.leaseGrant({ id, ttlSeconds }, call);
       return { lease: granted.id, ttlSeconds: granted.ttlSeconds };
@@ -315,17 +308,11 @@ export class Registry {
     call: CallOptions,
     more: { readonly also?: readonly Compare[]; readonly with?: readonly RequestOp[] } = {},
   ): Promise<ResponseHeader | 'conflict' | 'lease gone'> {
-    const key = instanceKey(name.ns, name.service, name.id);
-    const compare: Compare = {
-      key,
-      target: 'mod',
-      result: 'equal',
-      operand: { kind: 'mod', number: kv?.modRevision ?? 0 },
-    };
+    const key = instanceKey(name);
     try {
       const success = [{ type: 'put', put: { key, ...write } } as const, ...(more.with ?? [])];
-      const compares = [compare, ...(more.also ?? [])];
-      const result = await this.#context.api.txn({ compare: compares, success, failure: [] }, call);
+      const compare = [ifModRevision(key, kv?.modRevision), ...(more.also ?? [])];
+      const result = await this.#context.api.txn({ compare, success, failure: [] }, call);
       return result.succeeded ? result.header : 'conflict';
     } catch (error) {
       if (KvError.from(error).code === 'LEASE_NOT_FOUND') return 'lease gone';
@@ -338,7 +325,7 @@ function withOverride(lasting: LastingOverride | undefined): StoredInstance | un
   return lasting?.override && { status: 'up', health: 'unknown', override: lasting.override };
 }
 
-function missing(name: InstanceId): KvError {
+export function noSuchInstance(name: InstanceId): KvError {
   return new KvError('NOT_FOUND', { detail: `service ${name.service} has no instance ${name.id}` });
 }
 

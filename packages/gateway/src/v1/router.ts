@@ -1,12 +1,11 @@
-/** Binds operations of the OpenAPI document to handlers: path, method and checks all come from the document. */
-import type { ServerResponse } from 'node:http';
+import { utf8 } from '@muster/base';
 import { KvError, type OpenApiOperations, parseDurationMs } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import type { Context, Hono } from 'hono';
 import { HttpCaller } from '../middleware/http-caller.ts';
 import { cutAnswerIn } from '../middleware/open-requests.ts';
 import { holderIn } from '../middleware/request-body.ts';
-import { sourceOf } from '../middleware/source.ts';
+import { nodeEnv, sourceOf } from '../middleware/source.ts';
 import { readBody } from './body.ts';
 import type { V1Context } from './context.ts';
 import { bearerToken } from './credentials.ts';
@@ -45,8 +44,8 @@ export class V1Request<Op extends OperationId> {
     this.#validator = validator;
     this.url = splitUrl(hono.req.raw.url);
     this.query = validator.query(this.url.query) as QueryOf<Op>;
-    validator.headers((name) => hono.req.header(name));
-    validator.path((name) => (name === 'key' ? undefined : hono.req.param(name)));
+    validator.parameters('header', (name) => hono.req.header(name));
+    validator.parameters('path', (name) => (name === 'key' ? undefined : hono.req.param(name)));
     const timeout = hono.req.header('x-timeout');
     const call = context.callOptions(
       timeout === undefined ? undefined : parseDurationMs(timeout),
@@ -74,8 +73,8 @@ export class V1Request<Op extends OperationId> {
     return this.hono.req.param(name) as string;
   }
 
-  keyInPath(): string {
-    return percentDecode(this.url.path.slice('/v1/kv/'.length), 'path key');
+  keyInPath(): Uint8Array {
+    return utf8(percentDecode(this.url.path.slice('/v1/kv/'.length), 'path key'));
   }
 
   bytes(limit = this.#context.limits.bodyBytes): Promise<Uint8Array> {
@@ -190,7 +189,7 @@ export class V1Router {
 }
 
 function callerIn(c: Context, { budget }: V1Context): HttpCaller | undefined {
-  const { outgoing } = (c.env ?? {}) as { readonly outgoing?: ServerResponse };
+  const { outgoing } = nodeEnv(c);
   if (outgoing === undefined) return undefined;
   const holder = holderIn(c);
   const share = budget.share(holder, () => {
@@ -206,7 +205,8 @@ export function honoPath(path: string): string {
   return path.replace('{key}', '*').replaceAll(/\{([a-z]+)\}/gi, ':$1');
 }
 
-function about(c: Context): { instance: string; requestId?: string } {
+/** Identifies the request in a problem document. */
+export function about(c: Context): { instance: string; requestId?: string } {
   const requestId = c.get('requestId') as string | undefined;
   const instance = splitUrl(c.req.raw.url).path;
   return requestId === undefined ? { instance } : { instance, requestId };

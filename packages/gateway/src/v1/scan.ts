@@ -1,9 +1,9 @@
 /** Reads a span in slices of bounded size, all of them at one revision. */
-import { type Clock, concatBytes, slicesOf } from '@muster/base';
+import { type Clock, slicesOf } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue, RangeRequest, ResponseHeader } from '@muster/kv';
 import type { GatewayLimits } from '../limits.ts';
-import type { KeySpan } from './keys.ts';
+import { type KeySpan, keyAfter } from './keys.ts';
 
 type ScanOptions = {
   readonly span: KeySpan;
@@ -28,13 +28,6 @@ type Slice = {
   /** The number of keys in the span. Valid only in the first slice of a `counted` scan. */
   readonly count: number;
 };
-
-const ZERO = new Uint8Array([0]);
-
-/** Returns the smallest key greater than `key`. */
-export function keyAfter(key: Uint8Array): Uint8Array {
-  return concatBytes(key, ZERO);
-}
 
 /** Yields at least one slice. The number of keys per slice adapts to the size of the entries read so far. */
 export async function* scan(

@@ -5,14 +5,8 @@ import { JSON_PARTS_MAX, passedBound } from '@muster/etcd';
 import { Ajv2020, type ErrorObject, type ValidateFunction } from 'ajv/dist/2020.js';
 import type { JsonSchema, OpenApiDocument, Operation, Parameter } from './document.ts';
 import { JSON_DEPTH_MAX } from './entries.ts';
+import { badRequest, type Violation } from './errors.ts';
 import { parseQuery } from './query-string.ts';
-
-/** `pointer` is a JSON pointer into the part of the request that `in` names. */
-type Violation = {
-  readonly in: 'path' | 'query' | 'header' | 'body';
-  readonly pointer: string;
-  readonly expected: string;
-};
 
 /** Returns an empty list for a valid value. */
 type Check = (value: unknown) => readonly ErrorObject[];
@@ -76,20 +70,11 @@ export class OperationValidator {
     return values;
   }
 
-  headers(get: (name: string) => string | undefined): void {
+  parameters(where: 'header' | 'path', get: (name: string) => string | undefined): void {
     const wrong: Violation[] = [];
-    for (const parameter of this.#headers) {
-      const value = get(parameter.name);
-      if (value !== undefined) collect(wrong, 'header', `/${parameter.name}`, parameter.check, value);
-    }
-    refuse(wrong);
-  }
-
-  path(get: (name: string) => string | undefined): void {
-    const wrong: Violation[] = [];
-    for (const { name, check } of this.#path) {
+    for (const { name, check } of where === 'header' ? this.#headers : this.#path) {
       const value = get(name);
-      if (value !== undefined) collect(wrong, 'path', `/${name}`, check, value);
+      if (value !== undefined) collect(wrong, where, `/${name}`, check, value);
     }
     refuse(wrong);
   }
@@ -111,7 +96,7 @@ export class OperationValidator {
         passed === 'depth'
           ? `the body nests deeper than ${JSON_DEPTH_MAX} levels`
           : `the body has more than ${JSON_PARTS_MAX} objects, arrays and strings`;
-      throw new KvError('BAD_REQUEST', { detail });
+      throw badRequest(detail);
     }
     const value = parseJson(bytes);
     const wrong: Violation[] = [];
@@ -169,12 +154,12 @@ function absolute(schema: JsonSchema): JsonSchema {
 
 export function parseJson(bytes: Uint8Array): unknown {
   const text = utf8TextOrUndefined(bytes);
-  if (text === undefined) throw new KvError('BAD_REQUEST', { detail: 'the body is not valid UTF-8' });
+  if (text === undefined) throw badRequest('the body is not valid UTF-8');
   try {
     return JSON.parse(text);
   } catch (error) {
     const detail = `the body is not JSON: ${error instanceof Error ? error.message : String(error)}`;
-    throw new KvError('BAD_REQUEST', { detail });
+    throw badRequest(detail);
   }
 }
 
@@ -240,8 +225,8 @@ function expected(error: ErrorObject, all: readonly ErrorObject[]): string {
 function refuse(wrong: readonly Violation[]): void {
   const first = wrong[0];
   if (!first) return;
-  throw new KvError('BAD_REQUEST', {
-    detail: wrong.map((v) => `${v.in} ${v.pointer || '/'}: expected ${v.expected}`).join('; '),
-    extra: { errors: wrong.slice(0, 20) },
-  });
+  throw badRequest(
+    wrong.map((v) => `${v.in} ${v.pointer || '/'}: expected ${v.expected}`).join('; '),
+    wrong.slice(0, 20),
+  );
 }

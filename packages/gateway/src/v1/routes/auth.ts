@@ -1,8 +1,8 @@
 import type { LoginResult } from '@muster/contract';
 import { sourceOf } from '../../middleware/source.ts';
 import type { V1Context } from '../context.ts';
+import { json } from '../responses.ts';
 import type { V1Request } from '../router.ts';
-import { json } from './kv.ts';
 
 export async function login(context: V1Context, request: V1Request<'login'>): Promise<Response> {
   const { name, password } = await request.json();

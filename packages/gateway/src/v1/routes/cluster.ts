@@ -2,8 +2,8 @@
 import { idToHex, type StatusResource } from '@muster/contract';
 import type { ClusterWatch } from '../cluster-state.ts';
 import { revisionOf, type V1Context } from '../context.ts';
+import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
-import { json, storeHeaders } from './kv.ts';
 
 export async function listMembers(
   context: V1Context,

@@ -15,15 +15,25 @@ import {
   placeOf,
 } from '../cursors.ts';
 import { entryOf } from '../entries.ts';
-import { parseEtags, parsePrefer, SelectionEtag } from '../etags.ts';
+import { badRequest } from '../errors.ts';
+import { parsePrefer, SelectionEtag } from '../etags.ts';
 import { requireFitting, requireValues } from '../fitting.ts';
-import { ALL_KEYS, type KeySpan, keyOfQuery, prefixOfQuery, SPAN_PARAMETERS, spanOfQuery } from '../keys.ts';
+import {
+  ALL_KEYS,
+  type KeySpan,
+  keyAfter,
+  keyOfQuery,
+  prefixOfQuery,
+  SPAN_PARAMETERS,
+  spanOfQuery,
+} from '../keys.ts';
 import { jsonOfParts, jsonParts, later } from '../long-json.ts';
 import { answerConditional, type Look } from '../long-poll.ts';
+import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
-import { keyAfter, scan } from '../scan.ts';
-import { deleteKey, getKey, json, PREV, storeHeaders } from './kv.ts';
-import { waitOf } from './waits.ts';
+import { scan } from '../scan.ts';
+import { deleteKey, getKey, PREV } from './kv.ts';
+import { longPollOf } from './waits.ts';
 
 type ListRequest = V1Request<'listKeys'>;
 
@@ -34,15 +44,8 @@ export async function listKeys(context: V1Context, request: ListRequest): Promis
   if (key) return getKey(context, request, key);
   checkCombination(query);
   const cursor = query.cursor === undefined ? undefined : parseCursor(query.cursor);
-  return answerConditional(context, {
-    span,
-    look: () => look(context, request, span, cursor),
-    ifNoneMatch: parseEtags(request.header('if-none-match'), 'If-None-Match'),
-    ...waitOf(request),
-    ...(query.since === undefined ? {} : { since: parseCursor(query.since) }),
-    signal: () => request.signal(),
-    call: request.call,
-  });
+  const read = () => look(context, request, span, cursor);
+  return answerConditional(context, { span, look: read, ...longPollOf(request) });
 }
 
 export async function deleteKeys(context: V1Context, request: V1Request<'deleteKeys'>): Promise<Response> {
@@ -54,15 +57,12 @@ export async function deleteKeys(context: V1Context, request: V1Request<'deleteK
     key === undefined &&
     (span === undefined || (span.key[0] === 0 && span.key.length === 1 && span.rangeEnd[0] === 0));
   if (everything && query.all !== true) {
-    throw new KvError('BAD_REQUEST', {
-      detail: 'this would delete every key: give a prefix, or all=true when that is meant',
-      extra: {
-        errors: [{ in: 'query', pointer: '/prefix', expected: 'a prefix that is not empty, or all=true' }],
-      },
-    });
+    throw badRequest('this would delete every key: give a prefix, or all=true when that is meant', [
+      { in: 'query', pointer: '/prefix', expected: 'a prefix that is not empty, or all=true' },
+    ]);
   }
   if (request.header('if-match') !== undefined) {
-    throw new KvError('BAD_REQUEST', { detail: 'If-Match is for one key, not for a selection' });
+    throw badRequest('If-Match is for one key, not for a selection');
   }
   const target = key ? { key } : (span ?? ALL_KEYS);
   requireValues(query.encoding, query.prev === true, PREV);
@@ -88,7 +88,7 @@ const COUNTED = [...SPAN_PARAMETERS, 'countOnly', 'minModRevision', 'at', 'consi
 
 function checkCombination(query: ListRequest['query']): void {
   const sorted = query.sort !== undefined && query.sort !== 'key';
-  const bad = (detail: string) => new KvError('BAD_REQUEST', { detail: `query: ${detail}` });
+  const bad = (detail: string) => badRequest(`query: ${detail}`);
   if (query.cursor !== undefined && sorted) throw bad('a cursor goes with sort=key only');
   if (query.cursor !== undefined && query.at !== undefined)
     throw bad('cursor has its own revision: leave at out');
@@ -228,14 +228,7 @@ async function readPage(
       },
       call,
     );
-    const shown = revision || revisionOf(result.header);
-    return {
-      header: result.header,
-      revision: shown,
-      kvs: result.kvs,
-      count: result.count,
-      more: result.more,
-    };
+    return { ...result, revision: revision || revisionOf(result.header) };
   }
   const options = {
     span: rest,

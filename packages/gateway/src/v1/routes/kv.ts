@@ -1,30 +1,36 @@
-/** One key: `/v1/kv/{key}`, and `/v1/kv?key=` for keys that a path cannot carry. */
-import { utf8 } from '@muster/base';
-import { idToHex, KvError, leaseIdFromHex, type PutResource, parseSeconds } from '@muster/contract';
-import type { CallOptions, Compare, KeyValue, PutRequest, RequestOp, ResponseHeader } from '@muster/kv';
+import {
+  idToHex,
+  ifModRevision,
+  KvError,
+  leaseIdFromHex,
+  type PutResource,
+  parseSeconds,
+} from '@muster/contract';
+import type {
+  CallOptions,
+  Compare,
+  KeyValue,
+  PutRequest,
+  RequestOp,
+  ResponseHeader,
+  ResponseOp,
+} from '@muster/kv';
 import { revisionOf, type V1Context } from '../context.ts';
-import { formatCursor, parseCursor } from '../cursors.ts';
 import { contentTypeOf, type Encoding, entryOf, keyName } from '../entries.ts';
-import { problemResponse } from '../errors.ts';
+import { badRequest, problemResponse } from '../errors.ts';
 import { jsonEtag, keyEtag, matchRevisions, namesStore, parseEtags, parsePrefer } from '../etags.ts';
 import { requireFitting, requireValues } from '../fitting.ts';
-import { writeJson } from '../json-text.ts';
 import { requireKeySize } from '../keys.ts';
 import { answerConditional, type Look } from '../long-poll.ts';
 import { leaseNear, revokeFormer, underOwnLease } from '../own-leases.ts';
-import type { V1Request } from '../router.ts';
+import { json, preconditionFailed, storeHeaders } from '../responses.ts';
+import { about, type V1Request } from '../router.ts';
 import { mediaType, parseJson } from '../validate.ts';
-import { waitOf } from './waits.ts';
+import { longPollOf } from './waits.ts';
 
 type KeyRequest = V1Request<'getKey'> | V1Request<'listKeys'>;
 type PutKeyRequest = V1Request<'putKey'> | V1Request<'putKeyByQuery'>;
 type DeleteKeyRequest = V1Request<'deleteKey'> | V1Request<'deleteKeys'>;
-
-export function pathKey(context: V1Context, request: { keyInPath(): string }): Uint8Array {
-  const key = utf8(request.keyInPath());
-  requireKeySize(key, context.limits.keyBytes);
-  return key;
-}
 
 /** The parameter that makes a write return values. */
 export const PREV = 'prev=true';
@@ -49,15 +55,7 @@ export async function getKey(context: V1Context, request: KeyRequest, key: Uint8
     const etag = keyEtag(context.epochOf(header), kv.modRevision);
     return { header, etag: asJson ? jsonEtag(etag) : etag, respond };
   };
-  return answerConditional(context, {
-    span: { key },
-    look,
-    ifNoneMatch: parseEtags(request.header('if-none-match'), 'If-None-Match'),
-    ...waitOf(request),
-    ...(query.since === undefined ? {} : { since: parseCursor(query.since) }),
-    signal: () => request.signal(),
-    call: request.call,
-  });
+  return answerConditional(context, { span: { key }, look, ...longPollOf(request) });
 }
 
 export async function putKey(context: V1Context, request: PutKeyRequest, key: Uint8Array): Promise<Response> {
@@ -141,28 +139,6 @@ export async function deleteKey(
   );
 }
 
-/** The headers that tell a client which store and revision a response reflects. */
-export function storeHeaders(
-  context: V1Context,
-  header: ResponseHeader,
-  revision = revisionOf(header),
-): Headers {
-  const epoch = context.epochOf(header);
-  return new Headers({
-    'x-store-revision': String(revision),
-    'x-store-epoch': epoch,
-    'x-store-cursor': formatCursor(epoch, revision),
-    'cache-control': 'no-cache',
-    'x-content-type-options': 'nosniff',
-    vary: 'Accept',
-  });
-}
-
-export function json(body: unknown, status: number, headers: Headers): Response {
-  headers.set('content-type', 'application/json');
-  return new Response(writeJson(body), { status, headers });
-}
-
 function keyResponse(
   context: V1Context,
   header: ResponseHeader,
@@ -223,12 +199,10 @@ function putResponse(
 
 /** Only the first media type counts, so a browser's `text/html, …` gets the raw value. */
 function wantsJson(accept: string | undefined): boolean {
-  const first = (accept ?? '').split(',', 1)[0]?.split(';', 1)[0]?.trim().toLowerCase();
-  return first === 'application/json';
+  return mediaType(accept?.split(',', 1)[0]) === 'application/json';
 }
 
 type Written = { readonly header: ResponseHeader; readonly response: ResponseOp };
-type ResponseOp = Awaited<ReturnType<V1Context['api']['txn']>>['responses'][number];
 
 /** Runs `op` if all compares hold. Otherwise throws PRECONDITION_FAILED with the key's current revision. */
 async function writeIf(
@@ -276,20 +250,15 @@ async function conditionsOf(
     result,
     operand: { kind: 'version', number: 0 },
   });
-  const revision = (result: 'equal' | 'notEqual', number: number): Compare => ({
-    key,
-    target: 'mod',
-    result,
-    operand: { kind: 'mod', number },
-  });
   if (match === '*') compare.push(version('greater'));
   else if (match) {
     const number = await oneOfRevisions(context, key, matchRevisions(match, epoch), call);
-    compare.push(revision('equal', number));
+    compare.push(ifModRevision(key, number));
   }
   if (none === '*') compare.push(version('equal'));
   else if (none) {
-    for (const number of matchRevisions(none, epoch, true)) compare.push(revision('notEqual', number));
+    for (const number of matchRevisions(none, epoch, true))
+      compare.push({ ...ifModRevision(key, number), result: 'notEqual' });
   }
   return { compare, call };
 }
@@ -308,36 +277,13 @@ async function oneOfRevisions(
   throw preconditionFailed(context, kv, header);
 }
 
-export function preconditionFailed(
-  context: V1Context,
-  kv: KeyValue | undefined,
-  header: ResponseHeader,
-): KvError {
-  return new KvError('PRECONDITION_FAILED', {
-    detail: kv ? `the key is at revision ${kv.modRevision}` : 'the key does not exist',
-    extra: {
-      current: kv
-        ? {
-            modRevision: kv.modRevision,
-            version: kv.version,
-            etag: keyEtag(context.epochOf(header), kv.modRevision),
-          }
-        : null,
-      revision: revisionOf(header),
-    },
-  });
-}
-
 function notFound(revision: number): KvError {
   return new KvError('KEY_NOT_FOUND', { detail: 'there is no such key', extra: { revision } });
 }
 
 function missing(context: V1Context, request: KeyRequest, header: ResponseHeader): Response {
   const headers = Object.fromEntries(storeHeaders(context, header));
-  const requestId = request.hono.get('requestId') as string | undefined;
-  const instance = request.url.path;
-  const about = requestId === undefined ? { instance } : { instance, requestId };
-  return problemResponse(notFound(revisionOf(header)), about, headers);
+  return problemResponse(notFound(revisionOf(header)), about(request.hono), headers);
 }
 
 /** A put names an existing lease, a TTL for a lease of its own, or no lease (0). */
@@ -346,12 +292,12 @@ function leaseOf(query: {
   readonly ttl?: string;
 }): { readonly lease: bigint } | { readonly ttlSeconds: number } {
   if (query.lease !== undefined && query.ttl !== undefined) {
-    throw new KvError('BAD_REQUEST', { detail: 'query: lease or ttl expected, not both' });
+    throw badRequest('query: lease or ttl expected, not both');
   }
   if (query.ttl === undefined) {
     return { lease: query.lease === undefined ? 0n : (leaseIdFromHex(query.lease) as bigint) };
   }
   const ttlSeconds = parseSeconds(query.ttl) as number;
-  if (ttlSeconds === 0) throw new KvError('BAD_REQUEST', { detail: 'query ttl: at least 1s expected' });
+  if (ttlSeconds === 0) throw badRequest('query ttl: at least 1s expected');
   return { ttlSeconds };
 }

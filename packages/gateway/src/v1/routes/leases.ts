@@ -3,15 +3,14 @@ import { idToHex, KvError, leaseIdFromHex, parseSeconds } from '@muster/contract
 import type { ResponseHeader } from '@muster/kv';
 import type { V1Context } from '../context.ts';
 import { keyName } from '../entries.ts';
-import { problemOf } from '../errors.ts';
+import { badRequest, problemOf } from '../errors.ts';
+import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
-import { json, storeHeaders } from './kv.ts';
 
 export async function grantLease(context: V1Context, request: V1Request<'grantLease'>): Promise<Response> {
   const body = await request.json();
   const ttlSeconds = parseSeconds(body.ttl) as number;
-  if (ttlSeconds === 0)
-    throw new KvError('BAD_REQUEST', { detail: 'body /ttl: at least one second expected' });
+  if (ttlSeconds === 0) throw badRequest('body /ttl: at least one second expected');
   const id = body.id === undefined ? 0n : (leaseIdFromHex(body.id) as bigint);
   const granted = await context.api.leaseGrant({ id, ttlSeconds }, request.call);
   const headers = leaseHeaders(context, granted.header);
@@ -59,9 +58,7 @@ export async function keepAliveLeases(
 ): Promise<Response> {
   const { ids } = await request.json();
   if (ids.length > context.limits.keepaliveIds) {
-    throw new KvError('BAD_REQUEST', {
-      detail: `body /ids: at most ${context.limits.keepaliveIds} expected`,
-    });
+    throw badRequest(`body /ids: at most ${context.limits.keepaliveIds} expected`);
   }
   const one = async (text: string) => {
     const id = leaseId(text);

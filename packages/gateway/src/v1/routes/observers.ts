@@ -7,8 +7,8 @@ import type { V1Context } from '../context.ts';
 import { serviceSpan } from '../instances.ts';
 import type { ObserverQuestion, Observers } from '../observers.ts';
 import type { OtherObservers } from '../other-observers.ts';
+import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
-import { json, storeHeaders } from './kv.ts';
 import { forMany, namespaceOf } from './services.ts';
 import { waitOf } from './waits.ts';
 

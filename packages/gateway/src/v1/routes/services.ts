@@ -14,7 +14,7 @@ import {
 } from '@muster/contract';
 import type { CallOptions, KeyValue, ResponseHeader } from '@muster/kv';
 import { revisionOf, type V1Context } from '../context.ts';
-import { formatCursor, parseCursor } from '../cursors.ts';
+import { formatCursor } from '../cursors.ts';
 import { keyEtag, matchesNone, parseEtags, SelectionEtag } from '../etags.ts';
 import { namingKeys } from '../etcd-naming.ts';
 import {
@@ -31,12 +31,12 @@ import {
 import type { KeySpan } from '../keys.ts';
 import { jsonOfParts, jsonParts, later, SharedParts } from '../long-json.ts';
 import { answerConditional, type Look } from '../long-poll.ts';
-import type { Registered, Registry } from '../registry.ts';
+import { noSuchInstance, type Registered, type Registry } from '../registry.ts';
+import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
 import { scanAll, scanEach } from '../scan.ts';
 import { withWriteRight } from '../write-right.ts';
-import { json, storeHeaders } from './kv.ts';
-import { waitOf } from './waits.ts';
+import { longPollOf } from './waits.ts';
 
 type Namespaced = { readonly query: { readonly ns?: string }; header(name: string): string | undefined };
 
@@ -47,8 +47,6 @@ export function namespaceOf(request: Namespaced): string {
 function instanceId(request: Namespaced & { path(name: string): string }): InstanceId {
   return { ns: namespaceOf(request), service: request.path('name'), id: request.path('id') };
 }
-
-const keyOf = ({ ns, service, id }: InstanceId): Uint8Array => instanceKey(ns, service, id);
 
 /** `meta.<name>` parameters become `metadata`. */
 function filterOf(query: Readonly<Record<string, unknown>>): InstanceFilter {
@@ -95,7 +93,7 @@ async function answerListing(
     };
     return { header, etag, respond };
   };
-  return answerConditional(context, { span: serviceSpan(ns, service), look, ...conditionsOf(request) });
+  return answerConditional(context, { span: serviceSpan(ns, service), look, ...longPollOf(request) });
 }
 
 type Position = Pick<ServiceList, 'revision' | 'cursor'>;
@@ -163,17 +161,6 @@ function count(services: Map<string, ServiceSummary>, { service: name, status, h
   services.set(name, summary);
 }
 
-function conditionsOf(request: V1Request<'listServices'> | V1Request<'listInstances'>) {
-  const { since } = request.query;
-  return {
-    ifNoneMatch: parseEtags(request.header('if-none-match'), 'If-None-Match'),
-    ...waitOf(request),
-    ...(since === undefined ? {} : { since: parseCursor(since) }),
-    signal: () => request.signal(),
-    call: request.call,
-  };
-}
-
 export function listInstances(context: V1Context, request: V1Request<'listInstances'>): Promise<Response> {
   const ns = namespaceOf(request);
   const service = request.path('name');
@@ -199,14 +186,12 @@ export function listInstances(context: V1Context, request: V1Request<'listInstan
 
 export async function getInstance(context: V1Context, request: V1Request<'getInstance'>): Promise<Response> {
   const name = instanceId(request);
-  const key = instanceKey(name.ns, name.service, name.id);
+  const key = instanceKey(name);
   const serializable = request.query.consistency === 'serializable';
   const { header, kvs } = await context.api.range({ key, serializable }, request.call);
   const kv = kvs[0];
   const instance = kv && instanceOf(kv, name.ns);
-  if (!kv || !instance) {
-    throw new KvError('NOT_FOUND', { detail: `service ${name.service} has no instance ${name.id}` });
-  }
+  if (!kv || !instance) throw noSuchInstance(name);
   const headers = storeHeaders(context, header);
   const etag = keyEtag(context.epochOf(header), kv.modRevision);
   headers.set('etag', etag);
@@ -225,7 +210,7 @@ export async function putInstance(
   const lease = put.leaseId === undefined ? undefined : leaseIdFromHex(put.leaseId);
   const registered = await withWriteRight(
     context,
-    { keys: [keyOf(name), ...namingKeys(name, put)], lease },
+    { keys: [instanceKey(name), ...namingKeys(name, put)], lease },
     request.call,
     (call) => registry.register(name, put, call),
   );
@@ -239,7 +224,7 @@ export async function heartbeatInstance(
 ): Promise<Response> {
   const name = instanceId(request);
   const beat = (await request.optionalJson()) ?? {};
-  const registered = await withWriteRight(context, { keys: [keyOf(name)] }, request.call, (call) =>
+  const registered = await withWriteRight(context, { keys: [instanceKey(name)] }, request.call, (call) =>
     registry.heartbeat(name, beat, call),
   );
   return registrationResponse(context, name, registered);
@@ -283,8 +268,11 @@ export async function deleteInstance(
   const { leaseId } = request.query;
   const lease = leaseId === undefined ? undefined : leaseIdFromHex(leaseId);
   const name = instanceId(request);
-  const header = await withWriteRight(context, { keys: [keyOf(name)], lease: 0n }, request.call, (call) =>
-    registry.deregister(name, lease, call),
+  const header = await withWriteRight(
+    context,
+    { keys: [instanceKey(name)], lease: 0n },
+    request.call,
+    (call) => registry.deregister(name, lease, call),
   );
   return new Response(null, { status: 204, headers: storeHeaders(context, header) });
 }
@@ -318,7 +306,7 @@ export async function deleteOverride(
   request: V1Request<'deleteOverride'>,
 ): Promise<Response> {
   const name = instanceId(request);
-  const written = { keys: [keyOf(name), overrideKey(name)], lease: 0n };
+  const written = { keys: [instanceKey(name), overrideKey(name)], lease: 0n };
   const header = await withWriteRight(context, written, request.call, (call) => registry.restore(name, call));
   return new Response(null, { status: 204, headers: storeHeaders(context, header) });
 }

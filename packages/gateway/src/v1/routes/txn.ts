@@ -2,7 +2,6 @@
 import { utf8 } from '@muster/base';
 import {
   type BatchResultResource,
-  KvError,
   leaseIdFromHex,
   type TxnCompareResource,
   type TxnOpResource,
@@ -14,11 +13,12 @@ import { txnBytes } from '@muster/etcd';
 import type { Compare, KeyValue, RequestOp, ResponseOp, TxnRequest, TxnResult } from '@muster/kv';
 import { revisionOf, type V1Context } from '../context.ts';
 import { type Encoding, entryOf } from '../entries.ts';
+import { badRequest } from '../errors.ts';
 import type { JsonMembers } from '../json-text.ts';
-import { base64Bytes, intervalSpan, type KeySpan, prefixSpan, textBytes } from '../keys.ts';
+import { base64Bytes, spanOf, textBytes } from '../keys.ts';
 import { jsonOfParts, jsonParts, later } from '../long-json.ts';
+import { storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
-import { storeHeaders } from './kv.ts';
 
 const TXN_DEPTH_MAX = 16;
 
@@ -51,31 +51,13 @@ function txnOf(request: TxnRequestResource, place: Place): TxnRequest {
   const { pointer, depth } = place;
   const at = (steps: string): Place => ({ ...place, pointer: `${pointer}${steps}` });
   if (depth > TXN_DEPTH_MAX) {
-    throw new KvError('BAD_REQUEST', {
-      detail: `body ${pointer}: at most ${TXN_DEPTH_MAX} txns within each other expected`,
-    });
+    throw badRequest(`body ${pointer}: at most ${TXN_DEPTH_MAX} txns within each other expected`);
   }
   return {
     compare: (request.if ?? []).map((compare) => compareOf(compare)),
     success: (request.then ?? []).map((op, i) => opOf(op, at(`/then/${i}`))),
     failure: (request.else ?? []).map((op, i) => opOf(op, at(`/else/${i}`))),
   };
-}
-
-type Names = {
-  readonly key?: string;
-  readonly keyBase64?: string;
-  readonly prefix?: string;
-  readonly start?: string;
-  readonly end?: string;
-};
-
-function spanOf(names: Names): KeySpan {
-  if (names.key !== undefined) return { key: textBytes(names.key, 'key') };
-  if (names.keyBase64 !== undefined) return { key: base64Bytes(names.keyBase64, 'keyBase64') };
-  if (names.prefix !== undefined) return prefixSpan(textBytes(names.prefix, 'prefix'));
-  const end = names.end === undefined ? undefined : textBytes(names.end, 'end');
-  return intervalSpan(textBytes(names.start as string, 'start'), end);
 }
 
 const RESULTS = { '=': 'equal', '!=': 'notEqual', '<': 'less', '>': 'greater' } as const;
@@ -133,9 +115,7 @@ function opOf(op: TxnOpResource, place: Place): RequestOp {
   if (op.get) {
     const { limit, keysOnly, countOnly } = op.get;
     if (countOnly && (limit !== undefined || keysOnly)) {
-      throw new KvError('BAD_REQUEST', {
-        detail: `body ${place.pointer}/get: countOnly goes without limit and keysOnly`,
-      });
+      throw badRequest(`body ${place.pointer}/get: countOnly goes without limit and keysOnly`);
     }
     const range = {
       ...spanOf(op.get),
@@ -185,12 +165,8 @@ function opResult(
     }
     case 'deleteRange': {
       const { deleted, prevKvs } = response.deleteRange;
-      return {
-        delete: {
-          deleted,
-          ...(prevKvs.length > 0 ? { prev: prevKvs.map((kv) => later(() => entryOf(kv, encoding))) } : {}),
-        },
-      };
+      const prev = prevKvs.map((kv) => previous(kv, encoding));
+      return { delete: { deleted, ...(prev.length > 0 && { prev }) } };
     }
     case 'txn':
       return { txn: txnResult(response.txn, encoding, op?.txn) };

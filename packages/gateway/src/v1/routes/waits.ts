@@ -1,5 +1,8 @@
-import { KvError, parseDurationMs } from '@muster/contract';
-import { parsePrefer } from '../etags.ts';
+import { parseDurationMs } from '@muster/contract';
+import { parseCursor } from '../cursors.ts';
+import { badRequest } from '../errors.ts';
+import { parseEtags, parsePrefer } from '../etags.ts';
+import type { V1Request } from '../router.ts';
 
 type Waiting = {
   readonly query: {
@@ -15,17 +18,25 @@ type Waiting = {
 export function waitOf(request: Waiting): { readonly waitMs?: number; readonly fromNow?: boolean } {
   const { wait, since, at, cursor } = request.query;
   if (since !== undefined && wait === undefined) {
-    throw new KvError('BAD_REQUEST', {
-      detail: 'query: since goes with wait, such as wait=30s: how long the answer may be held',
-    });
+    throw badRequest('query: since goes with wait, such as wait=30s: how long the answer may be held');
   }
   if (wait !== undefined && (at ?? cursor) !== undefined) {
     const past = at === undefined ? 'cursor' : 'at';
-    throw new KvError('BAD_REQUEST', {
-      detail: `query: ${past} is the past, which does not change: leave wait out`,
-    });
+    throw badRequest(`query: ${past} is the past, which does not change: leave wait out`);
   }
   if (wait !== undefined) return { waitMs: parseDurationMs(wait) as number, fromNow: since === undefined };
   const { waitSeconds } = parsePrefer(request.header('prefer'));
   return waitSeconds === undefined ? {} : { waitMs: waitSeconds * 1000 };
+}
+
+/** Reads the conditions and the duration of a conditional GET. */
+export function longPollOf(request: Waiting & Pick<V1Request<'getKey'>, 'call' | 'signal'>) {
+  const { since } = request.query;
+  return {
+    ifNoneMatch: parseEtags(request.header('if-none-match'), 'If-None-Match'),
+    ...waitOf(request),
+    ...(since === undefined ? {} : { since: parseCursor(since) }),
+    signal: () => request.signal(),
+    call: request.call,
+  };
 }

@@ -20,11 +20,14 @@ export class EncodedRevision {
     this.bytes = parts.reduce((sum, part) => sum + part.length, 0);
   }
 
-  /** Builds the frames. Callers with the same `key` share the buffers. */
-  frames(key: string, build: (events: string, part: number, parts: number) => Buffer): readonly Buffer[] {
+  /** `build` wraps each part's members and closing brace in a frame. Callers with the same `key` share the frames. */
+  frames(key: string, build: (members: string, isLast: boolean) => Buffer): readonly Buffer[] {
     const known = this.#frames.get(key);
     if (known) return known;
-    const built = this.parts.map((events, i) => build(events, i + 1, this.parts.length));
+    const built = this.parts.map((events, i, { length }) => {
+      const part = length === 1 ? '' : `"part":[${i + 1},${length}],`;
+      return build(`"rev":${this.rev},${part}"events":${events}}`, i === length - 1);
+    });
     if (this.#frames.size < FRAMES_CACHED_MAX) this.#frames.set(key, built);
     return built;
   }

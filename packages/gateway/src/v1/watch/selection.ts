@@ -3,7 +3,7 @@ import { DEFAULT_NAMESPACE, type Instance, type KvSelection, type ServiceSelecti
 import type { Event, KeyValue, WatchFilter } from '@muster/kv';
 import { entryOf, keyName } from '../entries.ts';
 import { type InstanceFilter, instanceName, instanceOf, matchesFilter, serviceSpan } from '../instances.ts';
-import { base64Bytes, intervalSpan, type KeySpan, prefixSpan, textBytes } from '../keys.ts';
+import { type KeySpan, spanOf } from '../keys.ts';
 
 /** Selections with equal `span`, `filters` and `prevKv` share the store's event batches. */
 export type Selection = {
@@ -31,15 +31,6 @@ export function kvSelection(from: KvSelection): Selection {
     item: (kv) => JSON.stringify(entryOf(kv, 'auto', keysOnly)),
     event: (event) => kvEvent(event, keysOnly),
   };
-}
-
-function spanOf(from: KvSelection): KeySpan {
-  if (from.key !== undefined) return { key: textBytes(from.key, 'key') };
-  if (from.keyBase64 !== undefined) return { key: base64Bytes(from.keyBase64, 'keyBase64') };
-  if (from.prefix !== undefined) return prefixSpan(textBytes(from.prefix, 'prefix'));
-  if (from.prefixBase64 !== undefined) return prefixSpan(base64Bytes(from.prefixBase64, 'prefixBase64'));
-  const end = from.end === undefined ? undefined : textBytes(from.end, 'end');
-  return intervalSpan(textBytes(from.start ?? '', 'start'), end);
 }
 
 function filtersOf(only: KvSelection['only']): WatchFilter[] {

@@ -1,24 +1,19 @@
 /** One subscription as an HTTP response: Server-Sent Events or newline-delimited JSON. */
 import { type BudgetShare, type Holder, type Timer, Turns } from '@muster/base';
 import type { GapReason, KvError, StreamFrame } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
 import type { ClusterWatch } from '../cluster-state.ts';
 import type { V1Context } from '../context.ts';
-import { type Cursor, formatCursor } from '../cursors.ts';
+import { formatCursor } from '../cursors.ts';
 import { problemOf } from '../errors.ts';
 import type { EncodedRevision } from './encode.ts';
 import type { Selection } from './selection.ts';
-import { type Outlet, Subscription } from './subscription.ts';
+import { type Outlet, Subscription, type SubscriptionOptions } from './subscription.ts';
 
 export type StreamFormat = 'sse' | 'ndjson';
 
-type StreamRequest = {
+type StreamRequest = SubscriptionOptions & {
   readonly format: StreamFormat;
   readonly selection: Selection | 'cluster';
-  readonly from?: Cursor;
-  readonly snapshot: boolean;
-  readonly coalesce: boolean;
-  readonly call: CallOptions;
   readonly holder: Holder;
   /** Aborts the response and drops its buffered data. */
   readonly cut: () => void;
@@ -94,11 +89,8 @@ export class WatchStream implements Outlet {
       request.cut();
     });
     this.#release = context.takeStream(request.call);
-    const { selection, from, snapshot, coalesce } = request;
-    if (selection !== 'cluster') {
-      const options = { ...(from ? { from } : {}), snapshot, coalesce };
-      this.#subscription = new Subscription(context, selection, this, options, () => request.call);
-    }
+    const { selection } = request;
+    if (selection !== 'cluster') this.#subscription = new Subscription(context, selection, this, request);
   }
 
   response(): Response {
@@ -146,11 +138,9 @@ export class WatchStream implements Outlet {
 
   revision(encoded: EncodedRevision): void {
     const key = this.#request.format === 'sse' ? `sse ${this.#epoch}` : 'ndjson';
-    const frames = encoded.frames(key, (events, part, parts) => {
-      const cut = parts === 1 ? '' : `"part":[${part},${parts}],`;
-      const members = `"rev":${encoded.rev},${cut}"events":${events}}`;
-      return Buffer.from(this.#text('ev', members, part === parts ? encoded.rev : undefined));
-    });
+    const frames = encoded.frames(key, (members, isLast) =>
+      Buffer.from(this.#text('ev', members, isLast ? encoded.rev : undefined)),
+    );
     for (const frame of frames) this.#sink?.write(frame);
   }
 
@@ -160,10 +150,6 @@ export class WatchStream implements Outlet {
 
   progress(rev: number): void {
     this.#frame({ t: 'bm', rev }, rev);
-  }
-
-  ended(error: KvError): void {
-    this.end(error);
   }
 
   replaced(error: KvError): void {

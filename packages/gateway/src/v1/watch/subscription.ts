@@ -26,16 +26,17 @@ export interface Outlet {
   /** All events up to `rev` have been delivered. */
   progress(rev: number): void;
   /** The feed has failed. No call follows. */
-  ended(error: KvError): void;
+  end(error: KvError): void;
   /** The store's epoch no longer matches the one given to `start`. No call follows. */
   replaced(error: KvError): void;
 }
 
 export type SubscriptionOptions = {
   /** Resumes after this cursor. */
-  readonly from?: Cursor;
-  readonly snapshot?: boolean;
-  readonly coalesce?: boolean;
+  readonly from: Cursor | undefined;
+  readonly snapshot: boolean;
+  readonly coalesce: boolean;
+  readonly call: CallOptions;
 };
 
 type Pending = { readonly revisions: readonly EncodedRevision[]; readonly at: number; readonly last: number };
@@ -64,7 +65,6 @@ export class Subscription {
   readonly #selection: Selection;
   readonly #outlet: Outlet;
   readonly #options: SubscriptionOptions;
-  readonly #call: () => CallOptions;
   readonly #abort = new AbortController();
   #epoch = '';
   #handle: WatchHandle | undefined;
@@ -83,14 +83,7 @@ export class Subscription {
   #wake = (): void => {};
   readonly #held: BudgetShare;
 
-  constructor(
-    context: V1Context,
-    selection: Selection,
-    outlet: Outlet,
-    options: SubscriptionOptions,
-    call: () => CallOptions,
-  ) {
-    this.#call = call;
+  constructor(context: V1Context, selection: Selection, outlet: Outlet, options: SubscriptionOptions) {
     this.#context = context;
     this.#selection = selection;
     this.#outlet = outlet;
@@ -163,7 +156,7 @@ export class Subscription {
     this.#handle = this.#context.api.watch(
       request,
       (response) => this.#take(response, startRevision),
-      this.#context.watchCall(this.#call()),
+      this.#context.watchCall(this.#options.call),
     );
   }
 
@@ -180,7 +173,7 @@ export class Subscription {
           return 'later';
         }
         const { batch } = response;
-        const merge = this.#options.coalesce === true;
+        const merge = this.#options.coalesce;
         const revisions = encodeBatch(batch, this.#selection, merge, this.#context.limits.outFrameBytes);
         return this.#deliver({ revisions, at: 0, last: batch.lastRevision });
       }
@@ -221,7 +214,7 @@ export class Subscription {
    */
   async #judge(position: number): Promise<void> {
     try {
-      const newest = await this.#context.newest(this.#selection.span.key, this.#call());
+      const newest = await this.#context.newest(this.#selection.span.key, this.#options.call);
       if (this.#closed || this.#isReplaced(newest)) return;
       this.#vouched = position <= revisionOf(newest);
       if (this.#vouched) this.#watch(position + 1);
@@ -300,7 +293,7 @@ export class Subscription {
   async #sendSnapshot(replace: boolean, onSubscribed?: () => void): Promise<number> {
     const { api, limits, clock } = this.#context;
     const { span, keysOnly } = this.#selection;
-    const call: CallOptions = { ...this.#call(), signal: this.#abort.signal };
+    const call: CallOptions = { ...this.#options.call, signal: this.#abort.signal };
     const slices = scan(api, { span, keysOnly }, limits, call);
     let revision = 0;
     const sendSlice = async (): Promise<boolean> => {
@@ -353,6 +346,6 @@ export class Subscription {
     this.close();
     if (error.code === 'FOREIGN_EPOCH')
       this.#outlet.replaced(new KvError('WATCH_CANCELED', { detail: REPLACED }));
-    else this.#outlet.ended(error);
+    else this.#outlet.end(error);
   }
 }

@@ -16,7 +16,7 @@ import { Outboxes } from '../../outbox/outbox.ts';
 import type { ClusterWatch } from '../cluster-state.ts';
 import type { V1Context } from '../context.ts';
 import { parseCursor } from '../cursors.ts';
-import { problemOf } from '../errors.ts';
+import { badRequest, problemOf } from '../errors.ts';
 import { requireFitting } from '../fitting.ts';
 import { keyOfQuery, SPAN_PARAMETERS, spanOfQuery } from '../keys.ts';
 import type { Observers } from '../observers.ts';
@@ -101,7 +101,7 @@ export class WatchGateway implements StreamOwner {
     const stream = new WatchStream(this.#context, this.#cluster, this, epoch, {
       format,
       selection,
-      ...(from ? { from } : {}),
+      from,
       snapshot: query.snapshot === true,
       coalesce: query.coalesce === 'key',
       call: request.call,
@@ -152,7 +152,7 @@ export class WatchGateway implements StreamOwner {
 function refuseParameters(ws: WebSocket, names: readonly string[]): void {
   const detail = `query: a socket takes no parameters, and got ${names.join(', ').slice(0, 200)}: sub frames say what to watch`;
   ws.on('error', () => {});
-  ws.send(encodeFrame({ t: 'err', problem: problemOf(new KvError('BAD_REQUEST', { detail })) }));
+  ws.send(encodeFrame({ t: 'err', problem: problemOf(badRequest(detail)) }));
   ws.close(CloseCode.BAD_FRAME, 'query parameters');
 }
 
@@ -170,10 +170,9 @@ function streamSelection(request: WatchRequest): Selection | 'cluster' {
   const key = keyOfQuery(query);
   const kinds = [span ?? key, query.service, query.cluster === true ? true : undefined];
   if (kinds.filter((kind) => kind !== undefined).length !== 1) {
-    throw new KvError('BAD_REQUEST', {
-      detail: 'query: exactly one of prefix, key, start, service, cluster expected',
-      extra: { errors: [{ in: 'query', pointer: '', expected: 'one selection' }] },
-    });
+    throw badRequest('query: exactly one of prefix, key, start, service, cluster expected', [
+      { in: 'query', pointer: '', expected: 'one selection' },
+    ]);
   }
   if (query.cluster) {
     requireFitting(query, 'the cluster’s state', ['cluster']);
@@ -201,9 +200,9 @@ function serviceQuery(request: WatchRequest, name: string): WatchSelection {
 function checked(value: WatchSelection): Selection {
   const result = checkSelection(value);
   if (!result.ok) {
-    throw new KvError('BAD_REQUEST', { detail: `query ${result.pointer}: ${result.expected} expected` });
+    throw badRequest(`query ${result.pointer}: ${result.expected} expected`);
   }
-  if (!('service' in result.frame)) throw new KvError('BAD_REQUEST', { detail: 'query: a service expected' });
+  if (!('service' in result.frame)) throw badRequest('query: a service expected');
   return serviceSelection(result.frame.service);
 }
 

@@ -20,7 +20,7 @@ import { Outbox, type Outboxes } from '../../outbox/outbox.ts';
 import type { ClusterWatch } from '../cluster-state.ts';
 import { revisionOf, type V1Context } from '../context.ts';
 import { socketToken } from '../credentials.ts';
-import { problemOf } from '../errors.ts';
+import { badRequest, problemOf } from '../errors.ts';
 import type { ObserverClient, Observers } from '../observers.ts';
 import { makeSubscription, type SessionHooks, type SocketSubscription } from './ws-subscription.ts';
 
@@ -392,8 +392,5 @@ export class WsSession {
 }
 
 function badFrame(pointer: string, expected: string): KvError {
-  return new KvError('BAD_REQUEST', {
-    detail: `frame ${pointer || '/'}: ${expected} expected`,
-    extra: { errors: [{ in: 'body', pointer, expected }] },
-  });
+  return badRequest(`frame ${pointer || '/'}: ${expected} expected`, [{ in: 'body', pointer, expected }]);
 }

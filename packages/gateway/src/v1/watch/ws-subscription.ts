@@ -68,15 +68,13 @@ class KeySubscription implements SocketSubscription, Outlet {
     this.#hooks = hooks;
     const { credit, creditDefault } = hooks.context.limits;
     this.#window = Math.min(frame.credit ?? creditDefault, credit);
-    this.#prefix = `{"t":"ev","id":${JSON.stringify(frame.id)},"rev":`;
-    const from = frame.from === undefined ? undefined : parseCursor(frame.from);
-    const options = {
-      ...(from ? { from } : {}),
+    this.#prefix = `{"t":"ev","id":${JSON.stringify(frame.id)},`;
+    this.#subscription = new Subscription(hooks.context, selection, this, {
+      from: frame.from === undefined ? undefined : parseCursor(frame.from),
       snapshot: frame.snapshot === true,
       coalesce: frame.coalesce === 'key',
-    };
-    const call = hooks.call();
-    this.#subscription = new Subscription(hooks.context, selection, this, options, () => call);
+      call: hooks.call(),
+    });
   }
 
   get delivered(): number | undefined {
@@ -142,10 +140,7 @@ class KeySubscription implements SocketSubscription, Outlet {
 
   revision(encoded: EncodedRevision): void {
     this.#outstanding.push(encoded.rev);
-    const frames = encoded.frames(this.id, (events, part, parts) => {
-      const cut = parts === 1 ? '' : `"part":[${part},${parts}],`;
-      return textFrame(`${this.#prefix}${encoded.rev},${cut}"events":${events}}`);
-    });
+    const frames = encoded.frames(this.id, (members) => textFrame(this.#prefix + members));
     for (const frame of frames) this.#hooks.outbox.push(frame);
   }
 
@@ -169,7 +164,7 @@ class KeySubscription implements SocketSubscription, Outlet {
     this.#hooks.onProgress(this.id, rev);
   }
 
-  ended(error: KvError): void {
+  end(error: KvError): void {
     this.#send({ t: 'end', id: this.id, problem: problemOf(error) });
     this.#hooks.onEnded(this.id);
   }
