@@ -15,7 +15,7 @@ type SubscriptionHandlers<I> = {
   onFailed(error: MusterError): void;
 };
 
-export type SubscriptionOptions<I, E> = {
+type SubscriptionOptions<I, E> = {
   readonly connection: Connection;
   readonly clock: Clock;
   readonly selection: WatchSelection;

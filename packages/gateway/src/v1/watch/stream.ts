@@ -6,12 +6,12 @@ import type { V1Context } from '../context.ts';
 import { formatCursor } from '../cursors.ts';
 import { problemOf } from '../errors.ts';
 import type { EncodedRevision } from './encode.ts';
+import { Feed, type FeedOptions, type Outlet } from './feed.ts';
 import type { Selection } from './selection.ts';
-import { type Outlet, Subscription, type SubscriptionOptions } from './subscription.ts';
 
 export type StreamFormat = 'sse' | 'ndjson';
 
-type StreamRequest = SubscriptionOptions & {
+type StreamRequest = FeedOptions & {
   readonly format: StreamFormat;
   readonly selection: Selection | 'cluster';
   readonly holder: Holder;
@@ -51,18 +51,18 @@ type Sink = { write(bytes: Uint8Array): void; waiting(): number; close(): void }
 
 /** Tracks open streams, so that they can be drained at shutdown. */
 export interface StreamOwner {
-  add(stream: WatchStream): void;
-  remove(stream: WatchStream): void;
+  add(stream: HttpWatch): void;
+  remove(stream: HttpWatch): void;
 }
 
-export class WatchStream implements Outlet {
+export class HttpWatch implements Outlet {
   readonly #context: V1Context;
   readonly #cluster: ClusterWatch;
   readonly #request: StreamRequest;
   readonly #owner: StreamOwner;
   readonly #epoch: string;
   readonly #release: () => void;
-  readonly #subscription: Subscription | undefined;
+  readonly #feed: Feed | undefined;
   #sink: Sink | undefined;
   readonly turns = new Turns();
   readonly holder: Holder;
@@ -90,7 +90,7 @@ export class WatchStream implements Outlet {
     });
     this.#release = context.takeStream(request.call);
     const { selection } = request;
-    if (selection !== 'cluster') this.#subscription = new Subscription(context, selection, this, request);
+    if (selection !== 'cluster') this.#feed = new Feed(context, selection, this, request);
   }
 
   response(): Response {
@@ -99,7 +99,7 @@ export class WatchStream implements Outlet {
         start: (controller) => this.#start(controller),
         pull: () => {
           this.#count();
-          this.#subscription?.pump();
+          this.#feed?.pump();
         },
         cancel: () => this.#stop(),
       },
@@ -169,10 +169,10 @@ export class WatchStream implements Outlet {
     // An immediate first write tells the client and any proxies that the stream is open.
     if (this.#request.format === 'sse') this.#write(`retry: ${RETRY_MS}\n\n`);
     this.#scheduleHeartbeat();
-    if (this.#subscription) this.#subscription.start(this.#epoch);
+    if (this.#feed) this.#feed.start(this.#epoch);
     else this.#startCluster();
     // A bookmark tells a resuming client that it has caught up, even if nothing has changed.
-    if (this.#request.from) this.#context.clock.defer(() => this.#subscription?.requestProgress());
+    if (this.#request.from) this.#context.clock.defer(() => this.#feed?.requestProgress());
   }
 
   #count(): void {
@@ -197,7 +197,7 @@ export class WatchStream implements Outlet {
       this.#scheduleHeartbeat();
       if (!this.hasRoom) return;
       if (this.#request.format === 'sse') this.#write(':\n\n');
-      if (this.#subscription) this.#subscription.requestProgress();
+      if (this.#feed) this.#feed.requestProgress();
       else if (this.#request.format === 'ndjson') this.#write('\n');
     });
   }
@@ -222,7 +222,7 @@ export class WatchStream implements Outlet {
     if (!this.#sink) return;
     this.#sink = undefined;
     this.#unsent.hold(0);
-    this.#subscription?.close();
+    this.#feed?.close();
     this.#stopCluster();
     if (this.#heartbeat) this.#context.clock.cancel(this.#heartbeat);
     this.#release();

@@ -23,7 +23,7 @@ import type { Observers } from '../observers.ts';
 import type { V1Request } from '../router.ts';
 import { namespaceOf } from '../routes/services.ts';
 import { kvSelection, type Selection, serviceSelection } from './selection.ts';
-import { type StreamFormat, type StreamOwner, streamHeaders, WatchStream } from './stream.ts';
+import { HttpWatch, type StreamFormat, type StreamOwner, streamHeaders } from './stream.ts';
 import { WsSession } from './ws-session.ts';
 
 type WatchRequest = V1Request<'watch'>;
@@ -35,7 +35,7 @@ export class WatchGateway implements StreamOwner {
   readonly #outboxes: Outboxes;
   readonly #sessions = new Set<WsSession>();
   /** Maps each stream to the function that removes it from the observers. */
-  readonly #streams = new Map<WatchStream, (isLost: boolean) => void>();
+  readonly #streams = new Map<HttpWatch, (isLost: boolean) => void>();
   #draining: { readonly done: Promise<void>; readonly resolve: () => void } | undefined;
 
   constructor(context: V1Context, cluster: ClusterWatch, observers: Observers) {
@@ -98,7 +98,7 @@ export class WatchGateway implements StreamOwner {
     if (request.hono.req.raw.method === 'HEAD')
       return new Response(null, { headers: streamHeaders(format, epoch) });
     const holder = holderIn(request.hono);
-    const stream = new WatchStream(this.#context, this.#cluster, this, epoch, {
+    const stream = new HttpWatch(this.#context, this.#cluster, this, epoch, {
       format,
       selection,
       from,
@@ -116,11 +116,11 @@ export class WatchGateway implements StreamOwner {
     return response;
   }
 
-  add(stream: WatchStream): void {
+  add(stream: HttpWatch): void {
     this.#streams.set(stream, () => {});
   }
 
-  remove(stream: WatchStream): void {
+  remove(stream: HttpWatch): void {
     this.#streams.get(stream)?.(false);
     this.#streams.delete(stream);
     this.#settle();

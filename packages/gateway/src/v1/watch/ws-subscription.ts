@@ -10,8 +10,8 @@ import type { V1Context } from '../context.ts';
 import { parseCursor } from '../cursors.ts';
 import { problemOf } from '../errors.ts';
 import type { EncodedRevision } from './encode.ts';
+import { Feed, type Outlet } from './feed.ts';
 import { kvSelection, type Selection, serviceSelection } from './selection.ts';
-import { type Outlet, Subscription } from './subscription.ts';
 
 export interface SocketSubscription {
   readonly id: string;
@@ -53,7 +53,7 @@ export function makeSubscription(frame: SubFrame, hooks: SessionHooks): SocketSu
 class KeySubscription implements SocketSubscription, Outlet {
   readonly id: string;
   readonly #hooks: SessionHooks;
-  readonly #subscription: Subscription;
+  readonly #feed: Feed;
   readonly #prefix: string;
   #window: number;
   /** Unacknowledged revisions in ascending order. The credit window bounds their number. */
@@ -69,7 +69,7 @@ class KeySubscription implements SocketSubscription, Outlet {
     const { credit, creditDefault } = hooks.context.limits;
     this.#window = Math.min(frame.credit ?? creditDefault, credit);
     this.#prefix = `{"t":"ev","id":${JSON.stringify(frame.id)},`;
-    this.#subscription = new Subscription(hooks.context, selection, this, {
+    this.#feed = new Feed(hooks.context, selection, this, {
       from: frame.from === undefined ? undefined : parseCursor(frame.from),
       snapshot: frame.snapshot === true,
       coalesce: frame.coalesce === 'key',
@@ -78,26 +78,26 @@ class KeySubscription implements SocketSubscription, Outlet {
   }
 
   get delivered(): number | undefined {
-    return this.#subscription.delivered;
+    return this.#feed.delivered;
   }
 
   get lagging(): boolean {
-    return this.#subscription.lagging;
+    return this.#feed.lagging;
   }
 
   get seen(): number {
-    const { delivered } = this.#subscription;
+    const { delivered } = this.#feed;
     if (delivered === undefined || this.#snapshotAt > this.#acked) return this.#acked;
     const [first] = this.#outstanding;
     return first === undefined ? delivered : first - 1;
   }
 
   start(epoch: string): void {
-    this.#subscription.start(epoch);
+    this.#feed.start(epoch);
   }
 
   pump(): void {
-    this.#subscription.pump();
+    this.#feed.pump();
   }
 
   ack(rev: number, credit: number | undefined): void {
@@ -110,11 +110,11 @@ class KeySubscription implements SocketSubscription, Outlet {
   }
 
   requestProgress(): void {
-    this.#subscription.requestProgress();
+    this.#feed.requestProgress();
   }
 
   close(): void {
-    this.#subscription.close();
+    this.#feed.close();
   }
 
   get turns(): Turns {

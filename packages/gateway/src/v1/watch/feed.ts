@@ -31,7 +31,7 @@ export interface Outlet {
   replaced(error: KvError): void;
 }
 
-export type SubscriptionOptions = {
+export type FeedOptions = {
   /** Resumes after this cursor. */
   readonly from: Cursor | undefined;
   readonly snapshot: boolean;
@@ -60,11 +60,11 @@ function groupsOf(kvs: readonly KeyValue[]): KeyValue[][] {
 
 const REPLACED = 'the store was replaced by another one: come back with the last cursor';
 
-export class Subscription {
+export class Feed {
   readonly #context: V1Context;
   readonly #selection: Selection;
   readonly #outlet: Outlet;
-  readonly #options: SubscriptionOptions;
+  readonly #options: FeedOptions;
   readonly #abort = new AbortController();
   #epoch = '';
   #handle: WatchHandle | undefined;
@@ -83,7 +83,7 @@ export class Subscription {
   #wake = (): void => {};
   readonly #held: BudgetShare;
 
-  constructor(context: V1Context, selection: Selection, outlet: Outlet, options: SubscriptionOptions) {
+  constructor(context: V1Context, selection: Selection, outlet: Outlet, options: FeedOptions) {
     this.#context = context;
     this.#selection = selection;
     this.#outlet = outlet;
