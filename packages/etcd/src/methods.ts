@@ -1,152 +1,205 @@
-/** Every call of the protocol: its path, its kind, and how what goes in and out is encoded. */
-import * as auth from './protobuf/auth.ts';
-import * as cluster from './protobuf/cluster.ts';
-import type { Codec } from './protobuf/codec.ts';
-import * as concurrency from './protobuf/concurrency.ts';
-import * as health from './protobuf/health.ts';
-import * as kv from './protobuf/kv-requests.ts';
-import * as kvAnswers from './protobuf/kv-responses.ts';
-import * as lease from './protobuf/lease.ts';
-import { longDeleteRange, longRange, longTxn } from './protobuf/long-responses.ts';
-import * as maintenance from './protobuf/maintenance.ts';
-import { txnRequest, txnResponse } from './protobuf/txn.ts';
-import { watchRequest, watchResponse } from './protobuf/watch.ts';
+/**
+ * The one table of etcd's methods. The gRPC routes, the JSON routes, the method labels of the metrics and the remote
+ * client all derive from it. CONTRIBUTING.md shows how to add a row.
+ */
+import type { DescMethod } from '@bufbuild/protobuf';
+import type { CallOptions, ConcurrencyApi, EtcdApi, RangeRequest, RequestOp, TxnRequest } from '@muster/kv';
+import {
+  emptyResponse,
+  HAND_WRITTEN,
+  leaseLeasesResponse,
+  leaseTimeToLiveResponse,
+  snapshotResponse,
+  userAddRequest,
+} from './codecs.ts';
+import { derivedCodec, type RequestCodec, type ResponseCodec } from './derived-codec.ts';
+import { Election } from './gen/election_pb.js';
+import { Health } from './gen/health_pb.js';
+import { Lock } from './gen/lock_pb.js';
+import { Auth, Cluster, KV, Lease, Maintenance, Watch } from './gen/rpc_pb.js';
+import type { RangePart } from './protobuf/kv-responses.ts';
+import type { WatchMessage, WatchStreamRequest } from './protobuf/watch.ts';
 
-export type MethodType = 'unary' | 'server_stream' | 'bidi_stream';
-
-export type Method<Request, Response> = {
-  readonly type: MethodType;
-  /** With its package: `etcdserverpb.KV`. */
+/** A method as metrics and logs name it. */
+export type GrpcMethod = {
+  readonly type: 'unary' | 'server_stream' | 'bidi_stream';
+  /** The service's name with its package, such as `etcdserverpb.KV`. */
   readonly service: string;
   readonly method: string;
-  /** `/service/method`. */
-  readonly path: string;
-  readonly request: Codec<Request>;
-  readonly response: Codec<Response>;
 };
 
-function method<Request, Response>(
-  type: MethodType,
-  service: string,
-  name: string,
-  request: Codec<Request>,
-  response: Codec<Response>,
-): Method<Request, Response> {
-  return { type, service, method: name, path: `/${service}/${name}`, request, response };
+export type Method<Request = unknown, Response = unknown> = GrpcMethod & {
+  /** The gRPC path, `/service/method`. */
+  readonly path: string;
+  /** The paths below `/v3/`; empty if the method exists over gRPC only. */
+  readonly jsonPaths: readonly string[];
+  readonly request: RequestCodec<Request>;
+  readonly response: ResponseCodec<Response>;
+  /** What implements the method: `EtcdApi`, `ConcurrencyApi`, or the gRPC server itself. */
+  readonly servedBy: 'api' | 'concurrency' | 'transport';
+  /** False if the request has no fields. The API's function then takes only the call options. */
+  readonly takesRequest: boolean;
+  /**
+   * `brief` calls are frequent and end by themselves, so they are spared the cost of an abort signal. `blocking` calls
+   * wait for other clients without a limit.
+   */
+  readonly duration: 'brief' | 'normal' | 'blocking';
+  /** Whether a client may send the request again when it does not know if the first attempt was carried out. */
+  repeatable(request: Request): boolean;
+};
+
+/** What a row may override. By default both codecs are derived from the proto files, and nothing is repeatable. */
+type Traits<Request, Response> = Partial<Pick<Method<Request>, 'duration' | 'repeatable'>> & {
+  readonly request?: Partial<RequestCodec<Request>>;
+  readonly response?: Partial<ResponseCodec<Response>>;
+};
+
+const SERVED_BY: Readonly<Record<string, Method['servedBy']>> = {
+  [Lock.typeName]: 'concurrency',
+  [Election.typeName]: 'concurrency',
+  [Health.typeName]: 'transport',
+};
+
+function method<Request, Response, Rpc extends DescMethod>(
+  rpc: Rpc,
+  jsonPaths: readonly string[],
+  traits: NoInfer<Traits<Request, Response>> = {},
+): Method<Request, Response> & { readonly rpc: Rpc } {
+  const { name, methodKind, input, output } = rpc;
+  const service = rpc.parent.typeName;
+  const streamType = methodKind === 'server_streaming' ? 'server_stream' : 'bidi_stream';
+  return {
+    rpc,
+    type: methodKind === 'unary' ? 'unary' : streamType,
+    service,
+    method: name,
+    path: `/${service}/${name}`,
+    jsonPaths,
+    request: { ...derivedCodec<Request>(input), ...traits.request },
+    response: { ...derivedCodec<Response>(output), ...traits.response },
+    servedBy: SERVED_BY[service] ?? 'api',
+    takesRequest: input.fields.length > 0,
+    duration: traits.duration ?? 'normal',
+    repeatable: traits.repeatable ?? (() => false),
+  };
 }
 
-function service(name: string) {
-  return <Request, Response>(
-    methodName: string,
-    request: Codec<Request>,
-    response: Codec<Response>,
-  ): Method<Request, Response> => method('unary', name, methodName, request, response);
+const repeatable = (): boolean => true;
+
+function onlyReads(txn: TxnRequest): boolean {
+  const reads = (op: RequestOp) => op.type === 'range' || (op.type === 'txn' && onlyReads(op.txn));
+  return txn.success.every(reads) && txn.failure.every(reads);
 }
 
-const KV = service('etcdserverpb.KV');
-const LEASE = service('etcdserverpb.Lease');
-/** Not of etcd, which refuses what it does not know: of a field that it does not know it would take no notice. */
-const OWN_LEASE = service('muster.Lease');
-const CLUSTER = service('etcdserverpb.Cluster');
-const MAINTENANCE = service('etcdserverpb.Maintenance');
-const AUTH = service('etcdserverpb.Auth');
-const LOCK = service('v3lockpb.Lock');
-const ELECTION = service('v3electionpb.Election');
-const { bareResponse, headerResponse } = kvAnswers;
+/** Muster's own call has its own service: etcd refuses an unknown method, but would ignore an unknown field. */
+const revokeUnused = {
+  ...Lease.method.leaseRevoke,
+  name: 'RevokeUnused',
+  parent: { ...Lease, typeName: 'muster.Lease' },
+};
 
-/** Calls with one answer that are a method of `EtcdApi`, by its name. */
-export const ETCD_METHODS = {
-  range: KV('Range', kv.rangeRequest, { ...kvAnswers.rangeResponse, inSteps: longRange }),
-  put: KV('Put', kv.putRequest, kvAnswers.putResponse),
-  deleteRange: KV('DeleteRange', kv.deleteRangeRequest, {
-    ...kvAnswers.deleteRangeResponse,
-    inSteps: longDeleteRange,
+type Calls = Omit<EtcdApi, 'watch'> & ConcurrencyApi;
+type RequestOf<Args extends unknown[]> =
+  Required<Args> extends [infer Request, CallOptions] ? Request : unknown;
+type ResponseOf<Result> = Result extends AsyncIterable<infer Item> ? Item : Awaited<Result>;
+type HealthMethod = Method<{ readonly service: string }, { readonly status: string }>;
+
+/** A row has the name of the API's function. A function without a row does not compile. */
+type Table = {
+  readonly [Name in keyof Calls]: Method<
+    RequestOf<Parameters<Calls[Name]>>,
+    ResponseOf<ReturnType<Calls[Name]>>
+  >;
+} & {
+  readonly rangeStream: Method<RangeRequest, RangePart>;
+  readonly watch: Method<WatchStreamRequest, WatchMessage>;
+  readonly healthCheck: HealthMethod;
+  readonly healthWatch: HealthMethod;
+};
+
+export const METHODS = {
+  range: method(KV.method.range, ['kv/range'], { ...HAND_WRITTEN.range, duration: 'brief', repeatable }),
+  rangeStream: method(KV.method.rangeStream, [], { ...HAND_WRITTEN.rangeStream, repeatable }),
+  put: method(KV.method.put, ['kv/put'], { ...HAND_WRITTEN.put, duration: 'brief' }),
+  deleteRange: method(KV.method.deleteRange, ['kv/deleterange'], {
+    ...HAND_WRITTEN.deleteRange,
+    duration: 'brief',
   }),
-  txn: KV('Txn', txnRequest, { ...txnResponse, inSteps: longTxn }),
-  compact: KV('Compact', kv.compactRequest, headerResponse),
-  leaseGrant: LEASE('LeaseGrant', lease.leaseGrantRequest, lease.leaseGrantResponse),
-  leaseRevoke: LEASE('LeaseRevoke', lease.leaseRevokeRequest, headerResponse),
-  leaseRevokeUnused: OWN_LEASE('RevokeUnused', lease.leaseRevokeRequest, headerResponse),
-  leaseTimeToLive: LEASE('LeaseTimeToLive', lease.leaseTimeToLiveRequest, lease.leaseTimeToLiveResponse),
-  leaseLeases: LEASE('LeaseLeases', lease.leaseLeasesRequest, lease.leaseLeasesResponse),
-  memberAdd: CLUSTER('MemberAdd', cluster.memberAddRequest, cluster.memberAddResponse),
-  memberRemove: CLUSTER('MemberRemove', cluster.memberRemoveRequest, cluster.membersResponse),
-  memberUpdate: CLUSTER('MemberUpdate', cluster.memberUpdateRequest, cluster.membersResponse),
-  memberList: CLUSTER('MemberList', cluster.memberListRequest, cluster.membersResponse),
-  memberPromote: CLUSTER('MemberPromote', cluster.memberPromoteRequest, cluster.membersResponse),
-  alarm: MAINTENANCE('Alarm', maintenance.alarmRequest, maintenance.alarmResponse),
-  status: MAINTENANCE('Status', maintenance.statusRequest, maintenance.statusResponse),
-  defragment: MAINTENANCE('Defragment', maintenance.defragmentRequest, bareResponse),
-  hash: MAINTENANCE('Hash', maintenance.hashRequest, maintenance.hashResponse),
-  hashKv: MAINTENANCE('HashKV', maintenance.hashKvRequest, maintenance.hashKvResponse),
-  moveLeader: MAINTENANCE('MoveLeader', maintenance.moveLeaderRequest, bareResponse),
-  downgrade: MAINTENANCE('Downgrade', maintenance.downgradeRequest, maintenance.downgradeResponse),
-  authEnable: AUTH('AuthEnable', auth.authEnableRequest, headerResponse),
-  authDisable: AUTH('AuthDisable', auth.authDisableRequest, headerResponse),
-  authStatus: AUTH('AuthStatus', auth.authStatusRequest, auth.authStatusResponse),
-  authenticate: AUTH('Authenticate', auth.authenticateRequest, auth.authenticateResponse),
-  userAdd: AUTH('UserAdd', auth.userAddRequest, headerResponse),
-  userGet: AUTH('UserGet', auth.userGetRequest, auth.userGetResponse),
-  userList: AUTH('UserList', auth.userListRequest, auth.userListResponse),
-  userDelete: AUTH('UserDelete', auth.userDeleteRequest, headerResponse),
-  userChangePassword: AUTH('UserChangePassword', auth.userChangePasswordRequest, headerResponse),
-  userGrantRole: AUTH('UserGrantRole', auth.userGrantRoleRequest, headerResponse),
-  userRevokeRole: AUTH('UserRevokeRole', auth.userRevokeRoleRequest, headerResponse),
-  roleAdd: AUTH('RoleAdd', auth.roleAddRequest, headerResponse),
-  roleGet: AUTH('RoleGet', auth.roleGetRequest, auth.roleGetResponse),
-  roleList: AUTH('RoleList', auth.roleListRequest, auth.roleListResponse),
-  roleDelete: AUTH('RoleDelete', auth.roleDeleteRequest, headerResponse),
-  roleGrantPermission: AUTH('RoleGrantPermission', auth.roleGrantPermissionRequest, headerResponse),
-  roleRevokePermission: AUTH('RoleRevokePermission', auth.roleRevokePermissionRequest, headerResponse),
-} as const;
+  txn: method(KV.method.txn, ['kv/txn'], { ...HAND_WRITTEN.txn, duration: 'brief', repeatable: onlyReads }),
+  compact: method(KV.method.compact, ['kv/compaction'], HAND_WRITTEN.compact),
 
-/** Calls with one answer that are a method of `ConcurrencyApi`, by its name. */
-export const CONCURRENCY_METHODS = {
-  lock: LOCK('Lock', concurrency.lockRequest, concurrency.lockResponse),
-  unlock: LOCK('Unlock', concurrency.unlockRequest, headerResponse),
-  campaign: ELECTION('Campaign', concurrency.campaignRequest, concurrency.campaignResponse),
-  proclaim: ELECTION('Proclaim', concurrency.proclaimRequest, headerResponse),
-  leader: ELECTION('Leader', concurrency.leaderRequest, concurrency.leaderResponse),
-  resign: ELECTION('Resign', concurrency.resignRequest, headerResponse),
-} as const;
+  watch: method(Watch.method.watch, ['watch'], HAND_WRITTEN.watch),
 
-/** Calls whose requests or answers are streams. */
-export const STREAM_METHODS = {
-  /** Of etcd 3.7. Kubernetes lists with it where it is there. */
-  rangeStream: method(
-    'server_stream',
-    'etcdserverpb.KV',
-    'RangeStream',
-    kv.rangeRequest,
-    kvAnswers.rangePart,
-  ),
-  watch: method('bidi_stream', 'etcdserverpb.Watch', 'Watch', watchRequest, watchResponse),
-  leaseKeepAlive: method(
-    'bidi_stream',
-    'etcdserverpb.Lease',
-    'LeaseKeepAlive',
-    lease.leaseKeepAliveRequest,
-    lease.leaseKeepAliveResponse,
-  ),
-  snapshot: method(
-    'server_stream',
-    'etcdserverpb.Maintenance',
-    'Snapshot',
-    maintenance.snapshotRequest,
-    maintenance.snapshotResponse,
-  ),
-  observe: method(
-    'server_stream',
-    'v3electionpb.Election',
-    'Observe',
-    concurrency.leaderRequest,
-    concurrency.leaderResponse,
-  ),
-} as const;
+  // A repeated grant would find an id that the client chose in use.
+  leaseGrant: method(Lease.method.leaseGrant, ['lease/grant'], { repeatable: ({ id }) => id === 0n }),
+  leaseRevoke: method(Lease.method.leaseRevoke, ['lease/revoke', 'kv/lease/revoke'], { repeatable }),
+  leaseKeepAlive: method(Lease.method.leaseKeepAlive, ['lease/keepalive'], { repeatable }),
+  leaseTimeToLive: method(Lease.method.leaseTimeToLive, ['lease/timetolive', 'kv/lease/timetolive'], {
+    response: leaseTimeToLiveResponse,
+    repeatable,
+  }),
+  leaseLeases: method(Lease.method.leaseLeases, ['lease/leases', 'kv/lease/leases'], {
+    response: leaseLeasesResponse,
+    repeatable,
+  }),
+  leaseRevokeUnused: method(revokeUnused, [], { repeatable }),
 
-const HEALTH = 'grpc.health.v1.Health';
+  memberAdd: method(Cluster.method.memberAdd, ['cluster/member/add']),
+  memberRemove: method(Cluster.method.memberRemove, ['cluster/member/remove']),
+  memberUpdate: method(Cluster.method.memberUpdate, ['cluster/member/update']),
+  memberList: method(Cluster.method.memberList, ['cluster/member/list'], { repeatable }),
+  memberPromote: method(Cluster.method.memberPromote, ['cluster/member/promote']),
 
-export const HEALTH_METHODS = {
-  check: method('unary', HEALTH, 'Check', health.healthCheckRequest, health.healthCheckResponse),
-  watch: method('server_stream', HEALTH, 'Watch', health.healthCheckRequest, health.healthCheckResponse),
-} as const;
+  alarm: method(Maintenance.method.alarm, ['maintenance/alarm'], {
+    repeatable: ({ action }) => action === 'get',
+  }),
+  status: method(Maintenance.method.status, ['maintenance/status'], { repeatable }),
+  defragment: method(Maintenance.method.defragment, ['maintenance/defragment'], { response: emptyResponse }),
+  hash: method(Maintenance.method.hash, ['maintenance/hash'], { repeatable }),
+  hashKv: method(Maintenance.method.hashKV, ['maintenance/hashkv'], { repeatable }),
+  snapshot: method(Maintenance.method.snapshot, ['maintenance/snapshot'], {
+    response: snapshotResponse,
+    repeatable,
+  }),
+  moveLeader: method(Maintenance.method.moveLeader, ['maintenance/transfer-leadership'], {
+    response: emptyResponse,
+  }),
+  downgrade: method(Maintenance.method.downgrade, ['maintenance/downgrade'], {
+    repeatable: ({ action }) => action === 'validate' || action === 0,
+  }),
+
+  authEnable: method(Auth.method.authEnable, ['auth/enable']),
+  authDisable: method(Auth.method.authDisable, ['auth/disable']),
+  authStatus: method(Auth.method.authStatus, ['auth/status'], { repeatable }),
+  authenticate: method(Auth.method.authenticate, ['auth/authenticate'], { repeatable }),
+  userAdd: method(Auth.method.userAdd, ['auth/user/add'], { request: userAddRequest }),
+  userGet: method(Auth.method.userGet, ['auth/user/get'], { repeatable }),
+  userList: method(Auth.method.userList, ['auth/user/list'], { repeatable }),
+  userDelete: method(Auth.method.userDelete, ['auth/user/delete']),
+  userChangePassword: method(Auth.method.userChangePassword, ['auth/user/changepw']),
+  userGrantRole: method(Auth.method.userGrantRole, ['auth/user/grant']),
+  userRevokeRole: method(Auth.method.userRevokeRole, ['auth/user/revoke']),
+  roleAdd: method(Auth.method.roleAdd, ['auth/role/add']),
+  roleGet: method(Auth.method.roleGet, ['auth/role/get'], { repeatable }),
+  roleList: method(Auth.method.roleList, ['auth/role/list'], { repeatable }),
+  roleDelete: method(Auth.method.roleDelete, ['auth/role/delete']),
+  roleGrantPermission: method(Auth.method.roleGrantPermission, ['auth/role/grant']),
+  roleRevokePermission: method(Auth.method.roleRevokePermission, ['auth/role/revoke']),
+
+  lock: method(Lock.method.lock, ['lock/lock'], { duration: 'blocking' }),
+  unlock: method(Lock.method.unlock, ['lock/unlock']),
+
+  campaign: method(Election.method.campaign, ['election/campaign'], { duration: 'blocking' }),
+  proclaim: method(Election.method.proclaim, ['election/proclaim']),
+  leader: method(Election.method.leader, ['election/leader'], { repeatable }),
+  observe: method(Election.method.observe, ['election/observe'], { repeatable }),
+  resign: method(Election.method.resign, ['election/resign']),
+
+  healthCheck: method(Health.method.check, []),
+  healthWatch: method(Health.method.watch, []),
+} satisfies Table;
+
+export type MethodName = keyof Table;
+
+/** The table as a list, for code that treats all methods alike. */
+export const METHOD_ROWS = Object.entries<Method>(METHODS) as readonly [MethodName, Method][];

@@ -22,70 +22,81 @@ afterEach(async () => {
 
 const SMALL = gatewayLimits({ bodyBytes: 4000, valueBytes: 2000, keyBytes: 1000 });
 
-/** Headers that either of the two ways may add by itself. */
+/** Headers that may differ between two equal requests. */
 const TRANSPORT = new Set(['date', 'connection', 'keep-alive', 'transfer-encoding', 'content-length']);
 
 function headersOf(headers: Iterable<readonly [string, unknown]>): Record<string, unknown> {
   return Object.fromEntries([...headers].filter(([name]) => !TRANSPORT.has(name)));
 }
 
-test('the fast way and hono answer alike', async () => {
+test('each kind of request gets its status, and the same response when its path has dot segments', async () => {
   server = await startServer({ limits: SMALL, pages: new PageGuard({ origins: ['https://a.example'] }) });
   const origin = { Origin: 'https://a.example' };
   await ask(server.port, '/v3/kv/put', { body: '{"key":"YQ==","value":"YQ=="}' });
   await ask(server.port, '/v3/lease/grant', { body: '{"ID":7,"TTL":60}' });
   const requests: readonly (readonly [
+    status: number,
     method: string,
     path: string,
     body?: string | undefined,
     headers?: Record<string, string>,
   ])[] = [
-    ['POST', '/v3/kv/put', '{"key":"YQ==","value":"YQ==","prev_kv":true}'],
-    ['POST', '/v3/kv/range', '{"key":"YQ=="}'],
-    ['POST', '/v3/kv/range?a=b', '{"key":"YQ=="}', origin],
-    ['POST', '/v3beta/kv/%72ange', '{"key":"YQ=="}'],
-    ['POST', '/v3/kv/range', ''],
-    ['POST', '/v3/kv/range', '{x'],
-    ['POST', '/v3/kv/range', `{"key":"${'A'.repeat(5000)}"}`],
-    ['POST', '/v3/kv/range', '{"key":"YQ=="}', { 'Grpc-Timeout': '1x' }],
-    ['POST', '/v3/kv/txn', '{"success":[{"request_put":{"key":"YQ=="}},{"request_range":{"key":"YQ=="}}]}'],
-    ['GET', '/v3/kv/range'],
-    ['DELETE', '/v3/kv/range'],
-    ['OPTIONS', '/v3/kv/range', undefined, origin],
-    ['OPTIONS', '/v3/kv/range', undefined, { Origin: 'https://b.example' }],
-    ['POST', '/v3/nothing', '{}'],
-    ['POST', '/v3/', '{}'],
-    ['GET', '/v3'],
-    ['POST', '/v3beta', '{}', origin],
-    ['POST', '/v3/auth/enable', '{}'],
-    ['POST', '/v3/lease/grant', '{"ID":7,"TTL":60}'],
-    ['POST', '/v3/lease/keepalive', '{"ID":7}{"ID":8}', origin],
-    ['POST', '/v3/lease/keepalive', ''],
-    ['POST', '/v3/lease/keepalive', '{x'],
-    ['POST', '/v3/lease/keepalive', '{"ID":7}', { 'Grpc-Timeout': 'x' }],
-    ['POST', '/v3/watch', '{x'],
-    ['POST', '/v3/cluster/member/list', ''],
-    ['POST', '/v3/maintenance/status', 'null'],
-    ['GET', '/nope'],
-    ['GET', '/version', undefined, origin],
+    [200, 'POST', '/v3/kv/put', '{"key":"YQ==","value":"YQ==","prev_kv":true}'],
+    [200, 'POST', '/v3/kv/range', '{"key":"YQ=="}'],
+    [200, 'POST', '/v3/kv/range?a=b', '{"key":"YQ=="}', origin],
+    [200, 'POST', '/v3beta/kv/%72ange', '{"key":"YQ=="}'],
+    [400, 'POST', '/v3/kv/range', ''],
+    [400, 'POST', '/v3/kv/range', '{x'],
+    [413, 'POST', '/v3/kv/range', `{"key":"${'A'.repeat(5000)}"}`],
+    [400, 'POST', '/v3/kv/range', '{"key":"YQ=="}', { 'Grpc-Timeout': '1x' }],
+    [
+      200,
+      'POST',
+      '/v3/kv/txn',
+      '{"success":[{"request_put":{"key":"YQ=="}},{"request_range":{"key":"YQ=="}}]}',
+    ],
+    [501, 'GET', '/v3/kv/range'],
+    [501, 'DELETE', '/v3/kv/range'],
+    [200, 'OPTIONS', '/v3/kv/range', undefined, origin],
+    [403, 'OPTIONS', '/v3/kv/range', undefined, { Origin: 'https://b.example' }],
+    [404, 'POST', '/v3/nothing', '{}'],
+    [404, 'POST', '/v3/', '{}'],
+    [307, 'GET', '/v3'],
+    [307, 'POST', '/v3beta', '{}', origin],
+    [501, 'POST', '/v3/auth/enable', '{}'],
+    [400, 'POST', '/v3/lease/grant', '{"ID":7,"TTL":60}'],
+    [200, 'POST', '/v3/lease/keepalive', '{"ID":7}{"ID":8}', origin],
+    [200, 'POST', '/v3/lease/keepalive', ''],
+    [500, 'POST', '/v3/lease/keepalive', '{x'],
+    [400, 'POST', '/v3/lease/keepalive', '{"ID":7}', { 'Grpc-Timeout': 'x' }],
+    [500, 'POST', '/v3/watch', '{x'],
+    [200, 'POST', '/v3/cluster/member/list', ''],
+    [200, 'POST', '/v3/maintenance/status', 'null'],
+    [404, 'GET', '/nope'],
+    [200, 'GET', '/version', undefined, origin],
   ];
-  for (const [method, path, body, headers = {}] of requests) {
+  for (const [status, method, path, body, headers = {}] of requests) {
     const what = `${method} ${path} ${body?.slice(0, 100)}`;
-    const fast = await ask(server.port, path, { method, headers, ...(body === undefined ? {} : { body }) });
-    const init = { method, headers: { ...headers, Host: 'x' }, ...(body === undefined ? {} : { body }) };
-    const hono = await server.gateway.app.request(`http://x${path}`, init);
-    assert.equal(hono.status, fast.status, what);
+    const request = { method, headers, ...(body === undefined ? {} : { body }) };
+    const plain = await ask(server.port, path, request);
+    const dotted = await ask(server.port, `/x/..${path}`, request);
+    assert.deepEqual([plain.status, dotted.status], [status, status], what);
     const revision = /"(mod_|)revision":"\d+"|"version":"\d+"/g;
-    assert.equal((await hono.text()).replace(revision, ''), fast.text.replace(revision, ''), what);
-    assert.deepEqual(headersOf(hono.headers), headersOf(Object.entries(fast.headers)), what);
+    assert.equal(dotted.text.replace(revision, ''), plain.text.replace(revision, ''), what);
+    assert.deepEqual(
+      headersOf(Object.entries(dotted.headers)),
+      headersOf(Object.entries(plain.headers)),
+      what,
+    );
   }
   assert.deepEqual(server.errors, []);
 });
 
 test('a watch over fetch: lines as they come, and an end when its reader goes', async () => {
-  const { gateway } = testGateway();
+  server = await startServer();
+  const { gateway, port } = server;
   const post = (path: string, body: string) =>
-    gateway.app.request(`http://x${path}`, { method: 'POST', body });
+    fetch(`http://127.0.0.1:${port}${path}`, { method: 'POST', body });
   const response = await post('/v3/watch', '{"create_request":{"key":"YQ=="}}');
   assert.equal(response.status, 200);
   const reader = (response.body as ReadableStream<Uint8Array>).getReader();
@@ -207,11 +218,7 @@ test("etcd's JSON can be switched off, on every way to it", async () => {
   server = await startServer({ etcdJson: false });
   for (const path of ['/v3/kv/range', '/v3beta/kv/put', '/v3']) {
     assert.equal((await ask(server.port, path, { body: '{}' })).status, 404, path);
-    const response = await testGateway({ etcdJson: false }).gateway.app.request(`http://x${path}`, {
-      method: 'POST',
-      body: '{}',
-    });
-    assert.equal(response.status, 404, path);
+    assert.equal((await ask(server.port, `/.${path}`, { body: '{}' })).status, 404, path);
   }
   const ws = new WebSocket(`ws://127.0.0.1:${server.port}/v3/watch`);
   await assert.rejects(once(ws, 'open'), /404/);
@@ -220,10 +227,11 @@ test("etcd's JSON can be switched off, on every way to it", async () => {
 });
 
 test('no page of a foreign site gets in, by whatever way, unless it is listed', async () => {
-  const refused = { host: 'muster.example', origin: 'https://evil.example' };
-  const { gateway } = testGateway({ pages: new PageGuard({ origins: ['https://a.example'] }) });
+  const refused = { origin: 'https://evil.example' };
+  server = await startServer({ pages: new PageGuard({ origins: ['https://a.example'] }) });
+  const { port } = server;
   const ask = (method: string, path: string, headers: Record<string, string>) =>
-    gateway.app.request(`http://muster.example${path}`, { method, headers });
+    fetch(`http://127.0.0.1:${port}${path}`, { method, headers });
   for (const [method, path] of [
     ['POST', '/v3/kv/put'],
     ['POST', '/v3/lease/keepalive'],

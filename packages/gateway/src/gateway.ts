@@ -6,9 +6,8 @@ import { ByteBudget, type Clock, LoopTurns, type Prng } from '@muster/base';
 import type { ConcurrencyApi, EtcdApi } from '@muster/kv';
 import { Hono } from 'hono';
 import { EtcdJson } from './etcd-json/etcd-json.ts';
-import { fetchEtcd } from './etcd-json/fetch-door.ts';
-import { NodeDoor } from './etcd-json/http-handler.ts';
-import { isEtcdPath } from './etcd-json/resolve.ts';
+import { EtcdHttpHandler } from './etcd-json/http-handler.ts';
+import { etcdTarget, isEtcdPath } from './etcd-json/paths.ts';
 import type { GatewayLimits } from './limits.ts';
 import { hasOddHost, isHostReplaced, replaceHost } from './middleware/any-host.ts';
 import { BodyDeadline } from './middleware/body-deadline.ts';
@@ -20,7 +19,7 @@ import { oneAtATime } from './middleware/pipeline.ts';
 import { holderOf } from './middleware/request-body.ts';
 import { requestId } from './middleware/request-id.ts';
 import { plainTarget } from './middleware/request-target.ts';
-import { headersOf, socketOf, sourceOf } from './middleware/source.ts';
+import { headersOf, socketOf } from './middleware/source.ts';
 import type { Metrics } from './ops/metrics.ts';
 import { opsRoutes, pageNotFound, type VersionInfo } from './ops/routes.ts';
 import { rateLimited, refusedByRate } from './rate/http.ts';
@@ -111,7 +110,7 @@ export function createGateway(given: GatewayOptions): Gateway {
   const pages = options.pages ?? new PageGuard();
   const cors = etcdCors(pages.everyone);
   const checkName = commonNameCheck(options.authEnabled ?? (() => false));
-  const app = composeApp(options, json, cors, pages);
+  const app = composeApp(options, cors, pages);
   const sockets = new SocketServer({
     clock: options.clock,
     json,
@@ -151,8 +150,8 @@ export function createGateway(given: GatewayOptions): Gateway {
 
 type Cors = (origin: string | undefined) => RawHeaders;
 
-function composeApp(options: GatewayOptions, json: EtcdJson, cors: Cors, pages: PageGuard): Hono {
-  const { staticFiles, log, etcdJson = true } = options;
+function composeApp(options: GatewayOptions, cors: Cors, pages: PageGuard): Hono {
+  const { staticFiles, log } = options;
   const app = new Hono({ getPath });
   app.use(async (c, next) => {
     const headers = headersOf(c);
@@ -178,7 +177,6 @@ function composeApp(options: GatewayOptions, json: EtcdJson, cors: Cors, pages: 
         ...preflightHeaders(c.req.raw.headers),
       ]);
     }
-    if (etcdJson && isEtcdPath(path)) return fetchEtcd(json, c.req.raw, headers, sourceOf(c));
     await next();
     withHeaders(c.res, headers);
     return undefined;
@@ -257,7 +255,12 @@ function makeListener(
   const { clock, limits, budget, rate, etcdJson = true } = options;
   const bodyDeadline = new BodyDeadline(clock, limits.requestTimeoutMs);
   const requests = new OpenRequests(clock, budget);
-  const door = new NodeDoor(json, { clock, bodyDeadline, requests, bufferedBytes: limits.bufferedBytes });
+  const handler = new EtcdHttpHandler(json, {
+    clock,
+    bodyDeadline,
+    requests,
+    bufferedBytes: limits.bufferedBytes,
+  });
   // Health checks over HTTP/1.0 name no host.
   const rest = getRequestListener(app.fetch, { hostname: 'localhost' });
   const turns = new LoopTurns(clock);
@@ -269,14 +272,16 @@ function makeListener(
       res.writeHead(req.method === 'OPTIONS' ? 200 : 400, { 'Content-Length': 0 });
       return void res.end();
     }
-    if (etcdJson && isEtcdPath(req.url as string) && req.method !== 'OPTIONS') {
+    const etcdUrl = etcdJson && req.method !== 'OPTIONS' ? etcdTarget(target) : undefined;
+    if (etcdUrl !== undefined) {
+      req.url = etcdUrl;
       // What is refused goes the other way, which says so.
       if (pages.judge(req.headers, req.socket) === undefined) {
         const ignored = checkName(req.socket);
         if (ignored !== undefined) return refuse(res, 400, ignored);
         const headers = cors(req.headers.origin);
         if (rate !== undefined && refusedByRate(rate, req, res, headers)) return;
-        return door.handle(req, res, headers);
+        return handler.handle(req, res, headers);
       }
     }
     if (hasOddHost(req)) {

@@ -1,3 +1,4 @@
+export type { GrpcMethod } from '@muster/etcd';
 export { defaultClientBytes } from './client-bytes.ts';
 export {
   createGateway,
@@ -8,7 +9,6 @@ export {
 } from './gateway.ts';
 export { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from './limits.ts';
 export { listensOnLoopback, normalOrigin, PageGuard } from './middleware/page-guard.ts';
-export type { GrpcMethod } from './ops/grpc-methods.ts';
 export { asksForRights } from './ops/health.ts';
 export type { HistogramName, SampledName } from './ops/metric-names.ts';
 export {

@@ -3,7 +3,6 @@ export type { ClientCredentials, ClientLog, ClientTls, ConnectOptions } from './
 export { connectEtcd, type RemoteEtcd } from './client/remote-etcd.ts';
 export { ENVELOPE_BYTES, GRPC_LIMITS, type GrpcLimits } from './grpc/grpc-limits.ts';
 export { GrpcServer, type GrpcServerOptions } from './grpc/grpc-server.ts';
-export type { GrpcMethod, GrpcObserver } from './grpc/observer.ts';
 export { type ClusterInfo, fetchClusterInfo, speaksWith } from './peer/cluster-info.ts';
 export type { PeerLog } from './peer/env.ts';
 export { idText } from './peer/handshake.ts';

@@ -8,14 +8,12 @@ import {
 } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { ByteBudget, type Clock, deferred } from '@muster/base';
+import { type Codec, encodeFramed, type GrpcObserver, type Method } from '@muster/etcd';
 import { type ConcurrencyApi, createConcurrency } from '@muster/kv';
 import { NodeClock } from '@muster/port/clock';
-import type { Method } from '../../etcd/src/methods.ts';
-import { type Codec, encodeFramed } from '../../etcd/src/protobuf/codec.ts';
 import { StoreApi } from '../../gateway/test/store-api.ts';
 import type { GrpcLimits } from '../src/grpc/grpc-limits.ts';
 import { GrpcServer, type GrpcServerOptions } from '../src/grpc/grpc-server.ts';
-import type { GrpcObserver } from '../src/grpc/observer.ts';
 
 type Options = {
   readonly limits?: Partial<GrpcLimits>;

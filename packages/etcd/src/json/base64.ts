@@ -1,4 +1,4 @@
-import { invalidArgument } from './errors.ts';
+import { invalidArgument } from '../status.ts';
 
 /**
  * Bytes out of base64. What etcd of any version takes is taken: the standard alphabet with padding, where line breaks

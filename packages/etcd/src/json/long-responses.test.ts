@@ -2,15 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runSteps, utf8 } from '@muster/base';
 import type { KeyValue, RangeResult, TxnResult } from '@muster/kv';
+import { leaseTimeToLiveResponse } from '../codecs.ts';
 import {
-  deleteRangeText,
-  leaseTimeToLiveText,
-  rangeText,
+  longDeleteRangeJson,
+  longRangeJson,
+  longTxnJson,
   type TextParts,
-  txnText,
   wholeText,
 } from './long-responses.ts';
-import { deleteRangeJson, leaseTimeToLiveJson, rangeJson, txnJson } from './responses.ts';
+import { deleteRangeJson, rangeJson, txnJson } from './responses.ts';
 
 const header = { clusterId: 1n, memberId: 2n, revision: 7, raftTerm: 3 };
 
@@ -32,8 +32,8 @@ const range = (kvs: readonly KeyValue[], more = false): RangeResult => ({
   count: kvs.length + 5,
 });
 
-function check(answer: string | TextParts, expected: string): void {
-  assert.ok(typeof answer !== 'string', 'a long answer is text in parts');
+function check(answer: TextParts | undefined, expected: string): void {
+  assert.ok(answer !== undefined, 'a long answer is text in parts');
   const parts = [...answer.texts];
   assert.ok(parts.length > 1);
   assert.ok(Math.max(...parts.map((part) => part.length)) < 50_000);
@@ -43,13 +43,14 @@ function check(answer: string | TextParts, expected: string): void {
 test('a long answer has the text of a short one, in parts', () => {
   const kvs = keyValues(3000);
   const [many, fewLarge] = [range(kvs, true), range(keyValues(40, 9000))];
-  for (const each of [many, fewLarge]) check(rangeText({ ...each, header }), rangeJson({ ...each, header }));
+  for (const each of [many, fewLarge])
+    check(longRangeJson({ ...each, header }), rangeJson({ ...each, header }));
   const deleted = { header, revision: 7, deleted: 3000, prevKvs: kvs };
-  check(deleteRangeText(deleted), deleteRangeJson(deleted));
+  check(longDeleteRangeJson(deleted), deleteRangeJson(deleted));
   const ttl = { header, id: 5n, ttlSeconds: 1, grantedTtlSeconds: 2, keys: kvs.map(({ key }) => key) };
   check(
-    leaseTimeToLiveText({ ...ttl, keys: [...ttl.keys, ...ttl.keys] }),
-    leaseTimeToLiveJson({ ...ttl, keys: [...ttl.keys, ...ttl.keys] }),
+    leaseTimeToLiveResponse.toJsonParts?.({ ...ttl, keys: [...ttl.keys, ...ttl.keys] }),
+    leaseTimeToLiveResponse.toJson({ ...ttl, keys: [...ttl.keys, ...ttl.keys] }),
   );
   const inner: TxnResult = {
     revision: 0,
@@ -68,13 +69,16 @@ test('a long answer has the text of a short one, in parts', () => {
       { type: 'range', range: range([]) },
     ],
   };
-  check(txnText({ ...txn, header }), txnJson({ ...txn, header }));
-  assert.equal(runSteps(wholeText(txnText({ ...txn, header }) as TextParts)), txnJson({ ...txn, header }));
+  check(longTxnJson({ ...txn, header }), txnJson({ ...txn, header }));
+  assert.equal(
+    runSteps(wholeText(longTxnJson({ ...txn, header }) as TextParts)),
+    txnJson({ ...txn, header }),
+  );
 });
 
 test('a short answer is one text', () => {
   const short = { ...range(keyValues(3)), header };
-  assert.equal(rangeText(short), rangeJson(short));
+  assert.equal(longRangeJson(short), undefined);
   const txn = { header, revision: 7, succeeded: true, responses: [{ type: 'range' as const, range: short }] };
-  assert.equal(txnText(txn), txnJson(txn));
+  assert.equal(longTxnJson(txn), undefined);
 });

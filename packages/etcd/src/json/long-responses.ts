@@ -1,26 +1,15 @@
 /** Answers that take more than an instant to put into words: the text of responses.ts, in parts. */
 import type { Steps } from '@muster/base';
-import type {
-  DeleteRangeResult,
-  KeyValue,
-  LeaseTimeToLiveResult,
-  RangeResult,
-  ResponseOp,
-  TxnResult,
-  WithHeader,
-} from '@muster/kv';
+import type { DeleteRangeResult, KeyValue, RangeResult, ResponseOp, TxnResult, WithHeader } from '@muster/kv';
+import { bytesOf, ITEM_BYTES, isShortTxn, SHORT_BYTES, SHORT_ITEMS, sum, txnBytes } from '../sizes.ts';
 import { encodeBase64 } from './base64.ts';
-import { openWithHeader } from './members.ts';
 import {
   deletedMember,
-  deleteRangeJson,
   keyValueJson,
-  leaseTimeToLiveJson,
   openResponseOp,
+  openWithHeader,
   putMembers,
-  rangeJson,
   rangeTail,
-  txnJson,
 } from './responses.ts';
 
 /** Text that is made while it goes out. */
@@ -31,40 +20,32 @@ export type TextParts = {
   readonly heldBytes: number;
 };
 
-/** Up to so many items and bytes an answer is one text. */
-const SHORT_ITEMS = 256;
-const SHORT_BYTES = 64 * 1024;
 const PART_CHARS = 32 * 1024;
-/** What a key and its value take besides their bytes, about. */
-const ITEM_BYTES = 200;
 
-export function rangeText(result: WithHeader<RangeResult>): string | TextParts {
-  return isShort(result.kvs)
-    ? rangeJson(result)
-    : inParts(answer(result, rangeMembers(result)), bytesOf(result.kvs));
+export function longRangeJson(result: WithHeader<RangeResult>): TextParts | undefined {
+  if (isShort(result.kvs)) return undefined;
+  return inParts(enclose(openWithHeader(result.header), rangeMembers(result)), bytesOf(result.kvs));
 }
 
-export function deleteRangeText(result: WithHeader<DeleteRangeResult>): string | TextParts {
-  if (isShort(result.prevKvs)) return deleteRangeJson(result);
-  return inParts(answer(result, deleteRangeMembers(result)), bytesOf(result.prevKvs));
+export function longDeleteRangeJson(result: WithHeader<DeleteRangeResult>): TextParts | undefined {
+  if (isShort(result.prevKvs)) return undefined;
+  return inParts(enclose(openWithHeader(result.header), deleteRangeMembers(result)), bytesOf(result.prevKvs));
 }
 
-export function txnText(result: WithHeader<TxnResult>): string | TextParts {
-  return isShortTxn(result) ? txnJson(result) : inParts(answer(result, txnMembers(result)), txnBytes(result));
+export function longTxnJson(result: WithHeader<TxnResult>): TextParts | undefined {
+  if (isShortTxn(result, isShort)) return undefined;
+  return inParts(enclose(openWithHeader(result.header), txnMembers(result)), txnBytes(result));
 }
 
-export function leaseTimeToLiveText(result: WithHeader<LeaseTimeToLiveResult>): string | TextParts {
-  if (result.keys.length <= SHORT_ITEMS) return leaseTimeToLiveJson(result);
+/** Encodes a response whose last field is a list of keys. `toJson` writes the fields before it. */
+export function longKeysJson<T extends { readonly keys: readonly Uint8Array[] }>(
+  result: T,
+  toJson: (result: T) => string,
+): TextParts | undefined {
+  if (result.keys.length <= SHORT_ITEMS) return undefined;
   const keys = list('keys', result.keys, (key) => `"${encodeBase64(key)}"`);
-  const texts = function* () {
-    yield leaseTimeToLiveJson({ ...result, keys: [] }).slice(0, -1);
-    yield* keys;
-    yield '}';
-  };
-  return inParts(
-    texts(),
-    sum(result.keys, (key) => ITEM_BYTES + key.length),
-  );
+  const heldBytes = sum(result.keys, (key) => ITEM_BYTES + key.length);
+  return inParts(enclose(toJson({ ...result, keys: [] }).slice(0, -1), keys), heldBytes);
 }
 
 /** All of it, where it has to be one text. */
@@ -79,35 +60,6 @@ export function* wholeText(parts: TextParts): Steps<string> {
 
 function isShort(kvs: readonly KeyValue[]): boolean {
   return kvs.length <= SHORT_ITEMS && bytesOf(kvs) <= SHORT_BYTES + SHORT_ITEMS * ITEM_BYTES;
-}
-
-const sum = <T>(items: readonly T[], of: (item: T) => number): number => {
-  let all = 0;
-  for (const item of items) all += of(item);
-  return all;
-};
-
-/** As they are held in memory. */
-export const bytesOf = (kvs: readonly KeyValue[]): number =>
-  sum(kvs, ({ key, value }) => ITEM_BYTES + key.length + value.length);
-
-export const txnBytes = ({ responses }: TxnResult): number =>
-  sum(responses, (op) => {
-    if (op.type === 'txn') return txnBytes(op.txn);
-    if (op.type === 'range') return bytesOf(op.range.kvs);
-    return op.type === 'deleteRange' ? bytesOf(op.deleteRange.prevKvs) : ITEM_BYTES;
-  });
-
-/** Transactions have few operations; a few with a short answer each may be a little more together. */
-function isShortTxn({ responses }: TxnResult): boolean {
-  let items = 0;
-  for (const op of responses) {
-    if (op.type === 'txn' && !isShortTxn(op.txn)) return false;
-    const kvs = op.type === 'range' ? op.range.kvs : op.type === 'deleteRange' ? op.deleteRange.prevKvs : [];
-    items += kvs.length;
-    if (items > SHORT_ITEMS || !isShort(kvs)) return false;
-  }
-  return true;
 }
 
 function inParts(texts: Iterable<string>, heldBytes: number): TextParts {
@@ -126,8 +78,8 @@ function* joined(texts: Iterable<string>): Generator<string, void> {
   yield part;
 }
 
-function* answer(result: WithHeader<unknown>, members: Iterable<string>): Generator<string> {
-  yield openWithHeader(result.header);
+function* enclose(opening: string, members: Iterable<string>): Generator<string> {
+  yield opening;
   yield* members;
   yield '}';
 }

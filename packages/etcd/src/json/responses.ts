@@ -3,25 +3,44 @@
  * values left out, an empty message that is set kept as `{}`.
  */
 import type {
-  Alarm,
   DeleteRangeResult,
-  HashKvResult,
+  Event,
   KeyValue,
-  LeaseGrantResult,
-  LeaseTimeToLiveResult,
-  MemberInfo,
-  MembersResult,
   PutResult,
   RangeResult,
+  ResponseHeader,
   ResponseOp,
-  SnapshotChunk,
-  StatusResult,
   TxnResult,
+  WatchBatch,
   WithHeader,
 } from '@muster/kv';
+import { sameHeader, splitBatch, type WatchMessage } from '../protobuf/watch.ts';
 import { encodeBase64 } from './base64.ts';
 import { goString } from './errors.ts';
-import { bytes, flag, list, number, object, openWithHeader, text } from './members.ts';
+
+/** `{"header":{...}` without the closing brace, so that members may follow. */
+export function openWithHeader(header: ResponseHeader): string {
+  return `{"header":${headerJson(header)}`;
+}
+
+let lastIds: { readonly clusterId: bigint; readonly memberId: bigint; readonly text: string } | undefined;
+
+/** Ids change hardly ever, while printing a bigint costs as much as the rest of a small answer. */
+function idsJson(header: ResponseHeader): string {
+  if (lastIds?.clusterId === header.clusterId && lastIds.memberId === header.memberId) return lastIds.text;
+  let text = '';
+  if (header.clusterId !== 0n) text += `,"cluster_id":"${header.clusterId}"`;
+  if (header.memberId !== 0n) text += `,"member_id":"${header.memberId}"`;
+  lastIds = { clusterId: header.clusterId, memberId: header.memberId, text };
+  return text;
+}
+
+function headerJson(header: ResponseHeader): string {
+  let text = idsJson(header);
+  if (header.revision) text += `,"revision":"${header.revision}"`;
+  if (header.raftTerm) text += `,"raft_term":"${header.raftTerm}"`;
+  return `{${text.slice(1)}}`;
+}
 
 export function keyValueJson(kv: KeyValue): string {
   let text = '';
@@ -116,106 +135,74 @@ export function txnJson(result: WithHeader<TxnResult>): string {
   return `${openWithHeader(result.header)}${txnMembers(result)}}`;
 }
 
-export function headerOnlyJson(result: WithHeader<unknown>): string {
-  return `${openWithHeader(result.header)}}`;
+/** One response of a stream, with its newline. A large one comes in parts, so that streams can share its events. */
+export type JsonLine = Buffer | readonly Buffer[];
+
+export function resultLine(json: string): Buffer {
+  return Buffer.from(`{"result":${json}}\n`);
 }
 
-/** Without even a header, as etcd answers where nothing is to be told. */
-export const bareJson = (): string => '{}';
-
-export function leaseGrantJson(result: WithHeader<LeaseGrantResult>): string {
-  return `${openWithHeader(result.header)}${number('ID', result.id)}${number('TTL', result.ttlSeconds)}}`;
+export function watchJson(message: WatchMessage): string {
+  const { watchId, compactRevision, cancelReason } = message;
+  let json = openWithHeader(message.header);
+  if (watchId !== 0n) json += `,"watch_id":"${watchId}"`;
+  if (message.created) json += ',"created":true';
+  if (message.canceled) json += ',"canceled":true';
+  if (compactRevision) json += `,"compact_revision":"${compactRevision}"`;
+  if (cancelReason) json += `,"cancel_reason":${goString(cancelReason)}`;
+  if (message.fragment) json += ',"fragment":true';
+  if (message.events?.length) json += `,"events":[${message.events.map(eventJson).join(',')}]`;
+  return `${json}}`;
 }
 
-/** The answer to one keepalive; `TTL` is absent when the lease is gone. */
-export function leaseKeepAliveJson(
-  result: WithHeader<{ readonly id: bigint; readonly ttlSeconds: number }>,
-): string {
-  return leaseGrantJson(result);
+function eventJson(event: Event): string {
+  const type = event.type === 'put' ? '' : '"type":"DELETE",';
+  const prevKv = event.prevKv === undefined ? '' : `,"prev_kv":${keyValueJson(event.prevKv)}`;
+  return `{${type}"kv":${keyValueJson(event.kv)}${prevKv}}`;
 }
 
-export function leaseTimeToLiveJson(result: WithHeader<LeaseTimeToLiveResult>): string {
-  const keys = result.keys.map((key) => `"${encodeBase64(key)}"`);
-  return `${leaseGrantJson(result).slice(0, -1)}${number('grantedTTL', result.grantedTtlSeconds)}${list('keys', keys)}}`;
+/**
+ * What one batch looks like encoded: its events once, and the line for a first watch, which nearly all of them are. Long
+ * events are bytes, which the lines of all watches share.
+ */
+type Encoded = { readonly events: string | Buffer; header: ResponseHeader; line: JsonLine | undefined };
+
+/** From this size on, events are shared between lines instead of copied into each. */
+const SHARED_EVENTS_BYTES = 64 * 1024;
+const encodedByBatch = new WeakMap<WatchBatch, Encoded>();
+
+/** The line for a batch: the same object for every stream whose watch has the id 0 and whose header is equal. */
+export function watchBatchLine(batch: WatchBatch, header: ResponseHeader, watchId: bigint): JsonLine {
+  let encoded = encodedByBatch.get(batch);
+  if (encoded === undefined) {
+    const text = batch.events.map(eventJson).join(',');
+    const events = text.length < SHARED_EVENTS_BYTES ? text : Buffer.from(text);
+    encoded = { events, header, line: undefined };
+    encodedByBatch.set(batch, encoded);
+  }
+  if (watchId !== 0n) return batchLine(header, watchId, encoded.events);
+  if (encoded.line === undefined || !sameHeader(encoded.header, header)) {
+    encoded.header = header;
+    encoded.line = batchLine(header, 0n, encoded.events);
+  }
+  return encoded.line;
 }
 
-export function leaseLeasesJson(result: WithHeader<{ readonly leases: readonly bigint[] }>): string {
-  const leases = result.leases.map((id) => `{"ID":"${id}"}`);
-  return `${openWithHeader(result.header)}${list('leases', leases)}}`;
+function batchLine(header: ResponseHeader, watchId: bigint, events: string | Buffer): JsonLine {
+  const id = watchId === 0n ? '' : `,"watch_id":"${watchId}"`;
+  const before = `{"result":${openWithHeader(header)}${id},"events":[`;
+  const after = ']}}\n';
+  if (typeof events === 'string') return Buffer.from(before + events + after);
+  return [Buffer.from(before), events, Buffer.from(after)];
 }
 
-function memberJson(member: MemberInfo): string {
-  const members =
-    number('ID', member.id) +
-    text('name', member.name) +
-    list('peerURLs', member.peerUrls.map(goString)) +
-    list('clientURLs', member.clientUrls.map(goString)) +
-    flag('isLearner', member.isLearner);
-  return object(members);
-}
-
-export function membersJson(result: WithHeader<MembersResult>): string {
-  return `${openWithHeader(result.header)}${list('members', result.members.map(memberJson))}}`;
-}
-
-export function memberAddJson(result: WithHeader<MembersResult & { readonly member: MemberInfo }>): string {
-  const members = list('members', result.members.map(memberJson));
-  return `${openWithHeader(result.header)},"member":${memberJson(result.member)}${members}}`;
-}
-
-export function statusJson(result: WithHeader<StatusResult>, storageVersion: string): string {
-  return (
-    openWithHeader(result.header) +
-    text('version', result.version) +
-    number('dbSize', result.dbSize) +
-    number('leader', result.leader) +
-    number('raftIndex', result.raftIndex) +
-    number('raftTerm', result.raftTerm) +
-    number('raftAppliedIndex', result.raftAppliedIndex) +
-    list('errors', result.errors.map(goString)) +
-    number('dbSizeInUse', result.dbSizeInUse) +
-    flag('isLearner', result.isLearner) +
-    text('storageVersion', result.storageVersion ?? storageVersion) +
-    number('dbSizeQuota', result.dbSizeQuota) +
-    downgradeInfo(result.downgrade) +
-    '}'
-  );
-}
-
-function downgradeInfo(downgrade: StatusResult['downgrade']): string {
-  if (downgrade === undefined) return '';
-  const members = flag('enabled', downgrade.enabled) + text('targetVersion', downgrade.targetVersion);
-  return `,"downgradeInfo":${object(members)}`;
-}
-
-export function downgradeJson(result: WithHeader<{ readonly version: string }>): string {
-  return `${openWithHeader(result.header)}${text('version', result.version)}}`;
-}
-
-export function snapshotChunkJson({ blob, remainingBytes, version }: SnapshotChunk): string {
-  return object(number('remaining_bytes', remainingBytes) + bytes('blob', blob) + text('version', version));
-}
-
-const ALARM_NAMES = { none: '', nospace: 'NOSPACE', corrupt: 'CORRUPT' } as const;
-
-function alarmJson(alarm: Alarm): string {
-  return object(number('memberID', alarm.memberId) + text('alarm', ALARM_NAMES[alarm.alarm]));
-}
-
-export function alarmListJson(result: WithHeader<{ readonly alarms: readonly Alarm[] }>): string {
-  return `${openWithHeader(result.header)}${list('alarms', result.alarms.map(alarmJson))}}`;
-}
-
-const uint32 = (name: string, value: number): string => (value ? `,"${name}":${value}` : '');
-
-export function hashJson(result: WithHeader<{ readonly hash: number }>): string {
-  return `${openWithHeader(result.header)}${uint32('hash', result.hash)}}`;
-}
-
-export function hashKvJson(result: WithHeader<HashKvResult>): string {
-  const members =
-    uint32('hash', result.hash) +
-    number('compact_revision', result.compactRevision) +
-    number('hash_revision', result.hashRevision);
-  return `${openWithHeader(result.header)}${members}}`;
+/** Encodes a batch for a watch that allows fragments. */
+export function watchFragmentLines(
+  batch: WatchBatch,
+  header: ResponseHeader,
+  watchId: bigint,
+  maxBytes: number,
+): JsonLine[] {
+  const fragments = splitBatch(batch, header, watchId, maxBytes);
+  return fragments?.map((part) => resultLine(watchJson(part))) ?? [watchBatchLine(batch, header, watchId)];
 }

@@ -1,13 +1,5 @@
-import {
-  create,
-  type DescMessage,
-  fromBinary,
-  type MessageInitShape,
-  type MessageShape,
-  toBinary,
-} from '@bufbuild/protobuf';
 import type { Steps } from '@muster/base';
-import { ProtoError, ProtoReader } from './reader.ts';
+import { ProtoReader } from './reader.ts';
 import { FRAME_BYTES, ProtoWriter } from './writer.ts';
 
 /** One message of the protocol and the value of the seam that it stands for. */
@@ -72,33 +64,5 @@ export function handCodec<T>(
       reader.leave(reader.end);
       return value;
     },
-  };
-}
-
-/** A codec out of the generated description of a message. */
-export function codecOf<D extends DescMessage, T>(
-  schema: D,
-  toMessage: (value: T) => MessageInitShape<D>,
-  fromMessage: (message: MessageShape<D>) => T,
-): Codec<T> {
-  return {
-    write: (writer, value) => writer.raw(toBinary(schema, create(schema, toMessage(value)))),
-    read: (bytes) => fromMessage(decoded(schema, bytes)),
-  };
-}
-
-function decoded<D extends DescMessage>(schema: D, bytes: Uint8Array): MessageShape<D> {
-  try {
-    return fromBinary(schema, bytes);
-  } catch (error) {
-    throw new ProtoError(error instanceof Error ? error.message : String(error));
-  }
-}
-
-/** A request without fields. */
-export function emptyCodec<D extends DescMessage>(schema: D): Codec<unknown> {
-  return {
-    write: () => {},
-    read: (bytes) => (bytes.length === 0 ? {} : decoded(schema, bytes)),
   };
 }

@@ -1,6 +1,5 @@
 /** The header that every answer has, and the numbers that generated messages hold as bigint. */
 import type { ResponseHeader } from '@muster/kv';
-import type { ResponseHeader as HeaderMessage } from '../gen/rpc_pb.js';
 import type { ProtoReader } from './reader.ts';
 import { ProtoWriter } from './writer.ts';
 
@@ -50,29 +49,4 @@ export function readHeader(reader: ProtoReader): ResponseHeader {
   }
   reader.leave(end);
   return revision === 0 ? { clusterId, memberId, raftTerm } : { clusterId, memberId, revision, raftTerm };
-}
-
-/** An int64 or uint64 of a generated message; one beyond the safe integers is taken as the nearest of these. */
-export function numberOf(value: bigint): number {
-  if (value > MAX_SAFE) return Number.MAX_SAFE_INTEGER;
-  return value < -MAX_SAFE ? Number.MIN_SAFE_INTEGER : Number(value);
-}
-const MAX_SAFE = BigInt(Number.MAX_SAFE_INTEGER);
-
-/** For generated messages. */
-export function headerMessage(header: ResponseHeader) {
-  return {
-    clusterId: header.clusterId,
-    memberId: header.memberId,
-    revision: BigInt(header.revision ?? 0),
-    raftTerm: BigInt(header.raftTerm),
-  };
-}
-
-/** Out of generated messages; an answer without one (etcd 3.4 has such) has zeros. */
-export function headerOf(message: HeaderMessage | undefined): ResponseHeader {
-  if (message === undefined) return NO_HEADER;
-  const { clusterId, memberId, revision, raftTerm } = message;
-  const ids = { clusterId, memberId, raftTerm: numberOf(raftTerm) };
-  return revision === 0n ? ids : { ...ids, revision: numberOf(revision) };
 }

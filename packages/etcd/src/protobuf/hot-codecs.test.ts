@@ -6,19 +6,16 @@ import type { Compare, Event, KeyValue, RequestOp, ResponseHeader, ResponseOp } 
 import fc from 'fast-check';
 import { COMPARE_RESULTS, COMPARE_TARGETS, SORT_ORDERS, SORT_TARGETS, WATCH_FILTERS } from '../enums.ts';
 import * as rpc from '../gen/rpc_pb.js';
+import { METHODS } from '../methods.ts';
 import { type Codec, encode, encodeFramed } from './codec.ts';
 import { compactRequest, deleteRangeRequest, putRequest, rangeRequest } from './kv-requests.ts';
-import {
-  bareResponse,
-  deleteRangeResponse,
-  headerResponse,
-  putResponse,
-  rangePart,
-  rangeResponse,
-} from './kv-responses.ts';
+import { deleteRangeResponse, putResponse, rangePart, rangeResponse } from './kv-responses.ts';
 import { ProtoError } from './reader.ts';
 import { txnRequest, txnResponse } from './txn.ts';
 import { batchFrame, fragmentFrames, watchRequest, watchResponse } from './watch.ts';
+
+const headerResponse = METHODS.compact.response;
+const bareResponse = METHODS.defragment.response;
 
 const RUNS = 200;
 

@@ -73,7 +73,7 @@ export function readDeleteRangeResult(reader: ProtoReader, end: number): WithHea
 }
 
 /** A codec for an answer: what `writeResult` writes, behind the header. */
-export function answerCodec<T extends { readonly header: ResponseHeader }>(
+export function responseCodec<T extends { readonly header: ResponseHeader }>(
   writeResult: (writer: ProtoWriter, result: T) => void,
   read: (reader: ProtoReader, end: number) => T,
 ) {
@@ -83,9 +83,9 @@ export function answerCodec<T extends { readonly header: ResponseHeader }>(
   }, read);
 }
 
-export const rangeResponse = answerCodec(writeRangeResult, readRangeResult);
-export const putResponse = answerCodec(writePutResult, readPutResult);
-export const deleteRangeResponse = answerCodec(writeDeleteRangeResult, readDeleteRangeResult);
+export const rangeResponse = responseCodec(writeRangeResult, readRangeResult);
+export const putResponse = responseCodec(writePutResult, readPutResult);
+export const deleteRangeResponse = responseCodec(writeDeleteRangeResult, readDeleteRangeResult);
 
 /** A part of a range's answer; the last has all but the keys and values that went before it. */
 export type RangePart = Pick<WithHeader<RangeResult>, 'kvs'> & Partial<WithHeader<RangeResult>>;
@@ -112,19 +112,3 @@ export const rangePart = handCodec<RangePart>(
     return part;
   },
 );
-
-function readHeaderAlone(reader: ProtoReader, end: number): WithHeader<unknown> {
-  let header: ResponseHeader = NO_HEADER;
-  while (reader.more(end)) {
-    const tag = reader.tag();
-    if (tag === 0x0a) header = readHeader(reader);
-    else reader.unknown(tag, 1);
-  }
-  return { header };
-}
-
-/** Answers that say nothing but when. */
-export const headerResponse = answerCodec<WithHeader<unknown>>(() => {}, readHeaderAlone);
-
-/** Not even that: etcd leaves the header of two answers out, and clients test for it. */
-export const bareResponse = handCodec<WithHeader<unknown>>(() => {}, readHeaderAlone);

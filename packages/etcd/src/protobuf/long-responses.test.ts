@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runSteps, type Steps, utf8 } from '@muster/base';
 import type { KeyValue, RangeResult, TxnResult } from '@muster/kv';
-import { ETCD_METHODS } from '../methods.ts';
+import { METHODS } from '../methods.ts';
 import { encode } from './codec.ts';
 
 const header = { clusterId: 1n, memberId: 2n, revision: 7, raftTerm: 3 };
-const { range, deleteRange, txn } = ETCD_METHODS;
+const { range, deleteRange, txn } = METHODS;
 
 function keyValues(count: number, valueBytes: number): KeyValue[] {
   return Array.from({ length: count }, (_, i) => ({

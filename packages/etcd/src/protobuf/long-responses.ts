@@ -1,14 +1,12 @@
 /** Answers that take more than an instant to encode: the bytes of their codecs, in buffers that follow one another. */
 import type { Steps } from '@muster/base';
 import type { DeleteRangeResult, KeyValue, RangeResult, ResponseOp, TxnResult, WithHeader } from '@muster/kv';
+import { isShortTxn, payloadBytes, SHORT_BYTES, SHORT_ITEMS, sum } from '../sizes.ts';
 import { encodeWith } from './codec.ts';
 import { writeHeader, writeRevisionHeader } from './header.ts';
 import { writeKeyValues } from './key-value.ts';
 import { writeDeleteRangeResult, writePutResult, writeRangeResult } from './kv-responses.ts';
 
-/** Up to so many items and bytes an answer is encoded at once. */
-const SHORT_ITEMS = 256;
-const SHORT_BYTES = 64 * 1024;
 /** Keys and values in one buffer, unless they are more bytes. */
 const GROUP_ITEMS = 256;
 const GROUP_BYTES = 64 * 1024;
@@ -23,27 +21,11 @@ export function longDeleteRange(result: WithHeader<DeleteRangeResult>): Steps<Bu
 }
 
 export function longTxn(result: WithHeader<TxnResult>): Steps<Buffer[]> | undefined {
-  return isShortTxn(result) ? undefined : behindHeader(result, txnParts(result));
+  return isShortTxn(result, isShort) ? undefined : behindHeader(result, txnParts(result));
 }
 
 function isShort(kvs: readonly KeyValue[]): boolean {
-  if (kvs.length > SHORT_ITEMS) return false;
-  let bytes = 0;
-  for (const kv of kvs) bytes += bytesOf(kv);
-  return bytes <= SHORT_BYTES;
-}
-
-const bytesOf = ({ key, value }: KeyValue): number => key.length + value.length;
-
-function isShortTxn({ responses }: TxnResult): boolean {
-  let items = 0;
-  for (const op of responses) {
-    if (op.type === 'txn' && !isShortTxn(op.txn)) return false;
-    const kvs = op.type === 'range' ? op.range.kvs : op.type === 'deleteRange' ? op.deleteRange.prevKvs : [];
-    items += kvs.length;
-    if (items > SHORT_ITEMS || !isShort(kvs)) return false;
-  }
-  return true;
+  return kvs.length <= SHORT_ITEMS && sum(kvs, payloadBytes) <= SHORT_BYTES;
 }
 
 function* behindHeader({ header }: WithHeader<unknown>, result: Steps<Buffer[]>): Steps<Buffer[]> {
@@ -68,7 +50,7 @@ function* keyValueParts(field: number, kvs: readonly KeyValue[]): Steps<Buffer[]
     let to = from;
     let bytes = 0;
     while (to < kvs.length && to - from < GROUP_ITEMS && bytes < GROUP_BYTES) {
-      bytes += bytesOf(kvs[to++] as KeyValue);
+      bytes += payloadBytes(kvs[to++] as KeyValue);
     }
     const group = kvs.slice(from, to);
     parts.push(encodeWith((writer) => writeKeyValues(writer, field, group)));

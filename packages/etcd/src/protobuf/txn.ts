@@ -20,10 +20,10 @@ import {
   writeRange,
 } from './kv-requests.ts';
 import {
-  answerCodec,
   readDeleteRangeResult,
   readPutResult,
   readRangeResult,
+  responseCodec,
   writeDeleteRangeResult,
   writePutResult,
   writeRangeResult,
@@ -249,6 +249,6 @@ function readTxnResult(reader: ProtoReader, end: number, depth: number): WithHea
   return { header, revision: header.revision ?? 0, succeeded, responses };
 }
 
-export const txnResponse = answerCodec<WithHeader<TxnResult>>(writeTxnResult, (reader, end) =>
+export const txnResponse = responseCodec<WithHeader<TxnResult>>(writeTxnResult, (reader, end) =>
   readTxnResult(reader, end, 0),
 );

@@ -1,12 +1,12 @@
 /** Messages of a watch stream. */
 import { EMPTY_BYTES } from '@muster/base';
-import type { Event, ResponseHeader, WatchBatch, WatchFilter, WatchRequest } from '@muster/kv';
-import { WATCH_FILTERS } from '../enums.ts';
-import { handCodec } from './codec.ts';
+import type { Event, ResponseHeader, WatchBatch, WatchRequest } from '@muster/kv';
+import { filtersOf, WATCH_FILTERS } from '../enums.ts';
+import { encode, encodeFramed, encodeWith, handCodec } from './codec.ts';
 import { NO_HEADER, readHeader, writeHeader } from './header.ts';
 import { readEvent, writeEvent } from './key-value.ts';
 import type { ProtoReader } from './reader.ts';
-import { ProtoWriter } from './writer.ts';
+import { FRAME_BYTES, ProtoWriter } from './writer.ts';
 
 /** `watchId` 0n lets the server choose. `none` has nothing set and is ignored. */
 export type WatchStreamRequest =
@@ -55,10 +55,7 @@ function readCreate(reader: ProtoReader, end: number): Create {
     else if (tag === 0x40) fragment = reader.flag();
     else reader.unknown(tag, 8);
   }
-  // Numbers that the protocol does not have filter nothing.
-  const named = filters
-    .map((number) => WATCH_FILTERS[number])
-    .filter((name): name is WatchFilter => name !== undefined);
+  const named = filtersOf(filters);
   if (named.length > 0) watch.filters = named;
   return { type: 'create', watch, watchId, fragment };
 }
@@ -176,14 +173,19 @@ type Encoded = {
 const encodedByBatch = new WeakMap<WatchBatch, Encoded>();
 const scratch = new ProtoWriter();
 
-/** A batch as a framed message: the same buffer for every stream whose watch has the same id and header. */
-export function batchFrame(batch: WatchBatch, header: ResponseHeader, watchId: bigint): Buffer {
+function encodedOf(batch: WatchBatch): Encoded {
   let encoded = encodedByBatch.get(batch);
   if (encoded === undefined) {
     writeEvents(scratch, batch.events);
-    encoded = { events: scratch.take(), header, watchId, frame: undefined };
+    encoded = { events: scratch.take(), header: NO_HEADER, watchId: 0n, frame: undefined };
     encodedByBatch.set(batch, encoded);
   }
+  return encoded;
+}
+
+/** A batch as a framed message: the same buffer for every stream whose watch has the same id and header. */
+export function batchFrame(batch: WatchBatch, header: ResponseHeader, watchId: bigint): Buffer {
+  const encoded = encodedOf(batch);
   if (encoded.frame === undefined || encoded.watchId !== watchId || !sameHeader(encoded.header, header)) {
     scratch.raw(encoded.events);
     scratch.id(2, watchId);
@@ -195,7 +197,7 @@ export function batchFrame(batch: WatchBatch, header: ResponseHeader, watchId: b
   return encoded.frame;
 }
 
-function sameHeader(a: ResponseHeader, b: ResponseHeader): boolean {
+export function sameHeader(a: ResponseHeader, b: ResponseHeader): boolean {
   return (
     a === b ||
     (a.revision === b.revision &&
@@ -216,17 +218,28 @@ export function fragmentFrames(
   maxBytes: number,
 ): readonly Buffer[] {
   const whole = batchFrame(batch, header, watchId);
-  if (whole.length - FRAME_BYTES < maxBytes || batch.events.length < 2) return [whole];
-  const sizeOf = (events: readonly Event[]): number => {
-    writeEvents(scratch, events);
-    return scratch.take().length;
-  };
-  const base =
-    whole.length - FRAME_BYTES - (encodedByBatch.get(batch) as Encoded).events.length + FRAGMENT_FLAG_BYTES;
+  if (whole.length - FRAME_BYTES < maxBytes) return [whole];
+  const fragments = splitBatch(batch, header, watchId, maxBytes);
+  return fragments?.map((fragment) => encodeFramed(watchResponse, fragment)) ?? [whole];
+}
+
+/**
+ * Splits a batch between events wherever a message would reach `maxBytes`; `undefined` if it needs no splitting. etcd
+ * measures the protobuf form for JSON clients too.
+ */
+export function splitBatch(
+  batch: WatchBatch,
+  header: ResponseHeader,
+  watchId: bigint,
+  maxBytes: number,
+): WatchMessage[] | undefined {
+  if (batch.events.length < 2) return undefined;
+  const base = encode(watchResponse, { header, watchId, fragment: true }).length;
+  if (base + encodedOf(batch).events.length < maxBytes) return undefined;
   const parts: Event[][] = [[]];
   let size = base;
   for (const event of batch.events) {
-    const more = sizeOf([event]);
+    const more = encodeWith((writer) => writeEvent(writer, EVENTS_FIELD, event)).length;
     const part = parts[parts.length - 1] as Event[];
     if (part.length > 0 && size + more >= maxBytes) {
       parts.push([event]);
@@ -236,10 +249,5 @@ export function fragmentFrames(
       size += more;
     }
   }
-  return parts.map((events, i) => {
-    writeMessage(scratch, { header, watchId, fragment: i < parts.length - 1, events });
-    return scratch.takeFramed();
-  });
+  return parts.map((events, i) => ({ header, watchId, fragment: i < parts.length - 1, events }));
 }
-const FRAME_BYTES = 5;
-const FRAGMENT_FLAG_BYTES = 2;

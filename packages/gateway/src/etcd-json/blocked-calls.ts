@@ -1,6 +1,6 @@
 import { type Clock, Shares } from '@muster/base';
-import { GrpcCode, KvError } from '@muster/contract';
-import { StatusError, transportClosing } from '@muster/etcd';
+import { KvError } from '@muster/contract';
+import { tooManyRequests, transportClosing } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 
 /** Calls that wait for others: each ends with its answer, its client, its deadline or the server. */
@@ -20,9 +20,7 @@ export class BlockedCalls {
   async run<T>(options: CallOptions, call: (options: CallOptions) => Promise<T>): Promise<T> {
     if (this.#draining) throw transportClosing();
     const { source } = options;
-    if (!this.#shares.hasRoom(source)) {
-      throw new StatusError(GrpcCode.RESOURCE_EXHAUSTED, 'etcdserver: too many requests');
-    }
+    if (!this.#shares.hasRoom(source)) throw tooManyRequests();
     const own = new AbortController();
     const leave = (): void => own.abort();
     options.signal?.addEventListener('abort', leave, { once: true });

@@ -1,12 +1,14 @@
 /** Bodies that come in small pieces, that never come whole, or that are made to keep a parser busy. */
 import assert from 'node:assert/strict';
 import { afterEach, mock, test } from 'node:test';
-import { ByteBudget } from '@muster/base';
+import { ByteBudget, ManualClock } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
+import { JsonScanner, METHODS } from '@muster/etcd';
 import { WebSocket } from 'ws';
-import { JsonScanner } from '../../../etcd/src/json/scanner.ts';
 import { ask, RawStream, startServer, type TestServer } from '../../test/gateway-harness.ts';
-import { StreamCall } from './stream.ts';
+import { gatewayLimits } from '../limits.ts';
+import { createMetrics } from '../ops/metrics.ts';
+import { JsonStream } from './streams.ts';
 
 let server: TestServer | undefined;
 const streams: RawStream[] = [];
@@ -36,7 +38,7 @@ const CREATE = '{"create_request":{"key":"YQ=="}}';
 test('a large message and then thousands of single bytes are looked at once, byte by byte', () => {
   const scan = mock.method(JsonScanner.prototype, 'scan');
   const messages: unknown[] = [];
-  const output = { line: () => true, end() {}, refuse() {} };
+  const output = { send: () => true, end() {}, refuse() {} };
   const session = {
     ready: true,
     message: (m: unknown) => messages.push(m),
@@ -44,15 +46,22 @@ test('a large message and then thousands of single bytes are looked at once, byt
     room() {},
     close() {},
   };
-  const call = new StreamCall(() => session as never, output, {
-    maxBytes: 3_000_000,
-    budget: new ByteBudget(),
-    holder: { address: '', connection: {} },
-    onRequest() {},
-    onAnswer() {},
-    onFault() {},
-    onClose() {},
-  });
+  const call = new JsonStream(
+    {
+      clock: new ManualClock(),
+      limits: gatewayLimits(),
+      budget: new ByteBudget(),
+      observer: createMetrics(),
+      onFault() {},
+    },
+    {
+      route: { type: 'stream', method: METHODS.watch, open: () => session },
+      output,
+      options: {},
+      holder: { address: '', connection: {} },
+    },
+    () => {},
+  );
   const body = Buffer.from(`{"a":"${'x'.repeat(2_900_000)}"}{"b":1}\n`);
   const tail = 2_890_000;
   call.push(body.subarray(0, tail), () => {});

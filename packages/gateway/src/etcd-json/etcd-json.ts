@@ -1,159 +1,134 @@
-import { type ByteBudget, type Clock, type Holder, Shares, type Slices, slicesOf } from '@muster/base';
-import { GrpcCode, type KvError } from '@muster/contract';
-import type { TextParts } from '@muster/etcd';
+import { type ByteBudget, type Clock, type Slices, slicesOf } from '@muster/base';
+import { GrpcCode, httpStatusOfGrpc, type KvError } from '@muster/contract';
 import {
+  createRoutes,
   errorBody,
+  type GrpcObserver,
   invalidArgument,
+  JSON_LINES,
+  type JsonLine,
+  type JsonValue,
+  METHODS,
   parseFirst,
-  StatusError,
-  tooManyRequests,
-  transportClosing,
+  type Route,
+  statusOf,
+  type TextParts,
+  TIMEOUT_UNIT_MS,
+  type UnaryRoute,
 } from '@muster/etcd';
-import type { CallOptions } from '@muster/kv';
+import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
+import type { GatewayLimits } from '../limits.ts';
 import type { BodyOptions } from '../middleware/request-body.ts';
-import type { GrpcMethod } from '../ops/grpc-methods.ts';
 import { BlockedCalls } from './blocked-calls.ts';
-import { type CountedRoute, etcdRoutes, type RouteDeps, type StreamRoute } from './routes.ts';
-import { StreamCall, type StreamOutput } from './stream.ts';
-import type { UnaryRoute } from './unary.ts';
+import { snapshotPieces } from './snapshot-pieces.ts';
+import { JsonStreams } from './streams.ts';
 
-/** An answer: its HTTP status and its JSON, a long one in parts that are still to be made. */
+/** A response's HTTP status and JSON. A long body comes in parts that are encoded as they are sent. */
 export type Reply = { readonly status: number; readonly body: string | TextParts };
 
-type EtcdJsonDeps = RouteDeps & {
-  /** What is held for clients. */
-  readonly budget: ByteBudget;
+type JsonRoute = Route<JsonValue, JsonLine>;
+
+export type EtcdJsonDeps = {
+  readonly api: EtcdApi;
+  readonly concurrency: ConcurrencyApi;
   readonly clock: Clock;
-  readonly observer: CallObserver;
-  /** Told of failures that are the server's own fault. */
+  readonly limits: GatewayLimits;
+  /** Accounts for the memory that is held for clients. */
+  readonly budget: ByteBudget;
+  /** The `storageVersion` of a status response if the store reports none, such as `3.6.0`. */
+  readonly storageVersion: string;
+  /** JSON calls count in the gRPC metrics, as in etcd. */
+  readonly observer: Required<GrpcObserver>;
+  /** Receives failures of the server itself, as opposed to bad requests. */
   readonly onFault: (error: KvError) => void;
 };
 
-/** Told of every call, which stands for the one over gRPC. */
-type CallObserver = {
-  grpcStarted(method: GrpcMethod): void;
-  grpcHandled(method: GrpcMethod, code: number, seconds: number): void;
-  grpcReceived(method: GrpcMethod, bytes: number): void;
-  grpcSent(method: GrpcMethod, bytes: number): void;
-};
+export const ROUTE_PREFIXES = ['/v3/', '/v3beta/'] as const;
 
-export type CountedUnary = UnaryRoute & { readonly method: GrpcMethod };
-export type CountedStream = StreamRoute & { readonly method: GrpcMethod };
+/** A watch that allows fragments is split at etcd's default `--max-request-bytes` plus 512 KiB. */
+const FRAGMENT_BYTES = 2 * 1024 * 1024;
 
-/** What every request may say about itself besides its body. */
-type RequestHeaders = (name: string) => string | undefined;
+function routesByPath(deps: EtcdJsonDeps): Map<string, JsonRoute> {
+  const { api, concurrency, clock, limits, storageVersion } = deps;
+  const watchLimits = { watchesPerStream: limits.subscriptionsPerSocket, fragmentBytes: FRAGMENT_BYTES };
+  const routes = createRoutes({ api, concurrency, clock, ...watchLimits }, JSON_LINES, {
+    status: async (_, options) => ({ storageVersion, ...(await api.status(options)) }),
+    snapshot: (_, options) => snapshotPieces(api.snapshot(options)),
+  });
+  const byPath = new Map<string, JsonRoute>();
+  for (const route of routes) {
+    for (const path of route.method.jsonPaths) {
+      for (const prefix of ROUTE_PREFIXES) byPath.set(prefix + path, route);
+    }
+  }
+  return byPath;
+}
 
-/** etcd's JSON calls, independent of what carries them: node's HTTP, fetch's Request, a WebSocket. */
+/** What the HTTP handler and the WebSocket handler of etcd's JSON API share: routes, limits and metrics. */
 export class EtcdJson {
+  /** The routes by exact path, without a query. */
+  readonly routes: ReadonlyMap<string, JsonRoute>;
+  readonly streams: JsonStreams;
+  /** Schedules the encoding of long responses. */
+  readonly slices: Slices;
+  readonly bodies: BodyOptions;
   readonly #deps: EtcdJsonDeps;
-  readonly #routes: ReadonlyMap<string, CountedRoute>;
-  readonly #streams = new Set<StreamCall>();
-  readonly #shares: Shares;
   readonly #blocked: BlockedCalls;
-  #draining = false;
 
   constructor(deps: EtcdJsonDeps) {
+    this.routes = routesByPath(deps);
+    this.streams = new JsonStreams(deps);
+    this.slices = slicesOf(deps.clock);
+    this.bodies = { maxBytes: deps.limits.bodyBytes, budget: deps.budget };
     this.#deps = deps;
-    this.#routes = etcdRoutes(deps);
-    this.#shares = new Shares(deps.limits.streams);
     this.#blocked = new BlockedCalls(deps.clock, deps.limits.streams);
   }
 
-  /** By the exact path, without its query. */
-  route(path: string): CountedRoute | undefined {
-    return this.#routes.get(path);
-  }
-
-  /** For long answers, and whatever else can wait. */
-  get slices(): Slices {
-    return slicesOf(this.#deps.clock);
-  }
-
-  /** How bodies are read. */
-  get bodies(): BodyOptions {
-    return { maxBytes: this.#deps.limits.bodyBytes, budget: this.#deps.budget };
-  }
-
   /**
-   * Answers one unary call. Never rejects. `body` is the first JSON value and whatever follows it. A route that `blocks`
-   * wants a signal in its options that fires when the client is gone.
+   * Runs one unary call and never rejects. Only the first JSON value of `body` is read. A blocking method needs a
+   * signal in `options` that fires when the client is gone.
    */
-  async unary(route: CountedUnary, body: Buffer, options: CallOptions): Promise<Reply> {
+  async unary({ method, call }: UnaryRoute, body: Buffer, options: CallOptions): Promise<Reply> {
     const { clock, observer } = this.#deps;
+    const { request, response } = method;
     const startedMs = clock.nowMs();
-    observer.grpcStarted(route.method);
+    observer.grpcStarted(method);
     let code: number = GrpcCode.OK;
     try {
-      const value = parseFirst(body);
-      observer.grpcReceived(route.method, 0);
-      const call = route.blocks
-        ? this.#blocked.run(options, (bounded) => route.call(value, bounded))
-        : route.call(value, options);
-      const answer = await call;
-      observer.grpcSent(route.method, 0);
-      return { status: 200, body: answer };
+      const json = parseFirst(body);
+      observer.grpcReceived(method, 0);
+      const result = await (method.duration === 'blocking'
+        ? this.#blocked.run(options, (bounded) => call(request.fromJson(json), bounded))
+        : call(request.fromJson(json), options));
+      const text = response.toJsonParts?.(result) ?? response.toJson(result);
+      observer.grpcSent(method, 0);
+      return { status: 200, body: text };
     } catch (thrown) {
-      const error = StatusError.from(thrown);
-      code = error.grpc;
-      return this.failure(thrown);
+      const error = statusOf(thrown);
+      code = error.code;
+      return this.failure(error);
     } finally {
-      observer.grpcHandled(route.method, code, (clock.nowMs() - startedMs) / 1000);
+      observer.grpcHandled(method, code, (clock.nowMs() - startedMs) / 1000);
     }
   }
 
-  failure(thrown: unknown): Reply & { readonly body: string } {
-    const error = StatusError.from(thrown);
+  failure(thrown: unknown): Reply {
+    const error = statusOf(thrown);
     if (error.fault !== undefined) this.#deps.onFault(error.fault);
-    return { status: error.http, body: errorBody(error) };
+    return { status: httpStatusOfGrpc(error.code), body: errorBody(error) };
   }
 
-  /** Starts a streaming call; its answers go to `output`. `undefined` when it was refused there. */
-  stream(
-    route: CountedStream,
-    output: StreamOutput,
-    options: CallOptions,
-    holder: Holder,
-  ): StreamCall | undefined {
-    if (this.#draining) {
-      output.refuse(transportClosing());
-      return undefined;
-    }
-    const { address } = holder;
-    if (!this.#shares.hasRoom(address)) {
-      output.refuse(tooManyRequests());
-      return undefined;
-    }
-    const { clock, observer } = this.#deps;
-    const startedMs = clock.nowMs();
-    observer.grpcStarted(route.method);
-    const call = new StreamCall(route.open({ ...options, source: address }), output, {
-      ...this.bodies,
-      holder,
-      onRequest: () => observer.grpcReceived(route.method, 0),
-      onAnswer: () => observer.grpcSent(route.method, 0),
-      onFault: this.#deps.onFault,
-      onClose: (closed, code) => {
-        if (this.#streams.delete(closed)) this.#shares.leave(address);
-        observer.grpcHandled(route.method, code, (clock.nowMs() - startedMs) / 1000);
-      },
-    });
-    this.#streams.add(call);
-    this.#shares.take(address);
-    return call;
-  }
-
-  /** Ends every stream and every waiting call in the way etcd's clients know; later ones are refused, unary calls go on. */
+  /** Ends all streams and blocking calls, and refuses new ones. Other unary calls are still served. */
   drain(): void {
-    this.#draining = true;
     this.#blocked.drain();
-    for (const call of [...this.#streams]) call.abort(transportClosing());
+    this.streams.drain();
   }
 }
 
 const NO_OPTIONS: CallOptions = {};
 
 /** Credential, deadline and what else of gRPC's metadata counts. Throws code 3 for a timeout that cannot be read. */
-export function callOptions(header: RequestHeaders): CallOptions {
+export function callOptions(header: (name: string) => string | undefined): CallOptions {
   const timeout = header('grpc-timeout');
   const token =
     header('grpc-metadata-token') ?? header('grpc-metadata-authorization') ?? header('authorization');
@@ -168,11 +143,11 @@ export function callOptions(header: RequestHeaders): CallOptions {
 
 /** With the client's address, where the route wants it or waits for others, and there is one. */
 export function withSource(
-  route: CountedUnary,
+  { method }: UnaryRoute,
   options: CallOptions,
   source: string | undefined,
 ): CallOptions {
-  const isWanted = route.wantsSource === true || route.blocks === true;
+  const isWanted = method.service === METHODS.authenticate.service || method.duration === 'blocking';
   return isWanted && source !== undefined ? { ...options, source } : options;
 }
 
@@ -181,17 +156,8 @@ export function withoutScheme(token: string): string {
   return token.startsWith('Bearer ') ? token.slice('Bearer '.length) : token;
 }
 
-const UNIT_MS: Readonly<Record<string, number>> = {
-  H: 3_600_000,
-  M: 60_000,
-  S: 1000,
-  m: 1,
-  u: 1 / 1000,
-  n: 1 / 1_000_000,
-};
-
 function timeoutMs(text: string): number {
   const match = /^(\d{1,18})([HMSmun])$/.exec(text);
   if (match === null) throw invalidArgument(`invalid grpc-timeout: ${text}`);
-  return Math.ceil(Number(match[1]) * (UNIT_MS[match[2] as string] as number));
+  return Math.ceil(Number(match[1]) * (TIMEOUT_UNIT_MS[match[2] as string] as number));
 }

@@ -1,27 +1,31 @@
 /** etcd's JSON straight on node's HTTP: the fast way, with no framework between the socket and the call. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ByteBudget, Clock } from '@muster/base';
-import { GrpcCode } from '@muster/contract';
-import { errorBody, StatusError, streamErrorBody, tooManyRequests } from '@muster/etcd';
+import { GrpcCode, httpStatusOfGrpc } from '@muster/contract';
+import {
+  errorBody,
+  GrpcStatus,
+  type JsonLine,
+  type JsonValue,
+  messageTooLarge,
+  type StreamRoute,
+  statusOf,
+  streamErrorBody,
+  tooManyRequests,
+  type UnaryRoute,
+} from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { BodyDeadline } from '../middleware/body-deadline.ts';
 import type { RawHeaders } from '../middleware/cors.ts';
 import { HttpCaller } from '../middleware/http-caller.ts';
 import type { OpenRequests } from '../middleware/open-requests.ts';
 import { type BodyFailure, holderOf, readRequestBody } from '../middleware/request-body.ts';
-import { apart, httpChunks, type Piece } from '../outbox/framing.ts';
+import { apart, httpChunks } from '../outbox/framing.ts';
 import { Outbox, Outboxes } from '../outbox/outbox.ts';
-import {
-  type CountedStream,
-  type CountedUnary,
-  callOptions,
-  type EtcdJson,
-  type Reply,
-  withSource,
-} from './etcd-json.ts';
-import { resolveEtcd } from './resolve.ts';
+import { callOptions, type EtcdJson, type Reply, withSource } from './etcd-json.ts';
+import { decodePath, NO_SUCH_CALL } from './paths.ts';
 import { sendParts } from './send-parts.ts';
-import type { StreamCall, StreamOutput } from './stream.ts';
+import type { JsonStream, LineOutput } from './streams.ts';
 
 const JSON_TYPE: RawHeaders = ['Content-Type', 'application/json'];
 const GRPC_TYPE: RawHeaders = [...JSON_TYPE, 'Grpc-Metadata-Content-Type', 'application/grpc'];
@@ -32,7 +36,9 @@ const TEXT_TYPE: RawHeaders = [
   'nosniff',
 ];
 
-type NodeDoorOptions = {
+const POST_ONLY = new GrpcStatus(GrpcCode.UNIMPLEMENTED, 'Method Not Allowed');
+
+type HandlerOptions = {
   readonly clock: Clock;
   readonly bodyDeadline: BodyDeadline;
   readonly requests: OpenRequests;
@@ -40,12 +46,12 @@ type NodeDoorOptions = {
   readonly bufferedBytes: number;
 };
 
-export class NodeDoor {
+export class EtcdHttpHandler {
   readonly #json: EtcdJson;
-  readonly #options: NodeDoorOptions;
+  readonly #options: HandlerOptions;
   readonly #outboxes: StreamOutboxes;
 
-  constructor(json: EtcdJson, options: NodeDoorOptions) {
+  constructor(json: EtcdJson, options: HandlerOptions) {
     this.#json = json;
     this.#options = options;
     const { clock } = options;
@@ -54,29 +60,31 @@ export class NodeDoor {
 
   /** Answers one request whose path `isEtcdPath`. `cors` are headers for every answer. */
   handle(req: IncomingMessage, res: ServerResponse, cors: RawHeaders): void {
-    const resolved = resolveEtcd(this.#json, req.method as string, req.url as string);
-    if (resolved.type === 'route') {
-      if (resolved.route.type === 'unary') this.#unary(req, res, cors, resolved.route);
-      else this.#stream(req, res, cors, resolved.route);
-      return;
+    const { routes } = this.#json;
+    const target = req.url as string;
+    const route = routes.get(target) ?? routes.get(decodePath(target) ?? '');
+    if (route !== undefined && req.method === 'POST') {
+      return route.type === 'unary'
+        ? this.#unary(req, res, cors, route)
+        : this.#stream(req, res, cors, route);
     }
-    this.#watch(req);
-    if (resolved.type === 'refused') {
-      const { error } = resolved;
-      return send(res, error.http, [...cors, ...JSON_TYPE], errorBody(error));
-    }
-    send(res, 307, [...cors, ...TEXT_TYPE, 'Location', resolved.location], '');
+    this.#limitBodyTime(req);
+    const path = decodePath(target);
+    if (path === '/v3' || path === '/v3beta')
+      return send(res, 307, [...cors, ...TEXT_TYPE, 'Location', `${path}/`], '');
+    const error = route === undefined ? NO_SUCH_CALL : POST_ONLY;
+    send(res, httpStatusOfGrpc(error.code), [...cors, ...JSON_TYPE], errorBody(error));
   }
 
   /** Ends the connection when the body takes too long. */
-  #watch(req: IncomingMessage): void {
+  #limitBodyTime(req: IncomingMessage): void {
     const { bodyDeadline } = this.#options;
     bodyDeadline.add(req);
     req.once('end', () => bodyDeadline.settle(req));
     req.once('close', () => bodyDeadline.settle(req));
   }
 
-  #unary(req: IncomingMessage, res: ServerResponse, cors: RawHeaders, route: CountedUnary): void {
+  #unary(req: IncomingMessage, res: ServerResponse, cors: RawHeaders, route: UnaryRoute): void {
     const reply = ({ status, body }: Reply): void => {
       const headers = status === 200 ? [...cors, ...GRPC_TYPE] : [...cors, ...JSON_TYPE];
       if (typeof body === 'string') return send(res, status, headers, body);
@@ -88,7 +96,7 @@ export class NodeDoor {
         res.destroy();
       });
     };
-    this.#watch(req);
+    this.#limitBodyTime(req);
     this.#options.requests.add(req, res);
     const { bodies } = this.#json;
     readRequestBody(req, bodies, (body) => {
@@ -103,7 +111,11 @@ export class NodeDoor {
         const caller = new HttpCaller(holderOf(req), res, share);
         const options = { ...known, caller };
         this.#json
-          .unary(route, bufferOf(body), route.blocks ? untilGone(req, res, options) : options)
+          .unary(
+            route,
+            bufferOf(body),
+            route.method.duration === 'blocking' ? untilGone(req, res, options) : options,
+          )
           .then((answer) => {
             share.hold(0);
             reply(answer);
@@ -114,19 +126,20 @@ export class NodeDoor {
     });
   }
 
-  #stream(req: IncomingMessage, res: ServerResponse, cors: RawHeaders, route: CountedStream): void {
+  #stream(
+    req: IncomingMessage,
+    res: ServerResponse,
+    cors: RawHeaders,
+    route: StreamRoute<JsonValue, JsonLine>,
+  ): void {
     const { budget } = this.#json.bodies;
-    const output = new NodeOutput(req, res, cors, this.#outboxes, { ...this.#options, budget });
-    let call: StreamCall | undefined;
+    const output = new HttpOutput(req, res, cors, this.#outboxes, { ...this.#options, budget });
+    let call: JsonStream | undefined;
     try {
-      call = this.#json.stream(
-        route,
-        output,
-        callOptions((name) => headerOf(req, name)),
-        holderOf(req),
-      );
+      const options = callOptions((name) => headerOf(req, name));
+      call = this.#json.streams.open({ route, output, options, holder: holderOf(req) });
     } catch (thrown) {
-      output.refuse(StatusError.from(thrown));
+      output.refuse(statusOf(thrown));
     }
     if (call === undefined) return;
     const open = call;
@@ -172,10 +185,9 @@ function send(res: ServerResponse, status: number, headers: RawHeaders, body: st
 }
 
 /** Says why a body was not taken. */
-export function bodyError(failure: BodyFailure, maxBytes: number): { status: number; body: string } {
+function bodyError(failure: BodyFailure, maxBytes: number): Reply {
   if (failure.why === 'crowded') return { status: 429, body: errorBody(tooManyRequests()) };
-  const text = `grpc: received message larger than max (${failure.length} vs. ${maxBytes})`;
-  return { status: 413, body: errorBody(new StatusError(GrpcCode.RESOURCE_EXHAUSTED, text)) };
+  return { status: 413, body: errorBody(messageTooLarge(failure.length, maxBytes)) };
 }
 
 type StreamOutboxes = {
@@ -185,15 +197,15 @@ type StreamOutboxes = {
   readonly lines: Outboxes;
 };
 
-type NodeOutputOptions = NodeDoorOptions & { readonly budget: ByteBudget };
+type HttpOutputOptions = HandlerOptions & { readonly budget: ByteBudget };
 
 /** One stream's response. Nothing is sent before the first line, as in etcd. */
-class NodeOutput implements StreamOutput {
+class HttpOutput implements LineOutput {
   readonly #req: IncomingMessage;
   readonly #res: ServerResponse;
   readonly #cors: RawHeaders;
   readonly #outboxes: StreamOutboxes;
-  readonly #options: NodeOutputOptions;
+  readonly #options: HttpOutputOptions;
   /** There is one as soon as the head is sent. */
   #outbox: Outbox | undefined;
   onRoom: () => void = () => {};
@@ -203,7 +215,7 @@ class NodeOutput implements StreamOutput {
     res: ServerResponse,
     cors: RawHeaders,
     outboxes: StreamOutboxes,
-    options: NodeOutputOptions,
+    options: HttpOutputOptions,
   ) {
     this.#req = req;
     this.#res = res;
@@ -212,7 +224,7 @@ class NodeOutput implements StreamOutput {
     this.#options = options;
   }
 
-  line(line: Piece): boolean {
+  send(line: JsonLine): boolean {
     if (this.#outbox === undefined) {
       this.#outbox = this.#start();
       this.#outbox.pushFirst(line);
@@ -220,10 +232,10 @@ class NodeOutput implements StreamOutput {
     return this.#outbox.hasRoom;
   }
 
-  end(error?: StatusError): void {
+  end(error?: GrpcStatus): void {
     const res = this.#res;
     if (this.#outbox === undefined && error !== undefined) {
-      send(res, error.http, [...this.#cors, ...JSON_TYPE], streamErrorBody(error));
+      send(res, httpStatusOfGrpc(error.code), [...this.#cors, ...JSON_TYPE], streamErrorBody(error));
       return this.#release();
     }
     this.#outbox?.flush();
@@ -233,8 +245,8 @@ class NodeOutput implements StreamOutput {
     this.#release();
   }
 
-  refuse(error: StatusError): void {
-    send(this.#res, error.http, [...this.#cors, ...JSON_TYPE], errorBody(error));
+  refuse(error: GrpcStatus): void {
+    send(this.#res, httpStatusOfGrpc(error.code), [...this.#cors, ...JSON_TYPE], errorBody(error));
     this.#release();
   }
 

@@ -5,10 +5,10 @@ import { ByteBudget } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Event, WatchBatch } from '@muster/kv';
 import { RealClock } from '../../../../test/support/real-clock.ts';
+import { watchBatchLine, watchFragmentLines } from '../../../etcd/src/json/responses.ts';
 import { ask, RawStream, startServer, type TestServer } from '../../test/gateway-harness.ts';
 import { StoreApi } from '../../test/store-api.ts';
 import { gatewayLimits } from '../limits.ts';
-import { watchBatchLine, watchFragmentLines } from './watch-line.ts';
 
 let server: TestServer | undefined;
 const streams: RawStream[] = [];

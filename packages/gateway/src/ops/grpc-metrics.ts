@@ -1,6 +1,7 @@
 /** Counts calls by method and status code, under the metric names that are usual for gRPC servers. */
+
+import { type GrpcMethod, METHOD_ROWS } from '@muster/etcd';
 import { Counter, Histogram, type Registry } from 'prom-client';
-import { GRPC_METHODS, type GrpcMethod } from './grpc-methods.ts';
 
 /** gRPC's names of its status codes, by number. */
 const GRPC_CODES = [
@@ -69,7 +70,8 @@ export class GrpcMetrics {
   sentBytes = 0;
 
   constructor({ registry, extensive }: GrpcMetricsOptions) {
-    for (const method of GRPC_METHODS) this.#byName.set(nameOf(method), new MethodCount(method));
+    // etcd's methods are listed before their first call, as in etcd. Muster's own appear once they are used.
+    for (const [, method] of METHOD_ROWS) if (!method.service.startsWith('muster.')) this.#countOf(method);
     const counts = this.#byName;
     const registers = [registry];
     const counter = (name: string, help: string, value: (count: MethodCount) => number): Counter =>

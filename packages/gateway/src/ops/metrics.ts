@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { RefusalReason } from '@muster/base';
+import { type GrpcMethod, METHODS } from '@muster/etcd';
 import { Counter, collectDefaultMetrics, Gauge, Histogram, type Metric, Registry } from 'prom-client';
-import { type GrpcMethod, grpcMethod } from './grpc-methods.ts';
 import { GrpcMetrics } from './grpc-metrics.ts';
 import {
   HISTOGRAMS,
@@ -50,8 +50,6 @@ const REST_SHARE = 10;
 /** Locks and elections block by design. */
 const MAY_WAIT: ReadonlySet<string> = new Set(['v3lockpb.Lock', 'v3electionpb.Election']);
 
-const WATCH = grpcMethod('etcdserverpb.Watch', 'Watch');
-const DEFRAGMENT = grpcMethod('etcdserverpb.Maintenance', 'Defragment');
 const UPKEEP: Readonly<Record<string, HistogramName>> = {
   Defragment: 'etcd_disk_backend_defrag_duration_seconds',
   Snapshot: 'etcd_disk_backend_snapshot_duration_seconds',
@@ -220,14 +218,14 @@ export class Metrics {
     return {
       etcd_network_client_grpc_received_bytes_total: this.#grpc.receivedBytes,
       etcd_network_client_grpc_sent_bytes_total: this.#grpc.sentBytes,
-      etcd_debugging_mvcc_watch_stream_total: this.#grpc.open(WATCH),
-      etcd_disk_defrag_inflight: Math.min(1, this.#grpc.open(DEFRAGMENT)),
+      etcd_debugging_mvcc_watch_stream_total: this.#grpc.open(METHODS.watch),
+      etcd_disk_defrag_inflight: Math.min(1, this.#grpc.open(METHODS.defragment)),
     };
   }
 
   /** These maintenance operations last as long as their call. */
   #observeUpkeep({ service, method }: GrpcMethod, seconds: number): void {
-    if (service !== DEFRAGMENT.service) return;
+    if (service !== METHODS.defragment.service) return;
     const histogram = UPKEEP[method];
     if (histogram !== undefined) this.observe(histogram, seconds);
   }

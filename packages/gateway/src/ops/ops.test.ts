@@ -3,12 +3,12 @@ import { test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { KvError } from '@muster/contract';
+import type { GrpcMethod } from '@muster/etcd';
 import type { Alarm, AlarmRequest, RangeRequest, WithHeader } from '@muster/kv';
 import { RealClock } from '../../../../test/support/real-clock.ts';
-import { testGateway } from '../../test/gateway-harness.ts';
+import { startServer, testGateway } from '../../test/gateway-harness.ts';
 import { StoreApi } from '../../test/store-api.ts';
 import { tokenApi } from '../../test/token-api.ts';
-import type { GrpcMethod } from './grpc-methods.ts';
 import { createMetrics } from './metrics.ts';
 
 /** A store with troubles to order. */
@@ -196,13 +196,14 @@ test('nothing measures on for a server that is gone', async () => {
   assert.equal(gone.deref(), undefined);
 });
 
-test('health is told to those who are no user', async () => {
-  const { gateway } = testGateway({ api: tokenApi(new StoreApi(new RealClock())) });
+test('health is told to those who are no user', async (t) => {
+  const { gateway, port, stop } = await startServer({ api: tokenApi(new StoreApi(new RealClock())) });
+  t.after(stop);
   for (const path of ['/health', '/health?serializable=true', '/livez', '/readyz', '/version', '/metrics']) {
     const { status } = await gateway.app.request(`http://x${path}`);
     assert.equal(status, 200, path);
   }
-  const refused = await gateway.app.request('http://x/v3/kv/range', {
+  const refused = await fetch(`http://127.0.0.1:${port}/v3/kv/range`, {
     method: 'POST',
     body: '{"key":"YQ=="}',
   });

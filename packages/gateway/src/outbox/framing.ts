@@ -5,7 +5,7 @@ export type Piece = Buffer | readonly Buffer[];
 export type Framing = (pieces: readonly Piece[], size: number) => readonly Buffer[];
 
 /** Buffers of this size or more are never copied just to save a write. */
-export const LARGE_BYTES = 64 * 1024;
+const LARGE_BYTES = 64 * 1024;
 
 const partsOf = (piece: Piece): readonly Buffer[] => (Buffer.isBuffer(piece) ? [piece] : piece);
 
@@ -43,7 +43,7 @@ export function apart(pieces: readonly Piece[]): readonly Buffer[] {
   return pieces.map(wholeOf);
 }
 
-export function wholeOf(piece: Piece): Buffer {
+function wholeOf(piece: Piece): Buffer {
   return Buffer.isBuffer(piece) ? piece : Buffer.concat(piece);
 }
 

@@ -1,7 +1,7 @@
 /** Applies the rate limit to HTTP requests. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { GrpcCode, KvError } from '@muster/contract';
-import { errorBody, StatusError } from '@muster/etcd';
+import { KvError } from '@muster/contract';
+import { errorBody, tooManyRequests } from '@muster/etcd';
 import type { MiddlewareHandler } from 'hono';
 import { callOptions } from '../etcd-json/etcd-json.ts';
 import type { RawHeaders } from '../middleware/cors.ts';
@@ -57,7 +57,7 @@ export function refusedByRate(
   const path = (req.url as string).split('?', 1)[0] as string;
   const verdict = rate.take({ address: req.socket.remoteAddress, token }, path);
   if (verdict.ok) return false;
-  const body = errorBody(new StatusError(GrpcCode.RESOURCE_EXHAUSTED, 'etcdserver: too many requests'));
+  const body = errorBody(tooManyRequests());
   const length = String(Buffer.byteLength(body));
   const own = [
     'Content-Type',

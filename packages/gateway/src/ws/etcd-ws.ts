@@ -5,22 +5,23 @@
 
 import type { IncomingMessage } from 'node:http';
 import { Collector, type Holder } from '@muster/base';
-import { GrpcCode } from '@muster/contract';
 import {
   errorBody,
+  type GrpcStatus,
+  type JsonLine,
   JsonScanner,
-  StatusError,
+  messageTooLarge,
   streamErrorBody,
   tooManyRequests,
+  type UnaryRoute,
   wholeText,
 } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { WebSocket } from 'ws';
-import { type CountedUnary, type EtcdJson, withoutScheme, withSource } from '../etcd-json/etcd-json.ts';
-import { NO_SUCH_CALL } from '../etcd-json/resolve.ts';
-import type { StreamCall, StreamOutput } from '../etcd-json/stream.ts';
+import { type EtcdJson, withoutScheme, withSource } from '../etcd-json/etcd-json.ts';
+import { NO_SUCH_CALL } from '../etcd-json/paths.ts';
+import type { JsonStream, LineOutput } from '../etcd-json/streams.ts';
 import { holderOf } from '../middleware/request-body.ts';
-import type { Piece } from '../outbox/framing.ts';
 import { Outbox, type Outboxes } from '../outbox/outbox.ts';
 
 const NEWLINE = Buffer.from('\n');
@@ -61,14 +62,14 @@ export function serveEtcdSocket(
   });
   // Faults of the protocol (bad frames, too large ones) close this socket and nothing else.
   ws.on('error', () => ws.terminate());
-  const route = json.route(path);
+  const route = json.routes.get(path);
   if (route === undefined) return sendLast(ws, Buffer.from(errorBody(NO_SUCH_CALL)));
   if (route.type === 'unary') {
     const known = withSource(route, options, request.socket.remoteAddress);
     return serveUnary(json, ws, route, known, holderOf(request));
   }
   const output = new SocketOutput(ws, request, deps);
-  const call = json.stream(route, output, options, holderOf(request));
+  const call = json.streams.open({ route, output, options, holder: holderOf(request) });
   if (call === undefined) return;
   output.call = call;
   ws.on('message', (data) => {
@@ -90,14 +91,14 @@ function toBuffer(data: RawData): Buffer {
 function serveUnary(
   json: EtcdJson,
   ws: WebSocket,
-  route: CountedUnary,
+  route: UnaryRoute,
   options: CallOptions,
   holder: Holder,
 ): void {
   const { maxBytes, budget } = json.bodies;
   const scanner = new JsonScanner();
   let answered = false;
-  const refuse = (error: StatusError): void => {
+  const refuse = (error: GrpcStatus): void => {
     answered = true;
     input.clear();
     sendLast(ws, Buffer.from(errorBody(error)));
@@ -116,15 +117,18 @@ function serveUnary(
     const { bytes } = input;
     if (scanner.scan(bytes, from).type === 'more') {
       if (bytes.length <= maxBytes) return;
-      const text = `grpc: received message larger than max (${bytes.length} vs. ${maxBytes})`;
-      return refuse(new StatusError(GrpcCode.RESOURCE_EXHAUSTED, text));
+      return refuse(messageTooLarge(bytes.length, maxBytes));
     }
     answered = true;
     input.clear();
     const gone = new AbortController();
     ws.on('close', () => gone.abort());
     json
-      .unary(route, Buffer.from(bytes), route.blocks ? { ...options, signal: gone.signal } : options)
+      .unary(
+        route,
+        Buffer.from(bytes),
+        route.method.duration === 'blocking' ? { ...options, signal: gone.signal } : options,
+      )
       .then(({ body }) => (typeof body === 'string' ? body : json.slices.run(wholeText(body), holder)))
       .then((body) => sendLast(ws, Buffer.from(body)));
   });
@@ -135,10 +139,10 @@ function sendLast(ws: WebSocket, frame: Buffer): void {
   ws.send(frame, { binary: false }, () => ws.terminate());
 }
 
-class SocketOutput implements StreamOutput {
+class SocketOutput implements LineOutput {
   readonly #ws: WebSocket;
   readonly #outbox: Outbox;
-  call: StreamCall | undefined;
+  call: JsonStream | undefined;
 
   constructor(ws: WebSocket, request: IncomingMessage, { json, outboxes, bufferedBytes }: EtcdSocketDeps) {
     this.#ws = ws;
@@ -150,18 +154,18 @@ class SocketOutput implements StreamOutput {
     });
   }
 
-  line(line: Piece): boolean {
+  send(line: JsonLine): boolean {
     this.#outbox.push(line);
     return this.#outbox.hasRoom;
   }
 
-  end(error?: StatusError): void {
+  end(error?: GrpcStatus): void {
     this.#outbox.flush();
     if (error === undefined) this.#ws.terminate();
     else sendLast(this.#ws, Buffer.from(streamErrorBody(error)));
   }
 
-  refuse(error: StatusError): void {
+  refuse(error: GrpcStatus): void {
     sendLast(this.#ws, Buffer.from(errorBody(error)));
   }
 }

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { type ByteBudget, type Clock, Shares } from '@muster/base';
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { EtcdJson } from '../etcd-json/etcd-json.ts';
-import { etcdSocketPath } from '../etcd-json/resolve.ts';
+import { etcdSocketPath } from '../etcd-json/paths.ts';
 import type { GatewayLimits } from '../limits.ts';
 import type { CommonNameCheck } from '../middleware/common-name.ts';
 import type { PageGuard } from '../middleware/page-guard.ts';

@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support/http2-frames.ts';
-import { STREAM_METHODS } from '../../../etcd/src/methods.ts';
+import { METHODS } from '../../../etcd/src/methods.ts';
 import { encodeFramed } from '../../../etcd/src/protobuf/codec.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { createConcurrency } from '../../../kv/src/index.ts';
@@ -17,7 +17,7 @@ const TYPE = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goaway: 7 } 
 const FLAG = { endStream: 1, ack: 1, endHeaders: 4 } as const;
 const LIMITS = { headerBytes: 8192, headersTimeoutMs: 2000 };
 
-const { watch } = STREAM_METHODS;
+const { watch } = METHODS;
 const create = encodeFramed(watch.request, {
   type: 'create',
   watch: { key: utf8('a') },

@@ -10,8 +10,7 @@ import {
 } from '@grpc/grpc-js';
 import type { Clock } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
-import type { Method } from '@muster/etcd';
-import { type Codec, encode } from '@muster/etcd';
+import { type Codec, encode, type Method } from '@muster/etcd';
 import type { ResponseHeader } from '@muster/kv';
 import { ANY_EPOCH, EPOCH_METADATA } from '../grpc/metadata.ts';
 import type { Certificates } from './certificates.ts';
@@ -101,10 +100,10 @@ export class EndpointChannel {
     return new Promise((resolve, reject) => {
       const { signal } = sending;
       if (signal?.aborted) return reject(canceled());
-      const answers = new Answers(method.response);
+      const answers = new ResponseDecoder(method.response);
       const call = this.#client.makeUnaryRequest(
         method.path,
-        encoderOf(method.request),
+        (value: Q) => encode(method.request, value),
         answers.decode,
         request,
         metadataOf(sending),
@@ -123,10 +122,10 @@ export class EndpointChannel {
 
   /** One request, many answers. */
   serverStream<Q, A>(method: Method<Q, A>, request: Q, sending: Sending): ClientReadableStream<A> {
-    const answers = new Answers(method.response);
+    const answers = new ResponseDecoder(method.response);
     const call = this.#client.makeServerStreamRequest(
       method.path,
-      encoderOf(method.request),
+      (value: Q) => encode(method.request, value),
       answers.decode,
       request,
       metadataOf(sending),
@@ -137,10 +136,10 @@ export class EndpointChannel {
 
   /** Many of both. */
   duplex<Q, A>(method: Method<Q, A>, sending: Sending): ClientDuplexStream<Q, A> {
-    const answers = new Answers(method.response);
+    const answers = new ResponseDecoder(method.response);
     const call = this.#client.makeBidiStreamRequest(
       method.path,
-      encoderOf(method.request),
+      (value: Q) => encode(method.request, value),
       answers.decode,
       metadataOf(sending),
       optionsOf(sending),
@@ -164,34 +163,13 @@ export class EndpointChannel {
 
 const canceled = () => new CallFailure(GrpcCode.CANCELLED, 'context canceled');
 
-const encoders = new WeakMap<object, (value: never) => Buffer>();
-function encoderOf<T>(codec: Codec<T>): (value: T) => Buffer {
-  let encoder = encoders.get(codec) as ((value: T) => Buffer) | undefined;
-  if (!encoder) {
-    encoder = (value) => encode(codec, value);
-    encoders.set(codec, encoder);
-  }
-  return encoder;
-}
-
-const decoders = new WeakMap<object, (bytes: Buffer) => unknown>();
-function decoderOf<T>(codec: Codec<T>): (bytes: Buffer) => T {
-  let decoder = decoders.get(codec) as ((bytes: Buffer) => T) | undefined;
-  if (!decoder) {
-    // Through a plain Uint8Array: byte fields are slices of it, and a slice of a Buffer is a Buffer.
-    decoder = (bytes) => codec.read(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
-    decoders.set(codec, decoder);
-  }
-  return decoder;
-}
-
 /** Decodes what one call answers, as it would come from the store itself: a server of Muster's names the store first. */
-class Answers<A> {
-  readonly #decode: (bytes: Buffer) => A;
+class ResponseDecoder<A> {
+  readonly #codec: Codec<A>;
   #epoch: string | undefined;
 
   constructor(codec: Codec<A>) {
-    this.#decode = decoderOf(codec);
+    this.#codec = codec;
   }
 
   /** Listens to the call's first headers. */
@@ -203,7 +181,8 @@ class Answers<A> {
   }
 
   readonly decode = (bytes: Buffer): A => {
-    const answer = this.#decode(bytes);
+    // Byte fields are slices of the input, and callers expect plain Uint8Arrays, not Buffers.
+    const answer = this.#codec.read(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
     const { header } = answer as { header?: ResponseHeader };
     if (this.#epoch === undefined || header === undefined) return answer;
     return { ...answer, header: { ...header, epoch: this.#epoch } };

@@ -1,9 +1,9 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import { type Clock, type Deferred, deferred, type Timer } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
-import { STREAM_METHODS } from '@muster/etcd';
+import { METHODS } from '@muster/etcd';
 import type { CallOptions, WithHeader } from '@muster/kv';
-import type { Caller } from './caller.ts';
+import type { CallSender } from './call-sender.ts';
 import type { EndpointChannel, Sending } from './channel.ts';
 import { CallFailure, failureOf } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
@@ -13,16 +13,16 @@ type Call = ClientDuplexStream<{ readonly id: bigint }, Renewal>;
 
 /** Keepalives of all leases, over one stream per endpoint and credential. */
 export class KeepAlives {
-  readonly #caller: Caller;
+  readonly #sender: CallSender;
   readonly #streams = new Map<string, KeepAliveStream>();
 
-  constructor(caller: Caller) {
-    this.#caller = caller;
+  constructor(sender: CallSender) {
+    this.#sender = sender;
   }
 
   /** Renews once. A lease that is not there answers 0 s. */
   renew(id: bigint, options: CallOptions | undefined): Promise<Renewal> {
-    return this.#caller.attempt('repeatable', options, (channel, sending) =>
+    return this.#sender.attempt(METHODS.leaseKeepAlive.repeatable({ id }), options, (channel, sending) =>
       this.#stream(channel, sending).renew(id, sending),
     );
   }
@@ -38,14 +38,14 @@ export class KeepAlives {
     if (this.#streams.size >= CLIENT_LIMITS.streamGroups) {
       throw new CallFailure(GrpcCode.RESOURCE_EXHAUSTED, 'too many credentials keep leases alive');
     }
-    const call = channel.duplex(STREAM_METHODS.leaseKeepAlive, { token, requireLeader });
-    const stream = new KeepAliveStream(call, this.#caller.clock, () => this.#streams.delete(key));
+    const call = channel.duplex(METHODS.leaseKeepAlive, { token, requireLeader });
+    const stream = new KeepAliveStream(call, this.#sender.clock, () => this.#streams.delete(key));
     this.#streams.set(key, stream);
     return stream;
   }
 }
 
-/** Answers carry the lease's id, and those of one lease come in the order of its requests. */
+/** ResponseDecoder carry the lease's id, and those of one lease come in the order of its requests. */
 class KeepAliveStream {
   readonly #stream: Call;
   readonly #clock: Clock;

@@ -1,98 +1,66 @@
-import { ETCD_METHODS as M } from '@muster/etcd';
-import type {
-  CallOptions,
-  CompactRequest,
-  DeleteRangeRequest,
-  DeleteRangeResult,
-  EtcdApi,
-  LeaseGrantRequest,
-  LeaseGrantResult,
-  LeaseTimeToLiveResult,
-  PutRequest,
-  PutResult,
-  RangeRequest,
-  RangeResult,
-  RequestOp,
-  TxnRequest,
-  TxnResult,
-  WatchHandle,
-  WatchRequest,
-  WatchSink,
-  WithHeader,
-} from '@muster/kv';
-import type { Caller } from './caller.ts';
+/** `EtcdApi` and `ConcurrencyApi` on a remote cluster: the table of methods, plus the few calls that need more. */
+
+import { KvError } from '@muster/contract';
+import { METHOD_ROWS, type Method } from '@muster/etcd';
+import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
+import type { CallSender } from './call-sender.ts';
 import type { KeepAlives } from './keep-alives.ts';
-import { RemoteCluster } from './remote-cluster.ts';
+import { CLIENT_LIMITS } from './limits.ts';
+import { streamed } from './server-stream.ts';
 import type { WatchClient } from './watch-client.ts';
 
-/** `EtcdApi` of a remote cluster. */
-export class RemoteApi extends RemoteCluster implements EtcdApi {
-  readonly #watches: WatchClient;
-  readonly #keepAlives: KeepAlives;
-
-  constructor(caller: Caller, watches: WatchClient, keepAlives: KeepAlives) {
-    super(caller);
-    this.#watches = watches;
-    this.#keepAlives = keepAlives;
+/** Builds one function per row of the table. Bidirectional streams are left to the caller. */
+function callsOf<Api>(sender: CallSender, servedBy: Method['servedBy']): Api {
+  const calls: Record<string, unknown> = {};
+  for (const [name, method] of METHOD_ROWS) {
+    if (method.servedBy !== servedBy || method.type === 'bidi_stream') continue;
+    const call = (request: unknown = {}, options?: CallOptions) =>
+      method.type === 'unary'
+        ? sender.unary(method, request, options)
+        : streamed(sender, method, request, options);
+    calls[name] = method.takesRequest ? call : (options?: CallOptions) => call({}, options);
   }
-
-  range(request: RangeRequest, options?: CallOptions): Promise<WithHeader<RangeResult>> {
-    return this.caller.unary(M.range, request, 'repeatable', options);
-  }
-
-  put(request: PutRequest, options?: CallOptions): Promise<WithHeader<PutResult>> {
-    return this.caller.unary(M.put, request, 'once', options);
-  }
-
-  deleteRange(request: DeleteRangeRequest, options?: CallOptions): Promise<WithHeader<DeleteRangeResult>> {
-    return this.caller.unary(M.deleteRange, request, 'once', options);
-  }
-
-  txn(request: TxnRequest, options?: CallOptions): Promise<WithHeader<TxnResult>> {
-    return this.caller.unary(M.txn, request, onlyReads(request) ? 'repeatable' : 'once', options);
-  }
-
-  compact(request: CompactRequest, options?: CallOptions): Promise<WithHeader<unknown>> {
-    return this.caller.unary(M.compact, request, 'once', options);
-  }
-
-  /** Repeated only when the server chooses the id: a chosen one would then be found in use. */
-  leaseGrant(request: LeaseGrantRequest, options?: CallOptions): Promise<WithHeader<LeaseGrantResult>> {
-    return this.caller.unary(M.leaseGrant, request, request.id === 0n ? 'repeatable' : 'once', options);
-  }
-
-  leaseRevoke(request: { readonly id: bigint }, options?: CallOptions): Promise<WithHeader<unknown>> {
-    return this.caller.unary(M.leaseRevoke, request, 'repeatable', options);
-  }
-
-  leaseRevokeUnused(request: { readonly id: bigint }, options?: CallOptions): Promise<WithHeader<unknown>> {
-    return this.caller.unary(M.leaseRevokeUnused, request, 'repeatable', options);
-  }
-
-  leaseKeepAlive(
-    request: { readonly id: bigint },
-    options?: CallOptions,
-  ): Promise<WithHeader<{ readonly id: bigint; readonly ttlSeconds: number }>> {
-    return this.#keepAlives.renew(request.id, options);
-  }
-
-  leaseTimeToLive(
-    request: { readonly id: bigint; readonly keys?: boolean },
-    options?: CallOptions,
-  ): Promise<WithHeader<LeaseTimeToLiveResult>> {
-    return this.caller.unary(M.leaseTimeToLive, request, 'repeatable', options);
-  }
-
-  leaseLeases(options?: CallOptions): Promise<WithHeader<{ readonly leases: readonly bigint[] }>> {
-    return this.caller.unary(M.leaseLeases, {}, 'repeatable', options);
-  }
-
-  watch(request: WatchRequest, sink: WatchSink, options?: CallOptions): WatchHandle {
-    return this.#watches.watch(request, sink, options);
-  }
+  return calls as Api;
 }
 
-function onlyReads(txn: TxnRequest): boolean {
-  const reads = (op: RequestOp) => op.type === 'range' || (op.type === 'txn' && onlyReads(op.txn));
-  return txn.success.every(reads) && txn.failure.every(reads);
+/** Calls that concern a single member, such as `status`, go to whichever member the balancer picks. */
+export function remoteApi(sender: CallSender, watches: WatchClient, keepAlives: KeepAlives): EtcdApi {
+  const calls = callsOf<Omit<EtcdApi, 'watch' | 'leaseKeepAlive'>>(sender, 'api');
+  return {
+    ...calls,
+    watch: (request, sink, options) => watches.watch(request, sink, options),
+    leaseKeepAlive: ({ id }, options) => keepAlives.renew(id, options),
+    status: (options) => calls.status(options?.requireLeader ? { ...options, requireLeader: true } : options),
+    async hashKv(request, options) {
+      const response = await calls.hashKv(request, options);
+      if (response.hashRevision > 0) return response;
+      // Servers before 3.6 do not report the revision. It is the requested one, or else their current one.
+      return { ...response, hashRevision: request.revision || (response.header.revision ?? 0) };
+    },
+  };
+}
+
+export function remoteConcurrency(sender: CallSender): ConcurrencyApi {
+  const calls = callsOf<ConcurrencyApi>(sender, 'concurrency');
+  return {
+    ...calls,
+    /** Reconnects when the member is lost, and skips the leaders that it has already yielded. */
+    async *observe(request, options) {
+      let yielded = 0;
+      for (;;) {
+        try {
+          for await (const response of calls.observe(request, options)) {
+            if (response.kv.modRevision <= yielded) continue;
+            yielded = response.kv.modRevision;
+            yield response;
+          }
+          return;
+        } catch (error) {
+          const lost = error instanceof KvError && error.row.retryable && yielded > 0;
+          if (!lost || options?.signal?.aborted) throw error;
+          await sender.pause(CLIENT_LIMITS.watchReopenFirstMs, options?.signal);
+        }
+      }
+    },
+  };
 }

@@ -1,18 +1,16 @@
 import { type Clock, Prng, type Timer } from '@muster/base';
-import type { RangePart } from '@muster/etcd';
-import { STREAM_METHODS } from '@muster/etcd';
+import { METHODS, type RangePart } from '@muster/etcd';
 import type { CallOptions, ConcurrencyApi, EtcdApi, RangeRequest } from '@muster/kv';
 import { NodeClock } from '@muster/port/clock';
 import { Balancer } from './balancer.ts';
-import { Caller } from './caller.ts';
+import { CallSender } from './call-sender.ts';
 import { Certificates } from './certificates.ts';
 import { type ChannelSettings, EndpointChannel } from './channel.ts';
 import { parseEndpoint } from './endpoint.ts';
 import { KeepAlives } from './keep-alives.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { ClientTls, ConnectOptions } from './options.ts';
-import { RemoteApi } from './remote-api.ts';
-import { RemoteConcurrency } from './remote-concurrency.ts';
+import { remoteApi, remoteConcurrency } from './remote-api.ts';
 import { streamed } from './server-stream.ts';
 import { Tokens } from './tokens.ts';
 import { WatchClient } from './watch-client.ts';
@@ -42,7 +40,7 @@ export type RemoteEtcd = {
 
 type Access = {
   readonly balancer: Balancer;
-  readonly caller: Caller;
+  readonly sender: CallSender;
   readonly api: EtcdApi;
   readonly concurrency: ConcurrencyApi;
   close(): void;
@@ -53,10 +51,10 @@ type Access = {
  * `TypeError` for endpoints that cannot be read, and OpenSSL's error for certificates that do not fit.
  */
 export function connectEtcd(options: ConnectOptions): RemoteEtcd {
-  return new Connection(options);
+  return new RemoteCluster(options);
 }
 
-class Connection implements RemoteEtcd {
+class RemoteCluster implements RemoteEtcd {
   readonly #options: ConnectOptions;
   readonly #clock: Clock;
   readonly #prng: Prng;
@@ -103,9 +101,7 @@ class Connection implements RemoteEtcd {
   }
 
   rangeStream(request: RangeRequest, options?: CallOptions): AsyncIterable<RangePart> {
-    return streamed(this.#main.caller, options, (channel, sending) =>
-      channel.serverStream(STREAM_METHODS.rangeStream, request, sending),
-    );
+    return streamed(this.#main.sender, METHODS.rangeStream, request, options);
   }
 
   direct(endpoint: string): EtcdApi {
@@ -140,19 +136,19 @@ class Connection implements RemoteEtcd {
   #access(): Access {
     const { credentials, log, balance, dialTimeoutMs = CLIENT_LIMITS.dialTimeoutMs } = this.#options;
     const balancer = new Balancer(this.#clock, dialTimeoutMs, balance === 'sticky');
-    const caller = new Caller(
+    const sender = new CallSender(
       balancer,
       new Tokens(balancer, credentials, this.#clock),
       this.#clock,
       this.#prng,
     );
-    const watches = new WatchClient(caller, log);
-    const keepAlives = new KeepAlives(caller);
+    const watches = new WatchClient(sender, log);
+    const keepAlives = new KeepAlives(sender);
     return {
       balancer,
-      caller,
-      api: new RemoteApi(caller, watches, keepAlives),
-      concurrency: new RemoteConcurrency(caller),
+      sender,
+      api: remoteApi(sender, watches, keepAlives),
+      concurrency: remoteConcurrency(sender),
       close() {
         watches.close();
         keepAlives.close();

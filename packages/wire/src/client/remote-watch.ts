@@ -70,7 +70,7 @@ export class RemoteWatch implements WatchHandle {
   #wantsProgress = false;
   /** False while the server may still be reading history for this watch. */
   #caughtUp = false;
-  /** Answers about progress since something else came, and what the first of them said. */
+  /** ResponseDecoder about progress since something else came, and what the first of them said. */
   #calm = { answers: 0, revision: 0 };
 
   constructor(

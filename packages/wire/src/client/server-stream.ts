@@ -1,22 +1,23 @@
 import type { ClientReadableStream, ServiceError } from '@grpc/grpc-js';
+import type { Method } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
-import type { Caller } from './caller.ts';
-import type { EndpointChannel, Sending } from './channel.ts';
+import type { CallSender } from './call-sender.ts';
 import { failureOf } from './failure.ts';
-
-type Open<M> = (channel: EndpointChannel, sending: Sending) => ClientReadableStream<M>;
 
 /**
  * The answers of one server stream. It is opened when the first is asked for, on another endpoint if need be until one
  * has come, and read no faster than it is consumed. `return()` cancels it. Throws `KvError`s.
  */
-export async function* streamed<T>(
-  caller: Caller,
+export async function* streamed<Q, T>(
+  sender: CallSender,
+  method: Method<Q, T>,
+  request: Q,
   options: CallOptions | undefined,
-  open: Open<T>,
 ): AsyncGenerator<T, void, undefined> {
-  const { stream, first, iterator } = await caller.attempt('repeatable', options, (channel, sending) =>
-    opened(open(channel, sending), options?.signal),
+  const { stream, first, iterator } = await sender.attempt(
+    method.repeatable(request),
+    options,
+    (channel, sending) => opened(channel.serverStream(method, request, sending), options?.signal),
   );
   const { signal } = options ?? {};
   const abort = () => stream.cancel();

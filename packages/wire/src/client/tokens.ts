@@ -1,6 +1,6 @@
 import type { Clock } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
-import { ETCD_METHODS } from '@muster/etcd';
+import { METHODS } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { Balancer } from './balancer.ts';
 import { CallFailure } from './failure.ts';
@@ -16,7 +16,7 @@ const RENEW = new Set<string>([
   'auth: user name is empty',
 ]);
 
-/** Answers to a login that will be the same in a moment. */
+/** ResponseDecoder to a login that will be the same in a moment. */
 const REFUSED = new Set<string>([
   ERRORS.AUTH_FAILED.text,
   ERRORS.AUTH_NO_PASSWORD_USER.text,
@@ -74,7 +74,7 @@ export class Tokens {
       try {
         const timeoutMs = CLIENT_LIMITS.dialTimeoutMs;
         const sending = { token: undefined, requireLeader: false, timeoutMs };
-        this.#token = (await channel.unary(ETCD_METHODS.authenticate, credentials, sending)).token;
+        this.#token = (await channel.unary(METHODS.authenticate, credentials, sending)).token;
         return this.#token;
       } catch (thrown) {
         if (!(thrown instanceof CallFailure)) throw thrown;

@@ -1,27 +1,26 @@
 import { backoffDelayMs, type Timer } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
-import type { WatchMessage } from '@muster/etcd';
-import { ETCD_METHODS, NO_HEADER, STREAM_METHODS } from '@muster/etcd';
+import { METHODS, NO_HEADER, type WatchMessage } from '@muster/etcd';
 import type { CallOptions, WatchHandle, WatchRequest, WatchSink } from '@muster/kv';
-import { asFailure, type Caller, judge } from './caller.ts';
+import { asFailure, type CallSender, judge } from './call-sender.ts';
 import type { EndpointChannel, Sending } from './channel.ts';
 import { CallFailure } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { ClientLog } from './options.ts';
 import { RemoteWatch, type WatchOwner } from './remote-watch.ts';
-import { WatchStream } from './watch-stream.ts';
+import { SharedWatchStream } from './shared-watch-stream.ts';
 
 const NO_LEADER = new CallFailure(GrpcCode.UNAVAILABLE, ERRORS.NO_LEADER.text);
 const REOPEN = { firstMs: CLIENT_LIMITS.watchReopenFirstMs, maxMs: CLIENT_LIMITS.watchReopenMaxMs };
 
 /** All watches on a remote cluster: those with the same metadata share streams. */
 export class WatchClient {
-  readonly #caller: Caller;
+  readonly #sender: CallSender;
   readonly #log: ClientLog | undefined;
   readonly #groups = new Map<string, WatchGroup>();
 
-  constructor(caller: Caller, log: ClientLog | undefined) {
-    this.#caller = caller;
+  constructor(sender: CallSender, log: ClientLog | undefined) {
+    this.#sender = sender;
     this.#log = log;
   }
 
@@ -31,7 +30,7 @@ export class WatchClient {
     if (!group && this.#groups.size >= CLIENT_LIMITS.streamGroups)
       return this.#refuse(request, sink, options);
     if (!group) {
-      const made: WatchGroup = new WatchGroup(this.#caller, options, this.#log, () => {
+      const made: WatchGroup = new WatchGroup(this.#sender, options, this.#log, () => {
         // Another may have taken its place since it ran empty.
         if (this.#groups.get(key) === made) this.#groups.delete(key);
       });
@@ -47,20 +46,20 @@ export class WatchClient {
 
   #refuse(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): WatchHandle {
     const nobody: WatchOwner = { attach() {}, detach() {}, wantProgress() {}, replaced() {}, doubt() {} };
-    const watch = new RemoteWatch(request, sink, options, nobody, this.#caller.clock);
-    this.#caller.clock.defer(() => watch.canceled(NO_HEADER, 0, ERRORS.TOO_MANY_REQUESTS.text));
+    const watch = new RemoteWatch(request, sink, options, nobody, this.#sender.clock);
+    this.#sender.clock.defer(() => watch.canceled(NO_HEADER, 0, ERRORS.TOO_MANY_REQUESTS.text));
     return watch;
   }
 }
 
 /** The watches of one credential, on as many streams as their number takes, and again when a stream is lost. */
 class WatchGroup implements WatchOwner {
-  readonly #caller: Caller;
+  readonly #sender: CallSender;
   readonly #options: CallOptions;
   readonly #log: ClientLog | undefined;
   readonly #onEmpty: () => void;
   readonly #all = new Set<RemoteWatch>();
-  readonly #streams = new Set<WatchStream>();
+  readonly #streams = new Set<SharedWatchStream>();
   readonly #waiting = new Set<RemoteWatch>();
   readonly #abort = new AbortController();
   #opening = false;
@@ -73,12 +72,12 @@ class WatchGroup implements WatchOwner {
   #timer: Timer | undefined;
 
   constructor(
-    caller: Caller,
+    sender: CallSender,
     options: CallOptions | undefined,
     log: ClientLog | undefined,
     onEmpty: () => void,
   ) {
-    this.#caller = caller;
+    this.#sender = sender;
     const { token, requireLeader } = options ?? {};
     this.#options = {
       ...(token === undefined ? {} : { token }),
@@ -89,7 +88,7 @@ class WatchGroup implements WatchOwner {
   }
 
   watch(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): RemoteWatch {
-    const watch = new RemoteWatch(request, sink, options, this, this.#caller.clock);
+    const watch = new RemoteWatch(request, sink, options, this, this.#sender.clock);
     this.#all.add(watch);
     options?.signal?.addEventListener('abort', () => watch.cancel(), { once: true });
     if (options?.signal?.aborted) watch.cancel();
@@ -99,7 +98,7 @@ class WatchGroup implements WatchOwner {
 
   close(): void {
     this.#abort.abort();
-    if (this.#timer) this.#caller.clock.cancel(this.#timer);
+    if (this.#timer) this.#sender.clock.cancel(this.#timer);
     for (const stream of this.#streams) stream.close();
     for (const watch of [...this.#all]) this.#finish(watch, ERRORS.CANCELED.text);
   }
@@ -138,11 +137,15 @@ class WatchGroup implements WatchOwner {
   async #settleDoubt(watch: RemoteWatch, revision: number): Promise<void> {
     const { key } = watch.request;
     while (this.#all.has(watch)) {
-      this.#newest ??= this.#caller
-        .unary(ETCD_METHODS.range, { key, keysOnly: true }, 'repeatable', {
-          ...this.#options,
-          timeoutMs: CLIENT_LIMITS.dialTimeoutMs,
-        })
+      this.#newest ??= this.#sender
+        .unary(
+          METHODS.range,
+          { key, keysOnly: true },
+          {
+            ...this.#options,
+            timeoutMs: CLIENT_LIMITS.dialTimeoutMs,
+          },
+        )
         .then(
           ({ header }) => header.revision ?? 0,
           () => undefined,
@@ -155,7 +158,7 @@ class WatchGroup implements WatchOwner {
         if (newest < revision && this.#all.has(watch)) this.replaced(watch);
         return;
       }
-      await this.#caller.pause(CLIENT_LIMITS.catchUpPauseMs);
+      await this.#sender.pause(CLIENT_LIMITS.catchUpPauseMs);
     }
   }
 
@@ -166,8 +169,8 @@ class WatchGroup implements WatchOwner {
     let channel: EndpointChannel | undefined;
     let token: string | undefined;
     try {
-      channel = await this.#caller.balancer.ready(undefined, this.#abort.signal);
-      token = await this.#caller.tokens.of(this.#options);
+      channel = await this.#sender.balancer.ready(undefined, this.#abort.signal);
+      token = await this.#sender.tokens.of(this.#options);
       const sending = { token, requireLeader: Boolean(this.#options.requireLeader) };
       if (this.#waiting.size > 0) this.#start(channel, sending);
       this.#opening = false;
@@ -179,10 +182,10 @@ class WatchGroup implements WatchOwner {
   }
 
   #start(channel: EndpointChannel, sending: Sending): void {
-    const stream: WatchStream = new WatchStream(
-      channel.duplex(STREAM_METHODS.watch, sending),
+    const stream: SharedWatchStream = new SharedWatchStream(
+      channel.duplex(METHODS.watch, sending),
       sending.token,
-      this.#caller.clock,
+      this.#sender.clock,
       {
         onCreated: () => {
           this.#failures = 0;
@@ -231,8 +234,8 @@ class WatchGroup implements WatchOwner {
     const passing =
       failure.unavailable ||
       failure.code === GrpcCode.INTERNAL ||
-      (failure.byLearner && this.#caller.balancer.size > 1);
-    const now = this.#caller.clock.nowMs();
+      (failure.byLearner && this.#sender.balancer.size > 1);
+    const now = this.#sender.clock.nowMs();
     this.#lostMs ??= now;
     const lost = lasting ? now - this.#lostMs >= CLIENT_LIMITS.watchLostMs : noLeader;
     if (!passing || lost) {
@@ -249,8 +252,8 @@ class WatchGroup implements WatchOwner {
 
   #later(): void {
     if (this.#timer || this.#abort.signal.aborted) return;
-    const delayMs = backoffDelayMs(REOPEN, this.#failures++, this.#caller.prng);
-    this.#timer = this.#caller.clock.schedule(delayMs, () => {
+    const delayMs = backoffDelayMs(REOPEN, this.#failures++, this.#sender.prng);
+    this.#timer = this.#sender.clock.schedule(delayMs, () => {
       this.#timer = undefined;
       const waiting = [...this.#waiting];
       this.#waiting.clear();
@@ -259,9 +262,9 @@ class WatchGroup implements WatchOwner {
   }
 
   #renews(failure: { readonly message: string }, token: string | undefined): boolean {
-    if (!this.#caller.tokens.renewable(this.#options, failure)) return false;
+    if (!this.#sender.tokens.renewable(this.#options, failure)) return false;
     if (this.#authTries++ >= CLIENT_LIMITS.authTriesMax) return false;
-    this.#caller.tokens.forget(token);
+    this.#sender.tokens.forget(token);
     return true;
   }
 
@@ -270,7 +273,7 @@ class WatchGroup implements WatchOwner {
     return this.#options.requireLeader === 'lasting' && cancelReason.endsWith(ERRORS.NO_LEADER.text);
   }
 
-  #canceled(watch: RemoteWatch, answer: WatchMessage, stream: WatchStream): void {
+  #canceled(watch: RemoteWatch, answer: WatchMessage, stream: SharedWatchStream): void {
     const reason = answer.cancelReason ?? '';
     // A refusal comes as gRPC's status in one line.
     const message = reason.replace(/^rpc error: code = \w+ desc = /, '');
@@ -293,7 +296,7 @@ class WatchGroup implements WatchOwner {
 
   #sweep(): void {
     if (this.#all.size > 0) return;
-    if (this.#timer) this.#caller.clock.cancel(this.#timer);
+    if (this.#timer) this.#sender.clock.cancel(this.#timer);
     this.#timer = undefined;
     this.#abort.abort();
     this.#onEmpty();
@@ -307,7 +310,7 @@ class WatchGroup implements WatchOwner {
 async function trustsProgress(channel: EndpointChannel, sending: Sending): Promise<boolean> {
   try {
     const timeoutMs = CLIENT_LIMITS.dialTimeoutMs;
-    const { version } = await channel.unary(ETCD_METHODS.status, {}, { ...sending, timeoutMs });
+    const { version } = await channel.unary(METHODS.status, {}, { ...sending, timeoutMs });
     return answersProgressTruly(version);
   } catch {
     return false;

@@ -10,7 +10,7 @@ const HOUSEKEEPING_BYTES = 128;
 const TOO_MANY_PINGS = Buffer.from('too_many_pings');
 
 /** One client connection: who it is, and the rules of keepalive (gRPC's A8 and etcd's figures). */
-export class Connection {
+export class GrpcConnection {
   /** The client's address; of a Unix socket there is none. */
   readonly source: string | undefined;
   readonly session: ServerHttp2Session;

@@ -6,22 +6,16 @@ import { describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { deferred, ManualClock, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
+import { encodeFramed, METHODS } from '@muster/etcd';
 import { type CallOptions, type ConcurrencyApi, createConcurrency, type PutRequest } from '@muster/kv';
 import { NodeClock } from '@muster/port/clock';
-import {
-  CONCURRENCY_METHODS,
-  ETCD_METHODS,
-  HEALTH_METHODS,
-  STREAM_METHODS,
-} from '../../../etcd/src/methods.ts';
-import { encodeFramed } from '../../../etcd/src/protobuf/codec.ts';
 import { putRequest } from '../../../etcd/src/protobuf/kv-requests.ts';
 import { watchRequest, watchResponse } from '../../../etcd/src/protobuf/watch.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { exchange, RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
-import { percentEncoded } from './grpc-status.ts';
+import { percentEncoded } from './reply.ts';
 
-const PUT = ETCD_METHODS.put.path;
+const PUT = METHODS.put.path;
 const put = (key: string, size = 1): Buffer =>
   encodeFramed(putRequest, { key: utf8(key), value: new Uint8Array(size) });
 
@@ -46,7 +40,7 @@ function over(name: string, run: (rig: Rig) => Promise<void>, start = () => star
 
 describe('requests on the wire', () => {
   over('an answer is headers, one message and trailers', async ({ session }) => {
-    const answer = await unary(session, ETCD_METHODS.put, { key: utf8('a') });
+    const answer = await unary(session, METHODS.put, { key: utf8('a') });
     assert.equal(answer.headers[':status'], 200);
     assert.equal(answer.headers['content-type'], 'application/grpc');
     assert.equal(answer.headers['grpc-status'], undefined);
@@ -65,7 +59,7 @@ describe('requests on the wire', () => {
   });
 
   over('an error is one frame of headers', async ({ session }) => {
-    const answer = await unary(session, ETCD_METHODS.put, { key: new Uint8Array() });
+    const answer = await unary(session, METHODS.put, { key: new Uint8Array() });
     assert.equal(answer.trailers, undefined);
     assert.equal(answer.headers['grpc-status'], '3');
     assert.equal(answer.headers['grpc-message'], 'etcdserver: key is not provided');
@@ -167,24 +161,24 @@ describe('requests on the wire', () => {
       }
       assert.equal(api.machine.currentRevision, 3);
       const renewals = Buffer.concat(
-        [1n, 2n].map((id) => compressed(encodeFramed(STREAM_METHODS.leaseKeepAlive.request, { id }))),
+        [1n, 2n].map((id) => compressed(encodeFramed(METHODS.leaseKeepAlive.request, { id }))),
       );
-      const call = await exchange(session, STREAM_METHODS.leaseKeepAlive.path, renewals, gzip);
+      const call = await exchange(session, METHODS.leaseKeepAlive.path, renewals, gzip);
       assert.equal(call.status, 0);
     },
   );
 
   over('what comes before a bad message, in the same piece, is answered', async ({ session, api }) => {
     await api.leaseGrant({ id: 1n, ttlSeconds: 60 });
-    const good = encodeFramed(STREAM_METHODS.leaseKeepAlive.request, { id: 1n });
+    const good = encodeFramed(METHODS.leaseKeepAlive.request, { id: 1n });
     const [tooLong, noGzip] = [Buffer.from([0, 255, 255, 255, 255]), Buffer.from([1, 0, 0, 0, 1, 65])];
     for (const [bad, code] of [
       [tooLong, 8],
       [noGzip, 13],
     ] as const) {
-      const call = new RawCall(session, STREAM_METHODS.leaseKeepAlive.path, { 'grpc-encoding': 'gzip' });
+      const call = new RawCall(session, METHODS.leaseKeepAlive.path, { 'grpc-encoding': 'gzip' });
       call.stream.write(Buffer.concat([good, bad]));
-      assert.equal((await call.next(STREAM_METHODS.leaseKeepAlive.response)).ttlSeconds, 60);
+      assert.equal((await call.next(METHODS.leaseKeepAlive.response)).ttlSeconds, 60);
       assert.equal((await call.answer).status, code);
     }
   });
@@ -286,7 +280,7 @@ describe('calls that end early', () => {
   test('a deadline ends the call with 4 and tells who answers', async () => {
     const { concurrency, aborted } = blocked();
     const rig = await startGrpc({ concurrency });
-    const answer = await unary(rig.session, CONCURRENCY_METHODS.lock, LOCK, { 'grpc-timeout': '20m' });
+    const answer = await unary(rig.session, METHODS.lock, LOCK, { 'grpc-timeout': '20m' });
     assert.deepEqual([answer.status, answer.text], [4, 'context deadline exceeded']);
     assert.equal((await aborted).code, 'DEADLINE');
     await rig.close();
@@ -297,8 +291,8 @@ describe('calls that end early', () => {
     const codes: number[] = [];
     const observer = { grpcStarted() {}, grpcHandled: (_: unknown, code: number) => void codes.push(code) };
     const rig = await startGrpc({ concurrency, observer });
-    const call = new RawCall(rig.session, CONCURRENCY_METHODS.lock.path);
-    call.stream.end(encodeFramed(CONCURRENCY_METHODS.lock.request, LOCK));
+    const call = new RawCall(rig.session, METHODS.lock.path);
+    call.stream.end(encodeFramed(METHODS.lock.request, LOCK));
     await started;
     call.stream.close(constants.NGHTTP2_CANCEL);
     assert.equal((await aborted).code, 'CANCELED');
@@ -310,7 +304,7 @@ describe('calls that end early', () => {
     const lock = () => Promise.reject(new KvError('LEASE_NOT_FOUND'));
     const concurrency = (api: StoreApi) => Object.assign(createConcurrency(api), { lock });
     const rig = await startGrpc({ concurrency });
-    const { status, text } = await unary(rig.session, CONCURRENCY_METHODS.lock, LOCK);
+    const { status, text } = await unary(rig.session, METHODS.lock, LOCK);
     assert.deepEqual([status, text], [2, 'etcdserver: requested lease not found']);
     await rig.close();
   });
@@ -326,7 +320,7 @@ describe('calls that end early', () => {
       return put1(request);
     };
     const rig = await startGrpc({ api });
-    const watch = new RawCall(rig.session, STREAM_METHODS.watch.path);
+    const watch = new RawCall(rig.session, METHODS.watch.path);
     watch.send(watchRequest, { type: 'create', watch: { key: utf8('a') }, watchId: 0n, fragment: false });
     assert.equal((await watch.next(watchResponse)).created, true);
     const putting = exchange(rig.session, PUT, put('a'));
@@ -368,7 +362,7 @@ describe('keepalive', () => {
   test('pings at the permitted pace, or after an answer, may go on for ever', async () => {
     const clock = new ManualClock();
     const rig = await startGrpc({ clock });
-    const watch = new RawCall(rig.session, STREAM_METHODS.watch.path);
+    const watch = new RawCall(rig.session, METHODS.watch.path);
     watch.send(watchRequest, { type: 'create', watch: { key: utf8('a') }, watchId: 0n, fragment: false });
     await watch.next(watchResponse);
     for (let i = 0; i < 8; i++) {
@@ -388,7 +382,7 @@ describe('keepalive', () => {
     const rig = await startGrpc({ clock: new ManualClock() });
     await exchange(rig.session, PUT, put('a', 1_900_000));
     for (let round = 0; round < 3; round++) {
-      const call = new RawCall(rig.session, ETCD_METHODS.range.path);
+      const call = new RawCall(rig.session, METHODS.range.path);
       let asked = false;
       call.stream.on('data', () => {
         if (asked) return;
@@ -397,7 +391,7 @@ describe('keepalive', () => {
           asked = false;
         });
       });
-      call.stream.end(encodeFramed(ETCD_METHODS.range.request, { key: utf8('a') }));
+      call.stream.end(encodeFramed(METHODS.range.request, { key: utf8('a') }));
       assert.equal((await call.answer).status, 0);
     }
     assert.equal(rig.session.closed, false);
@@ -434,13 +428,13 @@ describe('keepalive', () => {
 
 describe('health', () => {
   over('the server is serving; other names are unknown', async ({ session }) => {
-    const answer = await unary(session, HEALTH_METHODS.check, { service: '' });
+    const answer = await unary(session, METHODS.healthCheck, { service: '' });
     assert.deepEqual(answer.message, { status: 'serving' });
-    const other = await unary(session, HEALTH_METHODS.check, { service: 'etcd' });
+    const other = await unary(session, METHODS.healthCheck, { service: 'etcd' });
     assert.deepEqual([other.status, other.text], [5, 'unknown service']);
-    const watch = new RawCall(session, HEALTH_METHODS.watch.path);
-    watch.send(HEALTH_METHODS.watch.request, { service: '' });
-    assert.deepEqual(await watch.next(HEALTH_METHODS.watch.response), { status: 'serving' });
+    const watch = new RawCall(session, METHODS.healthWatch.path);
+    watch.send(METHODS.healthWatch.request, { service: '' });
+    assert.deepEqual(await watch.next(METHODS.healthWatch.response), { status: 'serving' });
   });
 
   test('what the server says of itself is told, and what it refuses with', async () => {
@@ -453,7 +447,7 @@ describe('health', () => {
         return now;
       },
     });
-    const check = () => unary(rig.session, HEALTH_METHODS.check, { service: '' });
+    const check = () => unary(rig.session, METHODS.healthCheck, { service: '' });
     assert.deepEqual((await check()).message, { status: 'notServing' });
     assert.equal((await check()).text, 'etcdserver: rpc not supported for learner');
     assert.deepEqual((await check()).message, { status: 'serving' });
@@ -487,8 +481,8 @@ test('the observer hears of every call once, with its code', async () => {
       grpcSent: ({ method }, bytes) => void heard.push(['sent', method, bytes > 5]),
     },
   });
-  await unary(rig.session, ETCD_METHODS.put, { key: utf8('a') });
-  await unary(rig.session, ETCD_METHODS.put, { key: utf8('') });
+  await unary(rig.session, METHODS.put, { key: utf8('a') });
+  await unary(rig.session, METHODS.put, { key: utf8('') });
   const started = ['started', 'unary', 'etcdserverpb.KV', 'Put'];
   assert.deepEqual(heard, [
     started,

@@ -10,16 +10,21 @@ import {
 import type { Socket } from 'node:net';
 import { ByteBudget, type Clock, deferred, Shares } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
+import {
+  createRoutes,
+  type GrpcObserver,
+  GrpcStatus,
+  PROTOBUF_FRAMES,
+  type Route,
+  statusOf,
+  tooManyRequests,
+} from '@muster/etcd';
 import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
-import type { HealthSource } from '../services/health.ts';
-import { etcdRoutes } from '../services/routes.ts';
-import { Connection } from './connection.ts';
+import { GrpcConnection } from './connection.ts';
 import { GRPC_LIMITS, type GrpcLimits } from './grpc-limits.ts';
-import { GrpcStatus, statusOf } from './grpc-status.ts';
+import { type HealthSource, healthRoutes } from './health.ts';
 import { callOptionsOf, EPOCH_METADATA, takesGzip } from './metadata.ts';
-import type { GrpcObserver } from './observer.ts';
 import { refuse } from './reply.ts';
-import type { Route } from './route.ts';
 import type { CallHost } from './server-call.ts';
 import { StreamCall } from './stream-call.ts';
 import { UnaryCall } from './unary-call.ts';
@@ -50,15 +55,17 @@ const RESETS_BURST = 10_000;
 const RESETS_PER_SECOND = 1000;
 /** Proxies and tracers add to a call's metadata; Node refuses more than 128. Their bytes are limited by HTTP/2 itself. */
 const HEADERS_MAX = 1000;
+/** Further watches on one stream are refused. */
+const WATCHES_MAX = 100_000;
 const GRPC_TYPE = 'application/grpc';
 
 /** etcd's services over HTTP/2. It listens nowhere: it takes its calls from HTTP/2 servers that it is attached to. */
 export class GrpcServer {
   readonly http2Options: ServerOptions;
   readonly #host: CallHost;
-  readonly #routes: ReadonlyMap<string, Route>;
+  readonly #routes: ReadonlyMap<string, Route<Uint8Array, Buffer>>;
   readonly #services: ReadonlySet<string>;
-  readonly #sessions = new Map<ServerHttp2Session, Connection>();
+  readonly #sessions = new Map<ServerHttp2Session, GrpcConnection>();
   readonly #refuse: GrpcServerOptions['refuse'];
   readonly #admit: GrpcServerOptions['admit'];
   #closing = false;
@@ -78,14 +85,16 @@ export class GrpcServer {
       shares: new Shares(all.calls),
       onFault: (error, call) => log?.warn({ call, error: reasonOf(error) }, 'a gRPC call failed'),
     };
-    this.#routes = etcdRoutes({
-      clock,
+    const backend = {
       api,
       concurrency,
+      clock,
+      watchesPerStream: WATCHES_MAX,
       fragmentBytes: all.messageBytes,
-      health: health ?? (() => 'serving'),
-    });
-    this.#services = new Set([...this.#routes.values()].map((route) => route.method.service));
+    };
+    const routes = [...createRoutes(backend, PROTOBUF_FRAMES), ...healthRoutes(health ?? (() => 'serving'))];
+    this.#routes = new Map(routes.map((route) => [route.method.path, route]));
+    this.#services = new Set(routes.map((route) => route.method.service));
     this.http2Options = {
       maxSessionMemory: SESSION_MEMORY_MB,
       maxHeaderListPairs: HEADERS_MAX,
@@ -151,9 +160,7 @@ export class GrpcServer {
       if (refusal !== undefined) throw new GrpcStatus(GrpcCode.PERMISSION_DENIED, refusal);
       const route = this.#routeOf(headers[':path'] ?? '');
       const options = callOptionsOf(headers, connection.certificateName, connection.source);
-      if (this.#admit?.(options, route.method.path) === false) {
-        throw new GrpcStatus(GrpcCode.RESOURCE_EXHAUSTED, 'etcdserver: too many requests');
-      }
+      if (this.#admit?.(options, route.method.path) === false) throw tooManyRequests();
       const clientVersion = headers['client-api-version']?.toString();
       const wantsEpoch = headers[EPOCH_METADATA] !== undefined;
       const start = { stream, connection, options, clientVersion, wantsEpoch, gzip: takesGzip(headers) };
@@ -169,16 +176,16 @@ export class GrpcServer {
     }
   }
 
-  #connectionOf(session: ServerHttp2Session): Connection {
+  #connectionOf(session: ServerHttp2Session): GrpcConnection {
     const known = this.#sessions.get(session);
     if (known !== undefined) return known;
-    const connection = new Connection(session, this.#host.clock, this.#host.limits);
+    const connection = new GrpcConnection(session, this.#host.clock, this.#host.limits);
     this.#sessions.set(session, connection);
     session.once('close', () => this.#sessions.delete(session));
     return connection;
   }
 
-  #routeOf(path: string): Route {
+  #routeOf(path: string): Route<Uint8Array, Buffer> {
     const route = this.#routes.get(path);
     if (route !== undefined) return route;
     const slash = path.lastIndexOf('/');

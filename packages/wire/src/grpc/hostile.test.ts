@@ -5,11 +5,10 @@ import { connect, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { ByteBudget, deferred, utf8 } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
+import { encodeFramed, METHODS } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import { NodeClock } from '@muster/port/clock';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support/http2-frames.ts';
-import { ETCD_METHODS, STREAM_METHODS } from '../../../etcd/src/methods.ts';
-import { encodeFramed } from '../../../etcd/src/protobuf/codec.ts';
 import { watchRequest, watchResponse } from '../../../etcd/src/protobuf/watch.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
@@ -70,7 +69,7 @@ async function until(holds: () => boolean): Promise<void> {
 
 against('watches that are asked for and given up in one breath leave nothing behind', async (rig) => {
   const socket = await raw(rig);
-  const head = callOf(STREAM_METHODS.watch.path);
+  const head = callOf(METHODS.watch.path);
   for (let burst = 0; burst < 20; burst++) {
     const frames: Buffer[] = [];
     for (let i = 0; i < 50; i++) {
@@ -84,7 +83,7 @@ against('watches that are asked for and given up in one breath leave nothing beh
     socket.write(Buffer.concat(frames));
     await new Promise((resolve) => setImmediate(resolve));
   }
-  await unary(rig.session, ETCD_METHODS.put, { key: utf8('a') });
+  await unary(rig.session, METHODS.put, { key: utf8('a') });
   await until(() => rig.server.calls === 0);
   await until(() => rig.api.hub.stats().watchers === 0);
   socket.destroy();
@@ -92,15 +91,15 @@ against('watches that are asked for and given up in one breath leave nothing beh
 
 against('calls of every kind may be given up in one breath, as an error or not', async (rig) => {
   const socket = await raw(rig);
-  const lease = encodeFramed(STREAM_METHODS.leaseKeepAlive.request, { id: 1n });
-  const put = encodeFramed(ETCD_METHODS.put.request, { key: utf8('a'), value: utf8('b'), lease: 0n });
-  const range = encodeFramed(STREAM_METHODS.rangeStream.request, { key: utf8('a') });
+  const lease = encodeFramed(METHODS.leaseKeepAlive.request, { id: 1n });
+  const put = encodeFramed(METHODS.put.request, { key: utf8('a'), value: utf8('b'), lease: 0n });
+  const range = encodeFramed(METHODS.rangeStream.request, { key: utf8('a') });
   let id = -1;
   for (const [{ path }, message] of [
-    [STREAM_METHODS.leaseKeepAlive, lease],
-    [STREAM_METHODS.watch, create('a')],
-    [STREAM_METHODS.rangeStream, range],
-    [ETCD_METHODS.put, put],
+    [METHODS.leaseKeepAlive, lease],
+    [METHODS.watch, create('a')],
+    [METHODS.rangeStream, range],
+    [METHODS.put, put],
     [{ path: '/none' }, put],
   ] as const) {
     for (const code of [0, CANCEL]) {
@@ -112,7 +111,7 @@ against('calls of every kind may be given up in one breath, as an error or not',
       }
     }
   }
-  assert.equal((await unary(rig.session, ETCD_METHODS.put, { key: utf8('a') })).status, 0);
+  assert.equal((await unary(rig.session, METHODS.put, { key: utf8('a') })).status, 0);
   await until(() => rig.server.calls === 0);
   assert.equal(rig.api.hub.stats().watchers, 0);
   socket.destroy();
@@ -121,14 +120,14 @@ against('calls of every kind may be given up in one breath, as an error or not',
 against(
   'a stream that is reset while its requests wait leaves no watch behind',
   async (rig) => {
-    const call = new RawCall(rig.session, STREAM_METHODS.watch.path);
+    const call = new RawCall(rig.session, METHODS.watch.path);
     call.send(watchRequest, { type: 'create', watch: { key: utf8('a') }, watchId: 0n, fragment: false });
     await call.next(watchResponse);
     call.stream.pause();
     for (let i = 0; i < 30; i++) await rig.api.put({ key: utf8('a'), value: new Uint8Array(100_000) });
     assert.equal(rig.api.hub.stats().slowWatchers, 1);
     for (let i = 0; i < 1000; i++) call.stream.write(create(`b${i}`));
-    await unary(rig.connect(), ETCD_METHODS.put, { key: utf8('c') });
+    await unary(rig.connect(), METHODS.put, { key: utf8('c') });
     call.stream.close(CANCEL);
     await until(() => rig.server.calls === 0);
     assert.equal(rig.api.hub.stats().watchers, 0);
@@ -142,8 +141,8 @@ against(
     await rig.api.put({ key: utf8('a'), value: new Uint8Array(1_000_000) });
     const session = connectHttp2(`http://127.0.0.1:${rig.port}`, { settings: { initialWindowSize: 1000 } });
     for (let i = 0; i < 2; i++) {
-      const call = new RawCall(session, ETCD_METHODS.range.path);
-      call.send(ETCD_METHODS.range.request, { key: utf8('a') });
+      const call = new RawCall(session, METHODS.range.path);
+      call.send(METHODS.range.request, { key: utf8('a') });
       const answer = await call.answer;
       assert.equal(answer.status, 0);
       assert.ok(answer.body.length > 1_000_000);
@@ -156,7 +155,7 @@ against('a flood of calls that are given up at once ends its connection', async 
   const socket = await raw(rig);
   let closed = false;
   socket.once('close', () => (closed = true));
-  const head = callOf(ETCD_METHODS.range.path);
+  const head = callOf(METHODS.range.path);
   for (let burst = 0; burst < 200 && !closed; burst++) {
     const frames: Buffer[] = [];
     for (let i = 0; i < 200; i++) {
@@ -174,14 +173,14 @@ against('headers that never end do not stay', async (rig) => {
   const socket = await raw(rig);
   let closed = false;
   socket.once('close', () => (closed = true));
-  socket.write(http2Frame(TYPE.headers, 0, 1, callOf(ETCD_METHODS.range.path)));
+  socket.write(http2Frame(TYPE.headers, 0, 1, callOf(METHODS.range.path)));
   const piece = http2Fields([['x', 'y'.repeat(100)]]);
   for (let i = 0; i < 1000 && !closed; i++) {
     socket.write(http2Frame(TYPE.continuation, 0, 1, piece));
     await new Promise((resolve) => setImmediate(resolve));
   }
   await until(() => closed);
-  assert.equal((await unary(rig.session, ETCD_METHODS.put, { key: utf8('a') })).status, 0);
+  assert.equal((await unary(rig.session, METHODS.put, { key: utf8('a') })).status, 0);
 });
 
 const LARGE = new Uint8Array(100_000);
@@ -189,10 +188,10 @@ const LARGE = new Uint8Array(100_000);
 against(
   'requests that never come whole, on however many connections, take a bounded amount of memory',
   async (rig) => {
-    const part = encodeFramed(ETCD_METHODS.put.request, { key: utf8('a'), value: LARGE }).subarray(0, 60_000);
+    const part = encodeFramed(METHODS.put.request, { key: utf8('a'), value: LARGE }).subarray(0, 60_000);
     const statuses: number[] = [];
     for (let i = 0; i < 40; i++) {
-      const call = new RawCall(i % 2 === 0 ? rig.session : rig.connect(), ETCD_METHODS.put.path);
+      const call = new RawCall(i % 2 === 0 ? rig.session : rig.connect(), METHODS.put.path);
       call.stream.write(part);
       call.answer.then(({ status }) => statuses.push(status)).catch(() => {});
     }
@@ -200,7 +199,7 @@ against(
     assert.deepEqual(new Set(statuses), new Set([GrpcCode.RESOURCE_EXHAUSTED]));
     assert.ok(rig.budget.used <= 1e6, `${rig.budget.used}`);
     // What comes in one piece is served all the same.
-    assert.equal((await unary(rig.session, ETCD_METHODS.put, { key: utf8('a') })).status, 0);
+    assert.equal((await unary(rig.session, METHODS.put, { key: utf8('a') })).status, 0);
     rig.session.destroy();
     await until(() => rig.budget.used < 0.8e6);
   },
@@ -211,8 +210,8 @@ against('requests that come faster than they are answered are counted while they
   const answered = deferred<never>();
   rig.api.leaseKeepAlive = () => answered.promise;
   const session = rig.connect();
-  const call = new RawCall(session, STREAM_METHODS.leaseKeepAlive.path);
-  const request = encodeFramed(STREAM_METHODS.leaseKeepAlive.request, { id: 1n });
+  const call = new RawCall(session, METHODS.leaseKeepAlive.path);
+  const request = encodeFramed(METHODS.leaseKeepAlive.request, { id: 1n });
   call.stream.write(Buffer.concat(Array.from({ length: 100_000 }, () => request)));
   await until(() => rig.budget.used > 100_000);
   session.destroy();
@@ -225,15 +224,15 @@ against(
     await rig.api.put({ key: utf8('a'), value: LARGE });
     const session = rig.connect();
     const paused = Array.from({ length: 40 }, () => {
-      const call = new RawCall(session, ETCD_METHODS.range.path);
+      const call = new RawCall(session, METHODS.range.path);
       call.stream.pause();
-      call.stream.end(encodeFramed(ETCD_METHODS.range.request, { key: utf8('a') }));
+      call.stream.end(encodeFramed(METHODS.range.request, { key: utf8('a') }));
       return call;
     });
     // Who asked and does not read is cut; who asks and reads is served, however late he comes.
     await Promise.race(paused.map(({ answer }) => answer.catch(() => {})));
     assert.ok(rig.budget.used <= 1e6, `${rig.budget.used}`);
-    assert.equal((await unary(rig.session, ETCD_METHODS.range, { key: utf8('a') })).status, 0);
+    assert.equal((await unary(rig.session, METHODS.range, { key: utf8('a') })).status, 0);
     for (const { stream } of paused) stream.resume();
     const answers = await Promise.allSettled(paused.map(({ answer }) => answer));
     assert.ok(answers.some((answer) => answer.status === 'fulfilled' && answer.value.status === 0));
@@ -245,21 +244,21 @@ against(
 against(
   'calls that are opened and left are bounded in number',
   async (rig) => {
-    const open = (): RawCall => new RawCall(rig.connect(), STREAM_METHODS.watch.path);
+    const open = (): RawCall => new RawCall(rig.connect(), METHODS.watch.path);
     const idle = [open(), open(), open()];
     for (const { stream } of idle) stream.write(create('a'));
     await until(() => rig.server.calls === 3);
     assert.equal((await open().answer).status, GrpcCode.RESOURCE_EXHAUSTED);
     idle[0]?.stream.close(CANCEL);
     await until(() => rig.server.calls === 2);
-    assert.equal((await unary(rig.session, ETCD_METHODS.put, { key: utf8('a') })).status, 0);
+    assert.equal((await unary(rig.session, METHODS.put, { key: utf8('a') })).status, 0);
   },
   { limits: { calls: 3 } },
 );
 
 against('a deadline of years is no deadline of now', async (rig) => {
   for (const timeout of ['99999999H', '99999999M', '2147483S', '3000000S']) {
-    const call = new RawCall(rig.session, STREAM_METHODS.watch.path, { 'grpc-timeout': timeout });
+    const call = new RawCall(rig.session, METHODS.watch.path, { 'grpc-timeout': timeout });
     call.send(watchRequest, { type: 'create', watch: { key: utf8('a') }, watchId: 0n, fragment: false });
     assert.equal((await call.next(watchResponse)).created, true);
     for (let i = 0; i < 20; i++) await new Promise((resolve) => setTimeout(resolve, 1));
@@ -308,7 +307,7 @@ for (const how of ['fails', 'is given up'] as const) {
     t.after(() => socket.destroy());
     const closed = deferred<void>();
     socket.once('close', () => closed.resolve());
-    const { path, request } = STREAM_METHODS.leaseKeepAlive;
+    const { path, request } = METHODS.leaseKeepAlive;
     const messages = Buffer.concat([1n, 2n].map((id) => encodeFramed(request, { id })));
     socket.write(
       Buffer.concat([http2Frame(TYPE.headers, 4, 1, callOf(path)), http2Frame(TYPE.data, 0, 1, messages)]),

@@ -1,20 +1,19 @@
 import { gunzipSync } from 'node:zlib';
 import { type BudgetShare, concatBytes, EMPTY_BYTES } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
-import { GrpcStatus } from './grpc-status.ts';
+import { FRAME_BYTES, GrpcStatus, messageTooLarge, ProtoError, statusOf } from '@muster/etcd';
 
-const PREFIX_BYTES = 5;
 const COMPRESSED = 1;
 /** Room is made for this much of a message at first, whatever length it claims. */
 const FIRST_BYTES = 16 * 1024;
 
 /** The message that `chunk` begins with, not copied; undefined unless it is whole and nothing about it is to refuse. */
 export function wholeMessage(chunk: Uint8Array, messageBytes: number): Uint8Array | undefined {
-  if (chunk.length < PREFIX_BYTES || chunk[0] !== 0) return undefined;
+  if (chunk.length < FRAME_BYTES || chunk[0] !== 0) return undefined;
   const at = (i: number): number => chunk[i] as number;
   const length = at(1) * 0x100_0000 + ((at(2) << 16) | (at(3) << 8) | at(4));
-  if (length > messageBytes || chunk.length < PREFIX_BYTES + length) return undefined;
-  return new Uint8Array(chunk.buffer, chunk.byteOffset + PREFIX_BYTES, length);
+  if (length > messageBytes || chunk.length < FRAME_BYTES + length) return undefined;
+  return new Uint8Array(chunk.buffer, chunk.byteOffset + FRAME_BYTES, length);
 }
 
 /**
@@ -23,7 +22,7 @@ export function wholeMessage(chunk: Uint8Array, messageBytes: number): Uint8Arra
  */
 export class MessageReader {
   readonly #messageBytes: number;
-  readonly #prefix = new Uint8Array(PREFIX_BYTES);
+  readonly #prefix = new Uint8Array(FRAME_BYTES);
   #prefixFilled = 0;
   /** Of the message that is coming in; undefined while its prefix is. */
   #length: number | undefined;
@@ -80,7 +79,7 @@ export class MessageReader {
   #advance(chunk: Uint8Array): Uint8Array | undefined {
     if (this.#length === undefined) {
       this.#at += this.#takePrefix(chunk, this.#at);
-      if (this.#prefixFilled < PREFIX_BYTES) return undefined;
+      if (this.#prefixFilled < FRAME_BYTES) return undefined;
       this.#length = this.#announced();
       this.#message = new Uint8Array(Math.min(this.#length, Math.max(FIRST_BYTES, chunk.length - this.#at)));
       this.#filled = 0;
@@ -99,7 +98,7 @@ export class MessageReader {
   }
 
   #takePrefix(chunk: Uint8Array, at: number): number {
-    const taken = Math.min(PREFIX_BYTES - this.#prefixFilled, chunk.length - at);
+    const taken = Math.min(FRAME_BYTES - this.#prefixFilled, chunk.length - at);
     for (let i = 0; i < taken; i++) this.#prefix[this.#prefixFilled++] = chunk[at + i] as number;
     return taken;
   }
@@ -142,10 +141,14 @@ export class MessageReader {
       throw new GrpcStatus(GrpcCode.INTERNAL, `grpc: received unexpected payload format ${flag}`);
     }
     const length = a * 0x100_0000 + ((b << 16) | (c << 8) | d);
-    if (length > this.#messageBytes) {
-      const text = `grpc: received message larger than max (${length} vs. ${this.#messageBytes})`;
-      throw new GrpcStatus(GrpcCode.RESOURCE_EXHAUSTED, text);
-    }
+    if (length > this.#messageBytes) throw messageTooLarge(length, this.#messageBytes);
     return length;
   }
+}
+
+/** The status for what a request decoder threw. gRPC words it differently for calls with a single request. */
+export function decodeFailure(thrown: unknown, single: boolean): GrpcStatus {
+  if (!(thrown instanceof ProtoError)) return statusOf(thrown);
+  const what = single ? 'error unmarshalling request' : 'failed to unmarshal the received message';
+  return new GrpcStatus(GrpcCode.INTERNAL, `grpc: ${what}: ${thrown.message}`);
 }

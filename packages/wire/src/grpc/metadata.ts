@@ -1,17 +1,8 @@
 /** What the headers of a call say besides its method. */
 import type { IncomingHttpHeaders } from 'node:http2';
 import { GrpcCode } from '@muster/contract';
+import { GrpcStatus, TIMEOUT_UNIT_MS } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
-import { GrpcStatus } from './grpc-status.ts';
-
-const UNIT_MS: Readonly<Record<string, number>> = {
-  H: 3_600_000,
-  M: 60_000,
-  S: 1000,
-  m: 1,
-  u: 1e-3,
-  n: 1e-6,
-};
 
 /** Whether messages may come compressed. As etcd since 3.5, gzip is known and nothing else. */
 export function takesGzip(headers: IncomingHttpHeaders): boolean {
@@ -65,7 +56,7 @@ function timeoutMsOf(text: string): number {
   const match = /^(\d{1,8})([HMSmun])$/.exec(text);
   if (match === null)
     throw new GrpcStatus(GrpcCode.INTERNAL, `malformed grpc-timeout: ${JSON.stringify(text)}`);
-  return Number(match[1]) * (UNIT_MS[match[2] as string] as number);
+  return Number(match[1]) * (TIMEOUT_UNIT_MS[match[2] as string] as number);
 }
 
 /** Node hands header bytes over as Latin-1. */

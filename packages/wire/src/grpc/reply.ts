@@ -1,6 +1,6 @@
 /** The answering side of one HTTP/2 stream. */
 import { constants, type ServerHttp2Stream, type ServerStreamResponseOptions } from 'node:http2';
-import { type GrpcStatus, percentEncoded } from './grpc-status.ts';
+import type { GrpcStatus } from '@muster/etcd';
 import { EPOCH_METADATA } from './metadata.ts';
 
 const HEADERS = { ':status': 200, 'content-type': 'application/grpc' } as const;
@@ -68,3 +68,16 @@ function stopInput(stream: ServerHttp2Stream): void {
     if (!stream.readableEnded && !stream.destroyed) stream.close(constants.NGHTTP2_NO_ERROR);
   });
 }
+
+/** A status text as a header: UTF-8 with everything but printable ASCII, and the percent sign, escaped. */
+export function percentEncoded(text: string): string {
+  if (PLAIN.test(text)) return text;
+  let encoded = '';
+  for (const byte of Buffer.from(text, 'utf8')) {
+    const plain = byte >= 0x20 && byte <= 0x7e && byte !== PERCENT;
+    encoded += plain ? String.fromCharCode(byte) : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`;
+  }
+  return encoded;
+}
+const PLAIN = /^[\x20-\x24\x26-\x7e]*$/;
+const PERCENT = 0x25;

@@ -1,12 +1,17 @@
 import { constants, type ServerHttp2Stream } from 'node:http2';
 import type { BudgetShare, ByteBudget, Clock, Shares, Timer } from '@muster/base';
-import { ERRORS, GrpcCode, KvError } from '@muster/contract';
+import { GrpcCode, KvError } from '@muster/contract';
+import {
+  FRAME_BYTES,
+  type GrpcObserver,
+  GrpcStatus,
+  type Method,
+  statusOf,
+  tooManyRequests,
+} from '@muster/etcd';
 import type { Caller, CallOptions } from '@muster/kv';
-import type { Connection } from './connection.ts';
+import type { GrpcConnection } from './connection.ts';
 import type { GrpcLimits } from './grpc-limits.ts';
-import { GrpcStatus, statusOf } from './grpc-status.ts';
-import type { GrpcObserver } from './observer.ts';
-import type { Route } from './route.ts';
 
 /** What every call needs of its server. */
 export type CallHost = {
@@ -27,7 +32,7 @@ export type CallHost = {
 
 export type CallStart = {
   readonly stream: ServerHttp2Stream;
-  readonly connection: Connection;
+  readonly connection: GrpcConnection;
   readonly options: CallOptions;
   /** As the client's metadata has it. */
   readonly clientVersion: string | undefined;
@@ -36,8 +41,7 @@ export type CallStart = {
   readonly gzip: boolean;
 };
 
-const PREFIX_BYTES = 5;
-const TOO_MUCH = new GrpcStatus(GrpcCode.RESOURCE_EXHAUSTED, ERRORS.TOO_MANY_REQUESTS.text);
+const TOO_MUCH = tooManyRequests();
 const DEADLINE = new GrpcStatus(GrpcCode.DEADLINE_EXCEEDED, 'context deadline exceeded');
 
 /**
@@ -47,9 +51,9 @@ const DEADLINE = new GrpcStatus(GrpcCode.DEADLINE_EXCEEDED, 'context deadline ex
 export abstract class ServerCall implements Caller {
   protected readonly stream: ServerHttp2Stream;
   protected readonly host: CallHost;
-  readonly connection: Connection;
-  protected readonly options: CallOptions;
-  readonly #route: Route;
+  readonly connection: GrpcConnection;
+  readonly options: CallOptions;
+  readonly #method: Method;
   readonly #startedMs: number;
   readonly #wantsEpoch: boolean;
   readonly #abort: AbortController | undefined;
@@ -57,20 +61,19 @@ export abstract class ServerCall implements Caller {
   #deadline: Timer | undefined;
   #over = false;
 
-  constructor(host: CallHost, route: Route, start: CallStart) {
+  constructor(host: CallHost, method: Method, start: CallStart) {
     const { stream, connection, options, clientVersion } = start;
     this.host = host;
     this.#wantsEpoch = start.wantsEpoch;
-    this.#route = route;
+    this.#method = method;
     this.stream = stream;
     this.connection = connection;
     this.#startedMs = host.clock.nowMs();
-    const abortable = route.type === 'stream' || route.abortable;
-    this.#abort = abortable ? new AbortController() : undefined;
+    this.#abort = method.duration === 'brief' ? undefined : new AbortController();
     const signal = this.#abort?.signal;
     this.options = signal === undefined ? { ...options, caller: this } : { ...options, caller: this, signal };
     connection.callOpened();
-    host.observer?.grpcStarted(route.method, clientVersion);
+    host.observer?.grpcStarted(method, clientVersion);
     if (options.timeoutMs !== undefined) {
       this.#deadline = host.clock.schedule(options.timeoutMs, () => this.#expire());
     }
@@ -93,12 +96,12 @@ export abstract class ServerCall implements Caller {
 
   /** Notes a message from the client, which is so long without its prefix. */
   protected noteReceived(bytes: number): void {
-    this.host.observer?.grpcReceived?.(this.#route.method, bytes + PREFIX_BYTES);
+    this.host.observer?.grpcReceived?.(this.#method, bytes + FRAME_BYTES);
   }
 
   /** Notes a message to the client, which is so long with its prefix. */
   protected noteSent(bytes: number): void {
-    this.host.observer?.grpcSent?.(this.#route.method, bytes);
+    this.host.observer?.grpcSent?.(this.#method, bytes);
   }
 
   /** What is read for an answer counts like one that waits, until that is sent. */
@@ -136,7 +139,7 @@ export abstract class ServerCall implements Caller {
   fail(thrown: unknown): void {
     if (this.#over) return;
     const status = statusOf(thrown);
-    if (status.fault !== undefined) this.host.onFault(status.fault, this.#route.method.path);
+    if (status.fault !== undefined) this.host.onFault(status.fault, this.#method.path);
     this.conclude(status.code);
     this.sendError(status);
     this.connection.sent();
@@ -150,7 +153,7 @@ export abstract class ServerCall implements Caller {
     this.connection.callClosed();
     this.holdUnsent(0);
     const seconds = (this.host.clock.nowMs() - this.#startedMs) / 1000;
-    this.host.observer?.grpcHandled(this.#route.method, code, seconds);
+    this.host.observer?.grpcHandled(this.#method, code, seconds);
     this.release();
   }
 

@@ -1,14 +1,13 @@
 import type { BudgetShare, Timer } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
-import { type GrpcStatus, messageStatus } from './grpc-status.ts';
-import { MessageReader } from './message-reader.ts';
+import type { CallStream, GrpcStatus, StreamRoute, StreamSession } from '@muster/etcd';
+import { decodeFailure, MessageReader } from './message-reader.ts';
 import { begin, finish, refuse } from './reply.ts';
-import type { StreamOutput, StreamRoute, StreamSession } from './route.ts';
 import { type CallHost, type CallStart, ServerCall } from './server-call.ts';
 
 /** A call with a stream of answers. Requests go to its session one by one, no faster than it takes them. */
-export class StreamCall extends ServerCall implements StreamOutput {
-  readonly #session: StreamSession;
+export class StreamCall extends ServerCall implements CallStream<Buffer> {
+  readonly #session: StreamSession<Uint8Array>;
   readonly #reader: MessageReader;
   #inputEnded = false;
   #begun = false;
@@ -17,15 +16,15 @@ export class StreamCall extends ServerCall implements StreamOutput {
   readonly #unread: BudgetShare;
   #pausedLook: Timer | undefined;
 
-  constructor(host: CallHost, route: StreamRoute, start: CallStart) {
-    super(host, route, start);
+  constructor(host: CallHost, route: StreamRoute<Uint8Array, Buffer>, start: CallStart) {
+    super(host, route.method, start);
     this.#reader = new MessageReader(host.limits.messageBytes, this.share(), start.gzip);
     this.#unread = this.share();
-    this.#session = route.open(this, () => this.#deliver(), this.options);
+    this.#session = route.open(this);
     this.stream.on('data', (chunk: Buffer) => this.#take(chunk));
     this.stream.once('end', () => {
       this.#inputEnded = true;
-      this.#deliver();
+      this.resumeInput();
     });
     this.stream.on('drain', () => this.#drained());
   }
@@ -77,10 +76,10 @@ export class StreamCall extends ServerCall implements StreamOutput {
     if (this.over) return;
     this.connection.heard();
     this.#reader.push(chunk);
-    this.#deliver();
+    this.resumeInput();
   }
 
-  #deliver(): void {
+  resumeInput(): void {
     try {
       while (!this.over && this.#session.ready) {
         const message = this.#reader.next();
@@ -89,7 +88,7 @@ export class StreamCall extends ServerCall implements StreamOutput {
         this.#session.message(message);
       }
     } catch (thrown) {
-      return this.fail(messageStatus(thrown));
+      return this.fail(decodeFailure(thrown, this.#session.single === true));
     }
     if (this.over) return;
     // What waits for the session stays unread, and no more is taken meanwhile.

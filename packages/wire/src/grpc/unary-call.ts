@@ -1,10 +1,8 @@
 import { slicesOf } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
-import { encodeFramed, framed } from '@muster/etcd';
-import { GrpcStatus, requestStatus } from './grpc-status.ts';
-import { MessageReader, wholeMessage } from './message-reader.ts';
+import { encodeFramed, framed, GrpcStatus, METHODS, type UnaryRoute } from '@muster/etcd';
+import { decodeFailure, MessageReader, wholeMessage } from './message-reader.ts';
 import { answer, refuse } from './reply.ts';
-import type { UnaryRoute } from './route.ts';
 import { type CallHost, type CallStart, ServerCall } from './server-call.ts';
 
 /** A call with one request and one answer. */
@@ -16,7 +14,7 @@ export class UnaryCall extends ServerCall {
   readonly #gzip: boolean;
 
   constructor(host: CallHost, route: UnaryRoute, start: CallStart) {
-    super(host, route, start);
+    super(host, route.method, start);
     this.#unary = route;
     this.#gzip = start.gzip;
     this.stream.on('data', (chunk: Buffer) => this.#take(chunk));
@@ -52,7 +50,8 @@ export class UnaryCall extends ServerCall {
   #message(chunk: Buffer): Uint8Array | undefined {
     if (this.#reader === undefined) {
       const whole = wholeMessage(chunk, this.host.limits.messageBytes);
-      if (whole !== undefined) return this.#unary.keepsRequest ? whole.slice() : whole;
+      // Parts of a request can outlive the call and would pin the whole chunk. Those of a range never do.
+      if (whole !== undefined) return this.#unary.method === METHODS.range ? whole : whole.slice();
       this.#reader = new MessageReader(this.host.limits.messageBytes, this.share(), this.#gzip);
     }
     this.#reader.push(chunk);
@@ -64,7 +63,7 @@ export class UnaryCall extends ServerCall {
     try {
       request = this.#unary.method.request.read(message);
     } catch (thrown) {
-      return this.fail(requestStatus(thrown));
+      return this.fail(decodeFailure(thrown, true));
     }
     this.#unary.call(request, this.options).then(
       (response) => this.#answer(response),

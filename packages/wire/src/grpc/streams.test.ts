@@ -3,15 +3,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { deferred, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
+import { encodeFramed, METHODS, type RangePart } from '@muster/etcd';
 import type { CallOptions, RangeRequest, SnapshotChunk } from '@muster/kv';
 import { NodeClock } from '@muster/port/clock';
-import { STREAM_METHODS } from '../../../etcd/src/methods.ts';
-import { encodeFramed } from '../../../etcd/src/protobuf/codec.ts';
-import type { RangePart } from '../../../etcd/src/protobuf/kv-responses.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { RawCall, startGrpc } from '../../test/grpc-harness.ts';
 
-const { leaseKeepAlive, rangeStream, snapshot, observe } = STREAM_METHODS;
+const { leaseKeepAlive, rangeStream, snapshot, observe } = METHODS;
 
 test('a range in parts: disjoint keys in order, and the rest of the answer with the last', async () => {
   const rig = await startGrpc();

@@ -1,11 +1,4 @@
-import type { MethodType } from '@muster/etcd';
-
-export type GrpcMethod = {
-  readonly type: MethodType;
-  /** With its package: `etcdserverpb.KV`. */
-  readonly service: string;
-  readonly method: string;
-};
+import type { GrpcMethod } from './methods.ts';
 
 /** Told what the server does, for metrics. Must not throw. */
 export interface GrpcObserver {

@@ -1,5 +1,6 @@
-import type { RangePart } from '@muster/etcd';
-import type { EtcdApi, KeyValue } from '@muster/kv';
+import type { EtcdApi } from '@muster/kv';
+import type { RangePart } from '../protobuf/kv-responses.ts';
+import { payloadBytes } from '../sizes.ts';
 
 /** A message is closed once its keys and values are this long, so that clients with gRPC's default limit take it. */
 const PART_BYTES = 512 * 1024;
@@ -13,7 +14,7 @@ export async function* rangeInParts(
   let from = 0;
   let bytes = 0;
   for (const [i, kv] of kvs.entries()) {
-    bytes += bytesOf(kv);
+    bytes += payloadBytes(kv);
     if (bytes < PART_BYTES || i === kvs.length - 1) continue;
     yield { kvs: kvs.slice(from, i + 1) };
     from = i + 1;
@@ -21,5 +22,3 @@ export async function* rangeInParts(
   }
   yield { ...rest, kvs: kvs.slice(from) };
 }
-
-const bytesOf = ({ key, value }: KeyValue): number => key.length + value.length;

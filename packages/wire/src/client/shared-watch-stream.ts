@@ -20,7 +20,7 @@ type WatchStreamHooks = {
 };
 
 /** One stream with many watches. Servers answer creations in their order, which is how they are told apart. */
-export class WatchStream {
+export class SharedWatchStream {
   readonly token: string | undefined;
   /** No more watches: what it was opened with is out of date. */
   stale = false;

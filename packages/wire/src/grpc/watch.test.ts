@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
 import { utf8, utf8Text } from '@muster/base';
+import { METHODS, type WatchMessage } from '@muster/etcd';
 import type { CallOptions, Event, ResponseHeader, WatchRequest, WatchSink } from '@muster/kv';
 import { NodeClock } from '@muster/port/clock';
-import { STREAM_METHODS } from '../../../etcd/src/methods.ts';
-import { type WatchMessage, watchRequest, watchResponse } from '../../../etcd/src/protobuf/watch.ts';
+import { watchRequest, watchResponse } from '../../../etcd/src/protobuf/watch.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { RawCall, type Rig, startGrpc } from '../../test/grpc-harness.ts';
-import type { GrpcLimits } from '../grpc/grpc-limits.ts';
+import type { GrpcLimits } from './grpc-limits.ts';
 
 class Watching {
   readonly rig: Rig;
@@ -17,7 +17,7 @@ class Watching {
 
   constructor(rig: Rig) {
     this.rig = rig;
-    this.call = new RawCall(rig.session, STREAM_METHODS.watch.path);
+    this.call = new RawCall(rig.session, METHODS.watch.path);
   }
 
   create(watch: Partial<WatchRequest> = {}, watchId = 0n, fragment = false): void {

@@ -1,11 +1,18 @@
 /** Every text here was recorded from etcd 3.4.23; 3.6 takes more. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { httpStatusOfGrpc } from '@muster/contract';
 import fc from 'fast-check';
-import { decodeBase64, encodeBase64 } from '../../../etcd/src/json/base64.ts';
-import { StatusError } from '../../../etcd/src/json/errors.ts';
-import { type JsonValue, parseFirst as parseBody } from '../../../etcd/src/json/parse.ts';
-import { alarmRequest, rangeFromJson, txnFromJson, watchFromJson } from './requests.ts';
+import { METHODS } from '../methods.ts';
+import { statusOf } from '../status.ts';
+import { decodeBase64, encodeBase64 } from './base64.ts';
+import {
+  type JsonValue,
+  parseFirst as parseBody,
+  rangeFromJson,
+  txnFromJson,
+  watchFromJson,
+} from './requests.ts';
 
 const parseFirst = (body: string): JsonValue | undefined => parseBody(Buffer.from(body));
 const range = (body: string) => rangeFromJson(parseFirst(body));
@@ -13,9 +20,9 @@ const textOf = (body: string, decode: (body: string) => unknown = range): string
   try {
     decode(body);
   } catch (error) {
-    const status = StatusError.from(error);
-    assert.equal(status.grpc, 3, body);
-    assert.equal(status.http, 400, body);
+    const status = statusOf(error);
+    assert.equal(status.code, 3, body);
+    assert.equal(httpStatusOfGrpc(status.code), 400, body);
     return status.message;
   }
   throw new Error(`taken: ${body}`);
@@ -111,7 +118,7 @@ test('a request that cannot be read gets the words of etcd', () => {
     textOf('{"compare":[1]}', txn),
     'json: cannot unmarshal number into Go value of type map[string]json.RawMessage',
   );
-  const alarm = (body: string) => alarmRequest(parseFirst(body));
+  const alarm = (body: string) => METHODS.alarm.request.fromJson(parseFirst(body));
   assert.equal(
     textOf('{"memberID":-1}', alarm),
     'json: cannot unmarshal number -1 into Go value of type uint64',

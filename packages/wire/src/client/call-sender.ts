@@ -8,15 +8,8 @@ import { CallFailure } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { Tokens } from './tokens.ts';
 
-/**
- * Whether a call may be sent again when nobody knows what became of it
- * (docs/etcd-behaviour.md#63-balancing-and-retries): `repeatable` calls change nothing, or the same thing twice; `once`
- * is sent again only when it cannot have been received.
- */
-export type Repeat = 'repeatable' | 'once';
-
 /** Sends calls to whichever member is there, again where that is safe. */
-export class Caller {
+export class CallSender {
   readonly balancer: Balancer;
   readonly tokens: Tokens;
   readonly clock: Clock;
@@ -30,18 +23,15 @@ export class Caller {
   }
 
   /** Rejects with a `KvError`. */
-  async unary<Q, A>(
-    method: Method<Q, A>,
-    request: Q,
-    repeat: Repeat,
-    options: CallOptions | undefined,
-  ): Promise<A> {
-    return this.attempt(repeat, options, (channel, sending) => channel.unary(method, request, sending));
+  async unary<Q, A>(method: Method<Q, A>, request: Q, options: CallOptions | undefined): Promise<A> {
+    return this.attempt(method.repeatable(request), options, (channel, sending) =>
+      channel.unary(method, request, sending),
+    );
   }
 
   /** Runs `call` on one endpoint after the other for as long as trying again is safe and of use. */
   async attempt<T>(
-    repeat: Repeat,
+    repeatable: boolean,
     options: CallOptions | undefined,
     call: (channel: EndpointChannel, sending: Sending) => Promise<T>,
   ): Promise<T> {
@@ -74,7 +64,7 @@ export class Caller {
           if (authTries > 1) await this.pause(CLIENT_LIMITS.retryPauseMs, options?.signal);
           continue;
         }
-        if (!channel || tries >= CLIENT_LIMITS.triesMax || !this.#again(repeat, failure))
+        if (!channel || tries >= CLIENT_LIMITS.triesMax || !this.#again(repeatable, failure))
           throw failure.toKvError();
         const left = leftMs() ?? Number.POSITIVE_INFINITY;
         if (left <= CLIENT_LIMITS.retryPauseMs) throw failure.toKvError();
@@ -83,9 +73,9 @@ export class Caller {
     }
   }
 
-  #again(repeat: Repeat, failure: CallFailure): boolean {
+  #again(repeatable: boolean, failure: CallFailure): boolean {
     if (failure.byLearner) return this.balancer.size > 1;
-    return failure.unavailable && (failure.notSent || repeat === 'repeatable');
+    return failure.unavailable && (failure.notSent || repeatable);
   }
 
   pause(ms: number, signal?: AbortSignal): Promise<void> {

@@ -1,26 +1,12 @@
-import { type Clock, WaitingLine } from '@muster/base';
+import { WaitingLine } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
-import type { JsonValue } from '@muster/etcd';
-import { StatusError } from '@muster/etcd';
-import type {
-  CallOptions,
-  EtcdApi,
-  ResponseHeader,
-  WatchHandle,
-  WatchRequest,
-  WatchResponse,
-} from '@muster/kv';
-import type { GatewayLimits } from '../limits.ts';
-import type { Piece } from '../outbox/framing.ts';
-import { type WatchStreamRequest, watchFromJson } from './requests.ts';
-import type { StreamOutput, StreamSession } from './stream.ts';
-import { watchBatchLine, watchFragmentLines, watchMessageLine } from './watch-line.ts';
-
-/** etcd's `--max-request-bytes` plus 512 KiB: where a watch that allows fragments is cut. */
-const FRAGMENT_BYTES = 2 * 1024 * 1024;
-
-/** In answers that belong to no watch: a refused creation, progress of the whole stream. */
-const NO_WATCH_ID = -1n;
+import type { CallOptions, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
+import type { Encoding } from '../encoding.ts';
+import { METHODS } from '../methods.ts';
+import type { WatchMessage, WatchStreamRequest } from '../protobuf/watch.ts';
+import type { Backend } from '../routes.ts';
+import { statusOf } from '../status.ts';
+import type { CallStream, StreamSession } from './session.ts';
 
 type Watcher = {
   readonly id: bigint;
@@ -34,13 +20,18 @@ type Watcher = {
 
 type CreateRequest = WatchStreamRequest & { readonly type: 'create' };
 
-/** `/v3/watch`: many watches over one stream, created, cancelled and asked for progress by messages. */
-export class WatchSession implements StreamSession {
-  readonly #api: EtcdApi;
+/** In answers that belong to no watch: a refused creation, progress of the whole stream. */
+const NO_WATCH_ID = -1n;
+
+/**
+ * Many watches over one stream, created, cancelled and asked for progress by requests
+ * (docs/etcd-behaviour.md#28-watch).
+ */
+export class WatchStreamSession<In, Out> implements StreamSession<In> {
+  readonly #backend: Backend;
+  readonly #encoding: Encoding<In, Out>;
+  readonly #stream: CallStream<Out>;
   readonly #options: CallOptions;
-  readonly #limits: GatewayLimits;
-  readonly #output: StreamOutput;
-  readonly #onReady: () => void;
   readonly #watchers = new Map<bigint, Watcher>();
   /** Watches that wait for room. */
   readonly #stalled: WaitingLine<Watcher>;
@@ -48,24 +39,19 @@ export class WatchSession implements StreamSession {
   #busy = false;
   #full = false;
   #closed = false;
-  #lastHeader: ResponseHeader | undefined;
   /** Lowest revision that the watches asked for progress have answered with so far; undefined when none is asked. */
   #progressRevision: number | undefined;
+  #lastHeader: ResponseHeader | undefined;
 
-  constructor(
-    api: EtcdApi,
-    options: CallOptions,
-    { clock, limits }: { readonly clock: Clock; readonly limits: GatewayLimits },
-    output: StreamOutput,
-    onReady: () => void,
-  ) {
-    this.#api = api;
-    this.#options = options;
-    this.#limits = limits;
-    this.#output = output;
-    this.#onReady = onReady;
+  constructor(backend: Backend, encoding: Encoding<In, Out>, stream: CallStream<Out>) {
+    this.#backend = backend;
+    this.#encoding = encoding;
+    this.#stream = stream;
+    // The end of the stream ends its watches by `close`: each that listened to the signal would be kept until then.
+    const { signal: _, ...lasting } = stream.options;
+    this.#options = lasting;
     this.#stalled = new WaitingLine<Watcher>(
-      clock,
+      backend.clock,
       () => !this.#full,
       (watcher) => watcher.handle?.resume(),
     );
@@ -75,8 +61,8 @@ export class WatchSession implements StreamSession {
     return !this.#busy && !this.#full;
   }
 
-  message(value: JsonValue): void {
-    const request = watchFromJson(value);
+  message(input: In): void {
+    const request = this.#encoding.decode(METHODS.watch.request, input);
     switch (request.type) {
       case 'create':
         return this.#create(request);
@@ -89,13 +75,13 @@ export class WatchSession implements StreamSession {
     }
   }
 
-  /** A watch outlives the end of its requests. */
+  /** Watches outlive the end of the requests. */
   inputEnded(): void {}
 
   room(): void {
     this.#full = false;
     this.#stalled.advance();
-    if (this.ready) this.#onReady();
+    if (this.ready) this.#stream.resumeInput();
   }
 
   close(): void {
@@ -118,9 +104,10 @@ export class WatchSession implements StreamSession {
     };
     this.#busy = true;
     this.#watchers.set(watcher.id, watcher);
+    const { api } = this.#backend;
     try {
-      watcher.handle = this.#api.watch(
-        request.watch as WatchRequest,
+      watcher.handle = api.watch(
+        request.watch,
         (response) => this.#deliver(watcher, response),
         this.#options,
       );
@@ -130,16 +117,12 @@ export class WatchSession implements StreamSession {
     }
   }
 
-  /** A refused creation uses up no id. */
-  #forgetRefused(watcher: Watcher): void {
-    this.#forget(watcher);
-    if (watcher.id === this.#nextId - 1n) this.#nextId = watcher.id;
-  }
-
-  #refusal(request: CreateRequest): string | undefined {
-    if (this.#watchers.size >= this.#limits.subscriptionsPerSocket) return ERRORS.TOO_MANY_REQUESTS.text;
-    if (request.watchId !== 0n && this.#watchers.has(request.watchId)) return ERRORS.WATCH_DUPLICATE_ID.text;
-    return undefined;
+  #refusal({ watchId }: CreateRequest): string | undefined {
+    const isTaken = watchId !== 0n && this.#watchers.has(watchId);
+    const duplicate = isTaken ? ERRORS.WATCH_DUPLICATE_ID.text : undefined;
+    const limit =
+      this.#watchers.size >= this.#backend.watchesPerStream ? ERRORS.TOO_MANY_REQUESTS.text : undefined;
+    return this.#encoding.firstRefusal === 'duplicate' ? (duplicate ?? limit) : (limit ?? duplicate);
   }
 
   #freeId(): bigint {
@@ -147,18 +130,16 @@ export class WatchSession implements StreamSession {
     return this.#nextId++;
   }
 
+  /** A refused creation uses up no id. */
+  #forgetRefused(watcher: Watcher): void {
+    this.#forget(watcher);
+    if (watcher.id === this.#nextId - 1n) this.#nextId = watcher.id;
+  }
+
   /** Answers a creation that came to nothing. */
-  #refuse(reason: string): void {
+  #refuse(cancelReason: string): void {
     this.#withHeader((header) =>
-      this.#send(
-        watchMessageLine({
-          header,
-          watchId: NO_WATCH_ID,
-          created: true,
-          canceled: true,
-          cancelReason: reason,
-        }),
-      ),
+      this.#send({ header, watchId: NO_WATCH_ID, created: true, canceled: true, cancelReason }),
     );
   }
 
@@ -167,7 +148,7 @@ export class WatchSession implements StreamSession {
     if (watcher === undefined) return;
     watcher.handle?.cancel();
     this.#forget(watcher);
-    this.#withHeader((header) => this.#send(watchMessageLine({ header, watchId, canceled: true })));
+    this.#withHeader((header) => this.#send({ header, watchId, canceled: true }));
   }
 
   /** Answered once every watch has said that it is up to date, hence never before one that lags. */
@@ -192,7 +173,7 @@ export class WatchSession implements StreamSession {
     switch (response.type) {
       case 'created':
         watcher.created = true;
-        this.#send(watchMessageLine({ header: response.header, watchId: watcher.id, created: true }));
+        this.#send({ header: response.header, watchId: watcher.id, created: true });
         this.#answered();
         break;
       case 'events':
@@ -209,17 +190,15 @@ export class WatchSession implements StreamSession {
     return !this.#full;
   }
 
-  #sendEvents(watcher: Watcher, response: WatchResponse & { readonly type: 'events' }): void {
-    const { batch, header } = response;
-    if (!watcher.fragment || batch.events.length < 2) {
-      return this.#send(watchBatchLine(batch, header, watcher.id));
-    }
-    for (const line of watchFragmentLines(batch, header, watcher.id, FRAGMENT_BYTES)) this.#send(line);
+  #sendEvents(watcher: Watcher, { batch, header }: WatchResponse & { readonly type: 'events' }): void {
+    if (!watcher.fragment) return this.#sendEncoded(this.#encoding.encodeBatch(batch, header, watcher.id));
+    const fragments = this.#encoding.encodeFragments(batch, header, watcher.id, this.#backend.fragmentBytes);
+    for (const fragment of fragments) this.#sendEncoded(fragment);
   }
 
   #progress(watcher: Watcher, header: ResponseHeader): void {
     if (!watcher.progressAwaited) {
-      if (watcher.progressNotify) this.#send(watchMessageLine({ header, watchId: watcher.id }));
+      if (watcher.progressNotify) this.#send({ header, watchId: watcher.id });
       return;
     }
     watcher.progressAwaited = false;
@@ -232,30 +211,28 @@ export class WatchSession implements StreamSession {
     if (revision === undefined || revision === Number.MAX_SAFE_INTEGER) return;
     for (const watcher of this.#watchers.values()) if (watcher.progressAwaited) return;
     this.#progressRevision = undefined;
-    this.#send(watchMessageLine({ header: { ...header, revision }, watchId: NO_WATCH_ID }));
+    this.#send({ header: { ...header, revision }, watchId: NO_WATCH_ID });
   }
 
   #canceled(watcher: Watcher, response: WatchResponse & { readonly type: 'canceled' }): void {
     const { compactRevision, reason, header } = response;
     if (reason === ERRORS.LEARNER_UNSUPPORTED.text) {
       // No watch is ever taken here: the stream itself is refused, and clients look elsewhere.
-      return this.#output.end(StatusError.from(new KvError('LEARNER_UNSUPPORTED')));
+      return this.#stream.end(statusOf(new KvError('LEARNER_UNSUPPORTED')));
     }
     if (!watcher.created) {
       this.#forgetRefused(watcher);
       const cancelReason = reason || ERRORS.COMPACTED.text;
-      this.#send(
-        watchMessageLine({ header, watchId: NO_WATCH_ID, created: true, canceled: true, cancelReason }),
-      );
+      this.#send({ header, watchId: NO_WATCH_ID, created: true, canceled: true, cancelReason });
       return this.#answered();
     }
     this.#forget(watcher);
     if (compactRevision > 0) {
       // etcd leaves the revision out here.
       const bare = { clusterId: header.clusterId, memberId: header.memberId, raftTerm: header.raftTerm };
-      this.#send(watchMessageLine({ header: bare, watchId: watcher.id, canceled: true, compactRevision }));
+      this.#send({ header: bare, watchId: watcher.id, canceled: true, compactRevision });
     } else {
-      this.#send(watchMessageLine({ header, watchId: watcher.id, canceled: true, cancelReason: reason }));
+      this.#send({ header, watchId: watcher.id, canceled: true, cancelReason: reason });
     }
   }
 
@@ -265,24 +242,28 @@ export class WatchSession implements StreamSession {
     if (watcher.progressAwaited && this.#lastHeader !== undefined) this.#answerProgress(this.#lastHeader);
   }
 
-  #send(line: Piece): void {
-    if (!this.#output.line(line)) this.#full = true;
+  #send(message: WatchMessage): void {
+    this.#sendEncoded(this.#encoding.encode(METHODS.watch.response, message));
+  }
+
+  #sendEncoded(encoded: Out): void {
+    if (!this.#stream.send(encoded)) this.#full = true;
   }
 
   #answered(): void {
     this.#busy = false;
-    if (this.ready) this.#onReady();
+    if (this.ready) this.#stream.resumeInput();
   }
 
   /** For answers that no watch gives, the header comes from the member's status; requests wait meanwhile. */
   #withHeader(answer: (header: ResponseHeader) => void): void {
     this.#busy = true;
-    this.#api.status({ ...this.#options, internal: true }).then(
+    const { asksAsClient } = this.#encoding;
+    this.#backend.api.status({ ...(asksAsClient && this.#options), internal: true }).then(
       (status) => this.#answerWith(status.header, answer),
       (thrown) => {
-        if (this.#closed) return;
-        if (this.#lastHeader === undefined) this.#output.end(StatusError.from(thrown));
-        else this.#answerWith(this.#lastHeader, answer);
+        if (asksAsClient && this.#lastHeader !== undefined) this.#answerWith(this.#lastHeader, answer);
+        else if (!this.#closed) this.#stream.end(statusOf(thrown));
       },
     );
   }

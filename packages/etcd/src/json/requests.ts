@@ -1,0 +1,362 @@
+/**
+ * Reads JSON requests in three steps: bytes to a JSON value, that value to the fields of a message, and, for the
+ * frequent calls, those fields to the API's request. The rules and error texts are those of etcd 3.4 and 3.5.
+ */
+
+import { EMPTY_BYTES } from '@muster/base';
+import { KvError } from '@muster/contract';
+import type {
+  Compare,
+  DeleteRangeRequest,
+  PutRequest,
+  RangeRequest,
+  RequestOp,
+  TxnRequest,
+  WatchRequest,
+} from '@muster/kv';
+import { COMPARE_RESULTS, COMPARE_TARGETS, filtersOf, SORT_ORDERS, SORT_TARGETS } from '../enums.ts';
+import * as rpc from '../gen/rpc_pb.js';
+import {
+  type EnumLayout,
+  type Field,
+  type FieldType,
+  type Layout,
+  layoutOf,
+  nearestSafe,
+} from '../layout.ts';
+import type { WatchStreamRequest } from '../protobuf/watch.ts';
+import { invalidArgument } from '../status.ts';
+import { decodeBase64 } from './base64.ts';
+import { JSON_PARTS_MAX, passedBound } from './bounds.ts';
+import { JsonScanner, MAX_JSON_DEPTH } from './scanner.ts';
+
+// ---- From bytes to a JSON value ----
+
+/** A number kept as it was written, where a double could not hold it or its spelling matters. */
+class RawNumber {
+  readonly source: string;
+  constructor(source: string) {
+    this.source = source;
+  }
+}
+
+export type JsonValue =
+  | null
+  | boolean
+  | number
+  | string
+  | RawNumber
+  | readonly JsonValue[]
+  | { readonly [name: string]: JsonValue };
+
+/** A number that `JSON.parse` would change: 16 digits or more, a fraction or an exponent. Strings may match, in vain. */
+const INEXACT = /[:[,\s]-?(?:\d{16}|\d+[.eE])|^-?\d/;
+
+/** Go's own bound on nesting, and one on what the parser has to build. */
+const BOUNDS = { depth: MAX_JSON_DEPTH, parts: JSON_PARTS_MAX };
+
+/** Throws code 3 for JSON that would keep the parser busy for long. */
+function checkBounds(bytes: Uint8Array): void {
+  const passed = passedBound(bytes, BOUNDS);
+  if (passed === 'depth') throw invalidArgument('exceeded max depth');
+  if (passed === 'parts') {
+    throw invalidArgument(`the request has more than ${JSON_PARTS_MAX} objects, arrays and strings`);
+  }
+}
+
+/**
+ * The first JSON value of a body, whatever follows it; `undefined` when there is none. Numbers come as whole doubles
+ * that are exact, or as `RawNumber`. Throws code 3 with Go's text.
+ */
+export function parseFirst(body: Buffer): JsonValue | undefined {
+  checkBounds(body);
+  const text = body.toString();
+  if (!INEXACT.test(text)) {
+    try {
+      return JSON.parse(text) as JsonValue;
+    } catch {
+      // Below: either something follows the first value, or the fault gets Go's words.
+    }
+  }
+  const scanner = new JsonScanner();
+  const found = scanner.scan(body, 0);
+  if (found.type === 'error') throw invalidArgument(found.text);
+  if (found.type === 'value') return parseExact(body.toString('utf8', 0, found.end));
+  switch (scanner.finish()) {
+    case 'nothing':
+      return undefined;
+    case 'truncated':
+      throw invalidArgument('unexpected EOF');
+    case 'value':
+      return parseExact(text);
+  }
+}
+
+/** One message of a stream: a whole value, and blanks around it. */
+export function parseMessage(bytes: Uint8Array): JsonValue {
+  checkBounds(bytes);
+  return parseExact(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString());
+}
+
+/** `text` is one whole value. */
+function parseExact(text: string): JsonValue {
+  if (!INEXACT.test(text)) return JSON.parse(text) as JsonValue;
+  try {
+    return JSON.parse(text, reviveNumber) as JsonValue;
+  } catch (error) {
+    // A reviver recurses: only nesting that no request has can get here.
+    if (error instanceof RangeError) throw invalidArgument('exceeded max depth');
+    throw error;
+  }
+}
+
+function reviveNumber(_key: string, value: unknown, context?: { readonly source: string }): unknown {
+  return typeof value === 'number' && context !== undefined ? new RawNumber(context.source) : value;
+}
+
+/** Go's `json.Unmarshal` of a whole text: one value and nothing but blanks around it. */
+function parseWhole(text: string): JsonValue {
+  const scanner = new JsonScanner();
+  const bytes = Buffer.from(text);
+  const found = scanner.scan(bytes, 0);
+  if (found.type === 'error') throw invalidArgument(found.text);
+  if (found.type === 'more') {
+    if (scanner.finish() === 'value') return parseExact(text);
+    throw invalidArgument(scanner.error || 'unexpected end of JSON input');
+  }
+  const rest = bytes.toString('utf8', found.end).trimStart();
+  if (rest !== '') throw invalidArgument(`invalid character '${rest[0]}' after top-level value`);
+  return parseExact(text);
+}
+
+/** What Go's messages call a value. */
+function kindOf(value: JsonValue): string {
+  if (value === null) return 'null';
+  if (typeof value === 'boolean') return 'bool';
+  if (typeof value === 'number' || value instanceof RawNumber) return 'number';
+  if (typeof value === 'string') return 'string';
+  return Array.isArray(value) ? 'array' : 'object';
+}
+
+// ---- From a JSON value to the fields of a message ----
+
+/** Fields by their camel-case names. Those that the request left out are absent. */
+type Decoded = { [camel: string]: unknown };
+
+/** Nesting of messages (txns within txns); etcd's own limit on operations is met long before. */
+const MAX_MESSAGE_DEPTH = 1000;
+
+/** Throws code 3 with Go's text. `undefined` and null are an empty message. */
+export function decodeMessage(layout: Layout, value: JsonValue | undefined, depth = 0): Decoded {
+  const out: Decoded = {};
+  if (value === undefined || value === null) return out;
+  if (depth > MAX_MESSAGE_DEPTH) throw invalidArgument('exceeded max depth');
+  if (typeof value !== 'object' || Array.isArray(value) || value instanceof RawNumber) {
+    throw cannot(value, 'map[string]json.RawMessage');
+  }
+  const object = value as { readonly [name: string]: JsonValue };
+  for (const field of layout) {
+    let raw = object[field.camel];
+    if (raw === undefined && field.camel !== field.name) raw = object[field.name];
+    if (raw === undefined || raw === null) continue;
+    out[field.camel] = field.repeated ? decodeList(field, raw, depth) : decodeField(field.type, raw, depth);
+  }
+  return out;
+}
+
+function decodeList({ name, type }: Field, value: JsonValue, depth: number): unknown[] {
+  if (!Array.isArray(value)) throw cannot(value, '[]json.RawMessage');
+  return value.map((item: JsonValue) => {
+    // etcd drops the connection here.
+    if (item === null && type.kind === 'message') {
+      throw invalidArgument(`proto: repeated field ${name} has nil element`);
+    }
+    return decodeField(type, item, depth);
+  });
+}
+
+function decodeField(type: FieldType, value: JsonValue, depth: number): unknown {
+  switch (type.kind) {
+    case 'bytes':
+      return typeof value === 'string' ? decodeBase64(value) : decodeByteList(value);
+    case 'string':
+      if (typeof value !== 'string') throw cannot(value, 'string');
+      return value;
+    case 'bool':
+      if (typeof value !== 'boolean') throw cannot(value, 'bool');
+      return value;
+    case 'count':
+      return typeof value === 'number' ? value : nearestSafe(decodeInteger(value, INT64));
+    case 'uint32':
+      return Number(decodeInteger(value, UINT32));
+    case 'int64':
+      return decodeInteger(value, INT64);
+    case 'uint64':
+      return decodeInteger(value, UINT64);
+    case 'enum':
+      return decodeEnum(type.enum, value);
+    case 'message':
+      return decodeMessage(type.layout, value, depth + 1);
+  }
+}
+
+/** Go reads an array of small numbers as bytes too. */
+function decodeByteList(value: JsonValue): Uint8Array {
+  if (!Array.isArray(value)) throw cannot(value, '[]uint8');
+  return Uint8Array.from(value, (item: JsonValue) => Number(decodePlainInteger(item, UINT8)));
+}
+
+type IntegerType = { readonly type: string; readonly min: bigint; readonly max: bigint };
+const INT64: IntegerType = { type: 'int64', min: -(2n ** 63n), max: 2n ** 63n - 1n };
+const UINT64: IntegerType = { type: 'uint64', min: 0n, max: 2n ** 64n - 1n };
+const UINT32: IntegerType = { type: 'uint32', min: 0n, max: 2n ** 32n - 1n };
+const UINT8: IntegerType = { type: 'uint8', min: 0n, max: 255n };
+
+const INTEGER = /^-?(?:0|[1-9]\d*)$/;
+/** Lua and others write whole numbers like this; etcd takes them since 3.6. */
+const WHOLE = /^-?\d{1,16}(?:\.\d{1,16})?(?:[eE][+-]?\d{1,2})?$/;
+
+/** A number, or a string that holds one; Go reads what is in the string as JSON again. */
+function decodeInteger(value: JsonValue, integer: IntegerType): bigint {
+  if (typeof value !== 'string') return decodePlainInteger(value, integer);
+  if (INTEGER.test(value)) return inRange(value, integer);
+  // It reads the string as it stood in the request, with its escapes.
+  return decodePlainInteger(parseWhole(JSON.stringify(value).slice(1, -1)), integer);
+}
+
+function decodePlainInteger(value: JsonValue, integer: IntegerType): bigint {
+  if (value === null) return 0n;
+  if (typeof value === 'number') return inRange(String(value), integer);
+  if (value instanceof RawNumber) return inRange(value.source, integer);
+  throw cannot(value, integer.type);
+}
+
+function wholeNumber(source: string): bigint | undefined {
+  // Longer than any 64-bit number: not worth converting.
+  if (INTEGER.test(source)) return source.length <= 20 ? BigInt(source) : undefined;
+  const number = WHOLE.test(source) ? Number(source) : undefined;
+  return Number.isSafeInteger(number) ? BigInt(number as number) : undefined;
+}
+
+function inRange(source: string, integer: IntegerType): bigint {
+  const number = wholeNumber(source);
+  if (number === undefined || number < integer.min || number > integer.max) {
+    throw invalidArgument(`json: cannot unmarshal number ${source} into Go value of type ${integer.type}`);
+  }
+  return number;
+}
+
+function decodeEnum({ goType, protoNames }: EnumLayout, value: JsonValue): number {
+  if (typeof value === 'string') {
+    const number = protoNames.indexOf(value);
+    if (number >= 0) return number;
+    throw invalidArgument(`unknown value ${JSON.stringify(value)} for enum ${goType}`);
+  }
+  const int32 = { type: goType, min: -(2n ** 31n), max: 2n ** 31n - 1n };
+  return Number(decodePlainInteger(value, int32));
+}
+
+function cannot(value: JsonValue, type: string): Error {
+  return invalidArgument(`json: cannot unmarshal ${kindOf(value)} into Go value of type ${type}`);
+}
+
+// ---- From fields to the requests of the frequent calls ----
+
+const RANGE = layoutOf(rpc.RangeRequestSchema);
+const PUT = layoutOf(rpc.PutRequestSchema);
+const DELETE_RANGE = layoutOf(rpc.DeleteRangeRequestSchema);
+const TXN = layoutOf(rpc.TxnRequestSchema);
+const WATCH = layoutOf(rpc.WatchRequestSchema);
+
+export function rangeFromJson(value: JsonValue | undefined): RangeRequest {
+  return toRange(decodeMessage(RANGE, value));
+}
+
+export function putFromJson(value: JsonValue | undefined): PutRequest {
+  return withKey(decodeMessage(PUT, value)) as PutRequest;
+}
+
+export function deleteRangeFromJson(value: JsonValue | undefined): DeleteRangeRequest {
+  return withKey(decodeMessage(DELETE_RANGE, value)) as DeleteRangeRequest;
+}
+
+export function txnFromJson(value: JsonValue | undefined): TxnRequest {
+  return toTxn(decodeMessage(TXN, value));
+}
+
+export function watchFromJson(value: JsonValue | undefined): WatchStreamRequest {
+  const { createRequest, cancelRequest, progressRequest } = decodeMessage(WATCH, value);
+  if (progressRequest !== undefined) return { type: 'progress' };
+  if (cancelRequest !== undefined) {
+    return { type: 'cancel', watchId: ((cancelRequest as Decoded).watchId as bigint | undefined) ?? 0n };
+  }
+  if (createRequest === undefined) return { type: 'none' };
+  const { watchId, fragment, filters, ...watch } = createRequest as Decoded;
+  return {
+    type: 'create',
+    watch: { ...withKey(watch), filters: filtersOf((filters as number[] | undefined) ?? []) } as WatchRequest,
+    watchId: (watchId as bigint | undefined) ?? 0n,
+    fragment: fragment === true,
+  };
+}
+
+function withKey(decoded: Decoded): Decoded & { readonly key: Uint8Array } {
+  decoded.key ??= EMPTY_BYTES;
+  return decoded as Decoded & { key: Uint8Array };
+}
+
+function toRange(decoded: Decoded): RangeRequest {
+  const { sortOrder, sortTarget } = decoded;
+  if (sortOrder === undefined && sortTarget === undefined) return withKey(decoded) as RangeRequest;
+  const order = SORT_ORDERS[(sortOrder as number | undefined) ?? 0];
+  const target = SORT_TARGETS[(sortTarget as number | undefined) ?? 0];
+  if (order === undefined || target === undefined) {
+    throw new KvError(decoded.key === undefined ? 'EMPTY_KEY' : 'INVALID_SORT_OPTION');
+  }
+  return { ...withKey(decoded), sortOrder: order, sortTarget: target };
+}
+
+function toTxn(decoded: Decoded): TxnRequest {
+  const list = (name: string): Decoded[] => (decoded[name] as Decoded[] | undefined) ?? [];
+  return {
+    compare: list('compare').map(toCompare),
+    success: list('success').map(toOp),
+    failure: list('failure').map(toOp),
+  };
+}
+
+/** Of several members of the oneof the last in the proto counts; etcd itself takes either. */
+function toOp(decoded: Decoded): RequestOp {
+  const { requestRange, requestPut, requestDeleteRange, requestTxn } = decoded;
+  if (requestTxn !== undefined) return { type: 'txn', txn: toTxn(requestTxn as Decoded) };
+  if (requestDeleteRange !== undefined) {
+    const deleteRange = withKey(requestDeleteRange as Decoded) as DeleteRangeRequest;
+    return { type: 'deleteRange', deleteRange };
+  }
+  if (requestPut !== undefined)
+    return { type: 'put', put: withKey(requestPut as Decoded) as unknown as PutRequest };
+  if (requestRange !== undefined) return { type: 'range', range: toRange(requestRange as Decoded) };
+  return { type: 'none' };
+}
+
+function toCompare(decoded: Decoded): Compare {
+  const result = (decoded.result as number | undefined) ?? 0;
+  const target = (decoded.target as number | undefined) ?? 0;
+  const operand = toOperand(decoded);
+  return {
+    key: (decoded.key as Uint8Array | undefined) ?? EMPTY_BYTES,
+    ...(decoded.rangeEnd === undefined ? {} : { rangeEnd: decoded.rangeEnd as Uint8Array }),
+    result: COMPARE_RESULTS[result] ?? result,
+    target: COMPARE_TARGETS[target] ?? target,
+    ...(operand === undefined ? {} : { operand }),
+  };
+}
+
+function toOperand(decoded: Decoded): Compare['operand'] {
+  const { version, createRevision, modRevision, value, lease } = decoded;
+  if (lease !== undefined) return { kind: 'lease', id: lease as bigint };
+  if (value !== undefined) return { kind: 'value', bytes: value as Uint8Array };
+  if (modRevision !== undefined) return { kind: 'mod', number: modRevision as number };
+  if (createRevision !== undefined) return { kind: 'create', number: createRevision as number };
+  return version === undefined ? undefined : { kind: 'version', number: version as number };
+}

@@ -1,0 +1,56 @@
+import { ERRORS, GrpcCode, KvError } from '@muster/contract';
+
+/** How a call ended, as the wire says it. */
+export class GrpcStatus extends Error {
+  override readonly name = 'GrpcStatus';
+  readonly code: number;
+  /** What the operator has to know of. */
+  readonly fault: KvError | undefined;
+
+  constructor(code: number, text: string, fault?: KvError) {
+    super(text);
+    this.code = code;
+    this.fault = fault;
+  }
+}
+
+/** Any thrown value as the status a client sees. */
+export function statusOf(thrown: unknown): GrpcStatus {
+  if (thrown instanceof GrpcStatus) return thrown;
+  const error = KvError.from(thrown);
+  const { code, detail, row } = error;
+  const text = code === 'BAD_REQUEST' && detail !== undefined ? detail : error.message;
+  return new GrpcStatus(row.grpc, text, error.isFault ? error : undefined);
+}
+
+/** A request that cannot be read: code 3, with Go's words. */
+export function invalidArgument(text: string): GrpcStatus {
+  return new GrpcStatus(GrpcCode.INVALID_ARGUMENT, text);
+}
+
+/** For now: clients of etcd repeat what is refused with it. */
+export function tooManyRequests(): GrpcStatus {
+  return new GrpcStatus(GrpcCode.RESOURCE_EXHAUSTED, ERRORS.TOO_MANY_REQUESTS.text);
+}
+
+/** What a call hears that the server's stop cuts short. */
+export function transportClosing(): GrpcStatus {
+  return new GrpcStatus(GrpcCode.UNAVAILABLE, 'transport is closing');
+}
+
+export function messageTooLarge(bytes: number, maxBytes: number): GrpcStatus {
+  return new GrpcStatus(
+    GrpcCode.RESOURCE_EXHAUSTED,
+    `grpc: received message larger than max (${bytes} vs. ${maxBytes})`,
+  );
+}
+
+/** Milliseconds per unit letter of the `grpc-timeout` header. */
+export const TIMEOUT_UNIT_MS: Readonly<Record<string, number>> = {
+  H: 3_600_000,
+  M: 60_000,
+  S: 1000,
+  m: 1,
+  u: 1e-3,
+  n: 1e-6,
+};

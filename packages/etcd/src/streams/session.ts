@@ -1,0 +1,33 @@
+/** The contract between a transport, which moves bytes, and a session, which implements a streaming method. */
+import type { CallOptions } from '@muster/kv';
+import type { GrpcStatus } from '../status.ts';
+
+/** The transport's side of one streaming call. */
+export interface CallStream<Out> {
+  readonly options: CallOptions;
+  /**
+   * Sends one response; the same object may go to many streams. False signals backpressure: the response was accepted,
+   * and the transport calls the session's `room` when it can take more.
+   */
+  send(response: Out): boolean;
+  /** Ends the call, successfully or with an error. Nothing is sent afterwards. */
+  end(error?: GrpcStatus): void;
+  /** Tells the transport that the session has become `ready` again. */
+  resumeInput(): void;
+}
+
+/** The protocol's side of one streaming call. */
+export interface StreamSession<In> {
+  /** Takes one request; call it only while `ready`. Throws if the request cannot be decoded. */
+  message(input: In): void;
+  /** True for a server stream, which takes one request and ignores any others. */
+  readonly single?: true;
+  /** False while requests must wait, so that responses keep their order and do not pile up. */
+  readonly ready: boolean;
+  /** The client will send no more requests. */
+  inputEnded(): void;
+  /** The transport can take responses again. */
+  room(): void;
+  /** Releases everything and sends nothing more, because the call has ended or the client is gone. Idempotent. */
+  close(): void;
+}

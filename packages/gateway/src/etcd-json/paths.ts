@@ -1,0 +1,38 @@
+/** What a request under `/v3` is, before its body is read. */
+import { GrpcCode } from '@muster/contract';
+import { GrpcStatus } from '@muster/etcd';
+import { ROUTE_PREFIXES } from './etcd-json.ts';
+
+/** For paths that name no call. */
+export const NO_SUCH_CALL = new GrpcStatus(GrpcCode.NOT_FOUND, 'Not Found');
+
+/** True for what belongs to etcd's JSON: `/v3`, `/v3beta` and everything below. */
+export function isEtcdPath(url: string): boolean {
+  if (!url.startsWith('/v3')) return false;
+  const rest = url.startsWith('/v3beta') ? url.charAt(7) : url.charAt(3);
+  return rest === '/' || rest === '?' || rest === '';
+}
+
+/** Returns the target with its dot segments resolved if that leads to one of etcd's paths, else `undefined`. */
+export function etcdTarget(target: string): string | undefined {
+  if (isEtcdPath(target)) return target;
+  const url = target.includes('v3') ? URL.parse(`http://localhost${target}`) : null;
+  return url !== null && isEtcdPath(url.pathname) ? url.pathname + url.search : undefined;
+}
+
+/** Drops the query and resolves percent escapes. Returns `undefined` for a malformed escape. */
+export function decodePath(url: string): string | undefined {
+  const query = url.indexOf('?');
+  const path = query < 0 ? url : url.slice(0, query);
+  try {
+    return decodeURIComponent(path);
+  } catch {
+    return undefined;
+  }
+}
+
+/** The path of a WebSocket's target; `undefined` when it is not below one of etcd's prefixes. */
+export function etcdSocketPath(url: string): string | undefined {
+  const path = decodePath(url);
+  return path !== undefined && ROUTE_PREFIXES.some((prefix) => path.startsWith(prefix)) ? path : undefined;
+}

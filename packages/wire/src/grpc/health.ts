@@ -1,0 +1,52 @@
+/** gRPC's health service: the empty name is the server, and no other is known. */
+import { GrpcCode } from '@muster/contract';
+import {
+  type CallStream,
+  encodeFramed,
+  GrpcStatus,
+  METHODS,
+  type Route,
+  type StreamSession,
+} from '@muster/etcd';
+
+/** How the server is now; throws what a check is refused with. */
+export type HealthSource = () => 'serving' | 'notServing';
+
+export function healthRoutes(health: HealthSource): Route<Uint8Array, Buffer>[] {
+  return [
+    {
+      type: 'unary',
+      method: METHODS.healthCheck,
+      async call({ service }: { readonly service: string }) {
+        if (service !== '') throw new GrpcStatus(GrpcCode.NOT_FOUND, 'unknown service');
+        return { status: health() };
+      },
+    },
+    { type: 'stream', method: METHODS.healthWatch, open: (stream) => new HealthWatch(stream, health) },
+  ];
+}
+
+/** Says how it is and then nothing: when the server stops, the stream ends. */
+class HealthWatch implements StreamSession<Uint8Array> {
+  readonly ready = true;
+  readonly #stream: CallStream<Buffer>;
+  readonly #health: HealthSource;
+  #asked = false;
+
+  constructor(stream: CallStream<Buffer>, health: HealthSource) {
+    this.#stream = stream;
+    this.#health = health;
+  }
+
+  message(bytes: Uint8Array): void {
+    if (this.#asked) return;
+    this.#asked = true;
+    const { service } = METHODS.healthWatch.request.read(bytes);
+    const status = service === '' ? this.#health() : 'serviceUnknown';
+    this.#stream.send(encodeFramed(METHODS.healthWatch.response, { status }));
+  }
+
+  inputEnded(): void {}
+  room(): void {}
+  close(): void {}
+}
