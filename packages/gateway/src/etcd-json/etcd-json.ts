@@ -71,7 +71,7 @@ export class EtcdJson {
 
   /** How bodies are read. */
   get bodies(): BodyOptions {
-    return { maxBytes: this.#deps.limits.bodyBytes, budget: this.#deps.budget };
+    return { maxBytes: this.#deps.limits.bodyBytes, budget: this.#deps.budget, clock: this.#deps.clock };
   }
 
   /**

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Http2ServerRequest } from 'node:http2';
-import { type ByteBudget, Collector, type Holder } from '@muster/base';
+import { type ByteBudget, type Clock, Collector, type Holder, longStepsOf } from '@muster/base';
 import type { Context } from 'hono';
 
 /** Why a body did not come whole. */
@@ -10,7 +10,10 @@ export type BodyFailure =
   /** The server holds too much for its clients, and for this one most. */
   | { readonly why: 'crowded' };
 
-export type BodyOptions = { readonly maxBytes: number; readonly budget: ByteBudget };
+export type BodyOptions = { readonly maxBytes: number; readonly budget: ByteBudget; readonly clock: Clock };
+
+/** Decoding a body of this size takes a millisecond or more. */
+const LARGE_BYTES = 128 * 1024;
 
 /** One object for each connection: Node shows each request of HTTP/2 a socket of its own. */
 function connectionOf(req: IncomingMessage): object {
@@ -34,7 +37,7 @@ export function holderIn(c: Context): Holder {
  */
 export function readRequestBody(
   req: IncomingMessage,
-  { maxBytes, budget }: BodyOptions,
+  { maxBytes, budget, clock }: BodyOptions,
   done: (body: Uint8Array | BodyFailure) => void,
 ): void {
   const announced = Number(req.headers['content-length'] ?? Number.NaN);
@@ -62,8 +65,14 @@ export function readRequestBody(
       finish({ why: 'tooLarge', length: collector.length + chunk.length });
     } else collector.push(chunk);
   });
-  req.on('end', () => finish(whole ?? collector?.bytes ?? EMPTY));
+  const deliver = (): void => finish(whole ?? collector?.bytes ?? EMPTY);
+  req.on('end', () => {
+    // Uploads that share the thread fairly also end together. While they wait, they still count against the budget.
+    if ((collector?.length ?? 0) >= LARGE_BYTES) longStepsOf(clock).run(holderOf(req), deliver);
+    else deliver();
+  });
   req.on('close', () => {
+    if (req.readableEnded) return;
     over = true;
     collector?.clear();
   });

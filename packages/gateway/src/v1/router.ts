@@ -80,7 +80,7 @@ export class V1Request<Op extends OperationId> {
   }
 
   bytes(limit = this.#context.limits.bodyBytes): Promise<Uint8Array> {
-    return readBody(this.hono, { maxBytes: limit, budget: this.#context.budget });
+    return readBody(this.hono, { maxBytes: limit, budget: this.#context.budget, clock: this.#context.clock });
   }
 
   async json(): Promise<BodyOf<Op>> {
