@@ -93,8 +93,9 @@ export class ByteWriter {
 
   #takeView(): Uint8Array {
     if (this.#bytes.length > POOL_BYTES) {
-      // It grew ahead of what it holds, and a record may be kept for long.
-      const own = this.#bytes.slice(this.#start, this.#at);
+      // A record may be kept for long, so it does not keep a buffer with much unused room.
+      const record = this.#bytes.subarray(this.#start, this.#at);
+      const own = this.#bytes.length - record.length <= INITIAL_BYTES ? record : record.slice();
       this.#start = this.#at;
       this.#resize(POOL_BYTES);
       return own;
@@ -107,7 +108,9 @@ export class ByteWriter {
   #reserve(more: number): void {
     if (this.#at + more <= this.#bytes.length) return;
     const needed = this.#at - this.#start + more;
-    this.#resize(this.#pooling && needed <= POOL_BYTES ? POOL_BYTES : needed * 2);
+    // One large value is usually most of its record, and little follows it.
+    const grown = Math.max(needed + INITIAL_BYTES, 2 * (needed - more));
+    this.#resize(this.#pooling && needed <= POOL_BYTES ? POOL_BYTES : grown);
   }
 
   /** Continues the record under way in a fresh buffer. */

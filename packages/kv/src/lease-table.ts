@@ -86,7 +86,8 @@ export class LeaseTable {
     const bounds = next > 0xffff_ffff_ffff_ffffn ? { from } : { from, to: idKey(next) };
     const keys: Uint8Array[] = [];
     for (const [key] of this.#engine.iterate('leaseKeys', bounds)) {
-      keys.push(key.subarray(ID_BYTES));
+      // For a short key a copy is much cheaper than a view, which needs an ArrayBuffer.
+      keys.push(key.slice(ID_BYTES));
       if (keys.length >= countMax) break;
     }
     return keys;

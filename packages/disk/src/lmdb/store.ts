@@ -1,4 +1,4 @@
-import { assert, mark } from '@muster/base';
+import { assert, binaryString, mark } from '@muster/base';
 import type { Bounds, Entry } from '@muster/kv';
 import { isFull, lacksDescriptors } from '../fs.ts';
 import { Layer, type TableLayer } from './overlay.ts';
@@ -51,7 +51,8 @@ export class StoreError extends Error {
 }
 
 export function keyText(key: Uint8Array): string {
-  return latin1Slice.call(key, 0, key.length);
+  // V8 keeps arrays of up to 64 bytes on its heap. A native call would first move them to memory of their own.
+  return key.length <= 64 ? binaryString(key) : latin1Slice.call(key, 0, key.length);
 }
 
 /** Whether what failed, here or on the way to a file of LMDB's, may be tried again. */

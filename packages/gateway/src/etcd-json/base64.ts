@@ -21,12 +21,15 @@ export function decodeBase64(text: string): Uint8Array {
 
 const BARE_OR_URL = /^(?:[A-Za-z0-9+/]+|[A-Za-z0-9_-]+)(={0,2})$/;
 const EMPTY = new Uint8Array(0);
+const SCRATCH = Buffer.alloc(64);
 const PAD = 0x3d;
 const FOREIGN = /[-_\u0080-\uffff]/;
 
 /** Node also takes the URL alphabet, and the low byte of wide characters. */
 function isPlain(text: string): boolean {
-  return !FOREIGN.test(text);
+  if (text.length < 256) return !FOREIGN.test(text);
+  // These three scans are vectorised, which the regular expression is not.
+  return !text.includes('-') && !text.includes('_') && Buffer.byteLength(text) === text.length;
 }
 
 function promisedLength(text: string): number {
@@ -36,6 +39,11 @@ function promisedLength(text: string): number {
 }
 
 export function encodeBase64(bytes: Uint8Array): string {
+  // Asking a short array for its buffer makes V8 allocate one.
+  if (bytes.length <= SCRATCH.length) {
+    SCRATCH.set(bytes);
+    return SCRATCH.toString('base64', 0, bytes.length);
+  }
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64');
 }
 
