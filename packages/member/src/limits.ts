@@ -65,7 +65,7 @@ export const DEFAULT_LIMITS: MemberLimits = {
   proposalBatchMax: 1024,
   proposalBatchBytesMax: 4 * 1024 * 1024,
   largeFromBytes: 64 * 1024,
-  largeBytesMax: 2 * 1024 * 1024,
+  largeBytesMax: 1000 * 1000,
   applyBatchMax: 512,
   applySliceMs: 5,
   engineBacklogBytesMax: 64 * 1024 * 1024,
