@@ -1,5 +1,5 @@
 /** Conditional GET that may be held until its answer changes. */
-import { deferred, type Timer } from '@muster/base';
+import { deferred, slicesOf, type Timer } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
 import { revisionOf, type V1Context } from './context.ts';
@@ -65,6 +65,9 @@ async function holdFrom(
   try {
     let last = first;
     while ((await change.next()) === 'changed') {
+      // One write may wake thousands of polls.
+      const slices = slicesOf(context.clock);
+      if (slices.spent) await slices.turn(request.call.caller);
       last = await request.look();
       if (changed(last)) return last.respond();
     }

@@ -86,6 +86,8 @@ type Scanner = { readonly api: EtcdApi; readonly limits: GatewayLimits; readonly
 
 /** Others have their turn after so many bytes were looked at. */
 const LOOKED_BYTES = 256 * 1024;
+/** Decoding an entry costs about as much as this many bytes, however short it is. */
+const ENTRY_BYTES = 2048;
 
 /** Shows every entry of a span to `see`, for an answer that needs them all; more than the limit is refused. */
 export async function scanEach(
@@ -106,7 +108,7 @@ export async function scanEach(
       });
     }
     for (const kv of slice.kvs) {
-      looked += kv.value.length;
+      looked += ENTRY_BYTES + kv.value.length;
       if (looked > LOOKED_BYTES) {
         looked = 0;
         await slicesOf(clock).turn(call.caller);
