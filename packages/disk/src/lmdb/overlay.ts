@@ -1,5 +1,5 @@
 /** Writes that LMDB does not have yet, in layers: the newest takes writes, the others wait to be committed. */
-import { mark } from '@muster/base';
+import { binaryString, mark } from '@muster/base';
 import type { Entry } from '@muster/kv';
 import BTreeModule from 'sorted-btree';
 import { TABLE_COUNT } from './schema.ts';
@@ -174,5 +174,6 @@ function bytesOf(key: string): Uint8Array {
 const latin1Slice = Buffer.prototype.latin1Slice;
 
 export function keyText(key: Uint8Array): string {
-  return latin1Slice.call(key, 0, key.length);
+  // V8 keeps arrays of up to 64 bytes on its heap. A native call would first move them to memory of their own.
+  return key.length <= 64 ? binaryString(key) : latin1Slice.call(key, 0, key.length);
 }

@@ -79,7 +79,7 @@ export class EtcdJson {
     this.routes = routesByPath(deps);
     this.streams = new JsonStreams(deps);
     this.slices = slicesOf(deps.clock);
-    this.bodies = { maxBytes: deps.limits.bodyBytes, budget: deps.budget };
+    this.bodies = { maxBytes: deps.limits.bodyBytes, clock: deps.clock, budget: deps.budget };
     this.#deps = deps;
     this.#blocked = new BlockedCalls(deps.clock, deps.limits.streams);
   }

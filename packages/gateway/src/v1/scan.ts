@@ -79,6 +79,8 @@ type Scanner = { readonly api: EtcdApi; readonly limits: GatewayLimits; readonly
 
 /** A scan yields to other work after this many bytes. */
 const LOOKED_BYTES = 256 * 1024;
+/** Decoding an entry costs about as much as this many bytes, however short it is. */
+const ENTRY_BYTES = 2048;
 
 /** Calls `see` for every entry of a span. Throws UNPROCESSABLE beyond `scanItemsTotal` keys. */
 export async function scanEach(
@@ -99,7 +101,7 @@ export async function scanEach(
       });
     }
     for (const kv of slice.kvs) {
-      looked += kv.value.length;
+      looked += ENTRY_BYTES + kv.value.length;
       if (looked > LOOKED_BYTES) {
         looked = 0;
         await slicesOf(clock).turn(call.caller);
