@@ -41,7 +41,7 @@ describe('musterctl config', { timeout: 120_000 }, () => {
     followed.on('change', ({ value }) => seen.push(value.limits.rate));
     const line = ['config', 'set', 'orders', '--by=bob', '--note=sale'];
     assert.equal(await ctl(line, '{"limits":{"rate":20}}\n'), 'orders is at version 2\n');
-    assert.equal(await config('set', 'orders', '{"limits":{"rate":20}}'), 'orders is as it was\n');
+    assert.equal(await config('set', 'orders', '{"limits":{"rate":20}}'), 'orders is unchanged\n');
     assert.equal(await config('get', 'orders'), '{"limits":{"rate":20}}\n');
     assert.equal(await config('diff', 'orders'), '- limits.rate: 10\n+ limits.rate: 20\n- on: true\n');
     assert.match(
@@ -112,18 +112,18 @@ describe('musterctl config', { timeout: 120_000 }, () => {
   });
 
   test('says what was wrong, and what there is', async () => {
-    assert.match(await config('set', 'orders', '{"a":'), /^3: Error: what is given for orders is not JSON: /);
+    assert.match(await config('set', 'orders', '{"a":'), /^3: Error: the value for orders is not JSON: /);
     assert.match(await config('set', 'a@b', '1'), /^128: Error: config set needs a name such as orders/);
     assert.equal(
       await config('get', 'order'),
-      '1: Error: config/order is not there; there are long, many, orders, steps\n',
+      '1: Error: config/order does not exist; found long, many, orders, steps\n',
     );
     assert.match(
       await config('rollback', 'orders', '99'),
       /orders has no version 99: expected one from 1 to 6\n$/,
     );
     await config('set', 'young', '1');
-    assert.match(await config('rollback', 'young'), /young has no version before 1 that could be written/);
+    assert.match(await config('rollback', 'young'), /young has no version before 1 that can be restored/);
     await ctl(['del', 'config/young']);
     assert.equal(await config('rollback', 'young'), 'young is at version 2, which is version 1 again\n');
   });

@@ -271,7 +271,7 @@ for (const kind of KINDS) {
         await follower.stop('SIGINT');
         await on(MUSTERCTL, 'put i/newer 1');
         const resumed = await on(MUSTERCTL, line);
-        assert.match(resumed.err, /^going on from revision \d+\n$/);
+        assert.match(resumed.err, /^resuming from revision \d+\n$/);
         assert.match(resumed.out, /^imported 7 keys/);
         assert.equal((await at('get i/newer')).out, 'i/newer\n1\n');
 

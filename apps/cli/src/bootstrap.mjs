@@ -4,11 +4,11 @@ import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 
 if (!process.env.NODE_COMPILE_CACHE) {
-  // The user's own folder: compiled code out of a shared one could be anybody's.
+  // Use the user's own cache: anybody could plant compiled code in a shared one.
   const caches = process.env.XDG_CACHE_HOME || join(homedir(), '.cache');
   if (isAbsolute(caches)) module.enableCompileCache?.(join(caches, 'muster', 'code'));
 }
-// Warnings of libraries are for their developers, not for who runs a command.
+// Deprecation warnings from libraries are of no use to the person running a command.
 process.noDeprecation = true;
 const { main } = await import('./main.ts');
 await main();

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { Failure } from './failure.ts';
 
-/** Runs a program with our streams and these variables besides; fails as etcdctl says it when the program does. */
+/** Runs a program with this process's streams and extra variables. Failures are worded as in etcdctl. */
 export function runProgram(
   [file, ...args]: readonly [string, ...string[]],
   variables: Readonly<Record<string, string>>,

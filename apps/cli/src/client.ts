@@ -12,7 +12,7 @@ export type EtcdClient = {
   readonly concurrency: ConcurrencyApi;
   readonly rangeStream: RemoteEtcd['rangeStream'];
   readonly endpoints: readonly string[];
-  /** Bounds a short call by --command-timeout. Without `short` only the signal ends it. */
+  /** Returns options that limit a call to --command-timeout. Long calls pass only a signal instead. */
   options(signal?: AbortSignal): CallOptions;
   close(): void | Promise<void>;
 };
@@ -28,7 +28,7 @@ export type ConnectSpec = {
   readonly credentials: ClientCredentials | undefined;
 };
 
-/** As the global flags say. Asks for a password where only a user is named and there is a terminal. */
+/** Builds the connection settings from the global flags. Prompts for a password if only a user is given. */
 export async function specOf(globals: Globals, io: Io): Promise<ConnectSpec> {
   if (globals['discovery-srv'] !== '' || globals['discovery-srv-name'] !== '') {
     throw new Failure(
@@ -77,10 +77,10 @@ export async function connectTo(spec: ConnectSpec, globals: Globals, io: Io): Pr
   };
 }
 
-/** Clients of etcd never ping oftener, whatever they are told (docs/etcd-behaviour.md#64-limits-and-keepalive). */
+/** etcd's clients never ping more often than this (docs/etcd-behaviour.md#64-limits-and-keepalive). */
 const KEEPALIVE_MIN_MS = 10_000;
 
-/** An endpoint without a scheme is TLS where certificates, or no plain transport, are asked for. */
+/** An endpoint without a scheme uses TLS if any TLS flag is given. */
 function addressOf(endpoint: string, spec: ConnectSpec): string {
   if (/^(https?:\/\/|unixs?:)/.test(endpoint)) return endpoint;
   const secure = !spec.insecureTransport || spec.cacert !== '' || spec.cert !== '' || spec.skipVerify;
@@ -111,7 +111,7 @@ async function readIfNamed(path: string): Promise<string | undefined> {
   }
 }
 
-/** As Go words it: `open x: no such file or directory`. */
+/** Words a file error as Go does: `open x: no such file or directory`. */
 export function fileErrorText(operation: string, path: string, error: unknown): string {
   const code = (error as NodeJS.ErrnoException).code ?? '';
   const text = FILE_ERRORS[code] ?? (error instanceof Error ? error.message : String(error));
@@ -132,7 +132,7 @@ const FILE_ERRORS: Readonly<Record<string, string>> = {
 async function credentialsOf(globals: Globals, io: Io): Promise<ConnectSpec['credentials']> {
   const { user, password, token } = globals;
   if (token !== '') {
-    if (user !== '') throw badArgs('--token and --user both say who calls: expected one of them');
+    if (user !== '') throw badArgs('--token and --user cannot be combined: give only one of them');
     return { token };
   }
   if (user === '') return undefined;

@@ -1,9 +1,9 @@
 import type { CallOptions, EtcdApi, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
 
-/** Messages that wait for a slow consumer before the watch is asked to hold back. */
+/** The most messages buffered for a slow consumer before the watch is paused. */
 const QUEUE_MAX = 64;
 
-/** A watch as something to iterate over; ends by the signal, or after `canceled`. A slow reader holds it back. */
+/** Iterates over a watch, with backpressure. It ends on abort or after `canceled`. */
 export async function* watchMessages(
   api: EtcdApi,
   request: WatchRequest,

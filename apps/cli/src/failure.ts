@@ -39,8 +39,8 @@ function camel(name: string): string {
 }
 
 /**
- * What etcdctl prints for a failed call: the text alone where its client has it in its table, else the text with the
- * gRPC code before it (docs/etcd-behaviour.md#32-untranslated-errors).
+ * Formats an error as etcdctl does: just the text if etcd's client knows it, and otherwise with the gRPC code in front
+ * (docs/etcd-behaviour.md#32-untranslated-errors).
  */
 export function errorText(thrown: unknown): string {
   return printableLines(textOf(thrown));

@@ -14,11 +14,11 @@ export const GLOBAL_FLAGS = {
   'command-timeout': duration('timeout for short running command (excluding dial timeout)', '5s'),
   debug: bool('enable client-side debug logging'),
   'dial-timeout': duration('dial timeout for client connections', '2s'),
-  'discovery-srv': string('refused: name the endpoints instead', '', { short: 'd' }),
-  'discovery-srv-name': string('refused: name the endpoints instead'),
+  'discovery-srv': string('not supported: use --endpoints', '', { short: 'd' }),
+  'discovery-srv-name': string('not supported: use --endpoints'),
   endpoints: strings('gRPC endpoints', ['127.0.0.1:2379']),
   hex: bool('print byte strings as hex encoded strings'),
-  'insecure-discovery': bool('accepted for the sake of scripts; there is no discovery', true),
+  'insecure-discovery': bool('ignored; accepted for compatibility with etcdctl', true),
   'insecure-skip-tls-verify': bool(
     'skip server certificate verification (CAUTION: this option should be enabled only for testing purposes)',
   ),
@@ -29,16 +29,16 @@ export const GLOBAL_FLAGS = {
   password: string(
     "password for authentication (if this option is used, --user option shouldn't include password)",
   ),
-  token: string('token of a login, instead of a user and a password'),
+  token: string('authentication token, instead of a user and a password'),
   user: string('username[:password] for authentication (prompt if password is not supplied)'),
   'write-out': string('set the output format', 'simple', { short: 'w', choices: FORMATS }),
 };
 
 export type Globals = FlagValues<typeof GLOBAL_FLAGS>;
 
-/** The first that is set counts. */
+/** In order of precedence. */
 const PREFIXES = ['MUSTERCTL_', 'ETCDCTL_'] as const;
-/** Means something to etcdctl alone, or to the start-up of musterctl. */
+/** Known variables that do not correspond to a global flag. */
 const OTHERS = new Set([
   'ETCDCTL_API',
   'ETCDCTL_WATCH_KEY',
@@ -48,12 +48,12 @@ const OTHERS = new Set([
   'MUSTERCTL_NODE',
 ]);
 
-/** Flags whose values are shown to nobody. */
+/** The values of these flags never appear in error messages. */
 const SECRETS: ReadonlySet<string> = new Set(['password', 'token', 'user']);
 
 /**
- * Global flags out of the environment, by etcdctl's rules: an empty variable is none, one beside its flag is a fatal
- * conflict, one that names no flag is worth a warning.
+ * Fills in global flags from the environment by etcdctl's rules: an empty variable is ignored, a variable together with
+ * its flag is an error, and an unknown variable causes a warning.
  */
 export function withEnvironment(
   values: Readonly<Record<string, unknown>>,

@@ -9,7 +9,6 @@ export type Io = {
   drained(): Promise<void>;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly stdin: Readable & { readonly isTTY?: boolean };
-  /** Somebody reads the output, not a program. */
   readonly outIsTerminal: boolean;
   /** Standard error is a terminal: progress may be drawn there. */
   readonly errIsTerminal: boolean;
@@ -22,7 +21,7 @@ export async function readAll(stdin: NodeJS.ReadableStream): Promise<Uint8Array>
   return Buffer.concat(chunks);
 }
 
-/** Lines without their ends, whatever their bytes. A last line without an end is one too. */
+/** Yields lines without their endings, preserving invalid UTF-8. The last line needs no line ending. */
 export async function* readLines(stdin: NodeJS.ReadableStream, signal?: AbortSignal): AsyncGenerator<string> {
   const { createInterface } = await import('node:readline');
   const lines = createInterface({

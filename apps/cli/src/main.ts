@@ -7,9 +7,8 @@ import { run } from './run.ts';
 const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
 /**
- * The process: its arguments, its streams, its exit code. The first signal lets the command clean up (a lock is
- * released), the second ends it at once. Commands that it runs get the process's own environment, not `env`.
- * `onOpen` is called before the cluster is asked.
+ * Runs musterctl as a process. The first signal lets the command clean up, for example release a lock; the second ends
+ * it at once. Child programs inherit the real environment, not `env`. `onOpen` is called before connecting.
  */
 export async function main(env: NodeJS.ProcessEnv = process.env, onOpen?: () => void): Promise<void> {
   const stop = new AbortController();
@@ -45,11 +44,11 @@ export async function main(env: NodeJS.ProcessEnv = process.env, onOpen?: () => 
     onOpen,
   });
   await Promise.all([flushed(process.stdout), flushed(process.stderr)]);
-  // Whatever is still open, an idle socket say, is of no use.
+  // Exit explicitly, so that an idle socket cannot keep the process alive.
   process.exit(bySignal !== undefined && code === 0 ? bySignal : code);
 }
 
-/** Keys and values may be any bytes. Node puts U+FFFD where an argument is no UTF-8; Linux tells what was there. */
+/** Keys and values may be any bytes, but Node replaces invalid UTF-8 with U+FFFD. On Linux, /proc has the bytes. */
 function givenArguments(): string[] {
   const given = process.argv.slice(2);
   if (process.platform !== 'linux' || !given.some((one) => one.includes('\ufffd'))) return given;

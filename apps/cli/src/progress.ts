@@ -1,6 +1,6 @@
 import type { Io } from './io.ts';
 
-/** One line on a terminal that says how far something is; nothing where standard error is no terminal. */
+/** A progress line on standard error. It is drawn only on a terminal. */
 export type Progress = {
   /** At most ten times a second. */
   update(text: string): void;

@@ -4,10 +4,10 @@ import { sequenceLength } from './print/go-text.ts';
 
 const FROM_HERE = Uint8Array.of(0);
 
-/** Where bytes that are no UTF-8 stand in a text: halves of surrogate pairs, which no other text has. */
+/** Invalid UTF-8 bytes are represented as lone surrogates from here on, which valid text never contains. */
 const BYTES_FROM = 0xdc00;
 
-/** A text for any bytes, from which `bytesOf` makes the same ones again. */
+/** Decodes any bytes losslessly: `bytesOf` is its inverse. */
 export function textOf(bytes: Uint8Array): string {
   const whole = utf8TextOrUndefined(bytes);
   if (whole !== undefined) return whole;
@@ -32,7 +32,7 @@ export function bytesOf(text: string): Uint8Array {
 
 export type KeyRange = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
 
-/** etcdctl's way from arguments and --prefix, --from-key to a range. An empty key then means the first one. */
+/** Builds a range from the arguments as etcdctl does. With --prefix or --from-key, an empty key means all keys. */
 export function rangeOf(
   args: readonly string[],
   flags: { readonly prefix: boolean; readonly 'from-key': boolean },

@@ -195,7 +195,7 @@ test('a snapshot is there when it is whole and right, and not at all otherwise',
       (await save('altered', Buffer.alloc(4096), hash)).err,
       /^Error: expected sha256 \[[\d ]+\], got \[/,
     );
-    assert.match((await save('cut', content.subarray(0, 1000), hash)).err, /the stream ended before its end/);
+    assert.match((await save('cut', content.subarray(0, 1000), hash)).err, /the stream ended early/);
     assert.deepEqual(readdirSync(dir), ['good']);
   } finally {
     rmSync(dir, { recursive: true });

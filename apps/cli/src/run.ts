@@ -14,14 +14,14 @@ const WITHOUT_TABLE = FORMATS.filter((format) => format !== 'table');
 type Connect = (spec: ConnectSpec, globals: Globals, io: Io) => Promise<EtcdClient>;
 
 type RunOptions = {
-  /** What the program was called. */
+  /** The name by which the program was invoked. */
   readonly name: string;
   readonly argv: readonly string[];
   readonly io: Io;
   readonly signal: AbortSignal;
-  /** Called before the cluster is asked; what it throws ends the command. */
+  /** Called before connecting. If it throws, the command fails. */
   readonly onOpen?: (() => void) | undefined;
-  /** Instead of a connection over the network, in tests. */
+  /** Replaces the network connection in tests. */
   readonly connect?: Connect;
 };
 
@@ -71,7 +71,7 @@ export async function run({ name, argv, io, signal, onOpen, connect }: RunOption
 
 const formatsOf = (verb: Verb) => verb.formats ?? WITHOUT_TABLE;
 
-/** With the output formats that the command has. */
+/** Returns the global flags, with --write-out limited to the command's formats. */
 function globalsOf(command: Command): Flags {
   if (isGroup(command)) return GLOBAL_FLAGS;
   return { ...GLOBAL_FLAGS, 'write-out': { ...GLOBAL_FLAGS['write-out'], choices: formatsOf(command) } };

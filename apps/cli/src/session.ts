@@ -9,9 +9,9 @@ export type Session = {
   readonly lease: bigint;
   /** Aborts when the lease is gone or the command is stopped. */
   readonly ended: AbortSignal;
-  /** True when the lease went although it was renewed. */
+  /** True if the lease ended although the session was still open. */
   readonly lost: boolean;
-  /** Gives the lease back, with what is held under it. False when the cluster did not say so: then it runs out. */
+  /** Revokes the lease. Returns false if that was not confirmed, in which case the lease expires by itself. */
   close(): Promise<boolean>;
 };
 
@@ -64,7 +64,7 @@ async function renew(api: EtcdApi, id: bigint, ttlSeconds: number, ended: AbortS
       if (kept.ttlSeconds <= 0) return true;
       validUntil = performance.now() + kept.ttlSeconds * 1000;
     } catch {
-      // A lost connection is no lost lease: tried again until the TTL has passed.
+      // A failed renewal does not mean that the lease is lost, so keep trying until the TTL has passed.
       if (!ended.aborted && performance.now() >= validUntil) return true;
     }
   }

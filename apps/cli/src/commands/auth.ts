@@ -5,7 +5,7 @@ import { doneView } from '../print/cluster-views.ts';
 import { omitEmpty } from '../print/go-text.ts';
 import { headerFields, headerJson } from '../print/header.ts';
 
-/** A root user without the role of that name is given it first. */
+/** Grants the root role to the root user first, if that is missing. */
 export const authEnable: Run = async (call) => {
   if (call.args.length > 0) throw badArgs('auth enable command does not accept any arguments');
   const { api, options } = await call.connect();

@@ -10,7 +10,7 @@ import { residentBytes } from './server-metrics.ts';
 
 type Load = { readonly keys: number; readonly clients: number };
 
-/** etcdctl's models of use. */
+/** etcdctl's workloads. */
 const LOADS: ReadonlyMap<string, Load> = new Map([
   ['s', { keys: 10_000, clients: 50 }],
   ['m', { keys: 100_000, clients: 200 }],
@@ -21,7 +21,7 @@ const KEY_BYTES = 512;
 const VALUE_BYTES = 512;
 const MEGABYTE = 1e6;
 
-/** How much more memory the first endpoint's process needs for so many keys. */
+/** Measures how much the first endpoint's memory grows with the workload's keys. */
 export const checkDatascale: Run<typeof DATASCALE_FLAGS> = async (call) => {
   const load = LOADS.get(call.flags.load);
   if (!load) throw new Failure(`unknown load option ${call.flags.load}`, Exit.BAD_FEATURE);

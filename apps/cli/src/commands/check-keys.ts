@@ -4,7 +4,7 @@ import type { Call } from '../line/command.ts';
 import { prefixRange } from '../range.ts';
 import type { PERF_FLAGS } from '../tree/other.ts';
 
-/** A check writes only where nothing is, and so deletes nothing of anybody's. */
+/** A check needs an empty prefix, so that its cleanup deletes nobody else's keys. */
 export async function checkEmpty(client: EtcdClient, prefix: string, signal: AbortSignal): Promise<void> {
   if (prefix === '') throw new Failure('--prefix: expected at least one character', Exit.BAD_ARGS);
   const { kvs } = await client.api.range({ ...prefixRange(prefix), limit: 1 }, client.options(signal));
@@ -15,7 +15,7 @@ export async function checkEmpty(client: EtcdClient, prefix: string, signal: Abo
   );
 }
 
-/** Also after an interruption. */
+/** Takes no signal, because it must also run after an interruption. */
 export async function cleanUp(call: Call<typeof PERF_FLAGS>, client: EtcdClient): Promise<void> {
   const { prefix } = call.flags;
   const { header } = await client.api.deleteRange(prefixRange(prefix), {});

@@ -10,7 +10,7 @@ import { checkEmpty, cleanUp } from './check-keys.ts';
 
 type Load = { readonly perSecond: number; readonly clients: number };
 
-/** etcdctl's models of use: writes a second, clients at once. */
+/** etcdctl's workloads: writes per second and concurrent clients. */
 const LOADS: ReadonlyMap<string, Load> = new Map([
   ['s', { perSecond: 150, clients: 50 }],
   ['m', { perSecond: 1_000, clients: 200 }],
@@ -19,7 +19,7 @@ const LOADS: ReadonlyMap<string, Load> = new Map([
 ]);
 const SECONDS = 60;
 const VALUE_BYTES = 1024;
-/** What passes, as etcdctl judges. */
+/** etcdctl's thresholds for passing. */
 const THROUGHPUT_SHARE_MIN = 0.9;
 const SLOWEST_SECONDS_MAX = 0.5;
 const STDDEV_SECONDS_MAX = 0.1;
@@ -78,7 +78,7 @@ async function measure(call: Call<typeof PERF_FLAGS>, client: EtcdClient, load: 
   return { writes: spread.count, seconds, slowest: spread.largest, stddev: spread.deviation, errors };
 }
 
-/** Mean and deviation of what is added, without keeping it. */
+/** A running maximum and standard deviation (Welford's algorithm). */
 class Spread {
   count = 0;
   largest = 0;

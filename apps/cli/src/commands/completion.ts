@@ -16,7 +16,7 @@ export function completionFor(shell: Shell): Run<typeof COMPLETION_FLAGS> {
   };
 }
 
-/** A place in the tree: what may follow it. */
+/** A command path, with the subcommands and flags that may follow it. */
 type Node = {
   readonly path: readonly string[];
   readonly words: readonly (readonly [string, string])[];
@@ -44,7 +44,7 @@ function identifier(name: string): string {
   return name.replace(/[^A-Za-z0-9]/g, '_');
 }
 
-/** Words of the line that are flags are passed over to find the place in the tree. */
+/** The script skips flags when it works out the current command path. */
 function bash(name: string, nodes: readonly Node[]): string {
   const own = `_${identifier(name)}_complete`;
   const cases = nodes.map(({ path, words, flags }) => {

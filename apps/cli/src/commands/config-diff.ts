@@ -1,9 +1,9 @@
-/** What differs between two texts of JSON, by the paths of what they hold. */
+/** Compares two JSON texts path by path. */
 
 type Difference = {
-  /** `limits.rate`; empty for the whole. */
+  /** A dotted path such as `limits.rate`; empty for the root. */
   readonly path: string;
-  /** As JSON; `undefined` where there was nothing. */
+  /** The value as JSON, or `undefined` if it is absent. */
   readonly before: string | undefined;
   readonly after: string | undefined;
 };

@@ -1,4 +1,4 @@
-/** Configuration as the store has it: what is written, and the versions that are kept beside it. */
+/** Reads and writes a configuration key and its stored versions. */
 
 import { prefixEnd } from '@muster/base';
 import {
@@ -17,22 +17,21 @@ import { Failure } from '../failure.ts';
 import type { Call } from '../line/command.ts';
 import { bytesOf, textOf } from '../range.ts';
 
-/** So many changes that others made since the last version are taken in: a transaction has room for no more than 128. */
+/** The most versions that one write adopts from other writers, or deletes. A transaction allows 128 operations. */
 const TAKEN_IN_MAX = 20;
 const FORGOTTEN_MAX = 50;
-/** Tries again when somebody else was faster. */
+/** A write is retried if another writer got in first. */
 const WRITE_TRIES = 10;
 
 type Store = { readonly api: EtcdApi; readonly options: Awaited<ReturnType<Call['connect']>>['options'] };
 
 export type Config = {
   readonly name: string;
-  /** What is written now. */
   readonly current: KeyValue | undefined;
   readonly text: string | undefined;
   /** Oldest first. */
   readonly versions: readonly ConfigVersion[];
-  /** Those of them that are in the store's own history alone, written past `musterctl`. */
+  /** The versions written without `musterctl`, which so far exist only in the store's revision history. */
   readonly unkept: readonly ConfigVersion[];
 };
 
@@ -67,7 +66,7 @@ export async function readConfig(call: Call, name: string): Promise<Config> {
   return { name, current, text: current && textOf(current.value), versions, unkept };
 }
 
-/** What was written since the last version that is kept, as far as the store still knows. Oldest first. */
+/** Returns the uncompacted values written since the last stored version, oldest first. */
 async function textsSince(
   { api, options }: Store,
   call: Call,
@@ -97,7 +96,7 @@ export type Change = {
   readonly restores?: number;
 };
 
-/** Writes what `choose` makes of what is there, as a new version. `undefined`: nothing would change. */
+/** Writes the change that `choose` returns as a new version. Returns `undefined` if the value stays the same. */
 export async function writeConfig(
   call: Call,
   name: string,
@@ -119,7 +118,7 @@ export async function writeConfig(
       {
         compare: [ifModRevision(key, config.current?.modRevision)],
         success: [
-          // Also where it stays: versions are told by their revision from what was written after them.
+          // Put even an unchanged value: later outside writes are recognised by a revision above the last version's.
           { type: 'put', put: { key, value: bytesOf(text) } },
           ...added.map((version) => putVersion(name, version)),
           ...forgotten(config, added),
@@ -142,7 +141,7 @@ function putVersion(name: string, version: ConfigVersion): RequestOp {
   };
 }
 
-/** Of those that are kept, the ones for which there is no room beside `added`. */
+/** Returns deletions for the oldest versions, to make room for `added`. */
 function forgotten(
   { name, versions, unkept }: Config,
   added: readonly ConfigVersion[],

@@ -13,7 +13,7 @@ import { type Config, readConfig, writeConfig } from './config-versions.ts';
 type None = Record<never, never>;
 type WriteCall = Call<typeof WRITE_CONFIG_FLAGS>;
 
-/** So many names, or paths, a line lists. */
+/** The most names, and the most changed paths, listed on one line. */
 const LISTED_MAX = 20;
 const CHANGES_SHOWN = 3;
 
@@ -24,7 +24,7 @@ export const configSet: Run<typeof WRITE_CONFIG_FLAGS> = async (call) => {
   const checked = nameIn(name, 'set');
   const text = given ?? textOf(await readAll(call.io.stdin)).trim();
   const wrong = whyNotJson(text);
-  if (wrong) throw new Failure(`what is given for ${checked} is not JSON: ${wrong}`, Exit.INVALID_INPUT);
+  if (wrong) throw new Failure(`the value for ${checked} is not JSON: ${wrong}`, Exit.INVALID_INPUT);
   const written = await writeConfig(call, checked, () => ({ text, by: author(call), note: call.flags.note }));
   await say(call, checked, written);
 };
@@ -55,7 +55,7 @@ async function say(
   const notJson = passedOver.map((one) => `; version ${one} is not JSON`).join('');
   await call.printer.print({
     simple: () => [
-      written ? `${name} is at version ${number}${again}${notJson}\n` : `${name} is as it was\n`,
+      written ? `${name} is at version ${number}${again}${notJson}\n` : `${name} is unchanged\n`,
     ],
     json: () => ({ name, changed: written !== undefined, version: number, restores }),
   });
@@ -120,17 +120,17 @@ export const configDiff: Run<None> = async (call) => {
   });
 };
 
-/** What was there before the last change; the last there was, where nothing is written. */
+/** Returns the version before the last change, or the last version if the key was deleted. */
 async function formerOf(call: Call<None>, { name, text, versions }: Config): Promise<ConfigVersion> {
   const former = versions.at(text === undefined ? -1 : -2);
   if (former) return former;
   if (versions.length === 0) throw await missing(call, name);
-  throw new Failure(`${name} has one version alone: there is none before it`);
+  throw new Failure(`${name} has only one version: there is none before it`);
 }
 
 /**
- * Where `rollback` goes: to the last version before what is written now that can be used. What was taken back itself counts as
- * the version that it restores, so that one rollback after another goes further back.
+ * Finds the target of `rollback`: the newest valid version before the current one. A rollback counts as the version
+ * that it restored, so that repeated rollbacks go further back.
  */
 async function earlierThan(
   call: Call<None>,
@@ -140,7 +140,7 @@ async function earlierThan(
   let at = versions.length - 1;
   for (let version = versions[at]; version?.restores !== undefined; version = versions[at])
     at = versions.findIndex(({ number }) => number === version?.restores);
-  // Where the key was deleted, the last one that there was is the one to have again.
+  // If the key was deleted, the last version itself is a candidate.
   const before = versions.slice(0, text === undefined ? at + 1 : Math.max(at, 0)).reverse();
   const passedOver: number[] = [];
   for (const version of before) {
@@ -148,9 +148,9 @@ async function earlierThan(
     if (whyNotJson(version.text) === undefined) return { version, passedOver };
     passedOver.push(version.number);
   }
-  const current = versions[at]?.number ?? 'the one that is written';
+  const current = versions[at]?.number ?? 'the current one';
   throw new Failure(
-    `${name} has no version before ${current} that could be written again: see config history`,
+    `${name} has no version before ${current} that can be restored: see config history`,
   );
 }
 
@@ -175,7 +175,7 @@ async function missing(call: Call<None>, name: string): Promise<Failure> {
   const { kvs } = await api.range(range, options(call.signal)).catch(() => ({ kvs: [] }));
   const names = kvs.map((kv) => textOf(kv.key).slice(key.length)).filter(isConfigName);
   const there = names.slice(0, LISTED_MAX).map(printable).join(', ');
-  return new Failure(`${configKey(name)} is not there${there === '' ? '' : `; there are ${there}`}`);
+  return new Failure(`${configKey(name)} does not exist${there === '' ? '' : `; found ${there}`}`);
 }
 
 function atMost(
@@ -192,7 +192,7 @@ function atMost(
 function nameIn(name: string | undefined, action: string): string {
   if (isConfigName(name)) return name;
   throw badArgs(
-    `config ${action} needs a name such as orders, without @ and blanks${name ? `, got ${name}` : ''}`,
+    `config ${action} needs a name such as orders, without @ or spaces${name ? `, got ${name}` : ''}`,
   );
 }
 
@@ -203,7 +203,7 @@ function author({ flags, globals }: WriteCall): string {
   try {
     return `${userInfo().username}@${hostname()}`;
   } catch {
-    // In a container nobody may have this number.
+    // In a container the uid may have no user name.
     return `user ${process.getuid?.()}@${hostname()}`;
   }
 }

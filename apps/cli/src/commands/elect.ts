@@ -29,7 +29,7 @@ async function observe(call: Call<typeof ELECT_FLAGS>, name: string): Promise<vo
   if (!call.signal.aborted) throw new Failure('election observation ended');
 }
 
-/** Leads until the command is stopped, then makes room for the next. */
+/** Leads until the command is stopped, then resigns. */
 async function campaign(call: Call<typeof ELECT_FLAGS>, name: string, proposal: string): Promise<void> {
   const client = await call.connect();
   const session = await openSession(client, ELECTION_TTL_SECONDS, call.signal);

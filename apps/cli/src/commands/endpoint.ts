@@ -13,7 +13,7 @@ import {
 import { bytesOf } from '../range.ts';
 import type { CLUSTER_FLAGS, HASHKV_FLAGS } from '../tree/cluster.ts';
 
-/** Those of the flags, or with --cluster the client URLs of all members. */
+/** Returns --endpoints, or with --cluster the client URLs of all members. */
 export async function endpointsOf(
   call: Pick<Call, 'connect' | 'signal' | 'globals'> & { readonly flags: { readonly cluster: boolean } },
 ): Promise<readonly string[]> {
@@ -46,7 +46,7 @@ export const endpointHashKv: Run<typeof HASHKV_FLAGS> = async (call) => {
   if (failed !== undefined) throw new Failure(failed);
 };
 
-/** One after the other; says which failed, goes on, and returns the last error. */
+/** Runs `act` on each endpoint in turn. Prints failures, continues, and returns the last error. */
 async function eachEndpoint(
   call: Call<typeof CLUSTER_FLAGS>,
   doing: string,
@@ -65,7 +65,7 @@ async function eachEndpoint(
   return failed;
 }
 
-/** All at once, each over its own connection: a read through the log must answer, and no alarm be up. */
+/** Checks all endpoints in parallel. A healthy one answers a linearizable read and has no active alarm. */
 export const endpointHealth: Run<typeof CLUSTER_FLAGS> = async (call) => {
   const endpoints = await endpointsOf(call);
   const list = await Promise.all(endpoints.map((endpoint) => healthOf(endpoint, call)));
@@ -92,7 +92,7 @@ async function healthOf(endpoint: string, call: Call<typeof CLUSTER_FLAGS>): Pro
   try {
     await client.api.range({ key: HEALTH_KEY }, client.options(call.signal));
   } catch (error) {
-    // Who may not read the key has been answered through the log all the same.
+    // As in etcdctl, "permission denied" counts as a healthy response.
     const text = errorText(error);
     if (!/permission denied/.test(text)) return { endpoint, health: false, took: took(), error: text };
   }
@@ -104,7 +104,7 @@ async function healthOf(endpoint: string, call: Call<typeof CLUSTER_FLAGS>): Pro
   return { endpoint, health: true, took: tookText, error: '' };
 }
 
-/** None where they may not be asked for. */
+/** Returns none if the call fails, for example for lack of permission. */
 async function activeAlarms(client: EtcdClient, signal: AbortSignal): Promise<readonly string[]> {
   try {
     const request = { action: 'get', memberId: 0n, alarm: 'none' } as const;

@@ -7,7 +7,7 @@ import type { EXPLAIN_FLAGS } from '../tree/service.ts';
 import { jsonOf, onlyService, read } from './service.ts';
 import type { InstanceDocument } from './service-documents.ts';
 
-/** The SDK's own balancer says it, so that the words are those of `explain()`. It has made no calls. */
+/** Uses a fresh instance of the SDK's balancer, so that the wording matches `explain()`. */
 export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeof EXPLAIN_FLAGS>) => {
   const service = onlyService(call.args, 'explain');
   const { namespace, zone } = call.flags;

@@ -22,9 +22,9 @@ import type { IMPORT_FLAGS } from '../tree/other.ts';
 
 type ImportCall = Call<typeof IMPORT_FLAGS>;
 
-/** The marker is one. */
+/** The marker takes one operation of each transaction. */
 const OPS_MIN = 2;
-/** Revisions that are on their way to the destination at once. */
+/** The most revisions in flight to the destination. */
 const UNDER_WAY_MAX = 64;
 
 type Step = Revision & { readonly operations: readonly RequestOp[]; readonly marker: Marker };
@@ -109,7 +109,7 @@ class Importer {
     );
   }
 
-  /** Goes on from the marker, or starts in a destination that has nothing of ours to lose. */
+  /** Resumes from the marker. Without one, the destination must have no keys in the imported range. */
   async #begin(): Promise<void> {
     const { signal, io } = this.#call;
     const found = await this.#markerKey.read(signal);
@@ -117,7 +117,7 @@ class Importer {
       const { source, prefix } = this.#marker;
       if (found.source !== source || found.prefix !== prefix) {
         throw new Failure(
-          `the marker at the destination is of store ${found.source}, prefix ${JSON.stringify(found.prefix)}; ` +
+          `the marker at the destination is from store ${found.source}, prefix ${JSON.stringify(found.prefix)}; ` +
             `expected ${source}, ${JSON.stringify(prefix)}`,
         );
       }
@@ -125,11 +125,11 @@ class Importer {
       if (found.revision > revision) {
         throw new Failure(
           `the marker at the destination is at revision ${found.revision}, the source at ${revision}: it was wiped or ` +
-            'restored since. Delete what was imported, and the marker, to begin anew',
+            'restored since. Delete what was imported, and the marker, to start over',
         );
       }
       this.#marker = found;
-      io.err(`going on from revision ${found.revision}\n`);
+      io.err(`resuming from revision ${found.revision}\n`);
       return;
     }
     const { count } = await this.#target.api.range(
@@ -144,8 +144,8 @@ class Importer {
   }
 
   /**
-   * What the source's history no longer tells: the state at its oldest revision, in the order of changes; after an
-   * interruption only what changed since, and what is gone.
+   * Copies the state at the source's compact revision, in order of modification. After an interruption it copies only
+   * the keys changed since the marker, and deletes those that are gone.
    */
   async #copyState(): Promise<void> {
     const { signal, flags } = this.#call;
@@ -164,7 +164,7 @@ class Importer {
     await this.#writes.apply([], this.#marker);
   }
 
-  /** Deletes keys that the destination has and the source, at this revision, has not. */
+  /** Deletes the destination's keys that the source does not have at revision `at`. */
   async #deleteVanished(at: number, marker: Marker): Promise<void> {
     const { signal } = this.#call;
     const { header, count } = await this.#target.api.range(
@@ -187,7 +187,7 @@ class Importer {
     await this.#writes.apply(gone, marker);
   }
 
-  /** The history from the marker on, a transaction for each revision; up to one, or until stopped. */
+  /** Replays history from the marker, one transaction per revision, up to `until` or until stopped. */
   async #replay(until: number | undefined): Promise<void> {
     const { signal } = this.#call;
     if (until !== undefined && this.#marker.revision >= until) return;
@@ -208,7 +208,7 @@ class Importer {
     )) {
       if (message.type === 'canceled') {
         throw new Failure(
-          `watch was canceled (${canceledWatchText(message)}): run the import again to go on`,
+          `watch was canceled (${canceledWatchText(message)}): run the import again to resume`,
         );
       }
       if (message.type === 'progress') await this.#passed(message.header.revision ?? 0);
@@ -240,7 +240,7 @@ class Importer {
     });
   }
 
-  /** Nothing more of ours up to this revision: the marker may say so. */
+  /** Advances the marker to a revision up to which the imported range has no further changes. */
   async #passed(revision: number): Promise<void> {
     if (revision <= this.#marker.revision) return;
     const marker = { source: this.#marker.source, prefix: this.#marker.prefix, revision };
@@ -248,7 +248,7 @@ class Importer {
     this.#marker = marker;
   }
 
-  /** Once more with new leases when one that we know has ended at the destination. */
+  /** Applies events. If a lease has expired at the destination, it is granted again and the write retried once. */
   async #applyEvents(events: readonly Event[], marker: Marker): Promise<void> {
     try {
       await this.#writes.apply(await this.#operations(events), marker);

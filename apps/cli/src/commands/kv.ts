@@ -36,7 +36,7 @@ async function valueOfInput(stdin: NodeJS.ReadableStream): Promise<Uint8Array> {
   return value;
 }
 
-/** Also of a transaction's lines, whose values are always arguments. */
+/** `txn` uses this too, where the value is always an argument. */
 export function putRequest(
   args: readonly (string | Uint8Array)[],
   flags: FlagValues<typeof PUT_FLAGS>,
@@ -78,7 +78,7 @@ export const get: Run<typeof GET_FLAGS> = async (call) => {
   await call.printer.print(getView(result, style));
 };
 
-/** Pairs as they come where that is all that is printed; other formats begin with what the last part says. */
+/** The simple format prints each part as it arrives. The others need the last part's header first. */
 async function printParts(
   { printer }: Pick<Call, 'printer'>,
   parts: ReturnType<EtcdClient['rangeStream']>,
@@ -170,7 +170,7 @@ export const compaction: Run<typeof COMPACTION_FLAGS> = async (call) => {
   const text = onlyArg(call.args, 'compaction command needs 1 argument');
   const revision = decimalOf(text, (reason) => new Failure(reason));
   const { api, options } = await call.connect();
-  // Removal of many revisions takes as long as it takes.
+  // A physical compaction can take long, so it has no timeout.
   const bounds = call.flags.physical ? { signal: call.signal } : options(call.signal);
   await api.compact({ revision, ...(call.flags.physical && { physical: true }) }, bounds);
   call.io.out(`compacted revision ${revision}\n`);

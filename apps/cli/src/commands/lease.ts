@@ -74,5 +74,5 @@ export const leaseKeepAlive: Run<typeof KEEP_ALIVE_FLAGS> = async (call) => {
   if (call.printer.format === 'simple') call.io.out(`lease ${leaseText(id)} expired or revoked.\n`);
 };
 
-/** However short a lease is. */
+/** The minimum pause between renewals. */
 const KEEP_ALIVE_MIN_MS = 500;

@@ -28,7 +28,7 @@ export const lock: Run<typeof LOCK_FLAGS> = async (call) => {
     await aborted(session.ended);
     if (session.lost) throw new Failure('session expired');
   } finally {
-    // Takes the key with it.
+    // Revoking the lease deletes the lock's key.
     await session.close();
   }
 };

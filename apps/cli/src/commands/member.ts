@@ -66,7 +66,7 @@ function padded(id: bigint): string {
   return idText(id).padStart(16, ' ');
 }
 
-/** Checked here as etcd's client does; the rest is the server's to say. */
+/** Checks only the scheme, with the message of etcd's client. The server validates the rest. */
 function peerUrlsOf(urls: readonly string[]): readonly string[] {
   if (urls.length === 0) throw badArgs('member peer urls not provided');
   for (const url of urls) {

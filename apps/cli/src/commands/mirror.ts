@@ -54,7 +54,7 @@ function renamer(flags: MirrorCall['flags']): (key: Uint8Array) => Uint8Array {
   return (key) => Buffer.concat([to, key.subarray(from)]);
 }
 
-/** Pages of one revision, in the order of keys. Gives that revision. */
+/** Copies all keys page by page at one revision, and returns that revision. */
 async function copyAll(mirror: Mirror, { flags }: MirrorCall): Promise<number> {
   const { source, target, signal } = mirror;
   const range = prefixRange(flags.prefix);

@@ -3,10 +3,7 @@ import { Collector } from '@muster/base';
 import { Failure } from '../failure.ts';
 import type { Io } from '../io.ts';
 
-/**
- * One line that the terminal does not show; without a terminal the next line of the input.
- * Asked for on standard output, as etcdctl does.
- */
+/** Reads a line without echo, or the next line of piped input. The prompt goes to stdout, as in etcdctl. */
 export async function readPassword(prompt: string, io: Io): Promise<string> {
   io.out(prompt);
   const terminal = io.stdin as Readable as NodeJS.ReadStream;
@@ -25,7 +22,7 @@ export async function readPassword(prompt: string, io: Io): Promise<string> {
   }
 }
 
-/** The next line of the input, without its end; what follows stays there for whoever reads on. */
+/** Reads one line without its line ending, and leaves the rest of the input unread. */
 export async function firstLine({ stdin }: Io): Promise<string> {
   const text = new Collector();
   for await (const part of stdin.iterator({ destroyOnReturn: false })) {

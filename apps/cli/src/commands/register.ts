@@ -9,18 +9,18 @@ import { openSession } from '../session.ts';
 import type { REGISTER_FLAGS, SERVICE_FLAGS } from '../tree/service.ts';
 import { documentIn, instanceKey, objectOf, overrideKey } from './service-documents.ts';
 
-/** What REST takes as the name of a service and as the id of an instance. */
+/** The REST API's rules for service names and instance ids. */
 const SERVICE = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
 const INSTANCE = /^[A-Za-z0-9][A-Za-z0-9._:@-]{0,127}$/;
 const TTL_SECONDS = { min: 2, max: 86_400 };
-/** Until a registration that was lost is tried again while the cluster does not answer. */
+/** The pause between attempts to restore a lost registration. */
 const RETRY_MS = 1000;
 /** Others may write the instance between reading and writing. */
 const TRIES = 10;
 
 type RegisterCall = Call<typeof REGISTER_FLAGS>;
 
-/** Holds the registration under a lease of its own until the command is stopped, and makes it again when it was lost. */
+/** Keeps an instance registered under its own lease until stopped, and registers again if the lease is lost. */
 export const serviceRegister: Run<typeof REGISTER_FLAGS> = async (call) => {
   const service = onlyArg(call.args, 'service register command needs a service as its argument');
   const { id = '' } = call.flags;
@@ -55,7 +55,7 @@ export const serviceRegister: Run<typeof REGISTER_FLAGS> = async (call) => {
   }
 };
 
-/** As REST stores it. */
+/** Builds the instance's document as the REST API stores it. */
 function documentOf(flags: RegisterCall['flags']) {
   const { address, port } = flags;
   if (address === '')
@@ -89,7 +89,7 @@ type Registration = {
   readonly document: object;
 };
 
-/** Over whatever is there, but for what an operator has set of the instance. */
+/** Replaces the instance's document, but keeps an operator's override and the time of registration. */
 async function write(call: RegisterCall, client: EtcdClient, registration: Registration): Promise<void> {
   const { service, id, lease, document } = registration;
   const { api, options } = client;
@@ -130,6 +130,6 @@ export const serviceDeregister: Run<typeof SERVICE_FLAGS> = async (call) => {
   try {
     await api.leaseRevokeUnused({ id: kv.lease }, options(call.signal));
   } catch {
-    // Others hang on it, or it runs out by itself.
+    // Other keys use the lease, or else it will expire by itself.
   }
 };

@@ -9,7 +9,7 @@ import {
 import type { Event, KeyValue, ResponseHeader } from '@muster/kv';
 import { bytesOf } from '../range.ts';
 
-/** An instance of a service as its key holds it: what the owner said, under what an operator has set. */
+/** A stored instance, with the operator's overrides applied. */
 export type InstanceDocument = {
   readonly service: string;
   readonly id: string;
@@ -21,7 +21,7 @@ export type InstanceDocument = {
   readonly weight: number;
   /** What an operator has set. */
   readonly override: StoredInstance['override'];
-  /** The whole of the document; undefined when the value is none. */
+  /** The raw document, or `undefined` if the value is not a JSON object. */
   readonly stored: Readonly<Record<string, unknown>> | undefined;
   readonly kv: KeyValue;
 };
@@ -30,12 +30,12 @@ export function instanceKey(namespace: string, service: string, id: string): Uin
   return bytesOf(`${servicesPrefix(namespace, service)}${id}`);
 }
 
-/** Holds what an operator has set of an instance, whether or not it is registered. */
+/** The key that keeps an operator's override even while the instance is not registered. */
 export function overrideKey(instance: Uint8Array): Uint8Array {
   return Buffer.concat([instance, bytesOf(OVERRIDE_SUFFIX)]);
 }
 
-/** Undefined for a key that is no instance's. */
+/** Returns `undefined` if the key is not that of an instance in this namespace. */
 export function instanceOf(kv: KeyValue, namespace: string): InstanceDocument | undefined {
   const name = instanceOfKey(Buffer.from(kv.key).toString());
   if (name === undefined || name.namespace !== namespace) return undefined;

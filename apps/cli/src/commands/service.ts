@@ -72,7 +72,7 @@ export const serviceShow: Run<typeof SERVICE_FLAGS> = async (call) => {
 
 const COLUMNS = ['INSTANCE', 'ADDRESS', 'STATUS', 'HEALTH', 'ZONE', 'VERSION', 'LEASE'];
 
-/** Chosen as REST chooses: who is up, not critical and can be reached, by weight. */
+/** Picks as the REST API does: by weight, among instances that are up, not critical and have an address. */
 export const servicePick: Run<typeof SERVICE_FLAGS> = async (call) => {
   const service = onlyService(call.args, 'pick');
   const candidates = (await read(call, service)).instances.filter(
@@ -110,7 +110,7 @@ export function jsonOf(one: InstanceDocument): GoValue {
   };
 }
 
-/** What is there first, as added; then each change as it comes. */
+/** Prints the current instances as `added`, then each change. */
 export const serviceWatch: Run<typeof SERVICE_FLAGS> = async (call) => {
   const service = onlyService(call.args, 'watch');
   const { namespace } = call.flags;
@@ -144,7 +144,7 @@ async function print(call: ServiceCall, { change, instance }: InstanceChange): P
 /** Tries again when the instance changed between reading and writing; heartbeats do that all the time. */
 const DRAIN_TRIES = 10;
 
-/** Sets the operator's override, which stays whatever the owner writes; clients then leave the instance. */
+/** Sets an override that survives the instance's own writes. Clients then stop calling the instance. */
 export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
   const [service, id] = call.args;
   if (!service || !id || call.args.length !== 2) {
@@ -162,7 +162,7 @@ export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
     if (!kv) throw new Failure(`no instance ${id} of service ${service} in namespace ${namespace}`);
     const before = instanceOf(kv, namespace);
     if (!before?.stored)
-      throw new Failure(`the value of instance ${id} of service ${service} is not its document`);
+      throw new Failure(`the value of instance ${id} of service ${service} is not a JSON object`);
     const { own, override } = drained(before.stored, undo);
     const value = bytesOf(documentOf(own, override));
     const { succeeded } = await api.txn(
@@ -171,7 +171,7 @@ export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
         success: [
           { type: 'put', put: { key, value, ignoreLease: true } },
           ...forGo({ namespace, service, id }, value, kv.lease),
-          // Beside the instance, without its lease: it counts again when the instance is registered again.
+          // A second copy without a lease lets the override apply again when the instance registers anew.
           keptOverride(key, override),
         ],
         failure: [],
@@ -190,8 +190,8 @@ export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
 };
 
 /**
- * The key by which Go's etcd resolver finds the instance, where it is to. Whoever wrote the document may have named any key, which
- * the operator may write and he may not: one under another lease is left alone, and none is made but the usual one.
+ * Updates the instance's key for Go's etcd resolver, if it has one. The document's author could name any key, to abuse
+ * the operator's permissions. So only a key under the instance's lease is changed, and only the default key is created.
  */
 function forGo(
   { namespace, service, id }: { readonly namespace: string; readonly service: string; readonly id: string },
@@ -214,7 +214,7 @@ function forGo(
   ];
 }
 
-/** What was set outlives the registration. False when nothing was. */
+/** Removes the status override of an instance that is not registered. Returns whether it did. */
 async function undrainAbsent(call: Call<typeof DRAIN_FLAGS>, instance: Uint8Array): Promise<boolean> {
   const { api, options } = await call.connect();
   const key = overrideKey(instance);

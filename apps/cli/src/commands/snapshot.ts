@@ -11,10 +11,10 @@ import { bar, progressLine } from '../progress.ts';
 import type { RESTORE_FLAGS } from '../tree/other.ts';
 
 const HASH_BYTES = 32;
-/** Database pages are multiples of this, so what is over is the hash. */
+/** A database's size is a multiple of this, so the remainder is the hash. */
 const PAGE_UNIT = 512;
 
-/** Into FILE.part first: FILE is there only when it is whole, checked and on disk. */
+/** Writes FILE.part first, so that FILE exists only once it is complete, verified and synced. */
 export const snapshotSave: Run = async (call) => {
   const path = onlyArg(call.args, 'snapshot save expects one argument');
   const { endpoints } = call.globals;
@@ -65,7 +65,7 @@ async function download(chunks: AsyncIterable<SnapshotChunk>, file: FileHandle, 
   }
   if (size % PAGE_UNIT !== HASH_BYTES) {
     throw new Failure(
-      `sha256 checksum not found [bytes: ${size}]: the stream ended before its end`,
+      `sha256 checksum not found [bytes: ${size}]: the stream ended early`,
       Exit.INTERRUPTED,
     );
   }
@@ -142,7 +142,7 @@ export const snapshotRestore: Run<typeof RESTORE_FLAGS> = async (call) => {
   }
 };
 
-/** A missing file in etcdctl's words; other errors as they are. */
+/** Words a missing file as etcdctl does, and returns other errors unchanged. */
 function fileFailure(operation: string, path: string, error: unknown): unknown {
   const { code } = error as NodeJS.ErrnoException;
   return code === 'ENOENT' ? new Failure(fileErrorText(operation, path, error)) : error;

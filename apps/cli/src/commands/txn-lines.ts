@@ -95,7 +95,7 @@ function parseWords(words: readonly string[], invalid: (reason: string) => Failu
   }
 }
 
-/** As a shell would: "double quotes" with Go's escapes, 'single quotes' as they are. Undefined if unbalanced. */
+/** Splits a line into words. "Double quotes" take Go's escapes, 'single quotes' none. Undefined if unbalanced. */
 export function splitWords(line: string): string[] | undefined {
   const words: string[] = [];
   const pattern = /\s*(?:("(?:[^"\\]|\\.)*")|'([^']*)'|([^\s'"]\S*))/y;

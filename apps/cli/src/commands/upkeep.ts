@@ -14,7 +14,7 @@ export const alarmList: Run = async (call) => {
   await call.printer.print(alarmView(await api.alarm(ALL_ALARMS, options(call.signal))));
 };
 
-/** Puts out every alarm that is up, and prints those. */
+/** Deactivates all active alarms and prints them. */
 export const alarmDisarm: Run = async (call) => {
   if (call.args.length > 0) throw badArgs('alarm disarm command accepts no arguments');
   const { api, options } = await call.connect();

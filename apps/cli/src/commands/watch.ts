@@ -24,7 +24,7 @@ export const watch: Run<typeof WATCH_FLAGS> = async (call) => {
   await follow(call, await call.connect(), wanted);
 };
 
-/** Key and end come from the arguments before `--`, or else from the environment; the program stands behind. */
+/** Takes key and range end from the arguments before `--` or from the environment, and the program from the rest. */
 function wantedOf(
   args: readonly string[],
   dashAt: number | undefined,
@@ -37,7 +37,7 @@ function wantedOf(
   const program = dashAt === undefined ? [] : args.slice(dashAt);
   if (words.length === 0 || words.length > 2) throw badArgs('bad number of arguments');
   if (dashAt !== undefined && program.length === 0) {
-    throw badArgs('empty command: expected the program to run behind --');
+    throw badArgs('empty command: expected the program to run after --');
   }
   const request: WatchRequest = {
     ...rangeOf(words, { prefix: flags.prefix, 'from-key': false }),
@@ -48,7 +48,7 @@ function wantedOf(
   return { request, program: program.length === 0 ? undefined : (program as unknown as Program) };
 }
 
-/** As etcdctl: a member that has lost the others would have no news, and not say so. */
+/** Require a leader, as etcdctl does. Otherwise a watch on a partitioned member would just stay silent. */
 const LED = { requireLeader: true } as const;
 
 /** Prints until the server cancels or the command is stopped. */
@@ -85,7 +85,7 @@ async function runFor(program: NonNullable<Program>, event: Event, revision: num
 
 const COMMANDS = { name: 'watch -i', summary: '', children: KV_COMMANDS };
 
-/** Watches of one session share a connection; a line that is not understood is named and passed over. */
+/** All interactive watches share one connection. An invalid line is reported and skipped. */
 async function interactive(call: WatchCall): Promise<void> {
   const client = await call.connect();
   const handles: WatchHandle[] = [];

@@ -3,12 +3,12 @@ import { type ErrorCode, KvError } from '@muster/contract';
 import type { EtcdClient } from '../client.ts';
 
 const PASSWORD_BYTES = 24;
-/** It may do everything as it is. */
+/** This role needs no explicit permissions. */
 const ROOT = 'root';
 
 /**
- * Roles with what they may do, and users with their roles. No call tells passwords, so that users get random ones, which
- * can be replaced; one that were created without could never have any. What is there already stays as it is.
+ * Copies roles with their permissions and users with their roles. The API does not reveal passwords, so new users get
+ * random ones: a user created without a password could never be given one. Existing users keep theirs.
  */
 export async function copyAuth(
   source: EtcdClient,
@@ -35,7 +35,7 @@ export async function copyAuth(
   return { roles: roles.length, users: added };
 }
 
-/** False where it failed with this code. */
+/** Returns false if the call failed with `code`. */
 async function unless(code: ErrorCode, call: Promise<unknown>): Promise<boolean> {
   try {
     await call;

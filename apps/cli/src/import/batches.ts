@@ -5,8 +5,8 @@ import type { Revision } from '../replay.ts';
 const BATCH_BYTES = 512 * 1024;
 
 /**
- * Puts changes of a state together, in their order, up to `opsMax` at once; each comes with the last revision in it.
- * Only for keys that come once each. Keys with leases stay by themselves: of locks and elections it counts who was first.
+ * Merges consecutive revisions into batches of up to `opsMax` events, each labelled with its last revision. No key may
+ * occur twice. Revisions with leased keys are not merged, because locks and elections depend on the order of creation.
  */
 export function* stateBatches(revisions: Iterable<Revision>, opsMax: number): Generator<Revision> {
   let events: Event[] = [];

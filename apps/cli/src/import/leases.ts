@@ -3,7 +3,7 @@ import type { EtcdClient } from '../client.ts';
 import { pause } from '../pause.ts';
 import { inParallel } from '../workers.ts';
 
-/** Renewals at once. */
+/** The most concurrent renewals. */
 const RENEWALS = 16;
 /** Leases are renewed this often at least within their TTL. */
 const RENEWALS_PER_TTL = 3;
@@ -26,7 +26,7 @@ export class ImportedLeases {
     return this.#known.size;
   }
 
-  /** The lease to put a key under: itself, or none where it ended at the source meanwhile. */
+  /** Makes sure that the lease exists at the destination. Returns its id, or 0n if it has ended at the source. */
   async ensure(id: bigint, signal: AbortSignal): Promise<bigint> {
     if (id === 0n || this.#known.has(id)) return id;
     const at = await this.#source.api.leaseTimeToLive({ id }, this.#source.options(signal));
@@ -35,14 +35,14 @@ export class ImportedLeases {
       const request = { id, ttlSeconds: at.grantedTtlSeconds };
       await this.#target.api.leaseGrant(request, this.#target.options(signal));
     } catch (error) {
-      // From an earlier run.
+      // An earlier run may have granted it.
       if (!(error instanceof KvError) || error.code !== 'LEASE_EXISTS') throw error;
     }
     this.#known.set(id, at.grantedTtlSeconds);
     return id;
   }
 
-  /** Also those that no key hangs on. */
+  /** Copies all leases, including those without keys. */
   async ensureAll(signal: AbortSignal): Promise<void> {
     const { leases } = await this.#source.api.leaseLeases(this.#source.options(signal));
     for (const id of leases) await this.ensure(id, signal);
@@ -53,7 +53,7 @@ export class ImportedLeases {
     this.#known.delete(id);
   }
 
-  /** Renews until the signal aborts. What ended at the source is left to end here. */
+  /** Renews until the signal aborts. A lease that has ended at the source is left to expire at the destination. */
   async keepAlive(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       let shortest = ROUND_MAX_SECONDS;
@@ -75,7 +75,7 @@ export class ImportedLeases {
         (await this.#target.api.leaseKeepAlive({ id }, this.#target.options(signal))).ttlSeconds <= 0;
       if (gone) this.#known.delete(id);
     } catch {
-      // A cluster that is away for a moment: there are more rounds before the TTL is over.
+      // A cluster may be briefly unreachable. There are more rounds before the TTL runs out.
     }
   }
 }

@@ -4,7 +4,7 @@ import type { EtcdClient } from '../client.ts';
 import { Failure } from '../failure.ts';
 import { bytesOf } from '../range.ts';
 
-/** How far an import is; a key of the destination, written with what it tells of. */
+/** An import's progress. It is stored at the destination, in the same transaction as the data. */
 export type Marker = {
   /** The source's epoch, or the cluster's id in hexadecimal where it has none. */
   readonly source: string;
@@ -31,7 +31,7 @@ export class MarkerKey {
     return this.#bytes && parseMarker(this.#bytes);
   }
 
-  /** True only where the key still holds what we last read or wrote: nobody else imports. */
+  /** A compare that holds only if the marker is as this import last saw it, which excludes concurrent imports. */
   guard(): Compare {
     const { key } = this;
     return this.#bytes === undefined
@@ -61,7 +61,7 @@ function parseMarker(bytes: Uint8Array): Marker {
       };
     }
   } catch {
-    // Told below.
+    // The error below covers this case.
   }
   throw new Failure('the marker key holds something else: name another one with --marker');
 }

@@ -1,21 +1,19 @@
-/** A change and how it is done; `revision` orders them. */
 type Change = { readonly revision: number };
 
 type PipelineOptions<T extends Change> = {
-  /** Starts one on its way behind those before it. Resolves with false when it is not certain that it was done. */
+  /** Sends a change without waiting for earlier ones. Resolves with false unless it is known to be applied. */
   readonly send: (change: T) => Promise<boolean>;
-  /** How many of these, which were sent and have all been answered, are done: always the first ones. */
+  /** Finds out how many of these finished requests were applied. The applied ones are always a prefix. */
   readonly settle: (changes: readonly T[]) => Promise<number>;
-  /** Does one, alone, whatever it takes. */
+  /** Applies one change on its own, with retries. */
   readonly apply: (change: T) => Promise<void>;
   readonly onDone: (change: T) => void;
   readonly widthMax: number;
 };
 
 /**
- * Changes in their order, several under way at once. It counts on each being refused unless the one before it is done,
- * so that what is there is a beginning of them in whatever order they arrive. Where they do not arrive in order, fewer
- * are sent at once.
+ * Applies changes in order with several in flight. Each must be refused unless its predecessor is applied, so that the
+ * applied changes are always a prefix, in whatever order they arrive. A failure halves the number in flight.
  */
 export class Pipeline<T extends Change> {
   readonly #options: PipelineOptions<T>;

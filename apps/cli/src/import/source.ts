@@ -39,8 +39,8 @@ export async function* pagesByKey(
 }
 
 /**
- * Pages in the order of changes, all of one revision, of keys that changed after `after`. What one revision changed is
- * never split over two pages.
+ * Pages through the keys at `revision` that changed after `after`, in order of modification. Keys with the same mod
+ * revision are never split over two pages.
  */
 export async function* pagesByChange(
   client: EtcdClient,
@@ -58,7 +58,7 @@ export async function* pagesByChange(
     );
     const last = kvs.at(-1);
     if (!last) return;
-    // The last revision may go on behind the page: it comes with the next one.
+    // The last revision may continue past this page, so leave it to the next one.
     const whole = more ? kvs.filter((kv) => kv.modRevision < last.modRevision) : kvs;
     if (whole.length > 0) yield whole;
     if (!more) return;
@@ -69,14 +69,14 @@ export async function* pagesByChange(
 
 export type SourceState = {
   readonly clusterId: bigint;
-  /** Names the store where the source is Muster's: revisions of another one are of no use to go on from. */
+  /** The source's epoch, if it is Muster. An import cannot resume from the revisions of another epoch. */
   readonly epoch?: string | undefined;
   readonly revision: number;
   /** 0 when never compacted. */
   readonly compacted: number;
 };
 
-/** A watch from the first revision tells how far back the history goes: it is canceled, or gets as far as progress. */
+/** Finds the compact revision with a watch from revision 1, which is canceled if any history is gone. */
 export async function sourceState(client: EtcdClient, signal: AbortSignal): Promise<SourceState> {
   const { header } = await client.api.range({ key: bytesOf('\0'), countOnly: true }, client.options(signal));
   const { clusterId, epoch, revision = 0 } = header;

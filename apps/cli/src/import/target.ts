@@ -9,13 +9,13 @@ import type { Marker, MarkerKey } from './marker.ts';
 const TRIES_MAX = 20;
 const RETRY_MS = 250;
 
-/** Writes to the destination: operations together with the marker that tells of them, once each. */
+/** Writes operations to the destination together with the marker, so that each is applied once. */
 export class ImportTarget {
   readonly #client: EtcdClient;
   readonly #marker: MarkerKey;
   readonly #opsMax: number;
   readonly #signal: AbortSignal;
-  /** Of the destination, after the last write. */
+  /** The destination's revision after the last write. */
   revision = 0;
 
   constructor(client: EtcdClient, marker: MarkerKey, opsMax: number, signal: AbortSignal) {
@@ -25,7 +25,7 @@ export class ImportTarget {
     this.#signal = signal;
   }
 
-  /** More operations than fit into one transaction go before it; to do them again does no harm. */
+  /** Operations that do not fit into the marker's transaction are written first. Repeating them is harmless. */
   async apply(operations: readonly RequestOp[], marker: Marker): Promise<void> {
     const room = this.#opsMax - 1;
     let from = 0;
@@ -35,13 +35,12 @@ export class ImportTarget {
   }
 
   /**
-   * Does it without waiting for what was sent before, which must be done first or this is refused. Resolves with false
-   * when it was not done, or nobody can say: `settle` finds out. More operations than fit into one transaction are not
-   * done.
+   * Writes without waiting for earlier writes; the guard refuses it unless they are applied. Resolves with false if it
+   * was refused, is too large for one transaction, or has an unknown outcome. `settle` then finds out.
    */
   async send(operations: readonly RequestOp[], marker: Marker): Promise<boolean> {
     const request = this.#request(operations, marker);
-    // What comes behind it is refused until this is there.
+    // The next write's guard expects this marker.
     this.#marker.wrote(this.#marker.encode(marker));
     if (operations.length >= this.#opsMax) return false;
     try {
@@ -53,7 +52,7 @@ export class ImportTarget {
     }
   }
 
-  /** How many of the markers that were sent behind `before`, in this order, have been written. */
+  /** Returns how many of the markers sent after `before` have been written. */
   async settle(before: Marker, sent: readonly Marker[]): Promise<number> {
     const held = await this.#marker.read(this.#signal);
     const isHeld = (marker: Marker) =>

@@ -5,7 +5,7 @@ import { type KeyRange, pagesByKey } from './source.ts';
 
 type Digest = { readonly keys: number; readonly hash: string };
 
-/** Count and SHA-256 of all keys with their values at a revision, but for one key. */
+/** Counts and hashes (SHA-256) all keys and values at a revision, except the key `without`. */
 async function digest(
   client: EtcdClient,
   range: KeyRange,
@@ -28,7 +28,7 @@ async function digest(
   return { keys, hash: hash.digest('hex') };
 }
 
-/** Both clusters hold the same, each at its own revision. */
+/** Throws unless both clusters hold the same data, each at its own revision. */
 export async function verifySame(
   source: { readonly client: EtcdClient; readonly revision: number },
   target: { readonly client: EtcdClient; readonly revision: number },

@@ -31,7 +31,7 @@ export type Verb<F extends Flags = Flags> = {
   readonly usage: string;
   readonly description?: string;
   readonly flags: F;
-  /** Output formats it has; absent: all but tables. */
+  /** The supported output formats. The default is all except `table`. */
   readonly formats?: readonly Format[];
   load(): Promise<Run<F>>;
 };
@@ -49,7 +49,7 @@ export function isGroup(command: Command): command is Group {
   return 'children' in command;
 }
 
-/** Ties a verb's code to its flags, then forgets which flags they are. */
+/** Type-checks a verb's code against its flags, then erases their type. */
 export function verb<F extends Flags>(definition: Verb<F>): Verb {
   return definition as unknown as Verb;
 }

@@ -12,7 +12,7 @@ const UNITS_MS: Readonly<Record<string, number>> = {
   h: 3_600_000,
 };
 
-/** `1h2m3.5s`, `100ms`, `0`; undefined when it is none. */
+/** Parses `1h2m3.5s`, `100ms` or `0`. Returns `undefined` for anything that is not a duration. */
 export function parseDuration(text: string): Duration | undefined {
   const body = text.replace(/^[+-]/, '');
   if (body === '0') return { text, ms: 0 };

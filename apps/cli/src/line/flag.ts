@@ -1,12 +1,12 @@
 import { type Duration, parseDuration } from './duration.ts';
 
-/** How a flag's text becomes a value; `noValue` is what the bare flag stands for. */
+/** A flag's definition. `fallback` is its default value. */
 export type Flag<T = unknown> = {
   readonly kind: 'bool' | 'string' | 'int' | 'duration' | 'strings';
   readonly fallback: T;
   readonly help: string;
   readonly short?: string;
-  /** Files, when completed by a shell. */
+  /** Shell completion offers file names. */
   readonly file?: boolean;
   readonly choices?: readonly string[];
   parse(text: string): T;
@@ -80,7 +80,7 @@ export function duration(help: string, fallback: string): Flag<Duration> {
   };
 }
 
-/** Comma-separated; a comma too many says nothing. */
+/** A comma-separated list. Empty items are ignored. */
 export function strings(help: string, fallback: readonly string[] = []): Flag<readonly string[]> {
   return {
     kind: 'strings',

@@ -53,7 +53,7 @@ test('any beginning of a command will do that no other has', () => {
   assert.deepEqual(parse('lock', 'l').path, ['lock']);
   assert.throws(
     () => parse('de', 'k'),
-    /^Failure: ambiguous command "de" for "musterctl": it begins defrag, del$/,
+    /^Failure: ambiguous command "de" for "musterctl": it matches defrag, del$/,
   );
   assert.throws(() => parse(''), /unknown command ""/);
 });

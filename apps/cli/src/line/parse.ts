@@ -11,7 +11,7 @@ type Parsed = {
   readonly dashAt: number | undefined;
   /** Every flag of the verb and every global one, defaults filled in. */
   readonly values: Readonly<Record<string, unknown>>;
-  /** Those that the line named. */
+  /** The flags that were given explicitly. */
   readonly given: ReadonlySet<string>;
   readonly help: boolean;
 };
@@ -20,7 +20,7 @@ const HELP: Flags = { help: bool('print this', false, { short: 'h' }) };
 
 /**
  * Reads a command line as Go's pflag does: flags and arguments in any order, `--flag=value` and `--flag value`, `-w=x`,
- * `-wx` and `-w x`, joined letters, a bare boolean is true and takes its value only behind `=`, `--` ends the flags.
+ * `-wx` and `-w x`, joined letters, a bare boolean is true and takes its value only after `=`, `--` ends the flags.
  */
 export function parseLine(root: Group, globals: Flags, argv: readonly string[]): Parsed {
   return new LineParser(root, globals, argv).parse();
@@ -83,7 +83,7 @@ class LineParser {
     this.#path.push(child.name);
   }
 
-  /** By its name, or by a beginning that no other has. */
+  /** Finds a subcommand by its name or by a unique prefix. */
   #child(word: string, children: readonly Command[]): Command {
     const named = children.find((one) => one.name === word);
     if (named) return named;
@@ -93,7 +93,7 @@ class LineParser {
     const where = [this.#root.name, ...this.#path].join(' ');
     if (first) {
       const names = begun.map((one) => one.name).join(', ');
-      throw new Failure(`ambiguous command "${word}" for "${where}": it begins ${names}`);
+      throw new Failure(`ambiguous command "${word}" for "${where}": it matches ${names}`);
     }
     const near = nearest(
       word,

@@ -20,7 +20,7 @@ export function memberListView(result: Members): View {
   };
 }
 
-/** Of remove, update and promote: one line that says what was done. */
+/** The result of `member remove`, `update` and `promote`. */
 export function memberChangeView(text: string, name: string, result: Members): View {
   return {
     simple: () => [text],
@@ -175,7 +175,7 @@ function statusFields(status: WithHeader<StatusResult>): GoValue {
     isLearner: status.isLearner,
     storageVersion: status.storageVersion,
     dbSizeQuota: status.dbSizeQuota,
-    // There whenever the server knows of downgrades, and empty when none is under way.
+    // Present if the server supports downgrades, and empty unless one is in progress.
     downgradeInfo:
       status.downgrade &&
       omitEmpty({ enabled: status.downgrade.enabled, targetVersion: status.downgrade.targetVersion }),
@@ -216,7 +216,7 @@ export type EndpointHealth = {
   readonly error: string;
 };
 
-/** Of the formats other than simple, which is written to standard error. */
+/** The simple format is empty here, because the command writes it to standard error. */
 export function healthView(list: readonly EndpointHealth[]): View {
   return {
     simple: () => [],
@@ -260,7 +260,7 @@ export function alarmView(result: WithHeader<{ readonly alarms: readonly Alarm[]
   };
 }
 
-/** Of a call whose answer is nothing but its header. */
+/** The result of a call whose response has only a header. */
 export function doneView(text: string, name: string, result: WithHeader<unknown>): View {
   return {
     simple: () => [text],

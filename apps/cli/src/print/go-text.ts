@@ -1,6 +1,6 @@
 /** Values written as Go writes them. */
 
-/** What `goJson` takes: `undefined` members are left out, bytes become base64, `bigint`s bare numbers. */
+/** What `goJson` takes: `undefined` fields are left out, bytes become base64, `bigint`s bare numbers. */
 export type GoValue =
   | string
   | number
@@ -25,7 +25,7 @@ export function goJson(value: GoValue): string {
   return `{${members.join(',')}}`;
 }
 
-/** Without the members that Go's `omitempty` leaves out. */
+/** Drops the fields that Go's `omitempty` leaves out. */
 export function omitEmpty<T extends { readonly [name: string]: GoValue | undefined }>(
   members: T,
 ): { [name: string]: GoValue } {
@@ -64,7 +64,7 @@ const SHORT_ESCAPES: Readonly<Record<number, string>> = {
 };
 const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 
-/** As Go's %q: what cannot be printed is escaped, bytes that are no UTF-8 one by one. */
+/** Quotes like Go's %q: unprintable characters and invalid UTF-8 bytes are escaped. */
 export function goQuote(value: Uint8Array | string): string {
   const bytes = typeof value === 'string' ? Buffer.from(value) : value;
   let text = '"';

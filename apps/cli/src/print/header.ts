@@ -8,7 +8,7 @@ export function headerFields(header: ResponseHeader): string {
   );
 }
 
-/** Under the proto names; what is 0 is left out. */
+/** Returns the header's non-zero fields under their protobuf names. */
 export function headerMembers(header: ResponseHeader): { [name: string]: GoValue } {
   return omitEmpty({
     cluster_id: header.clusterId,
@@ -18,7 +18,7 @@ export function headerMembers(header: ResponseHeader): { [name: string]: GoValue
   });
 }
 
-/** Absent where the server sent none: everything in it is 0. */
+/** Returns `undefined` if all fields are zero, which means that the server sent no header. */
 export function headerJson(header: ResponseHeader): { [name: string]: GoValue } | undefined {
   const members = headerMembers(header);
   return Object.keys(members).length === 0 ? undefined : members;

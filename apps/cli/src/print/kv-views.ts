@@ -56,7 +56,7 @@ export function txnView(result: WithHeader<TxnResult>): View {
   };
 }
 
-/** Of one message of a watch that has events or progress. */
+/** One watch response. Without events it is a progress notification. */
 export function watchView(header: ResponseHeader, events: readonly Event[]): View {
   return {
     simple: (style) =>
@@ -186,7 +186,7 @@ function txnFields(result: TxnResult, header: HeaderJson): Members {
   return omitEmpty({ header, succeeded: result.succeeded, responses: result.responses.map(opFields) });
 }
 
-/** Go prints a oneof as a member named after it, with a member named after the choice. */
+/** Go prints a oneof as a field with its name, which contains a field named after the chosen case. */
 function opFields(op: ResponseOp): GoValue {
   if (op.type === 'put') {
     return { Response: { ResponsePut: putFields(op.put, headerJson(inner(op.put.revision))) } };

@@ -4,28 +4,25 @@ import type { Format, Globals } from '../globals.ts';
 import type { Io } from '../io.ts';
 import { type GoValue, goJson } from './go-text.ts';
 
-/** Text and bytes, written one behind the other. */
+/** Pieces of output, written in order. */
 export type Text = readonly (string | Uint8Array)[];
 
 export type TableView = { readonly head: readonly string[]; readonly rows: readonly (readonly string[])[] };
 
-/** A row without a table. Its cells are often texts of others, in which a line end would forge a row. */
+/** Formats a row for the simple format. Cells are escaped, since a newline in untrusted text could forge a row. */
 export const rowText = (cells: readonly string[]): string => `${cells.map(printable).join(', ')}\n`;
 
 /** A message of etcd's protocol: its name, and its fields under their proto names. */
 export type MessageView = { readonly name: string; readonly fields: { readonly [name: string]: GoValue } };
 
-/** One result in every format that it has. `json` absent is the message's own. */
+/** One result in every format that it supports. Without `json`, the fields of `message` are printed. */
 export type View = {
   simple(style: SimpleStyle): Text;
   fields?(): Text;
   json?(): GoValue;
   message?(): MessageView;
   table?(): TableView;
-  /**
-   * The names of the columns stand above `simple` in pipes, too. At a terminal they always do; scripts read what etcdctl
-   * prints without them.
-   */
+  /** Prints the column names in pipes too. By default only terminals get them, so scripts see etcdctl's output. */
   readonly named?: true;
 };
 

@@ -1,7 +1,7 @@
 import { printable } from '@muster/base';
 import type { TableView } from './printer.ts';
 
-/** etcdctl's tables: heads in the middle, cells to the right, two spaces of air. */
+/** Draws a table as etcdctl does, with centred headings and right-aligned cells. */
 export function formatTable({ head, rows: given }: TableView): string {
   const rows = given.map((row) => row.map(printable));
   const widths = head.map((title, i) => Math.max(width(title), ...rows.map((row) => width(row[i] ?? ''))));

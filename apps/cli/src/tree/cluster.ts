@@ -9,7 +9,7 @@ export const MEMBER_ADD_FLAGS = {
   'peer-urls': strings('comma separated peer URLs for the new member'),
 };
 export const MEMBER_LIST_FLAGS = {
-  // As etcdctl 3.4: also answered while an added member that has not started yet costs the cluster its quorum.
+  // Serializable, as in etcdctl 3.4, so that it works while an added but unstarted member breaks the quorum.
   consistency: string('Linearizable(l) or Serializable(s)', 's', { choices: ['l', 's'] }),
 };
 export const MEMBER_UPDATE_FLAGS = {

@@ -4,8 +4,8 @@ import { string } from '../line/flag.ts';
 const FORMATS = ['simple', 'json'] as const;
 
 export const WRITE_CONFIG_FLAGS = {
-  by: string('Who changes it (default: the user of --user, else who runs this command)'),
-  note: string('Why, for the history'),
+  by: string('Author of the change (default: the name in --user, or else the local user)'),
+  note: string('Reason for the change, shown in the history'),
 };
 
 export const CONFIG: Group = {
@@ -14,16 +14,16 @@ export const CONFIG: Group = {
   children: [
     verb({
       name: 'diff',
-      summary: 'Shows what has changed between two versions (default: with the last change)',
+      summary: 'Shows what has changed between two versions (default: the last change)',
       usage: '<name> [<version> [<version>]]',
-      description: 'One version alone is compared with what is written now.',
+      description: 'If only one version is given, it is compared with the current value.',
       flags: {},
       formats: FORMATS,
       load: async () => (await import('../commands/config.ts')).configDiff,
     }),
     verb({
       name: 'get',
-      summary: 'Prints what is written, or a version of it',
+      summary: 'Prints the current value, or the given version',
       usage: '<name> [<version>]',
       flags: {},
       formats: FORMATS,
@@ -39,22 +39,22 @@ export const CONFIG: Group = {
     }),
     verb({
       name: 'rollback',
-      summary: 'Takes the last change back, or writes the version that is named again',
+      summary: 'Undoes the last change, or restores the given version',
       usage: '<name> [<version>] [options]',
       description:
         'Each further rollback goes one version further back: after 1, 2 and 3 it gives 2, and then 1. Versions that are not ' +
-        'JSON are passed over. Every version that config history lists can be named, also to go forward again.',
+        'JSON are skipped. You can name any version that config history lists, including a later one.',
       flags: WRITE_CONFIG_FLAGS,
       formats: FORMATS,
       load: async () => (await import('../commands/config.ts')).configRollback,
     }),
     verb({
       name: 'set',
-      summary: 'Writes JSON, from the line or from the input',
+      summary: 'Writes JSON from an argument or from standard input',
       usage: '<name> [<json>] [options]',
       description:
-        'It is the key config/<name>, which programs follow with muster.config(). Those check it with their schema, and keep ' +
-        'the last value that fits.',
+        'Writes the key config/<name>, which programs follow with muster.config(). They validate it and keep ' +
+        'the last value that matched their schema.',
       flags: WRITE_CONFIG_FLAGS,
       formats: FORMATS,
       load: async () => (await import('../commands/config.ts')).configSet,

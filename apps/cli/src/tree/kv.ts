@@ -27,14 +27,14 @@ export const GET_FLAGS = {
   'sort-by': string('Sort target; CREATE, KEY, MODIFY, VALUE, or VERSION', '', {
     choices: ['CREATE', 'KEY', 'MODIFY', 'VALUE', 'VERSION'],
   }),
-  stream: bool('Have the answer in parts, for ranges that are too large for one message'),
+  stream: bool('Stream the response in parts, for ranges that are too large for one message'),
 };
 
 export const DEL_FLAGS = {
   'from-key': bool('delete keys that are greater than or equal to the given key using byte compare'),
   prefix: bool('delete keys with matching prefix'),
   'prev-kv': bool('return deleted key-value pairs'),
-  range: bool('delete range of keys; what two arguments mean without it, too'),
+  range: bool('delete range of keys; two arguments have the same effect without this flag'),
 };
 
 export const TXN_FLAGS = {
@@ -59,7 +59,7 @@ export const KV_COMMANDS = [
     summary: 'Puts the given key into the store',
     usage: '[options] <key> <value> (<value> can also be given from stdin)',
     description:
-      "A value that begins with '-' goes behind '--': put <key> -- <value>. Without a value, and without " +
+      "A value that begins with '-' goes after '--': put <key> -- <value>. Without a value, and without " +
       '--ignore-value, it is read from standard input.',
     flags: PUT_FLAGS,
     load: async () => (await import('../commands/kv.ts')).put,
@@ -84,7 +84,7 @@ export const KV_COMMANDS = [
     usage: '[options]',
     description:
       'Reads three paragraphs, each ended by an empty line: comparisons such as mod("key") > "0", the requests for ' +
-      'when all of them hold, the requests for when not. Comparisons are of value, version, create, mod or lease ' +
+      'success, and the requests for failure. Comparisons test value, version, create, mod or lease ' +
       'with =, !=, < or >; requests are put, get and del with their flags.',
     flags: TXN_FLAGS,
     load: async () => (await import('../commands/txn.ts')).txn,

@@ -21,7 +21,7 @@ export const RESTORE_FLAGS = {
   'mark-compacted': bool('Mark the latest revision after restore as the point of scheduled compaction'),
   name: string('Human-readable name for this member', 'default'),
   'skip-hash-check': bool('Ignore snapshot integrity hash value (required if copied from data directory)'),
-  'wal-dir': string('accepted when it lies in the data directory: Muster keeps its log there', '', {
+  'wal-dir': string('must be inside the data directory, where Muster always keeps its log', '', {
     file: true,
   }),
 };
@@ -32,7 +32,7 @@ const SNAPSHOT: Group = {
   children: [
     verb({
       name: 'restore',
-      summary: "Restores a member snapshot to a data directory of Muster's",
+      summary: "Restores a member snapshot to a Muster data directory",
       usage: '<filename> [options]',
       flags: RESTORE_FLAGS,
       formats: ALL,
@@ -129,10 +129,10 @@ export const MIRROR_FLAGS = {
 
 export const IMPORT_FLAGS = {
   ...DESTINATION_FLAGS,
-  auth: bool('copy roles too, and users, with random passwords: no call tells theirs'),
-  follow: bool('go on with what changes in the source until stopped', true),
+  auth: bool('also copy roles and users; users get random passwords, since theirs cannot be read'),
+  follow: bool('keep copying changes from the source until stopped', true),
   marker: string(
-    'key at the destination that says how far the import is (default /muster/import/<cluster id>)',
+    'key at the destination that records the progress (default /muster/import/<cluster id>)',
   ),
   'max-txn-ops': int('Maximum number of operations in one transaction at the destination', 128),
   prefix: string('Only keys with this prefix'),
@@ -172,7 +172,7 @@ export const OTHER_COMMANDS: readonly Command[] = [
     description:
       'From the cluster of --endpoints to <destination>. Keys keep their order of changes and their leases. What the ' +
       'source still has of its history is replayed; what was compacted away is copied as it stands. Run again, ' +
-      'an interrupted import goes on where it was.',
+      'an interrupted import resumes where it stopped.',
     flags: IMPORT_FLAGS,
     formats: ALL,
     load: async () => (await import('../commands/import.ts')).importCluster,

@@ -5,7 +5,7 @@ const NAMESPACE = string('Namespace of the service', 'default');
 export const SERVICE_FLAGS = { namespace: NAMESPACE };
 export const DRAIN_FLAGS = {
   namespace: NAMESPACE,
-  undo: bool('take the override away again'),
+  undo: bool('stop draining the instance'),
 };
 
 export const REGISTER_FLAGS = {
@@ -19,7 +19,7 @@ export const REGISTER_FLAGS = {
 
 export const EXPLAIN_FLAGS = {
   namespace: NAMESPACE,
-  zone: string('Where the caller runs, as its connect({ zone }) has it'),
+  zone: string('Zone of the caller, as in connect({ zone })'),
 };
 
 const FORMATS = ['simple', 'json', 'table'] as const;
@@ -30,14 +30,14 @@ export const SERVICE: Group = {
   children: [
     verb({
       name: 'deregister',
-      summary: 'Takes an instance out, whoever registered it',
+      summary: 'Removes an instance, no matter who registered it',
       usage: '<service> <instance>',
       flags: SERVICE_FLAGS,
       load: async () => (await import('../commands/register.ts')).serviceDeregister,
     }),
     verb({
       name: 'drain',
-      summary: 'Marks an instance as draining, so that clients leave it',
+      summary: 'Marks an instance as draining, so that clients stop calling it',
       usage: '<service> <instance>',
       flags: DRAIN_FLAGS,
       formats: FORMATS,
@@ -48,8 +48,8 @@ export const SERVICE: Group = {
       summary: 'Says which instances get calls by name, which do not, and why',
       usage: '<service> [options]',
       description:
-        'This is how the registry sees it, and a client that has called nobody yet. A program knows more: which instances ' +
-        'fail or are slow for it, and where its last call went. Its own view says that, with explain().',
+        'This shows what a client knows before its first call. A running program also knows which instances ' +
+        'fail or are slow for it, and where its last call went. Call explain() on its service view to see that.',
       flags: EXPLAIN_FLAGS,
       formats: FORMATS,
       load: async () => (await import('../commands/explain.ts')).serviceExplain,
@@ -76,7 +76,7 @@ export const SERVICE: Group = {
       usage: '<service> --address <host> --port <port> [options]',
       description:
         'Prints the id of the instance once it is registered. Ctrl-C deregisters it; when this command is killed, ' +
-        'its --ttl does.',
+        'the instance expires after --ttl.',
       flags: REGISTER_FLAGS,
       formats: ['simple'],
       load: async () => (await import('../commands/register.ts')).serviceRegister,
