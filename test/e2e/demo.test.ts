@@ -56,7 +56,7 @@ test('it starts, tells of deaths, stops in order, and finds its data again', asy
   assert.match(String(order[3]), /^m\d \(leader\)$/);
 
   const second = await started(base, dataDir);
-  assert.match(second.output, /with the data of before/);
+  assert.match(second.output, /with their existing data/);
   assert.equal(await (await fetch(`${url}/v1/kv/kept`)).text(), 'from the first time');
   assert.equal(await second.stop('SIGTERM'), 'exit code 0');
 });

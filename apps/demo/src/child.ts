@@ -40,9 +40,9 @@ export class Child {
     this.#options = options;
     this.logFile = join(options.logDir, `${options.name}.log`);
     this.#log = createWriteStream(this.logFile, { flags: 'a' });
-    // A full disk takes the log of this child, and no other part of the demo.
+    // A full disk should cost only this child's log, not crash the demo.
     this.#log.on('error', (error) => options.onNotable(`its log is no longer written: ${error.message}`));
-    // A group of its own: Ctrl-C at the terminal must reach only the one who stops the others in order.
+    // Use a separate process group, so that Ctrl-C reaches only the parent, which stops the children in order.
     this.#process = spawn(process.execPath, [...options.args], {
       cwd: options.cwd,
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -71,7 +71,7 @@ export class Child {
     return !this.#over;
   }
 
-  /** Asks it to end, and sees to it that it does. Resolves with how it ended. */
+  /** Sends SIGTERM, then SIGKILL after a timeout. Resolves with the exit code or signal as text. */
   async stop(): Promise<string> {
     this.#stopping = true;
     this.#process.kill('SIGTERM');
@@ -81,7 +81,6 @@ export class Child {
     return how;
   }
 
-  /** Ends it at once. */
   kill(): void {
     this.#stopping = true;
     this.#process.kill('SIGKILL');

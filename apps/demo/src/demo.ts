@@ -6,7 +6,7 @@ import type { MemberPlan, Plan } from './options.ts';
 const READY_LINE = 'ready to serve client requests';
 const LEADER_TIMEOUT_MS = 2_000;
 
-/** Sample services, as `<name>-<n>`, and whom each keeps in view. */
+/** The sample instances. `peer` is the service that each one discovers. */
 const SAMPLES = [
   { name: 'orders', id: 'orders-1', peer: 'payments', zone: 'a' },
   { name: 'orders', id: 'orders-2', peer: 'payments', zone: 'b' },
@@ -36,7 +36,7 @@ export class Demo {
     return this.#options.plan.members.map(clientUrl);
   }
 
-  /** All at once: none of them is ready before a majority is there. */
+  /** Starts all members in parallel, because none is ready until a majority is running. */
   async startMembers(onReady: (name: string) => void): Promise<void> {
     for (const member of this.#options.plan.members)
       this.#members.set(member, this.#spawn(member.name, this.#memberArgs(member), isMemberReady));
@@ -64,7 +64,7 @@ export class Demo {
         const { members } = (await response.json()) as { members: { name: string; leader: boolean }[] };
         return members.find((member) => member.leader)?.name;
       } catch {
-        // The next one may know.
+        // Try the next member.
       }
     }
     return undefined;
@@ -150,7 +150,7 @@ function isServiceReady(line: string): boolean {
   return line.includes('"msg":"serving"');
 }
 
-/** The message of a log line that is a warning or worse, with what explains it; `undefined` for the rest. */
+/** Returns the message and cause of a log line at level error or above, and `undefined` for other levels. */
 function notable(line: string): string | undefined {
   try {
     const { level, msg, error, err } = JSON.parse(line) as Record<string, unknown>;

@@ -7,7 +7,7 @@ import { type Plan, readPlan, USAGE } from './options.ts';
 import { takenPorts } from './ports.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
-/** Ctrl-C reaches this process twice, from the terminal and from npm: within this time they are one. */
+/** Ctrl-C arrives twice, from the terminal and from npm. Signals within this time count as one. */
 const SAME_SIGNAL_MS = 1_000;
 
 /** When the first request to stop came. */
@@ -51,7 +51,7 @@ function tasks(demo: Demo, plan: Plan, again: boolean): Listr {
   const names = plan.members.map((member) => member.name).join(', ');
   return new Listr([
     {
-      title: `Members ${names}${again ? ', with the data of before' : ''}`,
+      title: `Members ${names}${again ? ', with their existing data' : ''}`,
       task: async (_context, task) => {
         let ready = 0;
         await demo.startMembers((name) => {

@@ -14,7 +14,7 @@ export type Plan = {
   readonly logDir: string;
   /** Run without the sample services. */
   readonly bare: boolean;
-  /** For every member, as they were given. */
+  /** Passed unchanged to every member. */
   readonly memberFlags: readonly string[];
 };
 
@@ -28,7 +28,7 @@ export const USAGE = `npm start -- [options]
 
 Any other flag goes to the members, for instance --allowed-origins http://localhost:5173`;
 
-/** What each member needs a value of its own for. */
+/** Flags that the demo sets separately for each member. */
 const SET_HERE =
   /^--(name|listen-(client|peer)-urls|(initial-)?advertise-(client|peer)-urls|initial-cluster(-state|-token)?|config-file)(=|$)/;
 const OWN = /^(--(base-port|data-dir)(=|$)|--(bare|help)$|-h$)/;
@@ -36,7 +36,7 @@ const OWN = /^(--(base-port|data-dir)(=|$)|--(bare|help)$|-h$)/;
 /** Client ports as etcd's own example of a local cluster has them, each with its peer port above it. */
 const DEFAULT_CLIENT_PORTS = [2379, 22379, 32379];
 
-/** What to start, from arguments and environment; a string says what is wrong with them. `undefined` asks for help. */
+/** Parses arguments and environment. Returns a plan, an error message, or `undefined` if help was requested. */
 export function readPlan(
   args: readonly string[],
   env: NodeJS.ProcessEnv,

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 
-/** Those of `ports` that cannot be listened on, each with why, in words. */
+/** Returns a message for each port that cannot be listened on. */
 export async function takenPorts(ports: readonly number[]): Promise<string[]> {
   const answers = await Promise.all(ports.map(whyTaken));
   return answers.filter((answer) => answer !== undefined);

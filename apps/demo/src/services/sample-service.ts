@@ -1,6 +1,6 @@
 /**
- * A small service as one would write it: it answers over HTTP, registers itself, knows its peers, and goes in order
- * when it is told to. What it does is said in JSON lines on standard output.
+ * A small example service. It serves HTTP, registers itself, discovers a peer service and shuts down gracefully. It
+ * logs JSON lines to standard output.
  */
 import { once } from 'node:events';
 import { createServer, type Server, type ServerResponse } from 'node:http';
