@@ -3,8 +3,8 @@ import { build, defineConfig, type Plugin } from 'vite';
 const SDK = new URL('./src/sdk.ts', import.meta.url).pathname;
 
 /**
- * The SDK for pages without a bundler, which members serve as `/sdk.js`: one file that imports nothing. It is a build of its
- * own, for the page's build would share parts between the two.
+ * The SDK for pages without a bundler, which members serve as `/sdk.js`: one file that imports nothing. It is built
+ * separately, because one build would share chunks between the two.
  */
 function sdk(): Plugin {
   return {

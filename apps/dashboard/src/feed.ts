@@ -18,7 +18,7 @@ export type FeedDraft = Omit<FeedLine, 'id' | 'at'>;
 /** Characters of a value that are shown. */
 const PREVIEW_MAX = 80;
 
-/** What happened to instances, in words. */
+/** Describes changes of instances as feed lines. */
 export function linesOfDiff(diff: Diff): FeedDraft[] {
   const { revision } = diff;
   const lines: FeedDraft[] = [];
@@ -47,7 +47,7 @@ export function linesOfDiff(diff: Diff): FeedDraft[] {
   return lines;
 }
 
-/** What happened to a key; `undefined` where there is a better line for it. */
+/** Describes a change of a key as a feed line. Returns `undefined` for instance keys and `synced`. */
 export function lineOfChange(change: Change<RawValue>, revision: number): FeedDraft | undefined {
   if (change.type === 'synced') return undefined;
   const key = change.type === 'put' ? change.entry.key : change.key;
@@ -67,7 +67,7 @@ function subjectOf(instance: Instance): string {
   return `${instance.service}/${instance.id}`;
 }
 
-/** Where an instance can be reached, as short as it can be said. */
+/** The instance's address in its shortest form. */
 export function addressOf(instance: Instance): string {
   if (instance.address !== undefined)
     return instance.port ? `${instance.address}:${instance.port}` : instance.address;

@@ -7,7 +7,7 @@ export type Row = {
   /** When it registered, where that is known. */
   readonly sinceMs: number | undefined;
   readonly gone: 'deregistered' | 'expired' | undefined;
-  /** Changes with everything that deserves a highlight. */
+  /** A new value restarts the row's highlight animation. */
   readonly flash: number;
 };
 
@@ -15,11 +15,11 @@ export type Row = {
 export type Group = {
   readonly name: string;
   readonly rows: readonly Row[];
-  /** How bad the worst of them is. */
+  /** The highest `troubleOf` among the rows. */
   readonly trouble: number;
 };
 
-/** 0 is as it should be, 1 is out of service because somebody wants it, 2 needs somebody to look. */
+/** Ranks a row: 0 is fine, 1 is out of service on purpose or has a warning, 2 needs attention. */
 function troubleOf({ instance, gone }: Row): number {
   if (gone !== undefined) return gone === 'expired' ? 2 : 0;
   if (instance.suspect || instance.status === 'down' || instance.health === 'critical') return 2;
@@ -27,8 +27,8 @@ function troubleOf({ instance, gone }: Row): number {
 }
 
 /**
- * Services with trouble first, then by name. An instance passes a filter when each of its words is found in it. A group that
- * is as it was in `before` is the same object, so that nobody draws it anew.
+ * Groups rows by service, sorted by trouble and then by name. An instance must contain every word of the filter. An
+ * unchanged group keeps its object from `before`, so that it is not rendered again.
  */
 export function groupsOf(rows: Iterable<Row>, filter: string, before: readonly Group[] = []): Group[] {
   const words = filter.toLowerCase().split(/\s+/).filter(Boolean);

@@ -1,2 +1,2 @@
-/** The URL of the server that the page came from, below which `/v1` is: a proxy may have put it below a path. */
+/** The base URL of the server that served this page, including any path prefix of a proxy. */
 export const home: string = new URL('..', document.baseURI).href.replace(/\/$/, '');

@@ -2,13 +2,13 @@ import { signal } from '@preact/signals';
 
 export type Credentials = { readonly name: string; readonly password: string };
 
-/** Set while the cluster wants to know who asks: takes an answer, and says what is wrong with it. */
+/** Set while a login is required. The function tries the credentials and returns an error message on failure. */
 export const ask = signal<((answer: Credentials) => Promise<string | undefined>) | undefined>(undefined);
 
-/** Whose calls the page makes. */
+/** The user who is logged in. */
 export type Caller = { readonly credentials: Credentials; readonly token: string };
 
-/** Asks whoever sits before the page, for as long as it takes. */
+/** Shows the login dialog until a login succeeds. */
 export function logIn(server: string): Promise<Caller> {
   return new Promise((resolve) => {
     ask.value = async (credentials) => {

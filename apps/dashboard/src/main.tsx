@@ -32,12 +32,12 @@ addEventListener('keydown', (event) => {
   document.getElementById('filter')?.focus();
 });
 
-// Before anything is drawn: the answers come in the meantime.
+// Start the requests before rendering, so that the two overlap.
 const following = follow(home);
 const root = document.getElementById('app');
 if (root) render(<App />, root);
 following.catch((error) => {
-  // The cluster wants to know who asks, and could not say so in time: the page begins anew, and asks.
+  // A login is required, but the first request did not reveal that. Reload to show the login dialog.
   if (error instanceof MusterError && error.status === 401) location.reload();
   else throw error;
 });

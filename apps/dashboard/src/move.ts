@@ -1,6 +1,6 @@
 const LOOK_MS = 2_000;
 
-/** Whether anything answers there. What it says is not for a page of another origin to read. */
+/** Whether the URL responds at all. The response itself is opaque, since it may be cross-origin. */
 async function answers(url: string): Promise<boolean> {
   try {
     await fetch(`${url}/livez`, { mode: 'no-cors', signal: AbortSignal.timeout(LOOK_MS) });
@@ -11,8 +11,8 @@ async function answers(url: string): Promise<boolean> {
 }
 
 /**
- * Opens the page at another member when the one that served it is gone. Members take sockets of pages that came from an
- * address that a member advertises; under any other name the page has to be loaded anew.
+ * Opens the page at another member when its own server is gone. Members accept WebSockets only from pages at an
+ * advertised address, so a page that was opened under any other name has to be loaded again.
  */
 export async function moveOn(server: string, memberUrls: readonly string[]): Promise<void> {
   if (await answers(server)) return;

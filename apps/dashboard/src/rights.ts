@@ -1,4 +1,4 @@
-/** What somebody may see who may not see everything. */
+/** Finds the services that a user with limited permissions may see. */
 import { DEFAULT_NAMESPACE, servicesPrefix } from '@muster/contract';
 import type { Caller } from './login.ts';
 
@@ -34,7 +34,7 @@ export async function readableServices(server: string, who: Caller): Promise<rea
   return serviceNames(found);
 }
 
-/** The services whose instances the roles let somebody read, each granted by its prefix. */
+/** Returns the services for which the roles grant read permission on the service's prefix. */
 function serviceNames(roles: readonly Role[]): string[] {
   const names = roles
     .flatMap(({ perm = [] }) => perm)

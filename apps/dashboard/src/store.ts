@@ -23,7 +23,7 @@ const HELD_MAX = 200;
 const GONE_SHOWN_MS = 5_000;
 const RETRY_MS = 2_000;
 const MEMBERS_TIMEOUT_MS = 3_000;
-/** Time without a socket after which the page looks for another home. */
+/** After this long without a connection, the page tries to move to another member. */
 const HOMELESS_MS = 5_000;
 
 /** The page's whole state. It is fed by one socket and changed nowhere else. */
@@ -37,7 +37,7 @@ export const feed = signal<readonly FeedLine[]>([]);
 export const held = signal<readonly FeedLine[]>([]);
 export const holding = signal(false);
 export const filter = signal('');
-/** Moves once a second: what shows an age depends on it. */
+/** Ticks once a second to update the ages on the page. */
 export const now = signal(Date.now());
 
 let groupsBefore: readonly Group[] = [];
@@ -48,7 +48,7 @@ export const services = computed(() => {
 });
 
 let nextLine = 1;
-/** Of the store that `revision` counts in. */
+/** The epoch of the store that `revision` belongs to. */
 let epoch = '';
 
 export function setHolding(hold: boolean): void {
@@ -68,7 +68,7 @@ function addLines(drafts: readonly FeedDraft[]): void {
 
 function seeStore(next: ConnectionStatus): void {
   if (next.state !== 'open') return;
-  // A store that was wiped or restored counts anew.
+  // Revisions may go backwards when the store was wiped or restored.
   if (next.epoch !== epoch) revision.value = 0;
   epoch = next.epoch;
   seeRevision(next.revision);
@@ -82,7 +82,7 @@ function identityOf(instance: Instance): string {
   return `${instance.service}/${instance.id}`;
 }
 
-/** Keys that another program has written need not say it. */
+/** Returns the start time, which a document written by another program may lack. */
 function startOf({ metadata, registeredAt }: Instance): number | undefined {
   const started = Date.parse(metadata.startedAt ?? registeredAt ?? '');
   return Number.isNaN(started) ? undefined : started;
@@ -92,7 +92,7 @@ function showDiff(diff: Diff, quiet: boolean): void {
   const next = new Map(rows.value);
   const show = (instance: Instance) => {
     const known = next.get(identityOf(instance));
-    // One that was there before the page has no age that the page could know.
+    // Without a start time, the age is known only for instances that arrive while the page is open.
     const startMs = startOf(instance) ?? (quiet ? undefined : Date.now());
     const sinceMs = known && !known.gone ? known.sinceMs : startMs;
     next.set(identityOf(instance), { instance, sinceMs, gone: undefined, flash: quiet ? 0 : nextLine });
@@ -119,8 +119,8 @@ function forget(identity: string, gone: Row): void {
 }
 
 /**
- * The members, so that the page outlives the one that served it; `login` where the cluster wants to know who asks. Without
- * a token it is the request that `index.html` has begun.
+ * Fetches the members, so that the page can outlive its server. Returns `login` if authentication is required. Without
+ * a token this reuses the request that `index.html` preloads.
  */
 async function membersOf(server: string, token?: string): Promise<ClusterState | 'login' | undefined> {
   try {
@@ -159,7 +159,7 @@ export async function follow(server: string): Promise<Client> {
   }, 1_000);
   const readable = who && (await readableServices(server, who).catch(() => undefined));
   const shown = (readable ?? ['*']).map((name) => followServices(muster, name));
-  // Members answer in this order, and services are what one waits for.
+  // Subscriptions are answered in order, and the services matter most, so they went first.
   followCluster(muster);
   if (readable === undefined) void followKeys(muster);
   await Promise.all(shown);
@@ -185,7 +185,7 @@ async function followServices(muster: Client, name: string): Promise<void> {
   const view = await muster.services.discover(name);
   showDiff({ added: view.all, changed: [], removed: [], revision: view.revision }, true);
   loaded.value = true;
-  // After the page has been drawn: how long somebody waited for it.
+  // Record the time at which the services were painted.
   requestAnimationFrame(() => setTimeout(() => performance.mark('services-shown')));
   view.on('change', (diff) => showDiff(diff, false));
   view.on('stale', (next) => {

@@ -11,7 +11,7 @@ export function spanText(ms: number): string {
   return `${Math.floor(seconds / DAY)} d`;
 }
 
-/** Made once: that takes much longer than using it. */
+/** Cached, because creating a formatter is much slower than using it. */
 let clock: Intl.DateTimeFormat | undefined;
 
 /** Hours, minutes and seconds of the day, always equally wide. */

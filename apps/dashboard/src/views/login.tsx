@@ -10,7 +10,7 @@ async function submit(event: SubmitEvent): Promise<void> {
   refusal.value = (await ask.value?.(answer)) ?? '';
 }
 
-/** Nothing, unless the cluster wants to know who asks. */
+/** Renders nothing unless a login is required. */
 export function Login() {
   if (ask.value === undefined) return null;
   return (

@@ -7,12 +7,12 @@ import { spanText } from '../time.ts';
 
 const COLUMNS = ['Instance', 'Status', 'Health', 'Address', 'Zone', 'Lease', 'Age'] as const;
 
-/** So many instances are shown whole. Of more, each service shows its first, and a button the next. */
+/** Up to this many instances are shown in full. Beyond that, lists are shortened and get a "more" button. */
 const ROWS_MAX = 300;
 const FIRST_ROWS = 10;
 const MORE_ROWS = 100;
 const FIRST_SERVICES = 30;
-/** Services that fill a screen. When the page is opened they are drawn first, and the others when one sees these. */
+/** About one screen of services. They are rendered first, and the rest after the first paint. */
 const SCREEN_SERVICES = 8;
 
 export function Services() {
@@ -84,7 +84,7 @@ function Nothing() {
 
 function Service({ group, isLong }: { readonly group: Group; readonly isLong: boolean }) {
   const [most, setMost] = useState(FIRST_ROWS);
-  // A change of one service does not draw the others anew.
+  // Memoised, so that a change to one service does not render the others again.
   return useMemo(() => drawService(group, isLong ? most : group.rows.length, setMost), [group, isLong, most]);
 }
 
@@ -127,8 +127,8 @@ function drawService({ name, rows: list }: Group, most: number, setMost: (most: 
 }
 
 /**
- * Of a service below the window, which is laid out when somebody scrolls there. Not by a custom property: rows would
- * inherit it, and one more of them would have the styles of all computed anew.
+ * Estimates the height of an off-screen service, which is laid out only when scrolled into view. A CSS custom property
+ * would be inherited by the rows, so that adding one row would recompute the styles of all.
  */
 function guessedHeight(rowCount: number) {
   return { containIntrinsicHeight: `auto ${7 + rowCount * 2.1}rem` };
@@ -171,7 +171,7 @@ function drawRow({ instance, gone, flash, sinceMs }: Row) {
   );
 }
 
-/** By itself, for it is all of a row that depends on the time. */
+/** A separate component, so that the clock's tick does not render the whole row again. */
 function Age({ sinceMs }: { readonly sinceMs: number }) {
   return <>{spanText(now.value - sinceMs)}</>;
 }
