@@ -18,7 +18,7 @@ import { onNpmGone } from './npm-gone.mjs';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const NODE = join(ROOT, 'node_modules/node/bin/node');
-/** Beside the usual one. */
+/** Runs in addition to the usual reporter. */
 const REPORTER = new URL('./test-report.mjs', import.meta.url).href;
 const PNPM = 'pnpm@10.34.9';
 const INSTALL_STAMP = join(ROOT, 'node_modules/.muster-install');
@@ -38,9 +38,9 @@ const UNIT_CONCURRENCY = 2;
 /** Whole systems in one process, and tests of the repository itself: they start nothing and run with the unit tests. */
 const IN_PROCESS =
   /^test\/(chaos\/oracles|coverage|linearizability|planted|power-cut\/crash-disk|sim|soak\/(judge|trend|watching)|tidy)/;
-/** Programs of others that expect an answer within moments: these have the processors before the unit tests beside them. */
+/** Third-party programs with short timeouts. They get priority over the unit tests that run alongside. */
 const PUNCTUAL = /^test\/acceptance/;
-/** As `nice` counts. */
+/** A `nice` value. */
 const YIELDING = 10;
 /** Tests that measure have the processors for themselves ... */
 const MEASURING =
@@ -49,13 +49,13 @@ const MEASURING_CONCURRENCY = 1;
 /** ... and the others wait most of the time, for other programs or for leases to end. */
 const WHOLE_CONCURRENCY = 3;
 const TEST_TIMEOUT_MS = 480_000;
-/** That limit ends a test, not a file whose process something keeps alive: for this the whole step is broken off, and says which. */
+/** The test timeout does not end a file whose process stays alive. This one aborts the whole step. */
 const STEP_TIMEOUT_MS = 1_500_000;
-/** So many files are named at the end with the time that they took. */
+/** How many of the slowest files are listed at the end. */
 const SLOWEST = 12;
-/** Where the programs go that whole-system tests start; what is not bundled into them is found from there. */
+/** The bundled programs for whole-system tests go here, where their unbundled dependencies can be resolved. */
 const TEST_PROGRAMS = join(ROOT, 'apps/musterd/dist/programs');
-/** Where tests and the members that they start keep compiled code: loading it was half of what most of them did. */
+/** The compile cache for tests and their members. Without it, most tests spend half their time loading code. */
 const COMPILED = join(ROOT, 'node_modules/.muster-compiled');
 
 const [target, ...extra] = process.argv.slice(2);
@@ -72,8 +72,8 @@ const PROGRAMS = {
   release: 'apps/dev/src/release/main.ts',
 };
 /**
- * Of a simulated world next to nothing outlives it: with room for whole worlds among the young little is copied, and
- * several threads would only wait for each other over the rest.
+ * Almost nothing outlives a simulation run. If a whole run fits into the young generation, the garbage collector has
+ * little to copy, and parallel scavenging would only add waiting.
  */
 const FLAGS = {
   sim: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--no-parallel-scavenge'],
@@ -94,7 +94,7 @@ if (Number(process.versions.node.split('.')[0]) < 20) {
 
 const children = new Set();
 const failedSteps = [];
-/** Where runs of tests say what failed and how long it took, a file each. */
+/** A directory with one report of failures and durations per test run. */
 let reports;
 let reportCount = 0;
 process.on('exit', () => reports && rmSync(reports, { recursive: true, force: true }));
@@ -142,7 +142,7 @@ async function test() {
     () => step('types', ['node_modules/typescript/bin/tsc', '--noEmit']),
     () => step('lint', ['node_modules/@biomejs/biome/bin/biome', 'check', '.']),
     () => unitAndPunctual(unit, punctual, flags),
-    // What comes after these begins when they are there: to wait within a test would count as its time.
+    // Wait for the build here, so that it does not count against a test's timeout.
     () => step('programs built with Go, beside them', () => built),
     () => tests('whole-system tests', others, WHOLE_CONCURRENCY, flags),
     () => tests('whole-system tests that measure', measuring, MEASURING_CONCURRENCY, flags),
@@ -172,7 +172,7 @@ function reported() {
 }
 
 async function unitAndPunctual(unit, punctual, flags) {
-  // Its output waits until the other's has ended.
+  // Their output is buffered until the unit tests have finished.
   const beside = collected(NODE, testArgs(punctual, MEASURING_CONCURRENCY, flags));
   const worst = await tests('unit tests', unit, UNIT_CONCURRENCY, flags, YIELDING);
   return Math.max(
@@ -198,7 +198,7 @@ function testArgs(files, concurrency, flags) {
     `--test-reporter=${REPORTER}`,
     `--test-reporter-destination=${join(reports, String(reportCount++))}`,
     `--test-concurrency=${concurrency}`,
-    // What waits for ever is to fail, not to hold up everything after it.
+    // A hanging test must fail instead of blocking the rest.
     `--test-timeout=${TEST_TIMEOUT_MS}`,
     ...flags,
     ...files,
@@ -304,7 +304,7 @@ function command(file, args, niceness = 0, timeoutMs = undefined) {
   return exitOf(child, file);
 }
 
-/** Runs a program beside others, and resolves with its exit code and all that it said. */
+/** Runs a program and resolves with its exit code and its buffered output. */
 async function collected(file, args) {
   const child = started(file, args, ['ignore', 'pipe', 'pipe'], STEP_TIMEOUT_MS);
   const chunks = [];

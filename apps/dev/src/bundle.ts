@@ -1,11 +1,11 @@
-/** From TypeScript and the workspace's packages to a few files of JavaScript. */
+/** Bundles TypeScript and workspace packages into a few JavaScript files. */
 import { build } from 'tsdown';
 import { carriedFiles } from './carried-files.ts';
 
 const ROOT = new URL('../../..', import.meta.url).pathname;
 
 type Bundle = {
-  /** Source files by the name of what is built of them. */
+  /** Maps output names to source files. */
   readonly entries: Readonly<Record<string, string>>;
   readonly outDir: string;
   readonly platform: 'node' | 'neutral';
@@ -27,7 +27,7 @@ export async function bundle({ entries, outDir, platform, types, dependencies }:
     fixedExtension: false,
     dts: types,
     plugins: [carriedFiles()],
-    // Names that people read, in stack traces and in their editors, and that stay from one version to the next.
+    // Keep names readable and stable, since they appear in stack traces and editors.
     hash: false,
     outputOptions: { minifyInternalExports: false },
     banner: { dts: '/// <reference lib="esnext.disposable" />' },
@@ -38,7 +38,7 @@ export async function bundle({ entries, outDir, platform, types, dependencies }:
   });
 }
 
-/** Names that begin none of these packages, by name or with a path below it. */
+/** Matches every import specifier except these packages and their subpaths. */
 function allBut(names: readonly string[]): RegExp {
   return names.length === 0 ? /.*/ : new RegExp(`^(?!(?:${names.join('|')})(?:/|$))`);
 }

@@ -1,4 +1,4 @@
-/** Files that code finds beside itself, by `new URL('…', import.meta.url)`, go along with the bundle. */
+/** Adds the files that code refers to with `new URL('…', import.meta.url)` to the bundle. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -7,7 +7,7 @@ import type { Rolldown } from 'tsdown';
 const BESIDE = /new URL\(\s*'(\.[^']+)',\s*import\.meta\.url\s*\)/g;
 const CODE = /\.ts$/;
 
-/** All of it lies in one folder then. Code is bundled, and a folder comes whole. */
+/** Emits them next to the bundle. TypeScript files are bundled, and folders are copied whole. */
 export function carriedFiles(): Rolldown.Plugin {
   return {
     name: 'carried-files',

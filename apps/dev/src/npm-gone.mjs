@@ -1,4 +1,4 @@
-// Before anything is installed, like `bootstrap.mjs`: plain JavaScript, no dependencies.
+// This runs before anything is installed, like `bootstrap.mjs`: plain JavaScript, no dependencies.
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 
@@ -8,15 +8,15 @@ const LEVELS_MAX = 5;
 const NPM = /\b(npm|pnpm|yarn|bun)\b/;
 
 /**
- * Calls back once the npm that runs this script is gone, or a shell between them. A signal to npm alone ends those and
- * never arrives here: without this, everything that the script started would stay.
+ * Calls back when the npm that runs this script, or a shell in between, has exited. A signal sent only to npm never
+ * reaches this process, so everything that the script started would otherwise keep running.
  */
 export function onNpmGone(callback) {
   if (process.env.npm_lifecycle_event === undefined || process.platform === 'win32') return;
   const above = [];
   for (let pid = process.ppid; ; ) {
     const found = above.length < LEVELS_MAX && pid > 1 ? processOf(pid) : undefined;
-    // Somebody else runs the script, with npm's environment.
+    // The script has npm's environment but was not started by npm.
     if (found === undefined) return;
     above.push(pid);
     if (NPM.test(found.command) && !found.command.includes('bootstrap.mjs')) break;
@@ -48,7 +48,7 @@ function isAlive(pid) {
     process.kill(pid, 0);
     return true;
   } catch (error) {
-    // It is there, and another user's.
+    // EPERM means that the process exists and belongs to another user.
     return error.code === 'EPERM';
   }
 }

@@ -1,7 +1,6 @@
 /**
- * A reporter for `node --test` beside its usual one, a JSON object a line: what each test that failed itself said, with
- * its file, and how long each file took. The usual one explains failures at its end, which a run that is broken off does
- * not reach.
+ * An extra reporter for `node --test`. It writes a JSON line for each failed test and for each file's duration. The
+ * usual reporter explains failures only at the end, which an aborted run never reaches.
  */
 import { relative } from 'node:path';
 

@@ -1,4 +1,4 @@
-/** Makes a folder that can be published out of a workspace package: compiled, with types, and with the others bundled in. */
+/** Builds a publishable folder from a workspace package, with types and with its workspace imports bundled. */
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { bundle } from '../bundle.ts';
@@ -72,7 +72,7 @@ function publishedManifest(what: Published, compiled: Readonly<Record<string, st
     sideEffects: what.sideEffects ?? false,
     exports: what.exports,
     ...(what.bin && { bin: what.bin }),
-    // Threads have types that nobody asks for.
+    // Nobody imports the types of worker threads.
     files: ['dist', '!dist/*.worker.d.ts', ...REPOSITORY_FILES],
     dependencies: versionsOf(what.dependencies, source.dependencies),
     ...(what.peers && { peerDependencies: versionsOf(what.peers, source.peerDependencies) }),

@@ -1,13 +1,13 @@
 /**
- * Packages with compiled parts that npm would install with a script. npm and pnpm run no such script unasked, and warn of
- * each, though none is needed where the compiled parts come as packages, too. So their code goes along without the script.
+ * Vendors native packages that have an install script. npm and pnpm warn about such scripts, although none is needed
+ * when the binaries come as separate packages. So the package's code is shipped without its script.
  */
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, sep } from 'node:path';
 import { bundle } from '../bundle.ts';
 
-/** Puts a package that `from` depends on below `dist`. Returns the packages with what was compiled, one for each platform. */
+/** Bundles a dependency of `from` into `dist`. Returns its per-platform binary packages. */
 export async function carryPackage(
   name: string,
   entry: string,
@@ -27,7 +27,7 @@ export async function carryPackage(
   });
   cpSync(join(source, 'LICENSE'), join(outDir, 'LICENSE'));
   const { version, optionalDependencies } = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8'));
-  // By the name that it finds here it looks for what was compiled.
+  // The package derives the names of its binary packages from this name.
   writeFileSync(join(outDir, 'package.json'), JSON.stringify({ name, version, type: 'module' }));
   for (const file of readdirSync(dist).filter((one) => one.endsWith('.js'))) {
     const code = readFileSync(join(dist, file), 'utf8');

@@ -1,4 +1,4 @@
-/** What goes to registries of images and charts: made here, and pushed by whoever releases. */
+/** Prepares the container image's build context and the Helm chart. Pushing them is left to the releaser. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -8,7 +8,7 @@ const DEPLOY = new URL('../../../musterd/deploy', import.meta.url).pathname;
 const PLATFORMS = 'linux/amd64,linux/arm64';
 const REGISTRY = 'REGISTRY.EXAMPLE/YOU';
 
-/** A folder with all that the image is built of; returns the command that does it. */
+/** Creates the image's build context. Returns the command that builds and pushes the image. */
 export function imageFolder(musterd: string, into: string): string {
   const folder = join(into, 'image');
   rmSync(folder, { recursive: true, force: true });
@@ -19,7 +19,7 @@ export function imageFolder(musterd: string, into: string): string {
   return `docker buildx build --platform ${PLATFORMS} --tag ${REGISTRY}/muster:${version} --push ${folder}`;
 }
 
-/** As `helm package` makes it; returns the command that pushes it. */
+/** Packs the chart as `helm package` would. Returns the command that pushes it. */
 export function packChart(into: string): string {
   const { version } = manifestOf('apps/musterd');
   const folder = join(into, 'muster');

@@ -1,4 +1,4 @@
-/** `npm run release`: makes what is published, checks it, and prints the commands that install and publish it. It runs none. */
+/** `npm run release`: builds and checks the packages, and prints the commands that publish and install them. */
 import { mkdirSync, statSync } from 'node:fs';
 import { imageFolder, packChart } from './containers.ts';
 import { checkPackage, packPackage } from './pack.ts';

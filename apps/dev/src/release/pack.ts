@@ -1,4 +1,4 @@
-/** From a folder that can be published to the file that npm would upload, and what is wrong with that. */
+/** Packs and checks the tarballs that npm would upload. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -17,15 +17,15 @@ export async function packPackage(what: Published, into: string): Promise<string
   return join(into, packed.filename);
 }
 
-/** Rejects with what `publint` and `attw` find wrong with how others will import it. */
+/** Rejects if `publint` or `attw` finds a problem with the package's exports or types. */
 export async function checkPackage(tarball: string): Promise<void> {
   await tool('publint', 'src/cli.js', ['--strict', tarball]);
-  // Modules alone: whoever calls `require` gets them too, from Node 20.19 and 22.12 on, which `engines` asks for.
+  // The packages are ESM only. `require` can load them from Node 20.19 and 22.12 on, which `engines` demands.
   await tool('@arethetypeswrong/cli', 'dist/index.js', [tarball, '--profile', 'esm-only', '--no-emoji']);
 }
 
 async function tool(name: string, program: string, args: readonly string[]): Promise<void> {
   await run(process.execPath, [join(INSTALLED, name, program), ...args]).catch((error) => {
-    throw new Error(`${name} finds fault with ${args[0]}:\n${error.stdout}${error.stderr}`);
+    throw new Error(`${name} reports problems in ${args[0]}:\n${error.stdout}${error.stderr}`);
   });
 }

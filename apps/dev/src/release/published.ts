@@ -1,4 +1,4 @@
-/** What is published. Names stand here alone: whether the scope can be had is open. */
+/** The published packages. Their names are kept in one place, because the npm scope may have to change. */
 export const NAMES = {
   sdk: '@muster/sdk',
   grpc: '@muster/grpc',
@@ -10,24 +10,24 @@ export type Published = {
   readonly name: string;
   readonly description: string;
   readonly keywords: readonly string[];
-  /** The workspace package that it is made of, which says its version. */
+  /** The workspace package that provides the sources and the version. */
   readonly from: string;
-  /** Below `from`. Default `README.md`. */
+  /** A path relative to `from`. The default is `README.md`. */
   readonly readme?: string;
-  /** From the oldest versions of Node that it is tested with, which have `require` for modules. */
+  /** The `engines` range. It starts at the oldest tested versions, which can `require` ES modules. */
   readonly node: string;
-  /** Source files below `from` by the name of what is built of them. */
+  /** Maps output names to source files relative to `from`. */
   readonly entries: Readonly<Record<string, string>>;
-  /** In the form of a `package.json`; `./dist/<entry>.js` and `./dist/<entry>.d.ts` are there. */
+  /** As in `package.json`. Each entry is built as `./dist/<entry>.js` and `./dist/<entry>.d.ts`. */
   readonly exports: Readonly<Record<string, unknown>>;
-  /** What bundlers are to keep although nothing is imported from it. */
+  /** Files that bundlers must keep even if nothing is imported from them. */
   readonly sideEffects?: readonly string[];
   readonly bin?: Readonly<Record<string, string>>;
-  /** What is installed along with it, at the version that the workspace has; everything else is bundled. */
+  /** Runtime dependencies, at the workspace's versions. Everything else is bundled. */
   readonly dependencies: readonly string[];
-  /** What its users install themselves, in the versions that the workspace package names. */
+  /** Peer dependencies, at the ranges that the workspace package gives. */
   readonly peers?: readonly string[];
-  /** Packages that go along in folders of their own, by the file that they begin with: see `carryPackage`. */
+  /** Maps vendored packages to their entry files: see `carryPackage`. */
   readonly carried?: Readonly<Record<string, string>>;
   readonly platform: 'node' | 'neutral';
 };
@@ -49,7 +49,7 @@ export const PUBLISHED: readonly Published[] = [
       modular: 'src/modular/index.ts',
     },
     exports: {
-      // A browser's types are those of Node.
+      // Browsers use the same types as Node.
       '.': { types: './dist/node.d.ts', browser: './dist/browser.js', default: './dist/node.js' },
       './browser': built('browser'),
       './modular': built('modular'),
@@ -81,7 +81,7 @@ export const PUBLISHED: readonly Published[] = [
     entries: { musterd: 'src/main.ts' },
     exports: { './package.json': './package.json' },
     bin: { musterd: './dist/musterd.js' },
-    // What was compiled for each platform.
+    // A native module cannot be bundled.
     dependencies: ['@node-rs/bcrypt'],
     carried: { lmdb: 'node-index.js' },
     platform: 'node',
@@ -95,7 +95,7 @@ export const PUBLISHED: readonly Published[] = [
     node: '^20.19.0 || >=22.12.0',
     entries: { index: 'src/test-kit/index.ts' },
     exports: { '.': built('index'), './package.json': './package.json' },
-    // The SDK as the tested program has it: errors are told by their class.
+    // Share the SDK with the program under test, so that `instanceof` works on its errors.
     dependencies: ['@muster/sdk', '@node-rs/bcrypt'],
     platform: 'node',
   },

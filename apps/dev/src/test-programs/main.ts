@@ -1,6 +1,6 @@
 /**
- * Builds the programs that whole-system tests start, as they are published. From its sources each start of a member
- * would load hundreds of files, and take twice the time.
+ * Bundles the programs that whole-system tests start, as for a release. Started from source, a member would load
+ * hundreds of files and take twice as long.
  */
 import { chmodSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -16,7 +16,7 @@ const ENTRIES = {
 
 const [folder] = process.argv.slice(2);
 if (folder === undefined) throw new Error('expected the folder that the programs go to');
-// Its programs are called from anywhere.
+// The path must be absolute, because the programs are started from any directory.
 const outDir = resolve(folder);
 rmSync(outDir, { recursive: true, force: true });
 await bundle({
@@ -24,7 +24,7 @@ await bundle({
   outDir,
   platform: 'node',
   types: false,
-  // What was compiled for each platform.
+  // Native modules cannot be bundled.
   dependencies: ['@node-rs/bcrypt', 'lmdb'],
 });
 for (const name of Object.keys(ENTRIES)) {
