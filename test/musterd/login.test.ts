@@ -120,7 +120,7 @@ describe('a registry with users', () => {
         { MUSTER_USER: 'ann', MUSTER_PASSWORD: 'guess' },
         /does not know user ann with this password: check MUSTER_USER/,
       ],
-      [{ MUSTER_TOKEN: 'stale.1' }, /does not take this token.*MUSTER_TOKEN/],
+      [{ MUSTER_TOKEN: 'stale.1' }, /refuses this token.*MUSTER_TOKEN/],
       [
         { MUSTER_USER: 'bob:bob-secret' },
         /user bob has no role with the permission (read|readwrite) on \/muster\/default\/services\/orders\/.*grant-permission ROLE \1 /,

@@ -30,7 +30,7 @@ metadata:
     app.kubernetes.io/name: muster
     app.kubernetes.io/instance: muster
 ---
-# How many pods there are to be.
+# Lets a pod read the desired number of replicas.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -117,7 +117,7 @@ metadata:
 spec:
   serviceName: muster-headless
   replicas: 3
-  # All of a new cluster start together: none is ready before most are.
+  # The pods of a new cluster must start together: none is ready until a majority runs.
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
@@ -224,7 +224,7 @@ spec:
             - name: metrics
               containerPort: 2381
           lifecycle:
-            # Does nothing unless there are to be fewer pods.
+            # Does nothing unless the StatefulSet is being scaled down.
             preStop:
               exec:
                 command: [musterd, container, leave]

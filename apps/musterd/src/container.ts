@@ -1,9 +1,9 @@
-/** `musterd container`: what the image does, and what may be done in it. */
+/** `musterd container`: the entry point of the container image. */
 import { checkContainer, leaveContainer, runContainer } from '@muster/server/container';
 import { ctl } from './ctl.ts';
 import { Failure } from './failure.ts';
 
-/** Other words than flags: `docker run IMAGE etcdctl get key` works as in images of etcd. */
+/** Subcommands, so that `docker run IMAGE etcdctl get key` works as with etcd's images. */
 const WORDS: Readonly<Record<string, (args: readonly string[]) => Promise<void>>> = {
   ready: () => checkContainer(),
   leave: () => leaveContainer(),

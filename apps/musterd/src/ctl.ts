@@ -5,10 +5,10 @@ import { type Registry, registryOf } from '@muster/sdk/project';
 import { Failure } from './failure.ts';
 import { endpoints, strangerText } from './project.ts';
 
-/** What belongs together: who names one of these with a flag or a variable of musterctl's own means no other of them. */
+/** Settings that belong together. If a flag or musterctl variable sets one, `MUSTER_*` is ignored for its group. */
 const GROUPS = [['endpoints'], ['user', 'password', 'token'], ['cacert'], ['cert', 'key']] as const;
 
-/** `musterctl`, which asks this project's registry, as `MUSTER_*` says, unless it is told otherwise. */
+/** Runs `musterctl`, with defaults from the project's registry and the `MUSTER_*` variables. */
 export async function ctl(args: readonly string[]): Promise<void> {
   const env = { ...process.env };
   const registry = registryOf(process.env);
@@ -21,15 +21,15 @@ export async function ctl(args: readonly string[]): Promise<void> {
     if (group.some((name) => isNamed(name, args, env))) continue;
     for (const name of group) env[`MUSTERCTL_${name.toUpperCase()}`] = own[`MUSTER_${name.toUpperCase()}`];
   }
-  // A shell completes one word: `alias musterctl='musterd ctl'`.
+  // Shell completion needs a one-word command: `alias musterctl='musterd ctl'`.
   env.MUSTERCTL_NAME = args[0] === 'completion' ? 'musterctl' : 'musterd ctl';
   process.noDeprecation = true;
-  // It reads the arguments of the process.
+  // musterctl reads `process.argv`.
   process.argv.splice(2, process.argv.length, ...args);
   await main(env, isNamed('endpoints', args, process.env) ? undefined : () => checkOwner(registry));
 }
 
-/** Nothing is written to another project's registry in the place of one's own. */
+/** Refuses to use another project's registry that has taken over this project's port. */
 function checkOwner(registry: Registry): void {
   const stranger = strangerText(registry);
   if (stranger) throw new Error(stranger);

@@ -1,4 +1,4 @@
-/** Ends the command: a sentence for who called it, and the exit status. */
+/** Ends the command with a message and an exit status. */
 export class Failure extends Error {
   readonly exitCode: number;
 

@@ -3,7 +3,7 @@ export function helpText(): string {
 
   musterd                            Serve one member with its live page, until Ctrl-C. Data in .muster/.
     --ephemeral                      Keep no data.
-    --port 2400                      Another port than 2379.
+    --port 2400                      Use this port instead of 2379.
     --members 3                      A cluster whose members you can kill.
     --FLAG ...                       Any flag of a member: musterd server --help
 
@@ -11,13 +11,13 @@ export function helpText(): string {
                                      the port answers, and drained and deregistered when it is told to end.
   musterd url NAME                   Print the URL of a healthy instance.
   musterd ctl VERB ...               etcdctl's verbs and more: get, put, watch, service list. musterd ctl --help
-  musterd server [FLAGS]             One member and nothing besides, for production.
+  musterd server [FLAGS]             Run a single member, for production.
   musterd init compose|systemd|kubernetes|helm
                                      Write the files that production needs.
   musterd help COMMAND               Explain one of these.
 
-The registry is that of this project, or what MUSTER_ENDPOINTS says, or http://127.0.0.1:2379. Where it has users:
-MUSTER_USER and MUSTER_PASSWORD (or MUSTER_PASSWORD_FILE), or MUSTER_TOKEN. Where it has TLS: MUSTER_CACERT, and
-MUSTER_CERT and MUSTER_KEY. Programs below \`musterd run\` connect() by the same.
+Commands use the registry in MUSTER_ENDPOINTS, or else this project's, or else http://127.0.0.1:2379. To log in,
+set MUSTER_USER and MUSTER_PASSWORD (or MUSTER_PASSWORD_FILE), or MUSTER_TOKEN. For TLS, set MUSTER_CACERT,
+MUSTER_CERT and MUSTER_KEY. Programs started by \`musterd run\` inherit all of these.
 `;
 }

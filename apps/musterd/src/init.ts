@@ -1,4 +1,4 @@
-/** `musterd init`: what production needs, as files to keep in a project. */
+/** `musterd init`: writes deployment files into the current folder. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -7,16 +7,16 @@ import { MUSTER_VERSION } from '@muster/server/version';
 import { Failure } from './failure.ts';
 import { isFromNpm } from './origin.ts';
 
-/** For what is installed from npm. */
+/** Templates for an installation from npm. */
 const OWN = new URL('../deploy/', import.meta.url);
-/** For a checkout of the repository; they differ in where the program is. */
+/** Templates for a checkout of the repository. `forNpm` rewrites the program's path in them. */
 const SERVER = new URL('../../server/deploy/', import.meta.url);
 const CHECKOUT_PROGRAM = '/opt/muster/apps/server/src/main.ts';
 const NPM_PROGRAM = '/opt/muster/node_modules/musterd/dist/musterd.js server';
 
 const TARBALL = `musterd-${MUSTER_VERSION}.tgz`;
 
-/** What `npm install` takes for this version, and how to come by it where that is a file. */
+/** Returns the `npm install` argument for this version, with instructions if that is a local tarball. */
 function packageToInstall(): { readonly name: string; readonly how: string; readonly beside: string } {
   if (isFromNpm()) return { name: `musterd@${MUSTER_VERSION}`, how: '', beside: '' };
   const how = `This musterd is not from npm: \`npm run release\`, in a clone of Muster's repository, makes ${TARBALL}.\n`;

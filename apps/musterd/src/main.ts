@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Nothing is imported before it is known that this Node can read it.
+// Check the Node version before importing anything that an older Node could not parse.
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 if (major < 20 || (major === 20 && minor < 19)) {
   console.error(`musterd needs Node 20.19 or newer, and this is Node ${process.versions.node}.

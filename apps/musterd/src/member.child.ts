@@ -1,4 +1,4 @@
-/** One member as a process of `musterd`: it tells when it serves, and ends when `musterd` is gone, however that ended. */
+/** A member as a child process of `musterd`. It reports when it is serving, and exits when its parent is gone. */
 import { rmSync } from 'node:fs';
 import { runMember } from '@muster/server/run';
 

@@ -3,17 +3,17 @@ import { fileURLToPath } from 'node:url';
 import { deferred } from '@muster/base';
 
 const CHILD = fileURLToPath(new URL('./member.child.ts', import.meta.url));
-/** So long after its death a member starts again: enough to see what the others do without it. */
+/** The delay before a dead member restarts: long enough to watch the others work without it. */
 const RESTART_MS = 5_000;
 
 type MemberOptions = {
   readonly name: string;
-  /** Where its clients find it. */
+  /** The member's client URL. */
   readonly url: string;
   readonly flags: readonly string[];
   readonly log: string;
   readonly env: NodeJS.ProcessEnv;
-  /** Told of what nobody asked for. */
+  /** Reports unexpected events, such as a crash. */
   readonly say: (text: string) => void;
 };
 
@@ -42,7 +42,7 @@ export class Member {
     return this.#process.pid;
   }
 
-  /** Whether it came to serve, once that is known. */
+  /** Resolves with true once the member is serving, or with false if it exits first. */
   get serving(): Promise<boolean> {
     return this.#serving.promise;
   }
@@ -52,7 +52,7 @@ export class Member {
     return this.#over.promise;
   }
 
-  /** Has it end in its own order. */
+  /** Starts a graceful shutdown. */
   stop(): void {
     this.#stopping = true;
     if (this.#restart === undefined) this.#process.kill('SIGTERM');
@@ -68,9 +68,9 @@ export class Member {
     this.#restart = undefined;
     const child = spawn(process.execPath, [CHILD, ...this.#options.flags], {
       env: this.#options.env,
-      // What it says besides its log is for who sits at the terminal.
+      // Any output other than its log goes to the terminal.
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-      // A group of its own: Ctrl-C reaches only the one that stops the members in order.
+      // Use a separate process group, so that Ctrl-C reaches only the parent, which stops the members.
       detached: true,
     });
     child.once('message', () => {
@@ -83,7 +83,7 @@ export class Member {
   }
 
   #ended(code: number, how: string): void {
-    // With status 0 it has left its cluster, and is not to come back.
+    // Status 0 means that the member has left its cluster and must not restart.
     if (this.#stopping || !this.#hasServed || code === 0) return this.#finish(code);
     this.#options.say(`${this.name} died (${how}) and starts again in ${RESTART_MS / 1000} s.`);
     this.#restart = setTimeout(() => {

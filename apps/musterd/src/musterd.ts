@@ -16,7 +16,7 @@ const COMMANDS: Readonly<Record<string, (args: readonly string[]) => Promise<voi
   init: async (args) => (await import('./init.ts')).init(args),
 };
 
-/** Those of `musterd ctl` that one may expect without it. */
+/** Verbs of `musterd ctl` that users are likely to type without `ctl`. */
 const CTL_VERBS = [
   'get',
   'put',
@@ -31,12 +31,12 @@ const CTL_VERBS = [
   'role',
   'lock',
 ];
-/** Words that others have for what `musterd` does alone. */
+/** Subcommands that users may guess for what plain `musterd` does. */
 const SERVE = ['start', 'serve', 'up', 'dev'];
 
 export async function musterd(argv: readonly string[]): Promise<void> {
   const [first = '', ...rest] = argv[0] === 'help' ? [...argv.slice(1), '--help'] : argv;
-  // A server keeps its own beside its data, and may have no home.
+  // A server keeps its compile cache in its data directory, and may have no home directory.
   if (first !== 'server' && first !== 'container') keepCompiledCode();
   try {
     if (/^(-h|--?help)$/.test(first)) process.stdout.write(helpText());
@@ -54,7 +54,7 @@ export async function musterd(argv: readonly string[]): Promise<void> {
 
 function unknownText(word: string): string {
   const own = [...Object.keys(COMMANDS), 'help'];
-  // A verb that is spelt right is the nearest to itself.
+  // A correctly spelt `ctl` verb matches itself.
   const near = nearest(word, [...CTL_VERBS, ...own]);
   const call = near && (CTL_VERBS.includes(near) ? `musterd ctl ${near}` : `musterd ${near}`);
   const meant = SERVE.includes(word) ? 'musterd' : call;

@@ -1,11 +1,11 @@
-/** Where this program was installed from: others get it from there, too. */
+/** Detects how this program was installed, so that `init` can name the same source. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { readJson } from './project.ts';
 
 type Lock = { readonly packages?: Readonly<Record<string, { readonly resolved?: string }>> };
 
-/** Whether npm got it from a registry of packages: neither out of a file, nor does it run in a clone of the repository. */
+/** Whether it came from a package registry, rather than from a tarball or a clone of the repository. */
 export function isFromNpm(): boolean {
   const [, modules, name] =
     /^(.*[\\/]node_modules)[\\/]([^\\/]+)[\\/]dist[\\/]/.exec(fileURLToPath(import.meta.url)) ?? [];

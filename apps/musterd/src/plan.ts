@@ -1,4 +1,4 @@
-/** Which members serve a project, and where: out of the flags, the ports that are free, and what was there before. */
+/** Plans a project's members and ports from the flags, the free ports and the previous run. */
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type CommandLine, readCommandLine } from '@muster/server/command-line';
@@ -9,7 +9,7 @@ import { readJson, userOf } from './project.ts';
 export const USUAL_PORT = 2379;
 const PORTS_TRIED = 500;
 
-/** What `--members` sets itself, for each of them. */
+/** Flags that `--members` sets separately for each member. */
 const PER_MEMBER = [
   'name',
   'data-dir',
@@ -26,12 +26,12 @@ const PER_MEMBER = [
 ] as const;
 
 export type Wanted = {
-  /** `undefined`: as many as there were, at first one. */
+  /** The default is the size of the existing cluster, or one. */
   readonly members: number | undefined;
-  /** Of the first member, for clients. `undefined`: the usual one, or the next that is free. */
+  /** The first member's client port. The default is the previous port, else 2379, else the next free one. */
   readonly port: number | undefined;
   readonly ephemeral: boolean;
-  /** For the members. */
+  /** Passed on to the members. */
   readonly flags: readonly string[];
 };
 
@@ -45,10 +45,10 @@ export type MemberPlan = {
 /** The flags that are not for the members. */
 export const OWN_FLAGS = ['members', 'port', 'ephemeral'];
 const MEMBERS_MAX = 9;
-/** The one after it is for the other members. */
+/** The peer port is the client port plus one. */
 const PORT_MAX = 65_534;
 
-/** Takes out what is not for the members. */
+/** Separates musterd's own flags from those for the members. */
 export function wantedOf(argv: readonly string[]): Wanted {
   const flags: string[] = [];
   const own: { members?: string; port?: string } = {};
@@ -75,8 +75,8 @@ export function wantedOf(argv: readonly string[]): Wanted {
 }
 
 /**
- * Throws `StartRefused` for flags that no member would take. `directory` is where data and logs go, `lastPort` what the
- * project had before.
+ * Data and logs go to `directory`, and `lastPort` is the project's previous port. For a cluster, it throws
+ * `StartRefused` if the member flags are invalid.
  */
 export async function planOf(
   wanted: Wanted,
@@ -86,14 +86,14 @@ export async function planOf(
 ): Promise<MemberPlan[]> {
   const data = join(directory, 'data');
   const portsFile = join(data, 'peer-ports.json');
-  // A start that was refused has left no member.
+  // Look for the member's directory, because a refused start leaves the ports file but no member.
   const isFounded = !line.given.has('data-dir') && existsSync(join(data, 'm1'));
   const founded = isFounded ? readJson<readonly number[]>(portsFile) : undefined;
   const size = wanted.members ?? founded?.length ?? 1;
   if (founded !== undefined && founded.length !== size) {
     throw new Failure(
       `${data} has the data of ${founded.length === 1 ? 'one member' : `${founded.length} members`}, not of ` +
-        `${size}: leave --members out to go on with it, remove the folder to begin anew, or add --ephemeral`,
+        `${size}: leave --members out to keep using it, remove the folder to start over, or add --ephemeral`,
     );
   }
   const taken = PER_MEMBER.find((name) => size > 1 && line.given.has(name));
@@ -105,7 +105,7 @@ export async function planOf(
   const cluster = ports.map(({ peer }, i) => `m${i + 1}=http://127.0.0.1:${peer}`).join(',');
   const plans = ports.map(({ client, peer }, i) => memberPlan(i, client, peer, cluster));
   if (size > 1) {
-    // One member says by itself what is wrong with its flags; several would say it several times.
+    // Validate the flags once here. Otherwise every member would print the same error.
     const { configOf } = await import('@muster/server/config');
     configOf(readCommandLine(plans[0]?.flags ?? [], process.env));
   }
@@ -143,7 +143,7 @@ export async function planOf(
 
 type Ports = { readonly client: number; readonly peer: number };
 
-/** Those of the last time, else the usual ones, else the next that are free. Members of a cluster keep their peer ports: the others know them by these. */
+/** Finds free pairs of ports. Members of an existing cluster keep their peer ports, by which the others know them. */
 async function portsFor(
   size: number,
   founded: readonly number[] | undefined,

@@ -2,7 +2,7 @@ import { connect, createServer } from 'node:net';
 
 const ANSWER_TIMEOUT_MS = 1_000;
 
-/** Whether it can be listened on. 0 is any, and what is free then. */
+/** Returns the port if it is free, and otherwise `undefined`. Port 0 picks any free port. */
 export function freePort(port: number): Promise<number | undefined> {
   return new Promise((resolve) => {
     const server = createServer();
@@ -19,7 +19,7 @@ export async function answers(url: string): Promise<boolean> {
   return (await addressTowards(url)) !== undefined;
 }
 
-/** The address that this machine has for whoever is at a URL; `undefined` while nobody accepts connections there. */
+/** Returns this machine's local address on a connection to `url`, or `undefined` if it cannot connect. */
 export function addressTowards(url: string): Promise<string | undefined> {
   const { hostname, port, protocol } = new URL(url);
   return new Promise((resolve) => {

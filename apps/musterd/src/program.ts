@@ -1,11 +1,11 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { Failure } from './failure.ts';
 
-/** So long what a program left running may take to end before it is killed. */
+/** How long a program's leftover children get to exit before they are killed. */
 const REST_MS = 5_000;
 const LOOK_EVERY_MS = 50;
 
-/** A program and what it starts: a process group of its own, out of reach of the terminal's Ctrl-C. */
+/** A program and its children in their own process group, which the terminal's Ctrl-C does not reach. */
 export class Program {
   /** Its status, the signal that ended it, or why it did not start. */
   readonly ended: Promise<number | NodeJS.Signals | Failure>;
@@ -16,18 +16,18 @@ export class Program {
     this.ended = endOf(this.#process);
   }
 
-  /** As `kill` does: to the program, which has its own way with what it started. */
+  /** Signals only the program, as `kill` does. The program is responsible for its children. */
   signal(signal: NodeJS.Signals): void {
     this.#process.kill(signal);
   }
 
-  /** As a terminal does: npm and shells wait for what they started, and do not pass Ctrl-C on. */
+  /** Signals the whole group, as a terminal does, because npm and shells do not forward Ctrl-C. */
   signalAll(signal: NodeJS.Signals): void {
-    // Where there are no groups, it goes to the program.
+    // On platforms without process groups, signal just the program.
     if (!this.#signalGroup(signal)) this.signal(signal);
   }
 
-  /** Ends what still runs after the program: a shell that is told to end leaves its commands behind. */
+  /** Stops the rest of the group after the program has exited. A terminated shell leaves its commands running. */
   async endRest(): Promise<void> {
     const deadline = performance.now() + REST_MS;
     this.#signalGroup('SIGTERM');
@@ -37,7 +37,7 @@ export class Program {
     this.#signalGroup('SIGKILL');
   }
 
-  /** Whether there was anybody to get it. */
+  /** Returns whether any process received the signal. */
   #signalGroup(signal: NodeJS.Signals | 0): boolean {
     const { pid } = this.#process;
     try {

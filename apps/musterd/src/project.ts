@@ -1,4 +1,4 @@
-/** The folder that a project's Muster belongs to, and how others find it there. */
+/** A project's `.muster` folder, with the note through which programs find its registry. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import {
@@ -16,7 +16,7 @@ import {
 import { answers } from './ports.ts';
 
 export class Project {
-  /** Data, logs, and what runs. */
+  /** Holds the data, the logs and the note. */
   readonly directory: string;
   readonly #project: string;
   readonly #note: string;
@@ -27,7 +27,7 @@ export class Project {
     this.directory = dirname(this.#note);
   }
 
-  /** What serves the project now. */
+  /** Returns the project's registry if it is running and accepts connections. */
   async running(): Promise<Running | undefined> {
     const note = runningFor(this.#project);
     if (note === undefined) return undefined;
@@ -47,13 +47,13 @@ export class Project {
     for (const port of portsOf(note)) this.#claim(port, note.pid);
   }
 
-  /** Where this process has served is where the next one will. */
+  /** Removes this process's pid from the note. The URLs stay, so that the next start reuses the port. */
   leave(): void {
     const note = runningFor(this.#project);
     if (note?.pid === process.pid) this.write({ urls: note.urls });
   }
 
-  /** Tells other projects of this user whose the port is. Without a `pid` it is nobody's any more. */
+  /** Records for the user's other projects that this one holds the port. Without a `pid` it releases the port. */
   #claim(port: string, pid: number | undefined): void {
     const file = holderFile(port);
     if (file === undefined) return;
@@ -63,11 +63,11 @@ export class Project {
       if (holder) writeFileSync(file, JSON.stringify(holder));
       else if (holderOf(port)?.directory === this.#project) rmSync(file);
     } catch {
-      // Only names are lost: the home folder may be read-only.
+      // This record is optional, and the home directory may be read-only.
     }
   }
 
-  /** Makes the folder. Git does not see what is in it. */
+  /** Creates the folder, with a `.gitignore` that covers all of it. */
   prepare(): void {
     mkdirSync(this.directory, { recursive: true, mode: 0o700 });
     writeFileSync(join(this.directory, '.gitignore'), '*\n');
@@ -86,14 +86,14 @@ function portsOf({ urls }: Note): readonly string[] {
   return urls.filter((url) => URL.canParse(url)).map((url) => new URL(url).port);
 }
 
-/** Who listens at one of two ports of this machine, the second of them for members. */
+/** Describes, for a message, who is using this client port or the peer port after it. */
 export function userOf(port: number): string {
   // Another Muster has the next port as well.
   const holder = holderOf(port) ?? holderOf(port + 1) ?? holderOf(port - 1);
   return holder ? `Muster, for the project ${holder.directory}` : 'another program';
 }
 
-/** Where the members are: where `connect()` looks for them, too. */
+/** Returns the members' URLs, the same ones that `connect()` would use. */
 export function endpoints(registry: Registry = registryOf(process.env)): readonly string[] {
   const named = registry
     .members()
@@ -102,7 +102,7 @@ export function endpoints(registry: Registry = registryOf(process.env)): readonl
   return named.filter(Boolean).map((one) => (/^https?:\/\//.test(one) ? one : `http://${one}`));
 }
 
-/** Why the registry cannot be asked now, where another project has taken its port. */
+/** Returns an error message if another project has taken the registry's port. */
 export function strangerText(registry: Registry): string | undefined {
   for (const url of endpoints(registry)) {
     const text = URL.canParse(url) && registry.refusal(new URL(url).port);

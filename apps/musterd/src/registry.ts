@@ -1,4 +1,4 @@
-/** Which registry a command asks, and as whom: the flags of `run` and `url`, the environment, and the project. */
+/** Selects the registry and the credentials for `run` and `url` from flags, environment and project. */
 import { resolve } from 'node:path';
 import { DEFAULT_NAMESPACE, servicesPrefix } from '@muster/contract';
 import { type Client, type ConnectOptions, connect, MusterError } from '@muster/sdk';
@@ -17,7 +17,7 @@ export const REGISTRY_FLAGS = {
 } as const;
 
 const REGISTRY_HELP = `
-Which registry is asked, and as whom, is in MUSTER_ENDPOINTS, MUSTER_USER and others, or in flags:
+MUSTER_ENDPOINTS selects the registry. Credentials come from MUSTER_USER and related variables, or from flags:
   --user NAME             The user, where the registry has users. Its password is in MUSTER_PASSWORD.
   --password-file FILE    The password is in this file instead.
   --cacert FILE           The authority that signed the registry's certificate.
@@ -25,7 +25,7 @@ Which registry is asked, and as whom, is in MUSTER_ENDPOINTS, MUSTER_USER and ot
 
 type Parsed = { readonly values: { readonly help?: boolean | undefined } };
 
-/** The arguments, or the end of the command with its usage. `help` explains what the command has besides these flags. */
+/** Parses the arguments, or fails with the usage text. `help` describes the command's own flags. */
 export function parsedBy<T extends Parsed>(usage: string, help: string, parse: () => T): T {
   let parsed: T;
   try {
@@ -37,7 +37,7 @@ export function parsedBy<T extends Parsed>(usage: string, help: string, parse: (
   return parsed;
 }
 
-/** The registry refuses others, too, but only once the program runs. */
+/** The registry would refuse an invalid name too, but only after the program has started. */
 export function checkServiceName(name: string): void {
   if (/^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/.test(name)) return;
   const expected =
@@ -48,21 +48,21 @@ export function checkServiceName(name: string): void {
 type RegistryFlags = { readonly [name in Exclude<keyof typeof REGISTRY_FLAGS, 'help'>]?: string };
 
 export type Registry = {
-  /** Where they are now: the project's registry may come back elsewhere. */
+  /** Returns the current URLs. The project's registry may restart on another port. */
   readonly members: () => readonly string[];
-  /** Why they cannot be asked now: another project has taken their port. */
+  /** Returns an error message if another project has taken the registry's port. */
   readonly stranger: () => string | undefined;
   /** Says whose registry it is, if it is another project's. */
   readonly notice: string | undefined;
   readonly muster: Client;
 };
 
-/** The environment is what programs below this process `connect()` with, so the flags go into it. */
+/** Connects to the registry. The flags are copied into the environment, so that child programs use them too. */
 export async function openRegistry(flags: RegistryFlags, options: ConnectOptions = {}): Promise<Registry> {
   const { env } = process;
   if (flags.user !== undefined) {
     delete env.MUSTER_TOKEN;
-    // One that is given with the name belongs to it.
+    // A password in `name:password` takes precedence.
     if (flags.user.includes(':')) delete env.MUSTER_PASSWORD;
     env.MUSTER_USER = flags.user;
   }
@@ -76,7 +76,7 @@ export async function openRegistry(flags: RegistryFlags, options: ConnectOptions
   const stranger = () => strangerText(found);
   try {
     const muster = connect(options);
-    // Else programs below look for themselves.
+    // If the port is another project's, leave child programs to find the registry themselves.
     if (!stranger()) env.MUSTER_ENDPOINTS = members().join(',');
     return { members, stranger, notice: found.notice, muster };
   } catch (error) {
@@ -87,7 +87,7 @@ export async function openRegistry(flags: RegistryFlags, options: ConnectOptions
 
 type Right = 'read' | 'readwrite';
 
-/** Rejects as the registry would later, when the client may not do with a service what it is there for. Changes nothing. */
+/** Checks that the client has a permission on a service, without changing anything. Rejects if it does not. */
 export async function tryRight(
   muster: Client,
   service: string,
@@ -99,7 +99,7 @@ export async function tryRight(
     await muster.kv.list({ prefix: key }, { keysOnly: true, pageSize: 1, timeout });
     return;
   }
-  // Rights are judged for both branches. This one is never taken.
+  // Permissions are checked for both branches, so use a condition that is never true.
   const never = [
     { key, exists: true },
     { key, exists: false },
@@ -111,7 +111,7 @@ const PROBE_TIMEOUT_MS = 1_000;
 const LOGIN =
   'MUSTER_USER and MUSTER_PASSWORD (or MUSTER_PASSWORD_FILE, or the flags --user and --password-file)';
 
-/** What to do about a login, a right or a certificate that the registry does not take; `undefined` for other troubles. */
+/** Returns advice for a refused login, permission or certificate, and `undefined` for other errors. */
 export async function refusalText(
   error: unknown,
   service: string,
@@ -126,7 +126,7 @@ export async function refusalText(
     case 'AUTH_NO_PASSWORD_USER':
       return `the registry does not know user ${user} with this password: check ${LOGIN}`;
     case 'INVALID_AUTH_TOKEN':
-      return `the registry does not take this token, which may have run out: set MUSTER_TOKEN to a new one, or ${LOGIN}`;
+      return `the registry refuses this token, which may have expired: set MUSTER_TOKEN to a new one, or ${LOGIN}`;
     case 'PERMISSION_DENIED':
       return (
         `${who} has no role with the permission ${right} on ${keysOf(service)}, which root can grant: ` +
@@ -141,7 +141,7 @@ export async function refusalText(
   }
 }
 
-/** A login that waits does not say what for. A token needs none. */
+/** Diagnoses TLS problems. The probe uses a dummy token, because a login that times out hides its cause. */
 async function certificateText(): Promise<string | undefined> {
   const { MUSTER_ENDPOINTS: members = '', MUSTER_CERT: own } = process.env;
   if (!members.includes('https:')) return undefined;
@@ -164,14 +164,14 @@ async function certificateText(): Promise<string | undefined> {
   }
 }
 
-/** Where services are in the keyspace; `connect()` is in this namespace unless told otherwise. */
+/** The key prefix of services in the default namespace, which `connect()` uses. */
 const SERVICES = servicesPrefix(DEFAULT_NAMESPACE);
 
 function keysOf(service: string): string {
   return servicesPrefix(DEFAULT_NAMESPACE, service);
 }
 
-/** The names of the first services; none for a user who may not know them all. */
+/** Lists the services among the first 1000 keys. Returns none if that fails, such as for lack of permission. */
 export async function firstServices(muster: Client, timeout: number): Promise<readonly string[]> {
   try {
     const { items } = await muster.kv.list({ prefix: SERVICES }, { keysOnly: true, pageSize: 1000, timeout });

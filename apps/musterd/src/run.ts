@@ -1,4 +1,4 @@
-/** `musterd run NAME -- COMMAND`: a program in any language as an instance of a service, without code of its own. */
+/** `musterd run NAME -- COMMAND`: registers any unmodified program as an instance of a service. */
 import { parseArgs } from 'node:util';
 import { deferred } from '@muster/base';
 import type { Registration } from '@muster/sdk';
@@ -18,26 +18,26 @@ import { onStop } from './stop-signals.ts';
 
 const USAGE =
   'musterd run NAME [--port PORT] [--health /PATH] [--linger SECONDS] [--user NAME] -- COMMAND ...';
-const HELP = `Runs COMMAND as an instance of service NAME. It is to listen on the port that the variable PORT says; '$PORT' in quotes
+const HELP = `Runs COMMAND as an instance of service NAME. It must listen on the port in the variable PORT; '$PORT' in quotes
 becomes that port in the arguments, too.
   --port PORT             The port of a program that chooses it itself.
-  --health /PATH          Ask this path whether it is healthy. Without it, an open port is enough.
-  --linger SECONDS        Go on serving for so long after callers were told that it ends. Those that use Muster's SDK are
+  --health /PATH          Use this path as a health check. Without it, an open port is enough.
+  --linger SECONDS        Keep serving this long after callers were told of the shutdown. Callers that use Muster's SDK are
                           waited for in any case, for 5 s at most.`;
 const LOOK_EVERY_MS = 100;
-/** So long the registry may take to answer before that is worth a line: as long as `connect()` gives it. */
+/** A notice is printed if the registry has not responded after this long, as in `connect()`. */
 const REGISTRY_SLOW_MS = 3_000;
-/** The same for the program, which may have much to load. */
+/** The program gets longer before such a notice, since it may be slow to load. */
 const PROGRAM_SLOW_MS = 10_000;
-/** So long a registry that does not answer may hold up the end, in all. */
+/** How long deregistering may delay the exit. */
 const LEAVE_TIMEOUT_MS = 3_000;
-/** The same after a second Ctrl-C. */
+/** That limit after a second Ctrl-C. */
 const HURRIED_LEAVE_MS = 500;
-/** So long after the first Ctrl-C it is said what the second one does, and so long after that one it is done. */
+/** The delay from the first Ctrl-C to a hint about the second, and from the second to SIGKILL. */
 const STILL_RUNS_MS = 2_000;
 const KILL_MS = 2_000;
 const HEALTH_TIMEOUT_MS = 3_000;
-/** So long a registry may take to say whether the service may be registered, before the program starts anyhow. */
+/** How long the permission check may take before the program is started anyway. */
 const LOGIN_TIMEOUT_MS = 5_000;
 
 type Wanted = {
@@ -62,7 +62,7 @@ export async function run(args: readonly string[]): Promise<void> {
     throw new Failure(`port ${wanted.port} is in use by another program: ${mend}`);
   }
   const port = wanted.port ?? (await freePort(0)) ?? 0;
-  // Once the terminal is gone, that is no reason to leave the program behind.
+  // A closed terminal must not crash this process and orphan the program.
   process.stderr.on('error', () => {});
   const program = new Program(withPort(wanted.command, port), { ...process.env, PORT: String(port) });
   const ended = new AbortController();
@@ -72,7 +72,7 @@ export async function run(args: readonly string[]): Promise<void> {
   );
   const how = await program.ended;
   ended.abort();
-  // It deregisters.
+  // Closing the client deregisters the instance.
   const left = registration.settled.then(() => muster.close());
   await Promise.race([left, pause(LEAVE_TIMEOUT_MS), stop.hurried.then(() => pause(HURRIED_LEAVE_MS))]);
   if (stop.isAsked) await program.endRest();
@@ -115,12 +115,12 @@ function wantedOf(args: readonly string[]): Wanted {
   };
 }
 
-/** The shell knows no PORT yet, so it is put in here. What has spaces is a script, which finds the variable itself. */
+/** Substitutes `$PORT`. An argument with spaces is taken to be a script that expands the variable itself. */
 function withPort(command: readonly string[], port: number): string[] {
   return command.map((one) => (/\s/.test(one) ? one : one.replace(/\$(PORT\b|\{PORT\})/g, String(port))));
 }
 
-/** Ends the command before the program starts where the registry answers that it may not be registered. */
+/** Fails before the program starts if the registry refuses the login, the permission or the certificate. */
 async function refuseStranger(registry: Registry, name: string): Promise<void> {
   if ((await addressOf(registry)) === undefined) return;
   const { muster } = registry;
@@ -130,11 +130,11 @@ async function refuseStranger(registry: Registry, name: string): Promise<void> {
     const refusal = await refusalText(error, name, 'readwrite');
     if (refusal === undefined) return;
     await muster.close();
-    throw new Failure(`${name} is not started, for it cannot be registered: ${refusal}`);
+    throw new Failure(`${name} was not started, because it cannot be registered: ${refusal}`);
   }
 }
 
-/** Of this machine, as the registry sees it; `undefined` while that does not answer. */
+/** Returns this machine's address on the route to the registry, or `undefined` while that is unreachable. */
 async function addressOf({ members, stranger }: Registry): Promise<string | undefined> {
   if (stranger()) return undefined;
   return (await Promise.all(members().map(addressTowards))).find((one) => one !== undefined);
@@ -142,7 +142,7 @@ async function addressOf({ members, stranger }: Registry): Promise<string | unde
 
 type Registering = { current: Registration | undefined; settled: Promise<void> };
 
-/** As soon as the program listens. It runs on where that cannot be. */
+/** Registers the program as soon as it listens. If that fails, the program keeps running. */
 function register(
   registry: Registry,
   { name, healthPath }: Wanted,
@@ -160,7 +160,7 @@ function register(
       REGISTRY_SLOW_MS,
       () => silenceOf(registry),
     );
-    // Some programs listen on one of the two addresses that this name has.
+    // Use `localhost`, because some programs listen on only one of 127.0.0.1 and ::1.
     const host = /^(127\.|::1$|::ffff:127\.)/.test(address) ? 'localhost' : address;
     const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}`;
     await wait(
@@ -191,7 +191,7 @@ function silenceOf({ members, stranger }: Registry): string {
   return stranger() ?? `no registry answers at ${members().join(', ')}. Start one with: npx musterd`;
 }
 
-/** Asks until there is an answer. `slow` is called once when it takes long. Throws when the signal fires. */
+/** Polls until `ask` returns a value. Calls `slow` once after `slowMs`, and throws when the signal aborts. */
 async function until<T>(
   ask: () => Promise<T | undefined>,
   slowMs: number,
@@ -235,14 +235,14 @@ function drained(
 
 type Stop = { isAsked: boolean; readonly hurried: Promise<void> };
 
-/** The program is told to end after `before`; at a second Ctrl-C at once, and then it is killed. */
+/** Forwards a stop signal once `before` resolves. A second Ctrl-C is forwarded at once and followed by SIGKILL. */
 function passSignals(program: Program, name: string, before: () => Promise<void>): Stop {
   const hurried = deferred<void>();
   const stop = { isAsked: false, hurried: hurried.promise };
   let isTold = false;
   const tell = (signal: NodeJS.Signals) => {
     isTold = true;
-    // A program that gets SIGTERM tells its own; the others come from a terminal, which tells all.
+    // SIGTERM goes to the program alone. The other signals come from a terminal, which would signal the group.
     if (signal === 'SIGTERM') program.signal(signal);
     else program.signalAll(signal);
   };
@@ -275,7 +275,7 @@ function passSignals(program: Program, name: string, before: () => Promise<void>
   return stop;
 }
 
-/** With the program's status, or by the signal that ended it. */
+/** Exits with the program's status, or by the signal that ended it. */
 function leaveAs(how: number | NodeJS.Signals): void {
   if (typeof how === 'number') process.exit(how);
   process.removeAllListeners(how);

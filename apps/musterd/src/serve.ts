@@ -1,4 +1,4 @@
-/** `musterd` alone: the members that serve a project on this machine, until Ctrl-C. */
+/** `musterd` without a subcommand: runs a project's members on this machine until Ctrl-C. */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
@@ -30,7 +30,7 @@ export async function serve(argv: readonly string[]): Promise<void> {
   }
 }
 
-/** Without all the flags of a member, which few want to see here. */
+/** Builds a short usage error, without the member's long list of flags. */
 function misuseText({ message, hint }: StartRefused): string {
   const [, unknown] = /not defined: -(\S+)$/.exec(message) ?? [];
   const own = unknown && nearest(unknown, OWN_FLAGS);
@@ -59,11 +59,11 @@ async function serveProject(wanted: Wanted): Promise<void> {
   try {
     const plans = await planOf(wanted, line, directory, lastPort);
     const running = { pid: process.pid, urls: plans.map(({ url }) => url) };
-    // Programs that are started along with it are to wait for it, not to ask whoever has the usual port.
+    // Write the note early, so that programs starting now wait for this registry instead of trying port 2379.
     project.write(running);
     const members = start(plans, ephemeral ? directory : undefined);
     process.exitCode = await runUntilSignal(members, () => {
-      // Another one may have been started meanwhile, and have ended.
+      // Write it again: a second `musterd` may have overwritten it meanwhile.
       project.write(running);
       say(banner(members, wanted, line, { directory: ephemeral ? undefined : project.directory, lastPort }));
     });
@@ -75,7 +75,7 @@ async function serveProject(wanted: Wanted): Promise<void> {
 }
 
 function start(plans: readonly MemberPlan[], passing: string | undefined): Member[] {
-  // Who kills this process leaves the members to clean up.
+  // If this process is killed, the members remove the temporary directory.
   const removed = passing === undefined ? {} : { MUSTERD_REMOVE: passing };
   const env = { ...process.env, NODE_COMPILE_CACHE: codeCache(), ...removed };
   return plans.map((plan) => new Member({ ...plan, env, say }));
@@ -100,10 +100,10 @@ async function runUntilSignal(members: readonly Member[], onServing: () => void)
   return isStopping ? 0 : Math.max(...codes);
 }
 
-/** `directory` is where the data stays, if it does. */
+/** `directory` is where the data is kept, or `undefined` with --ephemeral. */
 type Before = { readonly directory: string | undefined; readonly lastPort: number | undefined };
 
-/** Four lines to begin with; more only where something is not as usual. */
+/** The startup message has four lines, plus more for an unusual port or a cluster. */
 function banner(
   members: readonly Member[],
   wanted: Wanted,

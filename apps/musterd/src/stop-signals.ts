@@ -1,13 +1,13 @@
 const LOOK_EVERY_MS = 500;
-/** Ctrl-C comes twice, from the terminal and from npm: within this time they are one. */
+/** Ctrl-C arrives twice, from the terminal and from npm. Signals within this time count as one. */
 const SAME_SIGNAL_MS = 1_000;
 
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 type StopSignal = (typeof STOP_SIGNALS)[number];
 
 /**
- * Calls `stop` when this process is to end: at a signal, and once the shell is gone in which npm runs it, for a signal
- * to npm alone ends that shell and never arrives here. `hurry` is called for every signal after that.
+ * Calls `stop` at the first signal, and `hurry` at later ones. It also calls `stop` when npm's shell exits, because a
+ * signal sent only to npm ends that shell and never reaches this process.
  */
 export function onStop(stop: (signal: StopSignal) => void, hurry: (signal: StopSignal) => void): void {
   let since: number | undefined;

@@ -1,4 +1,4 @@
-/** `musterd url NAME`: where a healthy instance is, for shell scripts. */
+/** `musterd url NAME`: prints the URL of a healthy instance, for shell scripts. */
 import { parseArgs } from 'node:util';
 import { isInstanceUrl } from '@muster/contract';
 import { MusterError } from '@muster/sdk';
@@ -25,7 +25,7 @@ export async function url(args: readonly string[]): Promise<void> {
   const [name, ...rest] = positionals;
   if (!name || rest.length > 0) throw new Failure(`expected the name of a service: ${USAGE}`, 2);
   checkServiceName(name);
-  // What it has to say in warnings is said below.
+  // Silence the SDK's warnings: this command reports errors itself.
   const logger = { info() {}, warn() {} };
   const { members: found, stranger, notice, muster } = await openRegistry(values, { logger });
   const members = found();
@@ -33,10 +33,10 @@ export async function url(args: readonly string[]): Promise<void> {
   try {
     const elsewhere = stranger();
     if (elsewhere) throw new Failure(elsewhere);
-    // Its failure says why, where a view would wait.
+    // Probe first: this fails with a reason where `discover` would keep waiting.
     await tryRight(muster, name, 'read', TIMEOUT_MS);
     const view = await muster.services.discover(name, { signal: AbortSignal.timeout(TIMEOUT_MS) });
-    // The text goes into a command line, whoever has registered it.
+    // The URL is untrusted and will end up in a command line.
     const healthy = view.instances.filter(
       ({ url, health, suspect }) => url && isInstanceUrl(url) && health !== 'critical' && !suspect,
     );
@@ -51,7 +51,7 @@ export async function url(args: readonly string[]): Promise<void> {
     const refusal = await refusalText(error, name, 'read');
     if (refusal !== undefined) throw new Failure(refusal);
     const isSilent = error.code === 'ABORTED' || error.code === 'DEADLINE' || error.code === 'CONNECT_FAILED';
-    const hint = isSilent ? 'is musterd running, or where does MUSTER_ENDPOINTS lead?' : error.message;
+    const hint = isSilent ? 'is musterd running, and is MUSTER_ENDPOINTS correct?' : error.message;
     throw new Failure(`no answer from the registry at ${members.join(', ')}: ${hint}`);
   } finally {
     await muster.close();

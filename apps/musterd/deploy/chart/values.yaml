@@ -14,7 +14,7 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# An odd number: three outlive the loss of one, five that of two.
+# An odd number: three members tolerate the loss of one, and five the loss of two.
 replicaCount: 3
 
 auth:
@@ -29,7 +29,7 @@ auth:
     existingSecretPasswordKey: ""
   client:
     secureTransport: false
-    # Certificate, key and authority, valid for the names that the README tells.
+    # Certificate, key and authority, valid for the names listed in the README.
     existingSecret: ""
     # Clients have to show a certificate.
     enableAuthentication: false
@@ -39,7 +39,7 @@ auth:
     caFilename: ""
   peer:
     secureTransport: false
-    # Self-signed certificates that nobody checks: against listeners alone.
+    # Self-signed certificates that are not verified: they protect only against eavesdropping.
     useAutoTLS: false
     existingSecret: ""
     enableAuthentication: false
@@ -111,7 +111,7 @@ serviceAccount:
   create: true
   name: ""
   annotations: {}
-  # A pod reads its StatefulSet before it ends, and leaves the cluster when there are to be fewer.
+  # A pod reads its StatefulSet before it ends, and leaves the cluster on a scale-down.
   automountServiceAccountToken: true
 
 updateStrategy:

@@ -1,9 +1,9 @@
 import { type Client, connect, type Duration, type InstanceDescription } from '@muster/sdk';
 import { call, enterThread, leaveThread, type Method } from './thread.ts';
 
-/** What an instance says of itself: at least `url`, or `address` and `port`. */
+/** Describes an instance. It needs at least `url`, or `address` and `port`. */
 export type TestInstance = InstanceDescription & {
-  /** How long it stays, for nobody renews it. Default 1 h. */
+  /** How long the instance stays registered, since nothing renews it. The default is one hour. */
   readonly ttl?: Duration;
 };
 
@@ -11,9 +11,9 @@ let started = 0;
 
 /** A registry of one member: a real one, with everything in memory. */
 export class Muster implements AsyncDisposable {
-  /** REST, WebSockets and gRPC share it. */
+  /** The registry's URL for REST, WebSockets and gRPC. */
   readonly url: string;
-  /** For programs that the test starts: by these variables the SDK's `connect()` finds the registry. */
+  /** Environment variables for child programs, through which the SDK's `connect()` finds this registry. */
   readonly env: { readonly MUSTER_ENDPOINTS: string };
   readonly #member: number;
   #client: Client | undefined;
@@ -37,7 +37,7 @@ export class Muster implements AsyncDisposable {
     }
   }
 
-  /** A client of the test's own, which `close` closes. */
+  /** An SDK client for the test. `close` closes it. */
   get client(): Client {
     this.#client ??= connect({ endpoints: this.url });
     return this.#client;
@@ -48,33 +48,27 @@ export class Muster implements AsyncDisposable {
     return this.#call('register', instance, description);
   }
 
-  /**
-   * Others see an instance crash: its lease ends. Where its program lives in truth, it is kept from registering itself again
-   * until `heal`.
-   */
+  /** Simulates a crash by ending the instance's lease. A running program cannot register it again until `heal`. */
   expire(instance: string): Promise<void> {
     return this.#call('expire', instance);
   }
 
-  /**
-   * Lets time pass for all leases at once: those end that would have needed a renewal meanwhile. Programs that live register
-   * themselves again.
-   */
+  /** Advances the time for all leases, so that those due within it expire. Running programs register again. */
   advance(time: Duration): Promise<void> {
     return this.#call('advance', time);
   }
 
-  /** Cuts the connections of all clients and refuses new ones. Behind that the registry goes on. */
+  /** Cuts all client connections and refuses new ones. The registry itself keeps running. */
   cut(): Promise<void> {
     return this.#call('cut');
   }
 
-  /** Lets clients in again, and those whom `expire` keeps out. */
+  /** Lets clients connect again after `cut`, and instances register again after `expire`. */
   heal(): Promise<void> {
     return this.#call('heal');
   }
 
-  /** Removes the history: whoever goes on from an earlier revision has to compare. */
+  /** Removes the history, so that a client resuming from an earlier revision has to reload the state. */
   compact(): Promise<void> {
     return this.#call('compact');
   }
@@ -95,14 +89,14 @@ export class Muster implements AsyncDisposable {
 
   async #close(): Promise<void> {
     if (this.#client !== undefined) {
-      // It deregisters what it has registered, for which it has to reach the registry.
+      // The client deregisters its instances on close, so it must be able to reach the registry.
       await this.heal();
       await this.#client.close();
     }
     await this.#call('close');
   }
 
-  /** One after the other, in the order in which they were asked for. */
+  /** Runs calls one at a time, in order. */
   async #call(method: Method, ...args: readonly unknown[]): Promise<void> {
     const answer = this.#last.then(() => call(this.#member, method, ...args));
     this.#last = answer.catch(() => {});

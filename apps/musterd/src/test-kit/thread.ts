@@ -1,6 +1,6 @@
 /**
- * One thread for all members of this process. No fake timers, no busy test and no test runner's environment reach them
- * there, and they keep no process from ending.
+ * All test members of this process share one worker thread. That isolates them from fake timers, busy tests and the
+ * test runner's environment, and they do not keep the process alive.
  */
 import { clearTimeout, setTimeout } from 'node:timers';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
@@ -15,7 +15,7 @@ export type Question = {
 };
 export type Answer = { readonly result: unknown } | { readonly failure: string };
 
-/** So long the thread stays without a member, for the next test may want one. */
+/** How long an idle thread is kept for the next test. */
 const IDLE_MS = 5000;
 const ENDED = 'the thread of the registry has ended';
 
@@ -23,7 +23,7 @@ let thread: Worker | undefined;
 let members = 0;
 let idle: NodeJS.Timeout | undefined;
 
-/** Has a method of a member called in the thread. The process lives on until the answer is there. */
+/** Calls a member's method in the thread. The process stays alive until the response arrives. */
 export async function call(member: number, method: Method, ...args: readonly unknown[]): Promise<unknown> {
   if (thread === undefined) throw new Error(`${method}: ${ENDED}`);
   const { port1: port, port2: answerTo } = new MessageChannel();
@@ -42,12 +42,12 @@ export async function call(member: number, method: Method, ...args: readonly unk
   }
 }
 
-/** The thread is there from now on, until as many have called `leaveThread`. */
+/** Starts the thread if needed, and keeps it until the matching `leaveThread`. */
 export function enterThread(): void {
   members++;
   clearTimeout(idle);
   if (thread !== undefined) return;
-  // What the test runner has Node load beforehand is not for this thread.
+  // An empty `execArgv` keeps the test runner's preloaded modules out of the thread.
   const started = new Worker(new URL('./members.worker.ts', import.meta.url), { execArgv: [] });
   started.unref();
   started.once('exit', () => {

@@ -11,7 +11,7 @@ metadata:
     {{- toYaml . | nindent 4 }}
   {{- end }}
 ---
-# How many pods there are to be.
+# Lets a pod read the desired number of replicas.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

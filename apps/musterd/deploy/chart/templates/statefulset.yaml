@@ -16,7 +16,7 @@ metadata:
 spec:
   serviceName: {{ include "muster.fullname" . }}-headless
   replicas: {{ .Values.replicaCount }}
-  # All of a new cluster start together: none is ready before most are.
+  # The pods of a new cluster must start together: none is ready until a majority runs.
   podManagementPolicy: Parallel
   updateStrategy:
     {{- toYaml .Values.updateStrategy | nindent 4 }}
@@ -188,7 +188,7 @@ spec:
             - name: metrics
               containerPort: 2381
           lifecycle:
-            # Does nothing unless there are to be fewer pods.
+            # Does nothing unless the StatefulSet is being scaled down.
             preStop:
               exec:
                 command: [musterd, container, leave]
