@@ -149,9 +149,7 @@ async function earlierThan(
     passedOver.push(version.number);
   }
   const current = versions[at]?.number ?? 'the current one';
-  throw new Failure(
-    `${name} has no version before ${current} that can be restored: see config history`,
-  );
+  throw new Failure(`${name} has no version before ${current} that can be restored: see config history`);
 }
 
 async function versionOf(

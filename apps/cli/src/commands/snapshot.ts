@@ -64,10 +64,7 @@ async function download(chunks: AsyncIterable<SnapshotChunk>, file: FileHandle, 
     progress.done();
   }
   if (size % PAGE_UNIT !== HASH_BYTES) {
-    throw new Failure(
-      `sha256 checksum not found [bytes: ${size}]: the stream ended early`,
-      Exit.INTERRUPTED,
-    );
+    throw new Failure(`sha256 checksum not found [bytes: ${size}]: the stream ended early`, Exit.INTERRUPTED);
   }
   const got = hash.digest();
   if (!got.equals(tail)) {

@@ -32,7 +32,7 @@ const SNAPSHOT: Group = {
   children: [
     verb({
       name: 'restore',
-      summary: "Restores a member snapshot to a Muster data directory",
+      summary: 'Restores a member snapshot to a Muster data directory',
       usage: '<filename> [options]',
       flags: RESTORE_FLAGS,
       formats: ALL,
@@ -131,9 +131,7 @@ export const IMPORT_FLAGS = {
   ...DESTINATION_FLAGS,
   auth: bool('also copy roles and users; users get random passwords, since theirs cannot be read'),
   follow: bool('keep copying changes from the source until stopped', true),
-  marker: string(
-    'key at the destination that records the progress (default /muster/import/<cluster id>)',
-  ),
+  marker: string('key at the destination that records the progress (default /muster/import/<cluster id>)'),
   'max-txn-ops': int('Maximum number of operations in one transaction at the destination', 128),
   prefix: string('Only keys with this prefix'),
 };
