@@ -5,7 +5,7 @@ import type { SimCluster } from './cluster.ts';
 import type { SimNode } from './node.ts';
 import { notedApi } from './noted-api.ts';
 
-/** What a client knows of its call in the end. */
+/** The outcome of a call, as far as the client can know it. */
 export type Outcome<T> =
   | { readonly type: 'ok'; readonly value: T }
   /** It had no effect and never will. */
@@ -13,7 +13,7 @@ export type Outcome<T> =
   /** It may have taken effect, or may yet. */
   | { readonly type: 'unknown' };
 
-/** Answers out of the replicated state, or from before anything was proposed: nothing changed. */
+/** These errors guarantee that the call changed nothing. */
 const WITHOUT_EFFECT = new Set<string>([
   'COMPACTED',
   'FUTURE_REVISION',
@@ -27,7 +27,7 @@ export class SimClient {
   readonly name: string;
   readonly prng: Prng;
 
-  /** Clients of different names make choices of their own, whoever else there is. */
+  /** Each name has its own random stream, so adding or removing a client does not affect the others. */
   constructor(cluster: SimCluster, name: string) {
     this.cluster = cluster;
     this.name = name;
@@ -43,7 +43,7 @@ export class SimClient {
     return this.cluster.scheduler.steps;
   }
 
-  /** Some member that runs, or any. */
+  /** Picks a running member, or any member if none runs. */
   pickNode(): SimNode {
     const running = this.cluster.running();
     return this.prng.pick(running.length > 0 ? running : this.cluster.nodes);
@@ -90,7 +90,7 @@ export class SimClient {
     });
   }
 
-  /** For the timeline, when somebody wants one. */
+  /** Records calls in the timeline, if that is enabled. */
   #noted(api: EtcdApi, { id }: SimNode): EtcdApi {
     const { timeline, scheduler } = this.cluster;
     if (!timeline.enabled) return api;

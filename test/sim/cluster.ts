@@ -22,7 +22,7 @@ import type { WalShadow } from './wal-shadow.ts';
 
 const HEARTBEAT_MS = 100;
 const ELECTION_MS = 1000;
-/** Without a limit. */
+/** 0 means no quota. */
 const QUOTA_BYTES = 0;
 
 /** Members of one cluster in one process, on virtual time, network and disks, all from one seed. */
@@ -32,13 +32,13 @@ export class SimCluster {
   readonly network: SimNetwork;
   /** The machines of the members, as far as the operators know. */
   readonly nodes: SimNode[] = [];
-  /** Also of those that were members once. */
+  /** All machines, including those of removed members. */
   readonly machines: SimNode[] = [];
   readonly roster: Roster;
   readonly timeline: Timeline;
   readonly invariants = new GroupInvariants();
   readonly history = new History(() => this.scheduler.now);
-  /** What was found first; the run ends with it. */
+  /** The first violation found, which ends the run. */
   violation: Violation | undefined;
   readonly counts = { crashes: 0, powerCuts: 0, starts: 0, elections: 0, fatal: 0, images: 0 };
   readonly #prng: Prng;
@@ -122,7 +122,7 @@ export class SimCluster {
     );
   }
 
-  /** As `kill -9`, or as a power cut, which the disk's caches do not survive either. */
+  /** Simulates `kill -9`, or a power cut, which also loses the disk's cache. */
   crash(node: SimNode, kind: 'process' | 'power', why: string): void {
     const { life } = node;
     if (!life) return;
@@ -135,7 +135,7 @@ export class SimCluster {
     node.engine = afterCrash(node.engine, this.#prng.int(0, 20));
   }
 
-  /** Stops in order, as by SIGTERM. */
+  /** Stops gracefully, as on SIGTERM. */
   stop(node: SimNode, done: () => void): void {
     const { life } = node;
     const member = life?.member;
@@ -178,8 +178,8 @@ export class SimCluster {
   }
 
   /**
-   * Whether so many others have it on their disks that this member was started that it must be refused without its own.
-   * One that began the cluster alone has nobody to ask, when it is started as it was at first.
+   * Whether enough other members durably know that this one has started, so that it must be refused if it returns
+   * without its data. The sole founder of a cluster has nobody to ask when it restarts with its original flags.
    */
   isKnownForGood({ id, isFounder }: SimNode): boolean {
     if (isFounder && this.#initial.length === 1) return false;
@@ -270,7 +270,7 @@ export class SimCluster {
       onRemoved: () => this.#onRemoved(node),
     });
     this.history.follow(member);
-    // What was damaged is not needed, or it would not have come so far.
+    // The member has started, so it did not need the damaged data.
     if (node.harm === 'damaged') node.harm = undefined;
     node.disk.temper.misdirected = 0;
     life.member = member;
@@ -285,7 +285,7 @@ export class SimCluster {
     );
   }
 
-  /** Its log or its data cannot be used: a fault explains it, or it is a bug. */
+  /** Handles a start that failed on the log or the data. It is a bug unless an injected fault explains it. */
   #refuse(node: SimNode, error: Error): void {
     const life = node.life as Life;
     const reason = reasonFor(node, error);
@@ -312,7 +312,7 @@ export class SimCluster {
     node.refused = reason === 'harm';
   }
 
-  /** What the others say the members are, for one that was added and has no data yet. */
+  /** Returns another member's member list, for a joining member that has no data yet. */
   #joining(node: SimNode): readonly MemberInfo[] | 'unknown' | undefined {
     if (node.isFounder || !isUnfilled(node.engine)) return undefined;
     const tables = this.running().map(({ member }) => (member as Member).machine.members());
@@ -341,7 +341,7 @@ export class SimCluster {
     node.life = undefined;
   }
 
-  /** Raft's rules, after every turn of a member. */
+  /** Checks Raft's invariants after every step of a member. */
   #check(node: SimNode): void {
     const { member } = node;
     if (!member || this.over) return;
@@ -355,7 +355,7 @@ export class SimCluster {
   }
 }
 
-/** Which fault that was put in a member speaks of: one that is over some time, or harm to its data. */
+/** Returns the kind of injected fault that explains an error: a temporary one, or damage to the data. */
 function reasonFor({ disk, harm }: SimNode, error: Error): 'harm' | 'passing' | undefined {
   const { message } = error;
   const isAboutData = error instanceof WalDamaged || /are missing|already been bootstrapped/.test(message);

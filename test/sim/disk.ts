@@ -1,13 +1,13 @@
 /**
- * A disk that forgets, tears, rots and fails as real ones do. What a write to a file opened for durable writes has
- * completed is there for good; of all else a power cut leaves any subset: of writes under way or not synced each whole,
- * a prefix, or some of its sectors (Pillai et al., "All File Systems Are Not Created Equal", OSDI 2014), of changes to
- * directories that were not synced a prefix (a journal's order).
+ * A disk that loses, tears and corrupts writes and fails as real ones do. A completed O_DSYNC write is durable. A power
+ * cut leaves any subset of the pending or unsynced writes, each whole, as a prefix, or as some of its sectors (Pillai
+ * et al., "All File Systems Are Not Created Equal", OSDI 2014). Of unsynced directory changes it leaves a prefix, as a
+ * journal does.
  */
 import type { Prng } from '@muster/base';
 
 const SECTOR_BYTES = 512;
-/** Of a segment of the log, whatever is in it. */
+/** This much of every log segment is covered by its header's checksum. */
 const CHECKED_HEADER_BYTES = 64;
 
 export class SimFile {
@@ -16,7 +16,7 @@ export class SimFile {
   /** What is on the platter; the same buffer while nothing is unsynced. */
   durable: Buffer = this.cache;
   unsynced: { readonly position: number; readonly bytes: Buffer }[] = [];
-  /** Where the newest durable write that was reported begins, erasures apart. */
+  /** The offset of the newest completed durable write, not counting erasures. */
   lastWriteAt = 0;
 
   writeDurable(position: number, bytes: Uint8Array): void {
@@ -63,25 +63,24 @@ type DiskTemper = {
   full: boolean;
   /** Chance that a write or sync fails with EIO. */
   failing: number;
-  /** So many of the next durable writes go to another place of the same file, and are reported as done. */
+  /** The number of upcoming durable writes that land at a wrong offset and still report success. */
   misdirected: number;
 };
 
 export class SimDisk {
   readonly prng: Prng;
   readonly temper: DiskTemper = { writeMs: 3, full: false, failing: 0, misdirected: 0 };
-  /** As a process sees the directories. */
+  /** The directories as a process sees them. */
   names = new Map<string, SimFile>();
   #durableNames = new Map<string, SimFile>();
   #changes: NameChange[] = [];
   readonly #underWay = new Set<UnderWay>();
-  /** Springs once: when a durable write of so many bytes is under way, to so late a part of its file. */
+  /** Fires once, during a durable write of at least `bytesMin` that ends past the fraction `partMin` of its file. */
   trap: { readonly bytesMin: number; readonly partMin: number; readonly spring: () => void } | undefined;
-  /** There was no room on it, once. */
   hasBeenFull = false;
-  /** Bits of it have turned. */
+  /** Whether a bit has been flipped. */
   hasRotten = false;
-  /** It has reported an error that is not about room. */
+  /** Whether it has reported an error other than a full disk. */
   hasFailed = false;
 
   constructor(prng: Prng) {
@@ -100,7 +99,7 @@ export class SimDisk {
     return write;
   }
 
-  /** False when a power cut came first: then nobody is told, and what is left of it was decided there. */
+  /** Returns false if a crash came first and has already decided what remains of the write. */
   complete(write: UnderWay): boolean {
     if (!this.#underWay.delete(write)) return false;
     const { file, position, bytes } = write;
@@ -136,7 +135,7 @@ export class SimDisk {
     this.#changes = rest;
   }
 
-  /** The power goes. */
+  /** Simulates a power cut. */
   crash(): void {
     for (const { file, position, bytes } of this.#underWay) this.#tear(file, position, bytes);
     this.#underWay.clear();
@@ -147,13 +146,13 @@ export class SimDisk {
     for (const file of this.names.values()) this.#forget(file);
   }
 
-  /** The process goes, the machine stays: what was handed to it is in its cache, and on the disk later or never. */
+  /** Simulates the end of the process only: pending writes stay in the page cache, not yet durable. */
   processEnds(): void {
     for (const { file, position, bytes } of this.#underWay) file.writeCached(position, bytes);
     this.#underWay.clear();
   }
 
-  /** All is gone, or what lies in one directory: as when the disk is replaced, or somebody cleans up. */
+  /** Deletes everything or one directory, as when the disk is replaced or somebody cleans up. */
   wipe(directory = ''): void {
     for (const names of [this.names, this.#durableNames]) {
       for (const path of [...names.keys()]) if (path.startsWith(directory)) names.delete(path);
@@ -163,8 +162,8 @@ export class SimDisk {
   }
 
   /**
-   * One bit turns in a segment of the log or in an image, where that can be told: in the log's newest write it looks as
-   * if that write had been torn. False when there is nothing to hit.
+   * Flips one bit in a log segment or an image. The log's newest write is spared, because damage there cannot be told
+   * from a torn write. Returns false if there is nothing to damage.
    */
   rot(suffix: '.wal' | '.snap'): boolean {
     const files = [...this.#durableNames.keys()].filter((path) => path.endsWith(suffix)).sort();
@@ -175,7 +174,7 @@ export class SimDisk {
     const end = isNewest ? Math.max(file.lastWriteAt, CHECKED_HEADER_BYTES) : file.durable.length;
     const at = this.prng.int(0, end - 1);
     const bit = 1 << this.prng.int(0, 7);
-    // What a process has in its cache would hide it until the power goes.
+    // Flip it in the cache too, which would otherwise hide the damage until a power cut.
     for (const bytes of new Set([file.durable, file.cache])) {
       if (at < bytes.length) bytes[at] = (bytes[at] as number) ^ bit;
     }
@@ -196,7 +195,7 @@ export class SimDisk {
     for (const { position, bytes } of unsynced) this.#tear(file, position, bytes);
   }
 
-  /** Nothing, all, a beginning, or some sectors of it. */
+  /** Persists none of a write, all of it, a prefix, or some of its sectors. */
   #tear(file: SimFile, position: number, bytes: Buffer): void {
     const kind = this.prng.int(0, 3);
     if (kind === 0) return;

@@ -19,8 +19,8 @@ export type Revision = {
 };
 
 /**
- * What the store's history really was: every revision as the first member applied it, and all others must have the
- * same. What was before a change is told by the changes themselves, not by what a member says.
+ * The store's true history: each revision as the first member applied it, which all others must match. Previous values
+ * are derived from the recorded changes, not taken from a member.
  */
 export class History {
   readonly #revisions: Revision[] = [];
@@ -46,7 +46,7 @@ export class History {
     };
   }
 
-  /** Revisions from the first to the last, those included that are there. */
+  /** Returns the recorded revisions from `first` to `last`, inclusive. */
   between(first: number, last: number): readonly Revision[] {
     return this.#revisions.slice(Math.max(0, first - 2), Math.max(0, last - 1));
   }

@@ -1,7 +1,6 @@
 /**
- * `pnpm sim [--from n] [--seeds n] [--jobs n]`: seeds of the simulator; the first that fails is shrunk to a short story.
- * `--seed 7` replays one with its timeline, `--seed 7 --shrink` shrinks it first, and the flags that this prints replay
- * what is left of it.
+ * `pnpm sim [--from n] [--seeds n] [--jobs n]` runs seeds of the simulator and shrinks the first failure. `--seed 7`
+ * replays one seed with its timeline. `--seed 7 --shrink` shrinks it and prints the flags that replay the result.
  */
 import { parseArgs } from 'node:util';
 import { commandOf, REDUCTION_FLAGS, reductionOf } from './reduction.ts';
@@ -25,7 +24,7 @@ const { values } = parseArgs({
 /** Lines of a whole timeline that are shown. */
 const TIMELINE_LINES = 600;
 
-/** What the flags leave of each world. */
+/** The settings that the flags override in each run. */
 const given = reductionOf(values);
 
 if (values.seed !== undefined) await replay(Number(values.seed));

@@ -9,11 +9,11 @@ import type { SimNode } from './node.ts';
 /** Mean time after which what a fault did is mended. */
 const LASTS_MS = 3000;
 const SUPERVISOR_MS = 200;
-/** Longer than any election timeout; then long enough for what was missed. */
+/** A member is deaf for longer than any election timeout, then hears for long enough to catch up. */
 const UNHEARD_MS = 2500;
 const HEARD_MS = 500;
 
-/** Puts faults in, by the weights of the run, and takes them back in the end. */
+/** Injects faults according to the run's weights, and heals them at the end. */
 export class Nemesis {
   readonly counts = new Map<string, number>();
   /** Numbers of the injections that took place. */
@@ -24,7 +24,7 @@ export class Nemesis {
   #number = 0;
   #isOver = false;
   #isAllWell = false;
-  /** Stay away while a quorum of the others is well. */
+  /** The members that stay faulty while a quorum is healed. */
   #absent: readonly SimNode[] = [];
 
   constructor(cluster: SimCluster) {
@@ -47,16 +47,13 @@ export class Nemesis {
     this.#restartSome();
   }
 
-  /**
-   * Faults are over for a quorum: it runs, connected, on disks that work. Some that it can do without may stay dead or
-   * cut off; returns who is well.
-   */
+  /** Ends all faults for a quorum and returns its members. Members that it can spare may stay dead or cut off. */
   healQuorum(): readonly SimNode[] {
     this.#isOver = true;
     const { nodes, roster } = this.#cluster;
     const count = this.#prng.pick([0, 1, nodes.length >> 1]);
     const absent = this.#prng.shuffle([...nodes]).slice(0, count);
-    // Whom all others wait for is the worst that can be missing.
+    // The leader is the worst member to lose.
     const { leader } = this.#cluster;
     if (leader && count > 0 && !absent.includes(leader) && this.#prng.chance(0.5)) absent[0] = leader;
     if (roster.canSpare(absent)) this.#absent = absent;
@@ -73,7 +70,6 @@ export class Nemesis {
     return nodes.filter((node) => !this.#absent.includes(node));
   }
 
-  /** All is well from now on, for everybody. */
   healAll(): void {
     this.#absent = [];
     this.#isAllWell = true;
@@ -92,8 +88,8 @@ export class Nemesis {
   }
 
   /**
-   * It is heard by all and hears next to nothing: it must not depose who leads, nor lead. A leader hears nothing at all,
-   * for as long as it hears a quorum now and then it rightly stays, and nobody is served well.
+   * Makes a member almost deaf while the others still hear it. It must neither depose the leader nor lead. A leader is
+   * made completely deaf: if it heard a quorum now and then, it would rightly stay and serve badly.
    */
   #deafen(node: SimNode): void {
     const share = node.isLeader ? 1 : this.#prng.pick([0.95, 1]);
@@ -102,8 +98,8 @@ export class Nemesis {
   }
 
   /**
-   * Whoever leads, one of the others does not hear it for a while, again and again. It is up to date and heard by all, and
-   * still must not depose a leader that has its quorum.
+   * Repeatedly keeps one follower from hearing the leader. Although it is up to date and heard by all, it must not
+   * depose a leader that has its quorum.
    */
   #interrupt(): void {
     const { network, nodes, roster, scheduler } = this.#cluster;
@@ -122,7 +118,7 @@ export class Nemesis {
     });
   }
 
-  /** As a supervisor does: what was about to stop when the faults ended is started again too. */
+  /** Restarts members like a supervisor, including those that were about to stop when the faults ended. */
   #keepRunning(): void {
     for (const node of this.#cluster.nodes) if (!this.#absent.includes(node)) this.#cluster.start(node);
     this.#cluster.scheduler.at(SUPERVISOR_MS, () => {
@@ -137,7 +133,7 @@ export class Nemesis {
     }
   }
 
-  /** Each makes choices of its own, so that the others stay as they are when one is left out. */
+  /** Each injection has its own random stream, so that leaving one out does not change the others. */
   #inject(name: string): void {
     const cluster = this.#cluster;
     const { seed, injections } = cluster.settings;

@@ -5,9 +5,9 @@ import { decodePeerMessage, encodePeerMessage } from '../../packages/wire/src/pe
 import type { Scheduler } from './scheduler.ts';
 import type { SimTransport } from './transport.ts';
 
-/** As the peer transport's own: a peer that says nothing for so long is given up. */
+/** As in the real transport, a peer that is silent this long is disconnected. */
 const SILENCE_MS = 5000;
-/** As the peer transport's own: who was refused calls again after so long. */
+/** As in the real transport, a refused peer dials again after this long. */
 const REFUSED_REDIAL_MS = 1000;
 /** Messages that wait on one link, at most (the transport's own bound). */
 const QUEUE_MAX = 8192;
@@ -17,7 +17,7 @@ const MEMBERS_MAX = 2 ** 20;
 
 /** How messages from one member to another fare. */
 type Link = {
-  /** Nothing gets through; `holds` says that it comes when the cut is over (TCP's retries), else it is lost. */
+  /** Set while nothing gets through. With `holds`, messages arrive after the cut (TCP retries); else they are lost. */
   cut: { readonly holds: boolean } | undefined;
   held: (() => void)[];
   /** Added to every delay. */
@@ -36,7 +36,7 @@ export type NetworkTemper = {
   delayMaxMs: number;
   /** Chance that a message is lost. */
   loss: number;
-  /** Chance that a message comes twice; never one whose meaning rests on coming once. */
+  /** Chance that a message is duplicated, if `mayComeTwice` allows it. */
   duplicate: number;
   /** Chance that a message is overtaken by those behind it. */
   reorder: number;
@@ -71,7 +71,7 @@ export class SimNetwork {
     for (const id of this.#transports.keys()) if (id !== transport.id) this.#dial(transport.id, id);
   }
 
-  /** The process is gone; who could hear it sees its connections reset. */
+  /** Removes a dead process. Peers that could hear it see a connection reset; the others time out. */
   detach(id: bigint): void {
     this.#transports.delete(id);
     for (const other of this.#transports.keys()) {
@@ -110,7 +110,7 @@ export class SimNetwork {
     this.#link(from, to).slowMs = ms;
   }
 
-  /** Such a share of raft's messages from one to the other is lost, as by queues that are full; calls get through. */
+  /** Drops this share of raft's messages in one direction, as full queues would. Calls to members get through. */
   drop(from: bigint, to: bigint, share: number): void {
     this.#link(from, to).loss = share;
   }
@@ -140,7 +140,7 @@ export class SimNetwork {
     return this.#transports.has(to) && this.#pair(from, to).up && !this.#link(from, to).cut;
   }
 
-  /** False when it is not taken. */
+  /** Returns false if the message was not accepted. */
   send(from: bigint, to: bigint, message: PeerMessage): boolean {
     const receiver = this.#transports.get(to);
     if (!receiver || !this.#admits(from, receiver)) return false;
@@ -185,7 +185,7 @@ export class SimNetwork {
     return this.#delayMs() + bytes / this.temper.bytesPerMs;
   }
 
-  /** Some bytes of an image on its way, perhaps not as they were. */
+  /** Returns an image's bytes as they arrive, possibly corrupted. */
   transmitted(bytes: Uint8Array): Uint8Array {
     if (!this.#prng.chance(this.temper.corruptImage)) return bytes;
     const copy = bytes.slice();
@@ -200,7 +200,7 @@ export class SimNetwork {
 
   #arrive(from: bigint, to: bigint, epoch: number, event: PeerEvent): void {
     const link = this.#link(from, to);
-    // On its way when the cut came, or of a connection that is no more.
+    // The message is lost if the link was cut while it was in flight, or if its connection has closed.
     if ((link.cut && !link.cut.holds) || this.#pair(from, to).epoch !== epoch) {
       this.counts.lost++;
       return;
@@ -213,7 +213,7 @@ export class SimNetwork {
     this.#transports.get(to)?.deliver(event);
   }
 
-  /** As at the handshake: who was removed is told so. */
+  /** As in the real handshake, a removed member is refused and told why. */
   #admits(from: bigint, receiver: SimTransport): boolean {
     if (!receiver.removed.has(from)) return true;
     this.#scheduler.at(this.#delayMs(), () => {
@@ -232,7 +232,7 @@ export class SimNetwork {
       if (one.removed.has(b) || other.removed.has(a)) {
         if (one.removed.has(b)) other.deliver({ type: 'removed', by: a });
         else one.deliver({ type: 'removed', by: b });
-        // Who was not listening yet hears it when it calls again.
+        // A member that was not listening yet learns it when it dials again.
         this.#scheduler.at(REFUSED_REDIAL_MS, () => this.#dial(a, b));
         return;
       }
@@ -267,7 +267,7 @@ export class SimNetwork {
   }
 }
 
-/** The port promises that nothing arrives twice; forwarded proposals and requests alone count on it. */
+/** The port promises no duplicates, but only forwarded proposals and calls to members rely on that. */
 function mayComeTwice(message: PeerMessage): boolean {
   return message.type === 'raft' && message.message.type !== 'propose';
 }

@@ -8,7 +8,7 @@ import { SimEngine, type SimImages } from './storage.ts';
 import type { SimTransport } from './transport.ts';
 import { WalShadow } from './wal-shadow.ts';
 
-/** A running process of a member. `member` and what hangs on it are there once the log has been read. */
+/** One run of a member's process. The optional fields are set once the log has been read. */
 export type Life = {
   readonly process: SimProcess;
   readonly images: SimImages;
@@ -30,9 +30,9 @@ export class SimNode {
   /** A first start has been completed: the data directory says whose it is. */
   known = false;
   lives = 0;
-  /** One of those who began the cluster, and is told so at each start; else one that was added to it. */
+  /** Whether it is one of the initial members, rather than added later. */
   readonly isFounder: boolean;
-  /** Some of its data may be gone, or not as it was written: it must notice, or be as good as before. */
+  /** Set if its data may be lost or damaged. The member must either detect that or be unaffected. */
   harm: 'wiped' | 'damaged' | undefined;
   /** It is a member no longer: its machine may be started again by somebody who has not heard. */
   gone = false;

@@ -3,7 +3,7 @@ import type { EtcdApi } from '@muster/kv';
 
 const TEXT_MAX = 160;
 
-/** The same API, with every call and its answer told to `note`. */
+/** Wraps an API so that every call and response is passed to `note`. */
 export function notedApi(api: EtcdApi, note: (text: string) => void): EtcdApi {
   return new Proxy(api, {
     get(target, name) {
@@ -25,7 +25,7 @@ export function notedApi(api: EtcdApi, note: (text: string) => void): EtcdApi {
   });
 }
 
-/** Short, with keys and values as text, and of a header the revision alone. */
+/** Formats a value briefly: keys and values as text, and a header as its revision. */
 function shown(value: unknown): string {
   // A `Buffer` turns itself into an object before a replacer is handed it: the holder still has the bytes.
   const text = JSON.stringify(value, function (this: Record<string, unknown>, name, part: unknown) {
@@ -38,7 +38,7 @@ function shown(value: unknown): string {
   return plain.length > TEXT_MAX ? `${plain.slice(0, TEXT_MAX)}...` : plain;
 }
 
-/** What clients wrote as text; filling by its size. */
+/** Shows text as it is, and binary filler by its size. */
 function textOf(bytes: Uint8Array): string {
   const isText = bytes.every((byte) => byte >= 0x20);
   return isText ? utf8Text(bytes.subarray(0, 40)) : `${bytes.length} bytes`;

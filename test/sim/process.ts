@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '@muster/base';
 import type { Scheduler } from './scheduler.ts';
 
-/** Callbacks of a stopped process that wait for it, at most; then it is as good as dead and its connections stall. */
+/** The most callbacks queued for a paused process. Beyond that its connections stall. */
 const BACKLOG_MAX = 20_000;
 const EPOCH_MS = 1_700_000_000_000;
 
@@ -11,21 +11,21 @@ type ProcessOptions = {
   readonly scheduler: Scheduler;
   /** How fast its monotonic clock runs, 1 is right. */
   readonly rate: number;
-  /** What its monotonic clock shows at first; each life starts elsewhere. */
+  /** The monotonic clock's initial value, which differs at each restart. */
   readonly startMs: number;
   /** Milliseconds that its wall clock is off; it may jump. */
   readonly wallOffsetMs: () => number;
-  /** Something of it threw: it would have ended. */
+  /** Called on an uncaught exception, which would end a real process. */
   readonly onThrow: (error: unknown) => void;
-  /** It came to the point at which it was to crash. */
+  /** Called at the point set by `crashAfter`. */
   readonly onCrashPoint: () => void;
-  /** After each turn of its event loop in which anything of it may have changed. */
+  /** Called after each event-loop turn that may have changed its state. */
   readonly onStep: () => void;
 };
 
 /**
- * One life of a member's process: its clock, and the gate through which everything that happens to it goes. It can be
- * stopped (SIGSTOP: nothing runs, time goes on), killed, and told to crash after so many more callbacks.
+ * One run of a member's process. It is the member's clock and runs all its callbacks. It can be paused (like SIGSTOP:
+ * nothing runs, but time passes), killed, or told to crash after a number of callbacks.
  */
 export class SimProcess implements Clock {
   readonly #options: ProcessOptions;
@@ -67,7 +67,7 @@ export class SimProcess implements Clock {
     for (const run of backlog) this.#options.scheduler.defer(() => this.run(run));
   }
 
-  /** Nothing of it ever runs again, nor settle the promises of its calls. */
+  /** After this no callback runs, and the promises of its calls never settle. */
   kill(): void {
     this.#dead = true;
     this.#backlog = [];
@@ -83,12 +83,12 @@ export class SimProcess implements Clock {
     }
   }
 
-  /** Runs `run`, which is another's, when this process ends: its connections are reset. */
+  /** Runs another process's callback when this one ends, to simulate a connection reset. */
   whenKilled(run: () => void): void {
     this.#onKill.push(run);
   }
 
-  /** A call of this process that ends in a promise, which may take the steps that it needs. */
+  /** Tracks a pending promise, so that the scheduler lets microtasks run before time advances. */
   track<T>(promise: Promise<T>): Promise<T> {
     if (this.#dead) return promise;
     this.#pending++;
@@ -102,12 +102,12 @@ export class SimProcess implements Clock {
     return promise;
   }
 
-  /** It crashes before the callback after `steps` more: between any two things that it does. */
+  /** Makes the process crash after `steps` more callbacks. */
   crashAfter(steps: number): void {
     this.#stepsToCrash = steps;
   }
 
-  /** Now, or when it goes on, or never. */
+  /** Runs a callback now, or on resume if the process is paused, or never if it is dead. */
   run(run: () => void): void {
     if (this.#dead) return;
     if (this.#paused) {

@@ -1,7 +1,7 @@
-/** What is left of a seed's world when parts of it are left out, and the flags that say so. */
+/** A reduction leaves parts out of a seed's run. This file converts it to and from flags. */
 import type { Settings } from './settings.ts';
 
-/** In place of what the seed decided. */
+/** Overrides for the settings that the seed chose. */
 export type Reduction = Partial<
   Pick<Settings, 'workloads' | 'faults' | 'injections' | 'clients' | 'members' | 'faultMs'>
 >;

@@ -16,7 +16,7 @@ export class Report {
     for (const [name, n] of Object.entries(counts)) this.#totals.set(name, (this.#totals.get(name) ?? 0) + n);
   }
 
-  /** `cpuSeconds` of all threads, so that the speed is that of one core. */
+  /** `cpuSeconds` covers all threads, so the reported speed is per core. */
   text(cpuSeconds: number): string {
     const rest = [...this.#totals.keys()].filter((name) => !FIRST.includes(name));
     const faults = rest.filter((name) => name.startsWith(FAULT)).sort();

@@ -4,19 +4,19 @@ import type { SimNode } from './node.ts';
 import { Violation } from './violation.ts';
 
 /**
- * Who the members are, as the furthest of them has applied it, with the rules that hold for it at any time; and what
- * may be done to them so that a majority of good copies stays, whichever of the changes under way take place.
+ * Tracks the membership as the most advanced member has applied it, and checks its invariants. It also decides which
+ * faults are allowed, so that a healthy majority remains whichever pending changes take effect.
  */
 export class Roster {
-  /** Of members that are, and that were. */
+  /** The machines of current and former members. */
   readonly #machines: readonly SimNode[];
   #conf: ConfState;
   #asOf = 0;
-  /** Who was first seen to lead in which term. */
+  /** The newest term in which a leader was seen. */
   #ledTerm = 0;
-  /** Members that somebody wants removed; that may take place at any time, or has. */
+  /** Members whose removal was requested. It may take effect at any time, or may have already. */
   readonly leaving = new Set<bigint>();
-  /** Learners that somebody wants to vote; the same holds. */
+  /** Learners whose promotion was requested, likewise. */
   readonly #rising = new Set<bigint>();
 
   constructor(founders: readonly bigint[], machines: readonly SimNode[]) {
@@ -36,7 +36,7 @@ export class Roster {
     return [...this.#conf.voters, ...this.#conf.learners];
   }
 
-  /** After every turn of a member. */
+  /** Called after every step of a member. */
   observe(node: SimNode, member: Member): void {
     const { raft } = member;
     if (raft.role === 'leader' && member.soft.term > this.#ledTerm) this.#judgeElection(node, member);
@@ -81,8 +81,8 @@ export class Roster {
   }
 
   /**
-   * Whether a majority of good members that stay is there without these: by every configuration that one of them may
-   * still go by after a crash, for a change that is committed may be known to few; and if learners vote all at once.
+   * Whether a healthy majority remains without these members. That must hold in every configuration that a member could
+   * restart with, since few may know of a committed change, and also if all pending promotions take effect.
    */
   canSpare(absent: readonly SimNode[]): boolean {
     const stays = (id: bigint) => {
@@ -103,7 +103,7 @@ export class Roster {
     if (this.leaving.has(id)) return false;
     const node = this.#machines.find((each) => each.id === id);
     if (!node || this.learners.includes(id)) return true;
-    // Of two the one that goes stays until the other knows.
+    // In a cluster of two, the removed member stays until the other knows.
     return this.canSpare([node]) || (this.voters.length === 2 && this.canSpare([]));
   }
 
@@ -113,17 +113,17 @@ export class Roster {
     this.#ledTerm = term;
     const hasVoted = (voter: bigint) => {
       const state = this.#machines.find((node) => node.id === voter)?.shadow.hardState;
-      // Whom one chose that has gone on to a later term is not known any more.
+      // A voter that has moved to a later term no longer shows its earlier vote.
       return state !== undefined && (state.term > term || (state.term === term && state.vote === id));
     };
     const isElected = ({ voters }: ConfState) => 2 * voters.filter(hasVoted).length > voters.length;
-    // What was applied in the same turn changed the configuration behind the election.
+    // An entry applied in the same step may have changed the configuration since the election.
     if (isElected(member.raft.confState) || (conf && isElected(conf))) return;
     throw new Violation('raft', `m${id} leads in term ${term} without the votes of a majority of the voters`);
   }
 }
 
-/** What a member would begin with if it crashed now, unless it has nothing yet. */
+/** Returns the configuration that a member would restart with after a crash now, if it has one. */
 function durableConf({ engine }: SimNode): ConfState | undefined {
   const meta = engine.crashCopy(Number.POSITIVE_INFINITY).get('meta', RAFT_META_KEY);
   const conf = meta && decodeRaftMeta(meta).confState;

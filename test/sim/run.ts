@@ -13,7 +13,7 @@ import { WORKLOADS } from './workloads/all.ts';
 
 /** Once all faults are over, everything must be well again within so many milliseconds. */
 const RECOVERY_MS = 30_000;
-/** Once a quorum is well, some leader must last for so long. */
+/** Once a quorum is healed, one leader must stay in office this long. */
 const STAYS_MS = 5000;
 const LOOK_MS = 1000;
 
@@ -30,8 +30,8 @@ export type RunResult = {
 };
 
 /**
- * One world from one seed: faults under load, then a quorum is healed and must serve within a bound, then all the others,
- * and everything must come right. `left` says what is left when parts are to be left out.
+ * Runs one seed: first faults under load, then a quorum is healed and must serve within a time limit, then all members
+ * are healed and must converge. `left` overrides settings to leave parts out.
  */
 export async function runSeed(seed: number, timeline = false, left: Reduction = {}): Promise<RunResult> {
   return new Run({ ...settingsOf(seed), ...left }, timeline).run();
@@ -88,7 +88,7 @@ class Run {
     const members = cluster.nodes;
     const isEven = () =>
       members.every((node) => node.member) && new Set(members.map((node) => node.member?.applied)).size === 1;
-    // Before anybody writes again: that would show who lags.
+    // Check this before the next write, which would help the leader notice lagging members.
     await this.#demand('those who stayed away catch up', isEven);
     let last: Pick<End, 'kvs' | 'readAt'> | undefined;
     this.#readAll((found) => {
@@ -108,7 +108,7 @@ class Run {
     });
   }
 
-  /** Whether somebody has led for a while: who stays away must not depose it again and again. */
+  /** Returns a check that one leader has lasted a while. Faulty members must not keep deposing it. */
   #staying(): () => boolean {
     const { scheduler } = this.#cluster;
     let leads = '';
@@ -122,7 +122,7 @@ class Run {
     };
   }
 
-  /** Writes something through one of `nodes`; again, until it is answered. */
+  /** Writes through one of `nodes`, and retries until it succeeds. */
   #write(nodes: readonly SimNode[], done: () => void): void {
     const operator = this.#operator;
     const running = nodes.filter((node) => node.member);
@@ -137,9 +137,9 @@ class Run {
     );
   }
 
-  /** Writes something, then reads all keys; again, until both are answered. */
+  /** Writes, then reads all keys, and retries until both succeed. */
   #readAll(done: (found: Pick<End, 'kvs' | 'readAt'>) => void): void {
-    // Calls of clients may still be under way, and end behind this read.
+    // Client calls may still be in flight and finish after this read.
     for (const workload of this.#workloads) workload.mark?.();
     const nul = new Uint8Array(1);
     this.#operator.call(
@@ -182,8 +182,8 @@ class Run {
   }
 
   /**
-   * Two members that stand at the same entry, others each time: a hash reads everything, and what has come to differ
-   * stays so for long.
+   * Picks up to two members at the same applied index, different ones each time. Sampling is enough: a hash is
+   * expensive, and a divergence lasts long.
    */
   #comparable(): SimNode[] {
     const running = this.#cluster.running();

@@ -48,7 +48,7 @@ export class Scheduler {
     (timer as Scheduled).cancelled = true;
   }
 
-  /** At this moment, behind everything that is due already. */
+  /** Runs at the current time, after everything that is already due. */
   defer(run: () => void): void {
     this.#deferred.push(run);
   }
@@ -58,13 +58,13 @@ export class Scheduler {
     this.#isStirred = true;
   }
 
-  /** Promises are pending, so many more (or fewer): while any are, they get a turn before time moves. */
+  /** Adjusts the number of pending promises. While there are any, microtasks run before time advances. */
   countAsync(change: number): void {
     this.#asyncWork += change;
     if (change > 0) this.stir();
   }
 
-  /** Moves time to `untilMs`, or until `stop` says so; whether it did. */
+  /** Advances time to `untilMs`, or until `stop` returns true. Returns whether it was stopped. */
   async run(untilMs: number, stop: () => boolean = () => false): Promise<boolean> {
     for (;;) {
       this.#runDue();

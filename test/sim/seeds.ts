@@ -23,7 +23,7 @@ export async function tallyOf(seed: number, left: Reduction = {}): Promise<SeedT
   return { seed, virtualMs, counts, failed };
 }
 
-/** In the order of the seeds, whoever is done first. */
+/** Yields the results in seed order, whichever finishes first. */
 export async function* runSeeds(
   from: number,
   count: number,

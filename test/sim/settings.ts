@@ -28,7 +28,7 @@ export type Settings = {
   readonly segmentBytes: number;
   /** The most by which a clock may run fast or slow. */
   readonly clockDrift: number;
-  /** Members run with one set of limits or another, as releases that differ. */
+  /** The sets of limits that members start with, which stand in for different releases. */
   readonly limits: readonly Partial<MemberLimits>[];
   /** etcd's flag of this name. */
   readonly strictReconfigCheck: boolean;
@@ -38,7 +38,7 @@ export type Settings = {
 
 /**
  * Swarm testing (Groce et al., ISSTA 2012): each run leaves out a random part of the faults and of the work and skews
- * the rest, for a fault that is always there hides what another would show.
+ * the rest, because a fault that is always there hides what another would show.
  */
 export function settingsOf(seed: number): Settings {
   const prng = new Prng(`settings ${seed}`);
@@ -96,7 +96,7 @@ function limitsOf(prng: Prng): Partial<MemberLimits> {
     logEntriesMax,
     logCatchUpEntries: prng.int(1, logEntriesMax),
     applyBatchMax: prng.pick([1, 8, 512]),
-    // With 0 every step of a command has a turn of its own.
+    // Small limits make even short commands take the paths for large and sliced ones.
     largeFromBytes: prng.pick([60, 64 * 1024]),
     largeBytesMax: prng.pick([1, 1000]),
     applySliceMs: prng.pick([0, 5]),

@@ -2,12 +2,11 @@ import type { Reduction } from './reduction.ts';
 import { type RunResult, runSeed } from './run.ts';
 import { settingsOf } from './settings.ts';
 
-/** Worlds that are tried, at most. */
 const RUNS_MAX = 150;
 /** Without it members whose data is lost are never replaced, which is no bug. */
 const KEPT = ['caretaker'];
 
-/** Leaves out of a failing world whatever it fails without, by the same oracle. */
+/** Removes every part of a failing run without which the same oracle still fails. */
 class Shrinker {
   readonly #seed: number;
   #left: Reduction;
@@ -35,7 +34,7 @@ class Shrinker {
     return this.#left;
   }
 
-  /** Faults and work end as soon as may be: when it was found, if they were under way. */
+  /** Ends the fault phase as early as possible, trying the time of the failure first. */
   async #shorten(faultMs: number): Promise<void> {
     const { virtualMs } = this.#best;
     if (virtualMs < faultMs && (await this.#fails({ faultMs: virtualMs + 1 }))) return;
@@ -56,7 +55,7 @@ class Shrinker {
     }
   }
 
-  /** Whether the world fails with this too; then it stays so. */
+  /** Tries a further reduction, and keeps it if the run still fails. */
   async #fails(change: Reduction): Promise<boolean> {
     if (this.#runs >= RUNS_MAX) return false;
     this.#runs++;
@@ -69,7 +68,7 @@ class Shrinker {
   }
 }
 
-/** What a seed that failed with `left` still fails with when as much as possible is left out: bounded effort, not the least there is. */
+/** Shrinks a failing run with bounded effort. The result is not necessarily minimal. */
 export function shrink(failed: RunResult, left: Reduction): Promise<Reduction> {
   return new Shrinker(failed, left).run();
 }

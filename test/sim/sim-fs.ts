@@ -11,7 +11,7 @@ function directoryOf(path: string): string {
   return path.slice(0, path.lastIndexOf('/'));
 }
 
-/** The Fs port of one life of a process, on a simulated disk. */
+/** The `Fs` port for one run of a process, on a simulated disk. */
 export class SimFs implements Fs {
   readonly #disk: SimDisk;
   readonly #process: SimProcess;
@@ -23,7 +23,6 @@ export class SimFs implements Fs {
     this.#scheduler = scheduler;
   }
 
-  /** Its process is no more. */
   get dead(): boolean {
     return this.#process.dead;
   }
@@ -90,7 +89,7 @@ export class SimFs implements Fs {
     this.#process.defer(run);
   }
 
-  /** The disk works on while the process is stopped; `effect` says what the process is told when it goes on. */
+  /** The disk keeps working while the process is paused. `effect` returns the callback for the process. */
   later(maxMs: number, effect: () => Done): void {
     this.#scheduler.at(this.#disk.prng.int(0, maxMs), () => {
       if (this.#process.dead) return;
@@ -123,7 +122,7 @@ class OpenFile implements FsFile {
   }
 
   write(bytes: Uint8Array, position: number, done: Done): void {
-    // What was running when the process ended runs on to its end, and reaches nothing any more.
+    // A callback that was running at the kill runs to its end, but must not reach the disk.
     if (this.#fs.dead) return;
     const copy = Buffer.from(bytes);
     const { temper, prng } = this.#disk;

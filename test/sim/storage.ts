@@ -1,4 +1,4 @@
-/** What stands for LMDB and its images in the simulator: the reference engine, durable late, and images on SimFs. */
+/** The simulator's stand-ins for LMDB and its images: the reference engine with delayed flushes, and SimFs files. */
 import type { Prng } from '@muster/base';
 import type { Fs, FsFile } from '@muster/disk';
 import { type Entry, MemoryEngine, TABLES, type Table } from '@muster/kv';
@@ -23,7 +23,7 @@ export class SimEngine extends MemoryEngine {
   /** Cannot write: a full disk. */
   stuck = false;
 
-  /** Belongs to this life of the process from now on. */
+  /** Attaches the engine to a newly started process. */
   attach(process: SimProcess, prng: Prng, flushMs: number): void {
     this.#process = process;
     this.#prng = prng;
@@ -48,14 +48,14 @@ export class SimEngine extends MemoryEngine {
       return;
     }
     process.schedule((this.#prng as Prng).int(0, 5), () => {
-      // Not told by a promise's turn: time would go on before that comes.
+      // Call `done` directly: virtual time could advance before a microtask runs.
       super.flush(() => {});
       done();
     });
   }
 }
 
-/** As many sealed units are lost as `loseSealed` says. */
+/** Returns the engine after a crash that loses up to `loseSealed` sealed units. */
 export function afterCrash(engine: SimEngine, loseSealed: number): SimEngine {
   const left = new SimEngine({ durable: 'onFlush' });
   left.replaceBy(engine.crashCopy(loseSealed));
@@ -125,7 +125,7 @@ export class SimImages implements SnapshotStore {
     return bytes;
   }
 
-  /** Takes an image that came in, checked, durable under its name; rejects also when the process ends before. */
+  /** Verifies a received image and stores it durably. Rejects if the process ends first. */
   async receive(name: string, bytes: Uint8Array): Promise<void> {
     const parser = new SnapshotParser(name);
     parser.push(bytes);

@@ -1,7 +1,7 @@
 const LINES_MAX = 4000;
 const STORY_LINES = 40;
 
-/** What a line tells of; in a short account the first kinds stay longest. */
+/** The kinds of lines, most important first. */
 const KINDS = ['verdict', 'fault', 'member', 'call'] as const;
 type LineKind = (typeof KINDS)[number];
 
@@ -34,7 +34,7 @@ export class Timeline {
     return this.#lines.map(textOf);
   }
 
-  /** The lines that matter, few enough to be read: those that name what the verdict names, then by their kind, the newest first. */
+  /** Selects the most relevant lines, by their kind, by whether they name the verdict's keys, and by recency. */
   story(): string[] {
     const verdict = this.#lines.find(({ kind }) => kind === 'verdict')?.text ?? '';
     // Keys and values of clients: letters and a number.

@@ -8,7 +8,7 @@ import type { SimImages } from './storage.ts';
 
 type SnapshotMessage = Message & { readonly type: 'snapshot' };
 
-/** One life's end of the network. */
+/** One process's end of the network. */
 export class SimTransport implements PeerTransport {
   readonly id: bigint;
   readonly process: SimProcess;
@@ -47,7 +47,7 @@ export class SimTransport implements PeerTransport {
     const known = this.removed;
     this.removed = cluster.removed;
     for (const id of cluster.removed) {
-      // One that is removed itself has nobody but the others to hear it from.
+      // A member does not expel itself: it needs its connections to hear of its own removal.
       if (id !== this.id && !known.has(id)) this.#network.expel(this.id, id);
     }
   }
@@ -81,7 +81,7 @@ export class SimTransport implements PeerTransport {
       throw new Error('the connection was lost');
     const images = this.#imagesOf(to);
     if (!images) throw new Error('nobody takes it');
-    // Under the name that it has here: by their names the newest are kept.
+    // Keep the sender's name for the image, because pruning goes by name.
     await images.receive(name, network.transmitted(bytes));
     network.carry(this.id, to, { type: 'snapshotReceived', from: this.id, name, message });
   }

@@ -1,4 +1,4 @@
-/** Who found it. */
+/** The check that found a violation. */
 export type OracleName =
   | 'raft'
   | 'linearizability'
@@ -11,7 +11,7 @@ export type OracleName =
   | 'liveness'
   | 'fatal';
 
-/** What must never be seen was seen. */
+/** A broken guarantee. */
 export class Violation extends Error {
   override readonly name = 'Violation';
   readonly oracle: OracleName;

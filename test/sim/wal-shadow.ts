@@ -6,13 +6,13 @@ import { Violation } from './violation.ts';
 type UnderWay = { readonly firstIndex: number; readonly resets: boolean };
 
 /**
- * What a member's log said was durable, over all its lives: the view of the disk that raft's rules are checked against,
- * and what a restart must find again.
+ * Records what a member's log has reported as durable, across restarts. Raft's invariants are checked against it, and a
+ * restart must find all of it again.
  */
 export class WalShadow implements DiskView {
   readonly id: bigint;
   #compacted = { index: 0, term: 0 };
-  /** Terms of the entries behind the compacted one. */
+  /** Terms of the entries after the compacted one. */
   #terms: number[] = [];
   #hardState: HardState | undefined;
   #underWay: UnderWay[] = [];
@@ -48,7 +48,7 @@ export class WalShadow implements DiskView {
     return this.#terms[index - this.#compacted.index - 1];
   }
 
-  /** The log as a member gets it, watched. */
+  /** Wraps a log to record its writes. */
   over(wal: Wal): Wal {
     return {
       append: (batch, sync, done) => {
@@ -62,7 +62,7 @@ export class WalShadow implements DiskView {
           done(error);
         });
       },
-      // Told to the log at once, durable with its next write: what it lets go of is not needed either way.
+      // A release becomes durable only with the next write, but the released entries are not needed either way.
       release: (index, term) => {
         wal.release(index, term);
         this.#release(index, term);
@@ -107,7 +107,7 @@ export class WalShadow implements DiskView {
     this.#compacted = { index, term };
   }
 
-  /** What a new life found in the log; throws when something is missing that was durable. */
+  /** Checks the log that a restart found. Throws if anything durable is missing. */
   compare(found: WalContents): void {
     if (this.#isLost) return;
     const firstUncertain = Math.min(...this.#underWay.map((w) => w.firstIndex), Number.POSITIVE_INFINITY);

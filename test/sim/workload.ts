@@ -12,15 +12,15 @@ export type End = {
 };
 
 /**
- * Something that clients do while faults happen, and the rules that what they saw must keep to. What breaks one is a
- * `Violation`: thrown by `check`, told to the cluster's `fail` at any other time.
+ * What clients do while faults happen, and the rules for what they observe. A broken rule is a `Violation`, which
+ * `check` throws and other code passes to the cluster's `fail`.
  */
 export type Workload = {
   /** Starts, and asks for nothing new from `untilMs` on. */
   begin(untilMs: number): void;
   /** The last read is about to be made: what has been acknowledged by now must be in it. It may be made again. */
   mark?(): void;
-  /** Whether all has happened that must, within a bound, once the faults are over. */
+  /** Whether everything that must eventually happen after the faults has happened. */
   settled?(end: End): boolean;
   check?(end: End): void;
   /** For the report: how much was done and seen. */

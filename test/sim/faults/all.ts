@@ -3,7 +3,7 @@ import type { Fault } from './fault.ts';
 import { NETWORK_FAULTS } from './network.ts';
 import { PROCESS_FAULTS } from './processes.ts';
 
-/** Every fault by name. Whether a run has it is decided by its name, so that new ones leave old seeds as they are. */
+/** All faults. Each name seeds the choice whether a run has it, so adding a fault does not change other choices. */
 export const FAULTS: Readonly<Record<string, Fault>> = {
   ...PROCESS_FAULTS,
   ...DISK_FAULTS,

@@ -1,7 +1,7 @@
 import type { SimNode } from '../node.ts';
 import type { Fault, FaultWorld } from './fault.ts';
 
-/** Makes a disk as it was, with `writeMs` for the longest that a write takes. */
+/** Ends all faults of a disk. `writeMs` is the longest that a write may take. */
 export function mendDisk(node: SimNode, writeMs: number): void {
   const { temper } = node.disk;
   temper.full = false;
@@ -19,7 +19,7 @@ function passing(worsen: Fault): Fault {
   };
 }
 
-/** Some time later, unless all is to be well by then. */
+/** Crashes the member some time later, unless the fault phase is over by then. */
 function crashLater({ cluster, node, prng, later }: FaultWorld, why: string): void {
   const way = prng.pick(['process', 'power'] as const);
   later(() => {
@@ -27,11 +27,11 @@ function crashLater({ cluster, node, prng, later }: FaultWorld, why: string): vo
   });
 }
 
-/** Damages what a member keeps, where the cluster can bear that it is lost; it crashes at once, soon, or much later. */
+/** Damages a member's data if the cluster can afford to lose it, and crashes the member sooner or later. */
 function damaging(damage: (node: SimNode) => boolean): Fault {
   return (world) => {
     const { cluster, node, prng } = world;
-    // Of damage that comes while the log is being read nobody could say whether that start has seen it.
+    // If the log is being read right now, it would be unclear whether this start saw the damage.
     const isOpening = node.life !== undefined && node.member === undefined;
     if (isOpening || !cluster.roster.mayLose(node) || !damage(node)) return;
     node.harm = 'damaged';
@@ -66,7 +66,7 @@ export const DISK_FAULTS: Readonly<Record<string, Fault>> = {
       scheduler.at(0, () => cluster.crash(node, 'power', 'while it writes'));
       crashLater(world, 'some time after a torn write');
     };
-    // What is left of it matters most where a segment ends soon, and is found by the start after the next.
+    // A torn write matters most near the end of a segment, where its remains show at the second restart.
     node.disk.trap = { bytesMin: prng.pick([0, 200, 500]), partMin: prng.pick([0, 0.7]), spring };
   },
   rottenLog: damaging((node) => node.disk.rot('.wal')),

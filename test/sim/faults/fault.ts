@@ -2,7 +2,7 @@ import type { Prng } from '@muster/base';
 import type { SimCluster } from '../cluster.ts';
 import type { SimNode } from '../node.ts';
 
-/** What a fault is put into: a member that chance chose, the leader (or that member, when there is none). */
+/** The context of a fault: a random member, and the leader (or that member if there is no leader). */
 export type FaultWorld = {
   readonly cluster: SimCluster;
   readonly prng: Prng;
@@ -10,7 +10,7 @@ export type FaultWorld = {
   readonly leader: SimNode;
   /** Runs `mend` some time later, unless the faults' end comes first and heals everything. */
   readonly later: (mend: () => void) => void;
-  /** The same after so many milliseconds, for a fault that goes on. */
+  /** Like `later`, but with a fixed delay, for faults that have several steps. */
   readonly after: (ms: number, run: () => void) => void;
 };
 

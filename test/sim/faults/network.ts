@@ -2,10 +2,10 @@ import type { SimCluster } from '../cluster.ts';
 import type { SimNode } from '../node.ts';
 import type { Fault, FaultWorld } from './fault.ts';
 
-/** A cluster that has had no new leader for so long has other troubles. */
+/** How long to wait for a new leader before giving up. */
 const LEADERLESS_MS = 6000;
 
-/** Nothing gets from `apart` to the others or back; `holds` says that it comes when the cut is over. */
+/** Partitions `apart` from the others. With `holds`, messages are delivered once the partition heals. */
 function separate({ cluster, later }: FaultWorld, apart: readonly SimNode[], holds: boolean): void {
   for (const a of apart) {
     for (const b of cluster.nodes) {
@@ -21,15 +21,15 @@ function minority({ cluster, prng }: FaultWorld): SimNode[] {
   return prng.shuffle([...cluster.nodes]).slice(0, cluster.nodes.length >> 1);
 }
 
-/** Who leads by the newest term, whether or not anything of that term is committed yet. */
+/** Returns the leader of the newest term, even if it has committed nothing yet. */
 function newestLeader(cluster: SimCluster): SimNode | undefined {
   const leaders = cluster.nodes.filter(({ member }) => member?.isLeader);
   return leaders.sort((a, b) => (b.member?.soft.term ?? 0) - (a.member?.soft.term ?? 0))[0];
 }
 
 /**
- * Each leader is cut off within moments of its election, and the one before comes back: logs of several terms end in
- * what nobody else has, or a bare majority (Raft, figure 8).
+ * Cuts off each leader just after its election and reconnects the previous one. The logs then end in entries of
+ * different terms that only one member or a bare majority has (Raft, figure 8).
  */
 function isolateInTurn(world: FaultWorld, rounds: number, before?: SimNode): void {
   const { cluster, prng, after } = world;
@@ -53,7 +53,7 @@ function isolateInTurn(world: FaultWorld, rounds: number, before?: SimNode): voi
   look(Math.ceil(LEADERLESS_MS / everyMs));
 }
 
-/** Nothing gets from it to anybody, or back, until links are healed. */
+/** Isolates a member in both directions until the network is healed. */
 export function cutOff(cluster: SimCluster, node: SimNode): void {
   for (const { id } of cluster.machines) {
     if (id === node.id) continue;

@@ -4,7 +4,7 @@ import type { Fault, FaultWorld } from './fault.ts';
 
 const way = (prng: Prng) => prng.pick(['process', 'power'] as const);
 
-/** As for an upgrade: each is stopped in order and started again, with the limits of its next life, before the next. */
+/** A rolling restart, as for an upgrade. Each member stops gracefully and may come back with other limits. */
 function restartInTurn(nodes: readonly SimNode[], world: FaultWorld): void {
   const [node, ...rest] = nodes;
   const { cluster, prng, after } = world;
@@ -17,7 +17,7 @@ function restartInTurn(nodes: readonly SimNode[], world: FaultWorld): void {
   });
 }
 
-/** Right after it has applied something, before the others hear that it is committed. */
+/** Crashes the leader right after it has applied an entry, before the others learn that it is committed. */
 function crashWithWrite(leader: SimNode, { cluster, prng, after }: FaultWorld): void {
   const { life } = leader;
   const applied = leader.member?.applied ?? 0;

@@ -7,7 +7,7 @@ import { Tallies } from './tallies.ts';
 import { bulkWrites, bursts, compactions, leaderMoves } from './upkeep.ts';
 import { Watchers } from './watchers.ts';
 
-/** Every workload by name. What a run consists of is decided by its name, so that new ones leave old seeds as they are. */
+/** All workloads. Each name seeds the choice whether a run has it, so adding one does not change other choices. */
 export const WORKLOADS: Readonly<Record<string, WorkloadMaker>> = {
   register: { chance: 1, make: (cluster) => new Register(cluster) },
   lease: { chance: 0.5, make: (cluster) => new Leases(cluster) },
@@ -20,6 +20,6 @@ export const WORKLOADS: Readonly<Record<string, WorkloadMaker>> = {
   bulk: { chance: 0.4, make: bulkWrites },
   burst: { chance: 0.4, make: bursts },
   moveLeader: { chance: 0.6, make: leaderMoves },
-  /** Looked at last: what it counts ends with the others. */
+  /** This comes last, because its counters drop only when the other workloads have ended. */
   tallies: { chance: 1, make: (cluster) => new Tallies(cluster) },
 };

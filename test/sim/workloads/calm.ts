@@ -1,6 +1,6 @@
 import type { SimCluster } from '../cluster.ts';
 
-/** For how long all has been well: counted from the first look once the faults were over, and anew with each leader. */
+/** Measures how long the cluster has been stable: since the first check after the faults, or the last new leader. */
 export class Calm {
   readonly #cluster: SimCluster;
   #term = -1;

@@ -13,7 +13,7 @@ const TURN_MS = 8000;
 const PATIENCE_MS = 1500;
 const TTL_SECONDS = 2;
 
-/** What all who compete for one thing know together. */
+/** The state shared by all contenders for one lock or election. */
 export type Contest = {
   readonly recipe: Recipe;
   readonly record: QueueRecord;
@@ -21,12 +21,11 @@ export type Contest = {
   readonly writes: FencedWrite[];
 };
 
-/** Competes for a lock or an election again and again; gives up, dies or leaves in order. */
+/** Repeatedly competes for a lock or an election, and then gives up, dies or releases it. */
 export class Contender {
   readonly #client: SimClient;
   readonly #number: number;
   readonly #contest: Contest;
-  /** Nothing of it is under way. */
   idle = true;
 
   constructor(client: SimClient, number: number, contest: Contest) {
@@ -42,7 +41,7 @@ export class Contender {
     });
   }
 
-  /** Once; `done` hears whether its turn came. Who is patient neither gives up nor dies. */
+  /** Competes once and tells `done` whether it won. A patient contender neither gives up nor dies. */
   compete(isPatient: boolean, done: (won: boolean) => void): void {
     this.idle = false;
     const over = (won: boolean) => {
@@ -81,7 +80,7 @@ export class Contender {
     );
   }
 
-  /** Who is told that its turn has come stands there by its own lease, and nobody stood before it. */
+  /** Checks that the winner's key has its own lease and was first in the queue. */
   #admitted(
     session: Session,
     answer: { readonly key: Uint8Array; readonly at?: number | undefined },
@@ -121,7 +120,7 @@ export class Contender {
     });
   }
 
-  /** Nobody is let who does not stand first, and whoever acts stays there. */
+  /** Checks that a guarded write succeeded only for the first in the queue. */
   #judgeAct(place: Place, revision: number): void {
     const { record, writes } = this.#contest;
     writes.push({ revision, token: place.createRevision });

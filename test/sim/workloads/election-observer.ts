@@ -9,7 +9,7 @@ const PAUSE_MS = 300;
 const LOOKS_MS = 3000;
 const CALL_MS = 12_000;
 
-/** Looks on at an election, at one member after the other: it sees leaders in order, and nobody who does not lead. */
+/** Observes an election through changing members. It must see only real leaders, in order. */
 export class ElectionObserver {
   readonly #client: SimClient;
   readonly #name: string;
@@ -52,7 +52,7 @@ export class ElectionObserver {
     const leaders = createConcurrency(api).observe({ name: utf8(this.#name) }, { signal });
     let isFirst = true;
     for await (const { kv, header } of leaders) {
-      // Given up: another one is under way.
+      // This observation was abandoned for a newer one.
       if (this.#client.cluster.over || look !== this.#looks) return;
       this.#judge(kv, header.revision as number, isFirst);
       isFirst = false;

@@ -10,8 +10,8 @@ export type KnownLease = {
 };
 
 /**
- * Holds the history of all keys under a prefix, which only the ends of leases delete, against what clients know: a lease
- * ends no earlier than its client may count on, all its keys go in one revision and no others, and what was revoked is gone.
+ * Checks the history of keys that only the end of a lease deletes. A lease must not end earlier than its client may
+ * expect, exactly its keys must go in one revision, and a revoked lease must be gone.
  */
 export class LeaseRules {
   readonly #prefix: string;

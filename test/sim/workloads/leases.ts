@@ -14,12 +14,12 @@ const PREFIX = 'lease/';
 const TTL_SECONDS = [2, 2, 3, 5, 6] as const;
 /** Leases that end at one moment: more than a member with small limits proposes at once. */
 const CROWD = 12;
-/** Under one leader: the longest time to live on a slow clock, what a new leader adds, and some for the log. */
+/** The limit under one leader: the longest TTL on a slow clock, plus a new leader's extension, plus commit time. */
 const ENDS_WITHIN_MS = 12_000;
 
 type Lease = KnownLease & { readonly id: bigint; readonly keys: readonly string[] };
 
-/** Clients that hold leases as well or badly as clients do. Times are of a clock that is right. */
+/** Clients that hold leases and renew them more or less reliably. Times are measured on an accurate clock. */
 export class Leases implements Workload {
   readonly #cluster: SimCluster;
   readonly #keepers: readonly SimClient[];
@@ -66,7 +66,7 @@ export class Leases implements Workload {
     rules.judge(history.between(2, history.newest), (id) => this.#isThere(id));
   }
 
-  /** One of those that are there. Who is gone is forgotten. */
+  /** Returns a lease that still exists, and forgets those found to be gone. */
   #left(): bigint | undefined {
     for (const id of this.#open) {
       if (this.#isThere(id)) return id;
@@ -79,7 +79,7 @@ export class Leases implements Workload {
     return this.#cluster.running().some(({ member }) => member?.machine.leases.has(id));
   }
 
-  /** One lease after the other. Keys of the one before, which may live on, may go over to the next. */
+  /** Grants one lease after another. Keys of the previous one, which may still be alive, can move to the next. */
   #next(client: SimClient, former: Lease | undefined): void {
     client.later(PAUSE_MS, () => {
       if (client.nowMs >= this.#untilMs) return;
@@ -193,7 +193,7 @@ export class Leases implements Workload {
     );
   }
 
-  /** Always false. */
+  /** Fails the run if the lease ended early. Always returns false. */
   #isOver({ id, term }: Lease, text: string): false {
     const earlyMs = term.validUntil - this.#cluster.scheduler.now;
     if (earlyMs > 0) this.#fail(id, `ended ${Math.ceil(earlyMs)} ms early: ${text}`);

@@ -11,7 +11,7 @@ import { electionRecipe, lockRecipe, type Recipe } from './recipes.ts';
 
 const CONTENDERS = 4;
 const RETRY_MS = 50;
-/** Once the cluster is well: the leases of the dead, calls that nobody answers, and everybody's turn. */
+/** The time that a healed cluster gets for dead clients' leases, lost calls, and one win for each contender. */
 const TURNS_WITHIN_MS = 20_000;
 
 /** Clients that compete for something, and at the end, when all is well, get it once more, each in turn. */
@@ -19,7 +19,7 @@ class Competition implements Workload {
   readonly #cluster: SimCluster;
   readonly #contest: Contest;
   readonly #contenders: readonly Contender[];
-  /** Who still has to get its turn. */
+  /** The contenders that have yet to win. */
   #waiting: Set<Contender> | undefined;
   readonly #calm: Calm;
 
@@ -81,7 +81,7 @@ export function locks(cluster: SimCluster): Workload {
   return new Competition(cluster, lockRecipe('lock'));
 }
 
-/** With somebody who looks on. */
+/** An election with an observer. */
 export function elections(cluster: SimCluster): Workload {
   const recipe = electionRecipe('election');
   const competition = new Competition(cluster, recipe);

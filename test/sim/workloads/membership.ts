@@ -104,8 +104,8 @@ export class Changes implements Workload {
 }
 
 /**
- * Keeps the machines in line with the members: starts those that were added, sees to it that who is to be removed is, and
- * puts a new member in place of one whose data is lost.
+ * Keeps the machines in line with the membership: starts added members, completes requested removals, and replaces
+ * members whose data is lost.
  */
 export class Caretaker implements Workload {
   readonly #cluster: SimCluster;
@@ -131,7 +131,7 @@ export class Caretaker implements Workload {
     });
   }
 
-  /** The members in the table run, have all there is, and are alone; who was removed has gone, also when started again. */
+  /** Whether all members run and have caught up, and all removed ones have exited, even after a restart. */
   settled(): boolean {
     const { nodes, machines, roster } = this.#cluster;
     const isMember = (node: SimNode) => roster.ids.includes(node.id);
@@ -143,7 +143,7 @@ export class Caretaker implements Workload {
       this.#isOver = true;
       for (const node of machines) if (node.gone) this.#return(node);
     }
-    // Who was removed before it had heard of anybody knows nobody to ask; the server's start asks for it.
+    // A member removed before it received anything has no peers to ask. The real server checks that at startup.
     return machines.every((node) => !node.gone || !node.life || node.member?.applied === 0);
   }
 
@@ -185,7 +185,7 @@ export class Caretaker implements Workload {
       this.#busy = false;
     };
     if (leaves !== undefined) {
-      // Who leaves may be gone before it answers.
+      // Avoid the leaving member, which may exit before it responds.
       const staying = this.#cluster.running().filter(({ id }) => !roster.leaving.has(id));
       const node = staying.length > 0 ? this.#client.prng.pick(staying) : this.#client.pickNode();
       return order(this.#client, node, (api) => api.memberRemove({ id: leaves }), finish);
@@ -206,7 +206,7 @@ export class Caretaker implements Workload {
   }
 
   #return(node: SimNode): void {
-    // What has no data left would begin anew.
+    // A member without its data would start as a new one.
     if (node.life || node.harm) return;
     this.#returned++;
     this.#cluster.start(node);

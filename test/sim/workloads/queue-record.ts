@@ -12,7 +12,7 @@ export type Place = {
 
 const NEVER = Number.POSITIVE_INFINITY;
 
-/** Who stood in a lock's or an election's queue when, by the store's history: the order is that of arrival. */
+/** Reconstructs the queue of a lock or election over time from the store's history. */
 export class QueueRecord {
   readonly #history: History;
   readonly #prefix: string;
@@ -28,7 +28,6 @@ export class QueueRecord {
     return this.#places.length;
   }
 
-  /** Who was first then. */
   firstAt(revision: number): Place | undefined {
     this.#update();
     return this.#places.find((place) => place.createRevision <= revision && place.endRevision > revision);

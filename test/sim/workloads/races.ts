@@ -4,7 +4,7 @@ import type { SimNode } from '../node.ts';
 import type { Recorder } from './recorder.ts';
 
 const LOOK_MS = 5;
-/** One race after the other is enough. */
+/** The minimum pause between races. */
 const PAUSE_MS = 150;
 const CALL_MS = 400;
 
@@ -47,8 +47,8 @@ export class Races {
   }
 
   /**
-   * Writes where the newest leader is. Others read without a pause until that is answered, so that some read is always
-   * under way; and then it is read at once wherever the write may not have been applied yet.
+   * Writes at the newest leader while other clients read continuously. As soon as the write is acknowledged, it reads
+   * at the members that may not have applied it yet.
    */
   #race(leaders: readonly SimNode[]): void {
     const [newest, ...others] = leaders.toSorted((a, b) => termOf(b) - termOf(a));

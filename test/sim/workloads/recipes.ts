@@ -5,13 +5,13 @@ import type { Place } from './queue-record.ts';
 /** A lock or an election, as those who compete for it use it. */
 export type Recipe = {
   readonly name: string;
-  /** Waits for the turn. `at` is a revision at which it had come, where the answer tells one. */
+  /** Waits to be first. `at` is a revision at which it was, if the response gives one. */
   enter(
     api: ConcurrencyApi,
     lease: bigint,
     signal: AbortSignal,
   ): Promise<{ readonly key: Uint8Array; readonly at?: number | undefined }>;
-  /** Does what only who is first may; answers the revision that it made, if it was let. */
+  /** Makes a write that only the holder may make. Returns its revision, or `undefined` if it was refused. */
   act(api: EtcdApi, place: Place, value: string): Promise<number | undefined>;
   leave(api: ConcurrencyApi, place: Place): Promise<unknown>;
 };

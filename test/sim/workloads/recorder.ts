@@ -9,17 +9,17 @@ import { Violation } from '../violation.ts';
 import type { End } from '../workload.ts';
 import { type RegisterCall, RegisterCalls } from './register-calls.ts';
 
-/** Of the search for an order: a small part of what a run takes. */
+/** Limits the linearizability search to a small part of a run's time. */
 const ATTEMPTS_MAX = 50_000;
 
-/** Asks for clients what they want done to a few keys, remembers what they were answered, and judges it in the end. */
+/** Makes clients' calls on a few keys, records the responses, and checks the history at the end. */
 export class Recorder {
   readonly calls: RegisterCalls;
   readonly #cluster: SimCluster;
   readonly #history: Operation[] = [];
   /** Writes that may still be under way when everything is judged. */
   readonly #open = new Set<Operation>();
-  /** The newest revision that anybody was answered. */
+  /** The newest revision in any response. */
   #newest = 0;
   #markedAt = 0;
   #unknown = 0;
@@ -74,7 +74,7 @@ export class Recorder {
     );
   }
 
-  /** An answer came of a revision, to who asked when `least` was known. */
+  /** Checks that a response's revision is at least `least`, the newest one known when its call began. */
   learn(revision: number, least: number, label: string): void {
     if (revision < least) this.#fail(`${label}: answered at revision ${revision} after ${least} was known`);
     this.#newest = Math.max(this.#newest, revision);
@@ -100,7 +100,7 @@ export class Recorder {
     if (judgement.verdict === 'undecided') this.#undecided++;
   }
 
-  /** The keys as they were after each change that members applied: what became of writes that were never answered. */
+  /** Returns the keys' states after each applied change, which settles the outcome of unanswered writes. */
   #applied(): Operation[] {
     const { history } = this.#cluster;
     const { success } = this.calls.readAll();

@@ -1,18 +1,18 @@
-/** What clients ask of a few keys: everything that the store's interface can do to them, and how it is remembered. */
+/** Generates every kind of call on a few keys, in the form that the history records. */
 import { type Prng, prefixEnd, utf8, utf8Text } from '@muster/base';
 import type { EtcdApi, KeyValue } from '@muster/kv';
 import { type Call, seenIn } from '../../model/ask.ts';
 import type { Action, Answer, Compare, Seen } from '../../model/history.ts';
 
 export type RegisterCall = Call & {
-  /** How it is asked where that is not as the call says. */
+  /** Overrides how the call is sent. */
   readonly invoke?: (api: EtcdApi) => Promise<Answer>;
   /** The revision that it reads. */
   readonly asOf?: number;
 };
 
 const PREFIX = utf8('r');
-/** No client ever gets it. */
+/** A lease id that is never granted. */
 const NO_LEASE = 1n;
 
 export class RegisterCalls {
@@ -50,7 +50,7 @@ export class RegisterCalls {
     return { success: this.#keys.map((key) => ({ type: 'get', key })), invoke };
   }
 
-  /** An old revision is read as by a member that lags as far behind. */
+  /** A read at an old revision is recorded like a serializable read at a lagging member. */
   readOld(revision: number): RegisterCall {
     const invoke = async (api: EtcdApi) => {
       const { kvs } = await api.range({ key: PREFIX, rangeEnd: prefixEnd(PREFIX), revision });
@@ -80,7 +80,7 @@ export class RegisterCalls {
     return { type: 'put', key, value: seen && prng.chance(0.1) ? seen.value : `v${++this.#values}` };
   }
 
-  /** Up to a key that stays. */
+  /** Deletes a range of keys. Its end is exclusive. */
   #deleteRange(prng: Prng): RegisterCall {
     const first = prng.int(0, this.#keys.length - 1);
     const end = prng.int(first + 1, this.#keys.length);

@@ -12,8 +12,8 @@ import type { RegisterCall } from './register-calls.ts';
 const CALLS_MS = [500, 4000];
 
 /**
- * Clients that do to a few keys whatever can be done to keys. All that they asked and were answered is a history, which
- * must be linearizable. They also write keys once each: what was acknowledged is there in the end, as it was.
+ * Clients that run all kinds of operations on a few keys; their history must be linearizable. They also write unique
+ * keys, and each acknowledged one must be there unchanged at the end.
  */
 export class Register implements Workload {
   readonly #cluster: SimCluster;
@@ -66,13 +66,13 @@ export class Register implements Workload {
     const timeoutMs = client.prng.pick(CALLS_MS);
     const old = client.prng.chance(0.08) && this.#readOld(client, node);
     this.#recorder.ask(client, { node, timeoutMs }, old || calls.next(client.prng), (answer) => {
-      // Whoever has written may look elsewhere at once.
+      // Sometimes read at another member right after the response.
       if (!answer || !client.prng.chance(0.2)) return next();
       this.#recorder.ask(client, { node: client.pickNode(), timeoutMs }, calls.readAll(), next);
     });
   }
 
-  /** As old as the member that is asked still has it: that must not be refused. */
+  /** Reads at a revision that the member has not compacted, which must not be refused. */
   #readOld({ prng }: SimClient, { life }: SimNode): RegisterCall | undefined {
     const machine = life?.member?.machine;
     if (!machine || machine.currentRevision < 2) return undefined;

@@ -3,7 +3,7 @@ import type { SimClient } from '../client.ts';
 
 const CALL_MS = 2500;
 
-/** What a client may count on of a lease, by a clock that is right: a member's that runs fast ends it sooner. */
+/** The time for which a client may rely on a lease, allowing for a member whose clock runs fast. */
 export function termOf({ cluster }: SimClient, ttlSeconds: number, sentAt: number): LeaseTerm {
   return new LeaseTerm((ttlSeconds * 1000) / (1 + cluster.settings.clockDrift), sentAt);
 }
@@ -41,7 +41,7 @@ export class Session {
     );
   }
 
-  /** As a client that dies. */
+  /** Stops renewing, like a client that has died. */
   abandon(): void {
     this.#open = false;
   }

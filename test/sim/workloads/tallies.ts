@@ -5,10 +5,10 @@ import type { Workload } from '../workload.ts';
 import { Calm } from './calm.ts';
 
 const LOOK_MS = 250;
-/** Once the cluster is well: as long as any request may wait, and what recipes take back of theirs. */
+/** The time that a healed cluster gets for requests to time out and for locks to be cleaned up. */
 const OVER_WITHIN_MS = 20_000;
 
-/** What members hold for their clients ends with it: nothing is left of calls, watches and members that are over. */
+/** Checks for leaks: members must hold nothing for finished calls, ended watches or removed members. */
 export class Tallies implements Workload {
   readonly #cluster: SimCluster;
   readonly #calm: Calm;
@@ -18,7 +18,7 @@ export class Tallies implements Workload {
     this.#calm = new Calm(cluster);
   }
 
-  /** Looks at what has a bound while all goes on. */
+  /** Checks the bounded counters throughout the run. */
   begin(): void {
     this.#cluster.scheduler.at(LOOK_MS, () => {
       if (this.#cluster.over) return;

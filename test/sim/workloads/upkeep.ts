@@ -44,7 +44,7 @@ export function compactions(cluster: SimCluster): Workload {
   });
 }
 
-/** Values of very different sizes: what a torn write leaves, and where a segment ends, hangs on them. */
+/** Writes values of very different sizes, which varies torn writes and segment boundaries. */
 export function bulkWrites(cluster: SimCluster): Workload {
   const write = (client: SimClient) => {
     const isLarge = client.prng.chance(0.3);
@@ -59,7 +59,7 @@ export function bulkWrites(cluster: SimCluster): Workload {
   return new Upkeep(cluster, 'bulk writes', write, BULK_EVERY_MS);
 }
 
-/** Many writes at once through one member: when that leads and is cut off, its log has a long end that nobody else has. */
+/** Sends bursts of writes to the leader, so that a partition leaves it with a long uncommitted tail. */
 export function bursts(cluster: SimCluster): Workload {
   return new Upkeep(cluster, 'bursts', (client) => {
     const node = cluster.leader ?? client.pickNode();

@@ -5,8 +5,8 @@ import { type Change, type History, isSameEvent, isSameState } from '../history.
 type Events = Extract<WatchResponse, { type: 'events' }>;
 
 /**
- * Holds what one watch is told against the store's history (etcd's API guarantees): every change that it asked for comes
- * once, in order, revisions whole, with the previous value as it was; a bookmark has nothing undelivered behind it.
+ * Checks one watch against the store's history (etcd's API guarantees). Every matching change must come once, in order,
+ * in whole revisions and with the right previous value. A bookmark must not pass an undelivered event.
  */
 export class WatchRules {
   readonly #history: History;
@@ -25,7 +25,7 @@ export class WatchRules {
     this.next = request.startRevision ?? 0;
   }
 
-  /** What is wrong with a response, in words. */
+  /** Checks a response, and returns a description of the problem if there is one. */
   take(response: WatchResponse): string | undefined {
     const revision = response.header.revision as number;
     if (response.type === 'created') return this.#create(revision);
@@ -63,7 +63,7 @@ export class WatchRules {
     if (!this.#request.prevKv)
       return prevKv && `a previous value that was not asked for, with ${told(event)}`;
     if (prevKv ? before && isSameState(prevKv, before) : !before) return undefined;
-    // Of a state that is compacted nothing is shown.
+    // A compacted previous value is rightly absent.
     if (!prevKv && kv.modRevision <= this.#compactRevision()) return undefined;
     const of = (state: KeyValue | undefined) => (state ? `one of revision ${state.modRevision}` : 'none');
     return `${of(prevKv)} as the value before ${told(event)}, where there was ${of(before)}`;
@@ -84,7 +84,7 @@ export class WatchRules {
     return `canceled by the compaction at ${compactRevision}, when ${this.next} was to come`;
   }
 
-  /** What it has yet to be told, up to a revision. */
+  /** Returns the changes still to be delivered up to revision `last`. */
   #wanted(last: number): Change[] {
     const { filters } = this.#request;
     return this.#history

@@ -17,7 +17,7 @@ const ALL = { key: utf8('\0'), rangeEnd: utf8('\0') };
 class Watch {
   readonly life: Life;
   readonly rules: WatchRules;
-  /** The first revision that is worth watching now that history was gone, 0 when it was not. */
+  /** The compact revision if the watch was canceled by compaction, and otherwise 0. */
   compactRevision = 0;
   ended = false;
   readonly #client: SimClient;
@@ -86,7 +86,7 @@ class Watch {
   }
 }
 
-/** Watches one range at one member for the whole run, and goes on behind what it was told after each end. */
+/** Watches all keys for the whole run, and resumes after the last event whenever its watch ends. */
 class Follower {
   readonly #client: SimClient;
   #node: SimNode;
@@ -107,14 +107,14 @@ class Follower {
 
   look(): void {
     const { roster } = this.#client.cluster;
-    // Learners serve no watches, and who was removed nobody: it goes on elsewhere.
+    // Learners and removed members serve no watches, so move to a voter.
     if (!roster.voters.includes(this.#node.id)) {
       this.#node = this.#client.cluster.node(roster.voters[0] as bigint) ?? this.#node;
     }
     const { life } = this.#node;
     const watch = this.#watch;
     if (watch) this.next = Math.max(watch.rules.next, watch.compactRevision);
-    // A process that stands still would take the call later, and every one that is made meanwhile.
+    // A paused process would queue this call, and another one at every later check.
     if (!life?.api || !this.#node.member || life.process.paused) return;
     if (watch?.life === life && !watch.ended) {
       if (this.#client.prng.chance(0.2)) watch.askProgress();
@@ -129,7 +129,7 @@ class Follower {
   }
 }
 
-/** Watchers at each member, and some that come and go; what each is told is held against the store's history. */
+/** A long-lived watcher at each member, plus short-lived ones. All are checked against the store's history. */
 export class Watchers implements Workload {
   readonly #cluster: SimCluster;
   readonly #followers: readonly Follower[];
@@ -199,7 +199,7 @@ export class Watchers implements Workload {
     });
   }
 
-  /** Any range, any options, from the past, the future or right where history begins. */
+  /** Picks a random range and options, starting in the past, in the future or at the compact revision. */
   #request({ prng }: SimClient, { member }: SimNode): WatchRequest {
     const newest = this.#cluster.history.newest;
     const key = utf8(prng.pick(['r', 'once/', 'lease/', 'lock/']));
