@@ -6,7 +6,7 @@ import { join } from 'node:path';
 const cleanups = new Set<() => void>();
 let listening = false;
 
-/** Runs `clean`, which cannot wait for anything, when the process ends or a signal ends it. Returns what takes that back. */
+/** Runs the synchronous `clean` on exit or on a fatal signal. Returns a function that unregisters it. */
 export function atExit(clean: () => void): () => void {
   if (!listening) listen();
   cleanups.add(clean);
@@ -19,7 +19,7 @@ function listen(): void {
   for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM'] as const) {
     process.once(signal, () => {
       cleanUp();
-      // Whoever else listens ends the process in its own way.
+      // If there is another listener, leave it to end the process.
       if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
     });
   }
@@ -30,7 +30,7 @@ function cleanUp(): void {
   cleanups.clear();
 }
 
-/** An empty directory `muster-<name>-...` that is gone when the process ends; `under` another one than the system's. */
+/** Creates an empty directory `muster-<name>-...` in `under`, which is removed when the process ends. */
 export function temporaryDirectory(name: string, under: string = tmpdir()): string {
   const path = mkdtempSync(join(under, `muster-${name}-`));
   atExit(() => rmSync(path, { recursive: true, force: true }));

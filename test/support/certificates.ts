@@ -1,4 +1,4 @@
-/** Certificates for tests, made by openssl: an authority, what it signs, and what it takes back. */
+/** Uses openssl to create a certificate authority for tests, and to issue and revoke certificates. */
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -89,7 +89,7 @@ export class CertificateAuthority {
     return pair;
   }
 
-  /** The revocation list as a file, after taking back these certificates. */
+  /** Revokes these certificates and returns the path of the revocation list. */
   revoke(...certs: readonly string[]): string {
     for (const cert of certs) this.#ca('-revoke', cert);
     const crl = join(this.directory, 'crl.pem');

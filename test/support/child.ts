@@ -47,7 +47,7 @@ export class Child {
     return this.exited;
   }
 
-  /** What is left would keep its output open, and with it the process of the test. */
+  /** Kills the whole group. A surviving process would keep the output pipes open, and so the test alive. */
   #killAll(): void {
     const { pid } = this.process;
     if (pid === undefined) return;
@@ -58,7 +58,7 @@ export class Child {
     }
   }
 
-  /** Resolves when `probe` does without an error; rejects when the process ends or the time is over. */
+  /** Retries `probe` until it succeeds. Rejects if the process ends or the time runs out. */
   async ready(probe: () => Promise<unknown>, timeoutMs = 15_000): Promise<void> {
     const deadline = performance.now() + timeoutMs;
     let ended: string | undefined;

@@ -1,4 +1,4 @@
-/** What the SDK is tried on: Muster's own members, and the stand-alone gateway before members of etcd. */
+/** The clusters that the SDK is tested on: Muster's members, and stand-alone gateways in front of etcd. */
 import { debianProgram } from './debian.ts';
 import { startEtcdCluster } from './etcd-cluster.ts';
 import { makeGateway } from './gateway.ts';
@@ -21,7 +21,7 @@ export type ClusterKind = {
   readonly name: string;
   /** Why it cannot run here. */
   readonly skip: string | false;
-  /** `size` places to talk to, all serving. */
+  /** Starts a cluster with `size` endpoints and waits until all serve. */
   start(size: number): Promise<TestCluster>;
 };
 

@@ -4,14 +4,14 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 
 /**
- * The path of a program out of a Debian package, installed on demand where this process may. Without it, `undefined`
- * after a loud line on stderr; in CI that is an error, because a check that silently does not run is none.
+ * Returns the path of a program from a Debian package, installing it if permitted. If it is unavailable, this warns and
+ * returns `undefined`. In CI it throws instead, so that no check is silently skipped.
  */
 export function debianProgram(program: string, pkg: string): string | undefined {
   return ensured(program, pkg, () => which(program));
 }
 
-/** The same for a file that is no program, by its absolute path. */
+/** Like `debianProgram`, for any file given by its absolute path. */
 export function debianFile(path: string, pkg: string): string | undefined {
   return ensured(path, pkg, () => (existsSync(path) ? path : undefined));
 }
@@ -47,8 +47,8 @@ function which(program: string): string | undefined {
 const OFFLINE_MINUTES = 10;
 
 /**
- * Only what needs no network has no time limit: a package is not left half installed. `$1` is the package, `$2` the file
- * that says that the network is away.
+ * Downloads have a timeout, but the installation has none, so that no package is left half installed. `$1` is the
+ * package, and `$2` a file that marks the machine as offline.
  */
 const INSTALL = `
 apt() { LC_ALL=C apt-get -qq -o DPkg::Lock::Timeout=120 -o Acquire::Retries=1 -o Acquire::http::Timeout=15 "$@"; }
@@ -66,7 +66,7 @@ if [ -n "$offline" ]; then touch "$2"; exit 1; fi
 timeout 600 bash -c 'fetch "$0"' "$1" || exit 1
 apt install -y --no-install-recommends "$1"`;
 
-/** One at a time on the machine: test files run side by side. */
+/** Takes a machine-wide lock, because test files run in parallel. */
 function install(pkg: string): void {
   const lock = join(tmpdir(), 'muster-apt.lock');
   spawnSync('flock', [lock, 'bash', '-c', INSTALL, 'bash', pkg, join(tmpdir(), 'muster-apt.offline')], {

@@ -1,4 +1,4 @@
-/** The main job as `npm start` runs it, on ports of its own, for tests. */
+/** Runs the demo of `npm start` on free ports. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
@@ -19,7 +19,7 @@ export type RunningDemo = {
   stop(): Promise<number | null>;
 };
 
-/** Starts it and waits until it says what to try. Without `dataDir` the data is gone when the test ends. */
+/** Starts it and waits for its banner. Without `dataDir` the data is gone when the test ends. */
 export async function startDemo(options: { readonly dataDir?: string } = {}): Promise<RunningDemo> {
   const base = await portsInARow(6);
   const dataDir = options.dataDir ?? join(temporaryDirectory('demo'), 'data');

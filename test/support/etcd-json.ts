@@ -13,7 +13,7 @@ export function fromBase64(encoded: string): string {
 
 /** One call to a member; rejects unless the answer is 200. */
 export async function post(url: string, path: string, body: unknown, timeoutMs = 10_000): Promise<unknown> {
-  // Not fetch: it takes several times as much of the CPU that the members need.
+  // `fetch` would use several times the CPU, which the members need.
   const response = await request(`${url}${path}`, {
     method: 'POST',
     body: JSON.stringify(body),

@@ -5,7 +5,7 @@ export function examplesOf(markdown: string): string[] {
   return [...markdown.matchAll(/^```ts\n([\s\S]*?)^```/gm)].map(([, code]) => code as string);
 }
 
-/** Fails unless an example has printed, in this order, what comments behind its `console.log(…);` say. */
+/** Fails unless an example has printed, in this order, what comments after its `console.log(…);` say. */
 export function assertPrints(code: string, stdout: string): void {
   const expected = [...code.matchAll(/console\.log\(.*\); \/\/ (.+)$/gm)].map(([, text]) => text);
   const printed = stdout.split('\n').filter((line) => expected.includes(line));

@@ -4,14 +4,14 @@ import { GATEWAY } from './programs.ts';
 
 type GatewayProcess = {
   readonly url: string;
-  /** What it has written. */
+  /** Returns the process's output. */
   log(): string;
   start(): Promise<void>;
   /** How it ended: `exit code 0`, or the signal. */
   stop(signal?: NodeJS.Signals): Promise<string>;
 };
 
-/** A gateway on `port` before the cluster at `endpoints`; not yet started. */
+/** A gateway on `port` in front of the cluster at `endpoints`; not yet started. */
 export function makeGateway(
   port: number,
   endpoints: readonly string[],

@@ -1,11 +1,11 @@
-/** Programs of others that only Go can build. `npm test` begins with them, beside everything else: they take minutes. */
+/** Builds third-party Go programs. That takes minutes, so `npm test` starts it first, in the background. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 
 const ROOT = new URL('../..', import.meta.url).pathname;
 const CACHE = join(ROOT, 'node_modules/.cache/muster-test');
-/** For one of them, with nothing in Go's caches, on a machine that is busy with tests: it takes minutes of two cores. */
+/** The limit for one build with cold caches on a busy machine. */
 const BUILD_MS = 1_200_000;
 
 /** Shell commands that leave the program at `$1`, in the order in which tests want them. */
@@ -31,7 +31,7 @@ export function goProgram(name: keyof typeof PROGRAMS): string | undefined {
     return undefined;
   }
   mkdirSync(CACHE, { recursive: true });
-  // Under its name only once it is whole.
+  // Build under a temporary name, so that nobody finds a partial file.
   const build = `test -e "$2" || { ${PROGRAMS[name]} && mv "$1" "$2"; }`;
   const { error, stderr } = spawnSync(
     'flock',

@@ -2,7 +2,7 @@
 import { create, type DescMethod, fromBinary, type Message, toBinary } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
 
-/** Longer than a busy machine takes for an answer; calls that wait for others cost a test as much. */
+/** Long enough for a busy machine. A call that blocks delays its test by this much. */
 const PATIENCE_MS = 10_000;
 
 type FirstAnswer = { readonly message: Message } | { readonly code: string; readonly text: string };
@@ -28,7 +28,7 @@ export function firstAnswer(
       resolve({ message });
       call.cancel();
     });
-    // With an answer the stream ends by its cancellation, without one perhaps in order.
+    // Cancelling causes an error event. The status event below reports real failures.
     call.on('error', () => {});
     call.once('status', ({ code, details }: grpc.StatusObject) => {
       clearTimeout(timer);

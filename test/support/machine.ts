@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 
-/** The least that `PIECE` has taken on the machine of docs/benchmarks.md; at rest it was 200 to 320 there, by the hour. */
+/** The best time of `PIECE` on the machine of docs/benchmarks.md, where it varied from 200 to 320 ms when idle. */
 const REFERENCE_MS = 200;
-/** Starts Node, compiles and computes: of these the times are made that tests measure. */
+/** A calibration task that starts Node, compiles and computes, like the things that tests measure. */
 const PIECE = `
   let sum = 0;
   for (let i = 0; i < 3e5; i++) sum += JSON.stringify({ i, text: String(i) }).length;
@@ -10,8 +10,8 @@ const PIECE = `
 const TIMES = 5;
 
 /**
- * How much slower this machine is right now than that one at its best; 1 where it is as fast. What is promised of a quiet
- * machine of the usual speed can be tested on any with it.
+ * Returns how many times slower this machine is right now than the reference machine, and at least 1. Tests scale their
+ * time limits by it.
  */
 export function slowness(): number {
   const times = Array.from({ length: TIMES }, () => {

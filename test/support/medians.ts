@@ -4,9 +4,8 @@ import { slowness } from './machine.ts';
 const ROUNDS = 4;
 
 /**
- * Measures `once` (milliseconds) `count` times and wants the median below `limitMs`, and on a slower machine than most
- * below as much more. What else runs there can only add to it: so a round that is too slow is measured anew, a few times.
- * Returns what the last round took.
+ * Runs `once`, which returns milliseconds, `count` times and requires a median below `limitMs`, scaled by the machine's
+ * slowness. Other load can only add time, so a slow round is repeated a few times. Returns the times of the last round.
  */
 export async function assertMedianBelow(
   limitMs: number,

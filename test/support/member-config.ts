@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readCommandLine } from '../../apps/server/src/config/command-line.ts';
 import { type Config, configOf } from '../../apps/server/src/config/config.ts';
 
-/** The config of a start, which must not have been warned of anything but the missing TLS. */
+/** Parses a member's configuration, and fails on any warning except the one about missing TLS. */
 export function startOf(args: readonly string[], env: Readonly<Record<string, string>>): Config {
   const line = readCommandLine(args, env);
   const warnings = [...line.warnings];

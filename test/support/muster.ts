@@ -27,7 +27,7 @@ export type MusterMember = {
 export type MusterCluster = {
   readonly members: readonly MusterMember[];
   readonly endpoints: readonly string[];
-  /** Whom the members agree on, as `members` index; waits until they do. */
+  /** Waits until the members agree on a leader, and returns its index in `members`. */
   leader(): Promise<number>;
   close(): Promise<void>;
 };
@@ -66,7 +66,7 @@ export async function startMuster(
   try {
     await Promise.all(members.map((member) => member.start()));
   } catch (error) {
-    // Members that run on would keep the test's process.
+    // Members left running would keep the test's process alive.
     await close();
     throw error;
   }
@@ -87,9 +87,9 @@ export function makeMember(config: {
   readonly initialCluster: string;
   readonly flags: readonly string[];
   readonly env: Readonly<Record<string, string>>;
-  /** A program and its arguments that runs the member in its own place: `strace -D`. */
+  /** A wrapper command that execs the member, such as `strace -D`. */
   readonly under?: readonly string[];
-  /** For Node, instead of the usual one. */
+  /** The script to run instead of `SERVER`. */
   readonly server?: string;
 }): MusterMember {
   let child: ChildProcess | undefined;
@@ -110,7 +110,7 @@ export function makeMember(config: {
   const stop = async (signal: NodeJS.Signals = 'SIGTERM') => {
     const stopping = child;
     if (!stopping || stopping.exitCode !== null || stopping.signalCode !== null) return 0;
-    // Not 'exit': who runs it has something to write down.
+    // Wait for 'close', not 'exit', so that a wrapper such as strace can finish its output.
     const exit = once(stopping, 'close') as Promise<[number | null, NodeJS.Signals | null]>;
     stopping.kill(signal);
     const [code, killedBy] = await exit;

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { temporaryDirectory } from './at-exit.ts';
 
 const run = promisify(execFile);
-/** Programs of Node that were fetched before: each is more than 100 MB. */
+/** Caches downloaded Node binaries, which are more than 100 MB each. */
 const NODES = new URL('../../node_modules/.muster-nodes', import.meta.url).pathname;
 const UNREACHABLE = /\b(ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ENETUNREACH|EHOSTUNREACH)\b/;
 
@@ -18,7 +18,7 @@ export async function projectWith(...packages: readonly string[]): Promise<strin
   return directory;
 }
 
-/** The program of exactly this version of Node. */
+/** Returns the path of this exact version of Node, downloading it if needed. */
 export async function nodeOf(version: string): Promise<string> {
   const home = join(NODES, version);
   const program = join(home, 'node_modules/node/bin/node');
@@ -35,7 +35,7 @@ export async function nodeOf(version: string): Promise<string> {
 /** Adds packages to a project. */
 export async function install(directory: string, packages: readonly string[]): Promise<void> {
   const options = ['--no-audit', '--no-fund', '--prefer-offline', '--fetch-retries=1'];
-  // npm gives its own options on to those that it starts: to the one, if any, that runs this test as well.
+  // Drop the options that the npm running this test has passed down in the environment.
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_/i.test(name)));
   await run('npm', ['install', ...options, ...packages], { cwd: directory, env }).catch((error) => {
     const said = `${error.stdout}${error.stderr}`;

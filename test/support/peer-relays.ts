@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 
-/** Bytes of a first frame in which both members' ids stand. */
+/** This many bytes of the first frame include both members' ids. */
 const HELLO_BYTES = 64;
 
 /**
- * Relays before the members' peer ports, so that one member can be cut off from the others while its client port stays.
- * Who calls is read off the first bytes of a connection: the handshake names both members.
+ * Relays in front of the peer ports, which can cut one member off from the others while its client port stays
+ * reachable. A connection's members are identified from its handshake.
  */
 export class PeerRelays {
   readonly #servers: Server[] = [];
@@ -21,7 +21,7 @@ export class PeerRelays {
     this.#servers.push(server);
   }
 
-  /** No connection from or to this member stands any more, nor comes up again. */
+  /** Closes and refuses all peer connections from or to this member. */
   cut(memberId: bigint): void {
     this.#cut = Buffer.alloc(8);
     this.#cut.writeBigUInt64LE(memberId);

@@ -32,7 +32,7 @@ type Resource = {
   };
 };
 
-/** So many pods of the StatefulSet in a file, none of them started yet. `env` is added to what the file says. */
+/** Creates `count` unstarted pods of the StatefulSet in `file`. `env` is added to their environment. */
 export async function podsOf(
   file: string,
   count: number,
@@ -46,7 +46,7 @@ export async function podsOf(
   const ports = await freePorts(count * container.ports.length);
   const folder = temporaryDirectory('pods');
   writeSecrets(join(folder, 'etc'));
-  /** Where a port of the container is here. */
+  /** Maps each container port to a local address. */
   const addresses = Array.from({ length: count }, (_, i) =>
     container.ports.map(
       ({ containerPort }, j) =>
@@ -80,7 +80,7 @@ export async function podsOf(
   });
 }
 
-/** What the head of the manifests asks for. */
+/** Writes the secrets that the comment at the top of the manifest asks for. */
 function writeSecrets(folder: string): void {
   const authority = new CertificateAuthority();
   for (const port of ['client', 'peer']) {
@@ -127,7 +127,7 @@ export class Pod {
     await this.#child?.stop(signal);
   }
 
-  /** Rejects where Kubernetes would take the pod for one that is not well. */
+  /** Rejects if Kubernetes would consider the probe failed. */
   async probe(which: Probe): Promise<void> {
     const { path, port } = this.#container[which].httpGet;
     const number = this.#container.ports.find(({ name }) => name === port)?.containerPort ?? 0;
@@ -135,7 +135,7 @@ export class Pod {
     assert.equal(status, 200);
   }
 
-  /** Resolves with what `look` does as soon as it does so without an error. */
+  /** Retries `look` until it succeeds, and returns its result. */
   async until<T>(look: () => Promise<T>): Promise<T> {
     for (const deadline = performance.now() + START_MS; ; ) {
       try {

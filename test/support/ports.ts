@@ -1,9 +1,9 @@
 import { createServer } from 'node:net';
 
-/** Below those that the system gives to outgoing connections: one of these may be taken before its server starts. */
+/** Stay below the ephemeral range, where an outgoing connection could take a port before its server starts. */
 const FIRST = 10_000;
 const LAST = 32_000;
-/** Processes of tests that run at the same time begin apart from each other, and none gives out a port twice in a row. */
+/** Parallel test processes start at different ports, and each moves on after every allocation. */
 let next = FIRST + (process.pid % 1_000) * 20;
 
 /** Ports of 127.0.0.1 that were free a moment ago, all different. */
@@ -17,7 +17,7 @@ export async function freePorts(count: number): Promise<number[]> {
 export async function portsInARow(count: number): Promise<number> {
   for (let tried = 0; tried < LAST - FIRST; tried += count) {
     const base = next + count > LAST ? FIRST : next;
-    // Taken before it is looked at: others ask meanwhile.
+    // Reserve the ports before probing them, because other calls run meanwhile.
     next = base + count;
     const free = await Promise.all(Array.from({ length: count }, (_, i) => isFree(base + i)));
     if (free.every(Boolean)) return base;

@@ -6,12 +6,12 @@ const APPS = new URL('../../apps/', import.meta.url).pathname;
 
 const program = (built: string, source: string) => (BUILT ? join(BUILT, built) : join(APPS, source));
 
-/** For Node. */
+/** Scripts to run with Node. */
 export const SERVER = program('muster-server.js', 'server/src/main.ts');
-/** The same for tests that change its sources while they are loaded. */
+/** Always the sources, for tests that patch them at load time. */
 export const SERVER_SOURCES: string = join(APPS, 'server/src/main.ts');
 export const MUSTERD = program('musterd.js', 'musterd/src/main.ts');
 export const GATEWAY = program('muster-gateway.js', 'gateway/src/main.ts');
-/** For a shell. */
+/** Executables to run from a shell. */
 export const MUSTERCTL = program('musterctl', 'cli/bin/musterctl');
 export const MUSTER_GATEWAY = program('muster-gateway', 'gateway/bin/muster-gateway');

@@ -1,4 +1,4 @@
-/** nginx and HAProxy before three members, configured as the operator's guide has it. */
+/** nginx and HAProxy in front of three members, configured as the operator's guide has it. */
 import { readFileSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ export type ProxyServer = {
   readonly url: string;
   /** `host:port` for gRPC. */
   readonly grpc: string;
-  /** What it has written. */
+  /** Returns the process's output. */
   log(): string;
   stop(): Promise<unknown>;
 };
@@ -32,7 +32,7 @@ function configOf(language: string, changes: readonly (readonly [from: string, t
 const memberChanges = (endpoints: readonly string[]) =>
   endpoints.map((url, i) => [`10.0.0.1${i + 1}:2379`, new URL(url).host] as const);
 
-/** `bare` is what many begin with: one member below a path, and no upgrades. */
+/** `bare` is the URL of a naive setup: one member under a path prefix, without WebSocket upgrades. */
 export async function startNginx(
   program: string,
   endpoints: readonly string[],
@@ -46,7 +46,7 @@ export async function startNginx(
   ]);
   const kinds = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'];
   await Promise.all(kinds.map((kind) => mkdir(join(directory, kind))));
-  // What is around a site: one that compresses, as many do.
+  // The main configuration around the site. It enables compression, as many deployments do.
   const main = `
     ${process.getuid?.() === 0 ? 'user root;' : ''}
     daemon off; worker_processes 1; pid nginx.pid; error_log stderr warn;
