@@ -36,7 +36,7 @@ const SERVE = ['start', 'serve', 'up', 'dev'];
 
 export async function musterd(argv: readonly string[]): Promise<void> {
   const [first = '', ...rest] = argv[0] === 'help' ? [...argv.slice(1), '--help'] : argv;
-  // A server keeps its compile cache in its data directory, and may have no home directory.
+  // A server enables the compile cache itself.
   if (first !== 'server' && first !== 'container') keepCompiledCode();
   try {
     if (/^(-h|--?help)$/.test(first)) process.stdout.write(helpText());
