@@ -1,7 +1,7 @@
 import { Prng } from '@muster/base';
 import { openWal, SnapshotDamaged, WalDamaged } from '@muster/disk';
 import { type MemberInfo, StateMachine } from '@muster/kv';
-import { isUnfilled, LocalApi, Member, type WalContents } from '@muster/member';
+import { isUnfilled, localApi, Member, type WalContents } from '@muster/member';
 import { GroupInvariants } from '@muster/raft';
 import { SALT_BYTES } from '../../packages/disk/src/wal/record.ts';
 import { simAuth } from '../../packages/member/test/sim-auth.ts';
@@ -276,7 +276,7 @@ export class SimCluster {
     life.member = member;
     life.transport = transport;
     const auth = simAuth(new Prng(`auth ${node.id} ${node.lives}`));
-    life.api = new LocalApi(member, { version: '3.6.5', quotaBytes: QUOTA_BYTES, auth });
+    life.api = localApi(member, { version: '3.6.5', quotaBytes: QUOTA_BYTES, auth });
     node.known = true;
     member.start();
     network.attach(transport);

@@ -12,7 +12,6 @@ const NOT_YET = new Set([
   'apps/server/src/compose/server.ts',
   'apps/server/src/monitoring/member-metrics.ts',
   'apps/server/src/run.ts',
-  'packages/member/src/member.ts',
   'packages/sdk/src/core/client.ts',
 ]);
 

@@ -1,5 +1,5 @@
 export type { AuthPorts, PasswordHasher, SignedTokens, TokenClaims } from './api/auth-ports.ts';
-export { LocalApi } from './api/local-api.ts';
+export { type LocalApi, localApi } from './api/local-api.ts';
 export { DEFAULT_LIMITS, type MemberLimits } from './limits.ts';
 export { Member } from './member.ts';
 export { REMOVED_TEXT } from './membership/membership.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { expectMarks, utf8, utf8Text } from '@muster/base';
 import type { CallOptions } from '@muster/kv';
-import { type AuthPorts, LocalApi } from '../src/index.ts';
+import { type AuthPorts, localApi } from '../src/index.ts';
 import type { Member } from '../src/member.ts';
 import { codeOf, get, login, permissionOf, put, watched, withUsers } from './auth-harness.ts';
 import { simAuth } from './sim-auth.ts';
@@ -249,7 +249,7 @@ describe('calls', () => {
     const lines: unknown[] = [];
     const log: AuthPorts['log'] = (level, text, fields) => lines.push([level, text, fields]);
     const auth = { ...simAuth(cluster.prng), log };
-    const api = new LocalApi(a.member as Member, { version: '3.5.0', quotaBytes: 0, auth });
+    const api = localApi(a.member as Member, { version: '3.5.0', quotaBytes: 0, auth });
     assert.equal(await cluster.wait(codeOf(api.userDelete({ name: 'ann' }, ann))), 'PERMISSION_DENIED');
     await cluster.wait(api.userAdd({ name: 'bob', password: 'his secret' }, root));
     await cluster.wait(api.userChangePassword({ name: 'bob', password: 'his secret' }, root));
@@ -349,7 +349,7 @@ describe('passwords', () => {
     const ports = simAuth(cluster.prng);
     let finish = (): void => {};
     let compared = 0;
-    const api = new LocalApi(a.member as Member, {
+    const api = localApi(a.member as Member, {
       version: '3.6.5',
       quotaBytes: 0,
       auth: {
@@ -558,7 +558,7 @@ test('every call with a password is answered in time, whatever became of the has
   const never = () => new Promise<never>(() => {});
   const passwords = { ...simAuth(cluster.prng).passwords, hash: never, verify: never };
   const auth = { ...simAuth(cluster.prng), passwords };
-  const api = new LocalApi(a.member as Member, { version: '3.5.0', quotaBytes: 0, auth });
+  const api = localApi(a.member as Member, { version: '3.5.0', quotaBytes: 0, auth });
   const calls = [
     api.userAdd({ name: 'bob', password: 'x' }, INTERNAL),
     api.userChangePassword({ name: 'ann', password: 'x' }, INTERNAL),

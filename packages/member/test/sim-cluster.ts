@@ -3,7 +3,7 @@ import type { EtcdApi, MemberInfo } from '@muster/kv';
 import {
   type AuthPorts,
   isUnfilled,
-  LocalApi,
+  localApi,
   Member,
   type MemberLimits,
   type MemberOptions,
@@ -136,11 +136,10 @@ export class SimCluster {
         this.clock.defer(() => this.crash(m));
       },
     });
-    m.api = new LocalApi(m.member, {
+    m.api = localApi(m.member, {
       version: '3.6.5',
       quotaBytes: this.quotaBytes,
       auth: this.auth,
-      oldestPeer: () => this.network.protocol,
     });
     m.member.start();
     this.network.attach(m.transport);

@@ -20,7 +20,7 @@ import {
 } from '@muster/gateway';
 import { type ConcurrencyApi, createConcurrency } from '@muster/kv';
 import type { MemberLog } from '@muster/member';
-import { CorruptionMonitor, isUnfilled, LocalApi, Member } from '@muster/member';
+import { CorruptionMonitor, isUnfilled, type LocalApi, localApi, Member } from '@muster/member';
 import { bindRefusal, connectionsThatFit, descriptorLimit, Places, tcpAddress } from '@muster/port';
 import { NodeClock } from '@muster/port/clock';
 import { StartRefused } from '@muster/port/start-refused';
@@ -249,13 +249,12 @@ async function open(options: ServerOptions, undo: (() => Promise<void>)[]): Prom
     logger.warn({ stalledMs: Math.round(stalledMs) }, 'the event loop stood still'),
   );
   undo.push(async () => stalls.stop());
-  const api = new LocalApi(member, {
+  const api = localApi(member, {
     version: ETCD_VERSION,
     storageVersion: ETCD_STORAGE_VERSION,
     quotaBytes: config.quotaBytes,
     upkeep: parts.upkeep,
     auth: authPorts,
-    oldestPeer: () => transport.oldestProtocol(),
   });
   const corruption = new CorruptionMonitor(member, {
     periodicMs: config.corruptCheckMs,

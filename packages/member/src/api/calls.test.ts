@@ -5,8 +5,10 @@ import type { KvError } from '@muster/contract';
 import type { WatchResponse } from '@muster/kv';
 import { standIn } from '../../test/stand-in.ts';
 import { revokeWatches } from '../apply/watch-rights.ts';
-import { LocalCalls } from './calls.ts';
-import { LocalApi } from './local-api.ts';
+import type { AuthPorts } from './auth-ports.ts';
+import { Calls } from './calls.ts';
+import { kvService } from './kv.ts';
+import { watchService } from './watch.ts';
 
 const key = utf8('a');
 
@@ -42,7 +44,9 @@ test('a right that goes while a watch is judged is gone for the watch, whenever 
     const signedTokens = { verify: async () => claims, sign: async () => '' };
     const told: WatchResponse[] = [];
     const sink = (response: WatchResponse): boolean => void told.push(response) === undefined;
-    new LocalCalls(member, signedTokens).watch({ key }, sink, { token: 't' });
+    watchService(new Calls(member, { signedTokens } as unknown as AuthPorts)).watch({ key }, sink, {
+      token: 't',
+    });
     for (let i = 0; i < turns; i++) await null;
     revoke();
     for (let i = 0; i < 50; i++) {
@@ -58,8 +62,7 @@ test('a read shows nothing that was written after its right had gone, whenever t
     const { member, machine, revoke } = withReader();
     const claims = { username: 'ann', revision: machine.auth.revision };
     const signedTokens = { verify: async () => claims, sign: async () => '' };
-    const auth = { signedTokens, passwords: { atOnce: 1 } };
-    const api = new LocalApi(member, { auth } as unknown as ConstructorParameters<typeof LocalApi>[1]);
+    const api = kvService(new Calls(member, { signedTokens } as unknown as AuthPorts));
     const read = api.range({ key }, { token: 't' }).then(
       ({ kvs }) => kvs.length,
       (error: KvError) => (error.code === 'AUTH_OLD_REVISION' ? 0 : error),

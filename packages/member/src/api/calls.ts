@@ -1,26 +1,21 @@
-import { EMPTY_BYTES, mark, type Steps } from '@muster/base';
+import { mark, type Steps } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
-import {
-  type ApplyOutcome,
-  type AuthStore,
-  type CallOptions,
-  type Command,
-  checkRead,
-  type Origin,
-  type StateMachine,
-  type WatchHandle,
-  type WatchRequest,
-  type WatchSink,
-  type WithHeader,
+import type {
+  ApplyOutcome,
+  ApplyResult,
+  AuthStore,
+  CallOptions,
+  Command,
+  Origin,
+  StateMachine,
+  WithHeader,
 } from '@muster/kv';
 import { NONE } from '@muster/raft';
-import { reasonAgainstWatch, watchReason } from '../apply/watch-rights.ts';
 import type { Member } from '../member.ts';
 import type { MemberAnswer, MemberCall } from '../requests/member-call-codec.ts';
 import type { WriteDone } from '../requests/pending.ts';
 import { AuthGate } from './auth-gate.ts';
-import type { SignedTokens } from './auth-ports.ts';
-import { lateWatch } from './late-watch.ts';
+import type { AuthPorts } from './auth-ports.ts';
 
 /** Times that a write is proposed again because rights changed between its check and its apply. */
 const OLD_REVISION_RETRIES = 3;
@@ -33,73 +28,18 @@ const REPLACED = Symbol('replaced');
 /** Throws what keeps a caller from something. */
 export type Check = (auth: AuthStore, origin: Origin) => void;
 
-type ApplyResult = Extract<ApplyOutcome, { result: unknown }>['result'];
-export type Result<T extends ApplyResult['type']> = Extract<ApplyResult, { type: T }>;
+type Result<T extends ApplyResult['type']> = Extract<ApplyResult, { type: T }>;
 
 /** What every call of `LocalApi` is made of: a header, a read barrier, a replicated command, a call to the leader. */
-export class LocalCalls {
+export class Calls {
   readonly member: Member;
+  readonly ports: AuthPorts;
   readonly gate: AuthGate;
 
-  constructor(member: Member, signedTokens?: SignedTokens) {
+  constructor(member: Member, ports: AuthPorts) {
+    this.ports = ports;
     this.member = member;
-    this.gate = new AuthGate(member, signedTokens, (options) => this.barrier(options));
-  }
-
-  /** A watch that may not be is told so by a lone `canceled`, as every refused watch. */
-  watch(request: WatchRequest, sink: WatchSink, options: CallOptions): WatchHandle {
-    const { hub } = this.member;
-    try {
-      this.admit(options);
-      this.#requireNews(options);
-    } catch (error) {
-      return hub.refuse(sink, KvError.from(error).message);
-    }
-    const refused = (error: unknown) => hub.refuse(sink, watchReason(error));
-    try {
-      const origin = this.gate.identify(options);
-      if (!(origin instanceof Promise) && this.#reasonAgainst(origin, request) === undefined) {
-        return this.#startWatch(request, sink, options, origin);
-      }
-      return lateWatch(
-        this.#lateOrigin(request, options, origin).then(
-          (settled) => () => {
-            // Rights may have gone again since they were judged, when there was no watch yet to take them from.
-            const reason = this.#reasonAgainst(settled, request);
-            if (reason !== undefined) mark('member: rights-gone-while-a-watch-waited');
-            if (reason !== undefined) return hub.refuse(sink, reason);
-            return this.#startWatch(request, sink, options, settled);
-          },
-          (error) => () => refused(error),
-        ),
-      );
-    } catch (error) {
-      return refused(error);
-    }
-  }
-
-  #reasonAgainst(origin: Origin, { key, rangeEnd = EMPTY_BYTES }: WatchRequest): string | undefined {
-    return reasonAgainstWatch(this.member.machine.auth, origin, { key, rangeEnd });
-  }
-
-  /** Rights may have been given that this member has not heard of yet. Rejects when the watch may not be. */
-  async #lateOrigin(
-    request: WatchRequest,
-    options: CallOptions,
-    identified: Origin | Promise<Origin>,
-  ): Promise<Origin> {
-    const { key, rangeEnd } = request;
-    return this.permit(options, (auth, origin) => checkRead(auth, origin, key, rangeEnd), identified);
-  }
-
-  #startWatch(request: WatchRequest, sink: WatchSink, options: CallOptions, origin: Origin): WatchHandle {
-    const { hub, watchdog } = this.member;
-    const { certificateName, source } = options;
-    // Users may come to count while it lasts: then it is this user's.
-    const isNamed = origin === 'anonymous' && certificateName !== undefined;
-    const holder: Origin = isNamed ? { username: certificateName, authRevision: 0 } : origin;
-    if (!options.requireLeader) return hub.watch(request, sink, holder, source);
-    return watchdog.watch((what, into) => hub.watch(what, into, holder, source), request, sink);
+    this.gate = new AuthGate(member, ports.signedTokens, (options) => this.barrier(options));
   }
 
   /**
@@ -205,18 +145,9 @@ export class LocalCalls {
     if (options.epoch !== undefined) this.#requireEpoch(options.epoch);
   }
 
-  /** Throws NO_LEADER when the caller wants a leader and there is none. */
-  requireLeader({ requireLeader }: CallOptions): void {
-    const { soft } = this.member;
-    if (requireLeader && soft.leader === NONE) this.#refuseUnlessElecting(requireLeader);
-  }
-
-  /** The same for who wants to hear what is new: a member with a full disk passes renewals on, and learns nothing. */
-  #requireNews({ requireLeader }: CallOptions): void {
-    if (requireLeader && !this.member.isFollowing) this.#refuseUnlessElecting(requireLeader);
-  }
-
-  #refuseUnlessElecting(requireLeader: true | 'lasting'): void {
+  /** Throws `NO_LEADER` if the client requires a leader and there is none. `lasting` tolerates an election. */
+  requireLeader({ requireLeader }: CallOptions, hasLeader = this.member.soft.leader !== NONE): void {
+    if (!requireLeader || hasLeader) return;
     if (requireLeader === true || this.member.watchdog.lost) throw new KvError('NO_LEADER');
   }
 

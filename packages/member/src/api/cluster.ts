@@ -1,13 +1,13 @@
 import { KvError } from '@muster/contract';
-import type {
-  AdminApi,
-  CallOptions,
-  Command,
-  CoreApi,
-  MemberInfo,
-  MembersResult,
-  WithHeader,
+import {
+  type CallOptions,
+  type Command,
+  checkRoot,
+  checkUser,
+  type EtcdApi,
+  type MemberInfo,
 } from '@muster/kv';
+import type { Member } from '../member.ts';
 import {
   type ClusterView,
   checkAdd,
@@ -16,112 +16,74 @@ import {
   checkRemove,
   isStarted,
 } from '../membership/checks.ts';
-import type { LocalCalls } from './calls.ts';
-
-type Cluster = Pick<CoreApi, 'memberList'> &
-  Pick<AdminApi, 'memberAdd' | 'memberRemove' | 'memberUpdate' | 'memberPromote'>;
+import type { Calls } from './calls.ts';
 
 /**
- * The membership calls of `LocalApi`. What is checked here is judged by this member's own view and saves the cluster from
- * a change that would stop it; whether a change fits the members there are is decided where it is applied.
+ * etcd's Cluster service. The checks here use this member's view and keep a change from costing the cluster its quorum.
+ * Whether a change fits the current members is decided when it is applied.
  */
-export class LocalCluster implements Cluster {
-  readonly #calls: LocalCalls;
+export function clusterService(calls: Calls) {
+  const { member } = calls;
+  const { strictReconfigCheck, learnersMax, memberIdOf, unixSeconds } = member.options.membership;
+  // etcd leaves the revision out of this service's headers.
+  const respond = (members: readonly MemberInfo[]) => ({ members, header: member.header(undefined) });
+  const change = async (command: Command, options: CallOptions) =>
+    respond((await calls.replicate(command, options, 'members')).members);
+  return {
+    async memberList(request = {}, options = {}) {
+      if (!calls.ports.legacy) await calls.permit(options, checkUser);
+      calls.admit(options);
+      if (request.linearizable) await calls.barrier(options);
+      return respond(member.membership.members());
+    },
 
-  constructor(calls: LocalCalls) {
-    this.#calls = calls;
-  }
+    async memberAdd(request, options = {}) {
+      await calls.permit(options, checkRoot);
+      calls.admit(options);
+      const peerUrls = checkedPeerUrls(request.peerUrls);
+      const isLearner = request.isLearner ?? false;
+      if (strictReconfigCheck) checkAdd(viewOf(member), isLearner);
+      const id = memberIdOf(peerUrls, unixSeconds());
+      const response = await change({ type: 'memberAdd', id, peerUrls, isLearner, learnersMax }, options);
+      const added = response.members.find((each) => each.id === id);
+      if (!added) throw new KvError('INTERNAL', { detail: 'a member was added and is not there' });
+      return { member: added, ...response };
+    },
 
-  async memberList(
-    request: { readonly linearizable?: boolean } = {},
-    options: CallOptions = {},
-  ): Promise<WithHeader<MembersResult>> {
-    this.#calls.admit(options);
-    if (request.linearizable) await this.#calls.barrier(options);
-    return this.#answer({ members: this.#calls.member.membership.members() });
-  }
+    async memberRemove({ id }, options = {}) {
+      await calls.permit(options, checkRoot);
+      calls.admit(options);
+      const leaving = find(member, id);
+      if (strictReconfigCheck) checkRemove(viewOf(member), leaving);
+      return change({ type: 'memberRemove', id }, options);
+    },
 
-  async memberAdd(
-    request: { readonly peerUrls: readonly string[]; readonly isLearner?: boolean },
-    options: CallOptions = {},
-  ): Promise<WithHeader<{ readonly member: MemberInfo; readonly members: readonly MemberInfo[] }>> {
-    this.#calls.admit(options);
-    const { strictReconfigCheck, learnersMax, memberIdOf, unixSeconds } =
-      this.#calls.member.options.membership;
-    const peerUrls = checkedPeerUrls(request.peerUrls);
-    const isLearner = request.isLearner ?? false;
-    if (strictReconfigCheck) checkAdd(this.#view(), isLearner);
-    const id = memberIdOf(peerUrls, unixSeconds());
-    const command: Command = { type: 'memberAdd', id, peerUrls, isLearner, learnersMax };
-    const { members } = await this.#calls.replicate(command, options, 'members');
-    const member = members.find((each) => each.id === id);
-    if (!member) throw new KvError('INTERNAL', { detail: 'a member was added and is not there' });
-    return this.#answer({ member, members });
-  }
+    async memberUpdate({ id, peerUrls }, options = {}) {
+      await calls.permit(options, checkRoot);
+      calls.admit(options);
+      return change({ type: 'memberUpdate', id, peerUrls: checkedPeerUrls(peerUrls) }, options);
+    },
 
-  async memberRemove(
-    request: { readonly id: bigint },
-    options: CallOptions = {},
-  ): Promise<WithHeader<MembersResult>> {
-    this.#calls.admit(options);
-    const leaving = this.#known(request.id);
-    if (this.#calls.member.options.membership.strictReconfigCheck) checkRemove(this.#view(), leaving);
-    const { members } = await this.#calls.replicate(
-      { type: 'memberRemove', id: request.id },
-      options,
-      'members',
-    );
-    return this.#answer({ members });
-  }
+    async memberPromote({ id }, options = {}) {
+      await calls.permit(options, checkRoot);
+      calls.admit(options);
+      const learner = find(member, id);
+      if (!learner.isLearner) throw new KvError('MEMBER_NOT_LEARNER');
+      if (!isStarted(learner)) throw new KvError('LEARNER_NOT_READY');
+      const { ready } = await calls.callLeader({ type: 'learnerReady', id }, options, 'learnerReady');
+      if (!ready) throw new KvError('LEARNER_NOT_READY');
+      if (strictReconfigCheck) checkPromote(viewOf(member));
+      return change({ type: 'memberPromote', id }, options);
+    },
+  } satisfies Partial<EtcdApi>;
+}
 
-  async memberUpdate(
-    request: { readonly id: bigint; readonly peerUrls: readonly string[] },
-    options: CallOptions = {},
-  ): Promise<WithHeader<MembersResult>> {
-    this.#calls.admit(options);
-    const peerUrls = checkedPeerUrls(request.peerUrls);
-    const command: Command = { type: 'memberUpdate', id: request.id, peerUrls };
-    const { members } = await this.#calls.replicate(command, options, 'members');
-    return this.#answer({ members });
-  }
+function viewOf({ id: self, machine, options }: Member): ClusterView {
+  return { self, members: machine.members(), connectedForMs: (id) => options.transport.connectedForMs(id) };
+}
 
-  async memberPromote(
-    request: { readonly id: bigint },
-    options: CallOptions = {},
-  ): Promise<WithHeader<MembersResult>> {
-    this.#calls.admit(options);
-    const learner = this.#known(request.id);
-    if (!learner.isLearner) throw new KvError('MEMBER_NOT_LEARNER');
-    if (!isStarted(learner)) throw new KvError('LEARNER_NOT_READY');
-    const call = { type: 'learnerReady', id: request.id } as const;
-    const { ready } = await this.#calls.callLeader(call, options, 'learnerReady');
-    if (!ready) throw new KvError('LEARNER_NOT_READY');
-    if (this.#calls.member.options.membership.strictReconfigCheck) checkPromote(this.#view());
-    const { members } = await this.#calls.replicate(
-      { type: 'memberPromote', id: request.id },
-      options,
-      'members',
-    );
-    return this.#answer({ members });
-  }
-
-  #view(): ClusterView {
-    const { member } = this.#calls;
-    return {
-      self: member.id,
-      members: member.machine.members(),
-      connectedForMs: (id) => member.options.transport.connectedForMs(id),
-    };
-  }
-
-  #known(id: bigint): MemberInfo {
-    const member = this.#calls.member.machine.members().find((each) => each.id === id);
-    if (!member) throw new KvError('MEMBER_NOT_FOUND');
-    return member;
-  }
-
-  /** etcd leaves the revision out of these headers. */
-  #answer<T extends object>(result: T): WithHeader<T> {
-    return { ...result, header: this.#calls.member.header(undefined) };
-  }
+function find({ machine }: Member, id: bigint): MemberInfo {
+  const found = machine.members().find((each) => each.id === id);
+  if (!found) throw new KvError('MEMBER_NOT_FOUND');
+  return found;
 }

@@ -1,7 +1,7 @@
 import { mark, type Steps } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import { type CallOptions, checkUser, type LeaseTable } from '@muster/kv';
-import type { LocalCalls } from './calls.ts';
+import type { Calls } from './calls.ts';
 
 /** One search finds this part of all leases, so that it is paid for by very many grants. */
 const FOUND_SHARE = 1 / 64;
@@ -12,30 +12,29 @@ const STEP_LEASES = 512;
 const STEP_KEYS = 16;
 /** `rankOf` is below it. */
 const LAST_RANK = 32;
-
-type LeaseRoomOptions = {
-  readonly calls: LocalCalls;
-  /** Whether every member knows the command `leaseRevokeUnused`. */
-  readonly canEnd: () => boolean;
-};
+/** The first version of the peer protocol whose members know the command `leaseRevokeUnused`. */
+const REVOKE_UNUSED_SINCE = 3;
 
 /**
  * Makes room for new leases when as many are granted as members hold: a lease ends that holds no key, of those the longest
  * first. Whoever grants leases without end would keep everybody else from it otherwise. What clients work with is short and
  * has its key at once; short ones without keys end by themselves.
  */
-export class LeaseRoom {
-  readonly #calls: LocalCalls;
-  readonly #canEnd: () => boolean;
+export class LeaseEviction {
+  readonly #calls: Calls;
   /** Leases that held no key when they were looked for; the next one to end is the last. */
   #found: bigint[] = [];
   #search: Promise<boolean> | undefined;
   #waiting = 0;
   #searchAgainMs = 0;
 
-  constructor({ calls, canEnd }: LeaseRoomOptions) {
+  constructor(calls: Calls) {
     this.#calls = calls;
-    this.#canEnd = canEnd;
+  }
+
+  /** During a rolling upgrade an older member may be connected, and it would exit on a command that it does not know. */
+  get isSupported(): boolean {
+    return this.#calls.member.options.transport.oldestProtocol() >= REVOKE_UNUSED_SINCE;
   }
 
   get isFull(): boolean {
@@ -43,10 +42,10 @@ export class LeaseRoom {
   }
 
   /** Resolves when there is room for one more lease; rejects when all hold keys. */
-  async make(options: CallOptions): Promise<void> {
+  async makeRoom(options: CallOptions): Promise<void> {
     await this.#calls.permit(options, checkUser);
     while (this.isFull) {
-      const id = this.#canEnd() ? await this.#next() : undefined;
+      const id = this.isSupported ? await this.#next() : undefined;
       if (id === undefined) throw tooManyLeases(this.#leases.size);
       if (options.signal?.aborted) throw new KvError('CANCELED');
       try {

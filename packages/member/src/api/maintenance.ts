@@ -1,26 +1,17 @@
 import { KvError } from '@muster/contract';
 import {
-  type AdminApi,
   type Alarm,
-  type AlarmRequest,
-  type CallOptions,
-  type CoreApi,
-  type EngineView,
-  type HashKvResult,
-  hashKvOfView,
-  type SnapshotChunk,
+  checkRoot,
+  checkUser,
+  type EtcdApi,
   type StatusResult,
   storeHashOfView,
-  type WithHeader,
 } from '@muster/kv';
 import { NONE } from '@muster/raft';
 import type { Member } from '../member.ts';
 import type { StorageUpkeep } from '../ports.ts';
-import { hashView } from '../upkeep/hashing.ts';
-import type { LocalCalls } from './calls.ts';
-
-type Maintenance = Pick<CoreApi, 'status' | 'alarm' | 'hash' | 'hashKv' | 'moveLeader'> &
-  Pick<AdminApi, 'defragment' | 'snapshot' | 'downgrade'>;
+import { hashKeys, hashView } from '../upkeep/hashing.ts';
+import type { Calls } from './calls.ts';
 
 export type MaintenanceOptions = {
   /** What Status reports; plain semver, because clients parse it. */
@@ -35,148 +26,126 @@ export type MaintenanceOptions = {
 const STORAGE_VERSION_DEFAULT = '3.7.0';
 const SEMVER = /^\d+\.\d+(\.\d+)?$/;
 
-/** The maintenance calls of `LocalApi`: all of this one member, but for alarms. */
-export class LocalMaintenance implements Maintenance {
-  readonly #calls: LocalCalls;
-  readonly #member: Member;
-  readonly #options: MaintenanceOptions;
+/** etcd's Maintenance service. Alarms belong to the cluster; all other calls concern only the member that answers. */
+export function maintenanceService(calls: Calls, settings: MaintenanceOptions) {
+  const { member } = calls;
+  return {
+    ...storageCalls(calls, settings.upkeep),
 
-  constructor(calls: LocalCalls, options: MaintenanceOptions) {
-    this.#calls = calls;
-    this.#member = calls.member;
-    this.#options = options;
-  }
+    async status(options = {}) {
+      await calls.permit(options, checkUser);
+      calls.requireLeader(options);
+      return calls.withHeader(statusOf(member, settings));
+    },
 
-  async status(..._: readonly unknown[]): Promise<WithHeader<StatusResult>> {
-    const member = this.#member;
-    const raft = member.raft.status();
-    const { total, inUse } = member.machine.size();
-    const errors = this.#alarms().map((a) => `memberID:${a.memberId} alarm:${a.alarm.toUpperCase()} `);
-    if (raft.leader === NONE) errors.push('etcdserver: no leader');
-    if (member.diskTrouble !== undefined) errors.push(member.diskTrouble);
-    return this.#calls.withHeader({
-      version: this.#options.version,
-      dbSize: total,
-      dbSizeInUse: inUse,
-      leader: raft.leader,
-      raftIndex: raft.commit,
-      raftTerm: raft.term,
-      raftAppliedIndex: member.applied,
-      errors,
-      isLearner: raft.confState.learners.includes(member.id),
-      dbSizeQuota: this.#options.quotaBytes,
-      storageVersion: this.#storageVersion,
-      downgrade: { enabled: false, targetVersion: '' },
-    });
-  }
+    /** Any user may list alarms. Raising or clearing one needs the role root. */
+    async alarm({ action, memberId, alarm }, options = {}) {
+      await calls.permit(options, checkUser);
+      if (action === 'get') {
+        calls.admit(options);
+        // As in etcd, a listing ignores `memberId`.
+        const alarms = alarmsOf(member).filter((a) => alarm === 'none' || a.alarm === alarm);
+        return calls.withHeader({ alarms });
+      }
+      const { alarms } = await calls.write({ type: 'alarm', action, memberId, alarm }, options, 'alarm');
+      return calls.withHeader({ alarms });
+    },
 
-  async alarm(
-    request: AlarmRequest,
-    options: CallOptions = {},
-  ): Promise<WithHeader<{ readonly alarms: readonly Alarm[] }>> {
-    const { action, memberId, alarm } = request;
-    if (action === 'get') {
-      this.#calls.admit(options);
-      const all = this.#alarms();
-      // The member in a listing is not looked at, as in etcd.
-      const alarms = all.filter((a) => alarm === 'none' || a.alarm === alarm);
-      return this.#calls.withHeader({ alarms });
-    }
-    const result = await this.#calls.write({ type: 'alarm', action, memberId, alarm }, options, 'alarm');
-    return this.#calls.withHeader({ alarms: result.alarms });
-  }
+    async moveLeader({ targetId }, options = {}) {
+      await calls.permit(options, checkRoot);
+      calls.admit(options);
+      if (!member.isLeader) throw new KvError(member.soft.leader === NONE ? 'NO_LEADER' : 'NOT_LEADER');
+      if (!member.raft.confState.voters.includes(targetId)) throw new KvError('BAD_LEADER_TRANSFEREE');
+      const leads = await new Promise<boolean>((resolve) => {
+        member.leadership.transfer(targetId, member.timeoutMs(options.timeoutMs), resolve);
+        member.wake();
+      });
+      if (!leads) throw new KvError('TIMEOUT_LEADER_TRANSFER');
+      return calls.withHeader({});
+    },
 
-  /**
-   * The cluster's, and one of this member's own while its disk takes nothing: that could not be replicated, would stop
-   * everybody's writes if it were, and is over by itself when there is room.
-   */
-  #alarms(): readonly Alarm[] {
-    const member = this.#member;
-    const alarms = member.machine.alarms();
-    const isRaised = alarms.some((a) => a.memberId === member.id && a.alarm === 'nospace');
-    if (member.diskTrouble === undefined || isRaised) return alarms;
-    return [...alarms, { memberId: member.id, alarm: 'nospace' }];
-  }
-
-  async hash(options: CallOptions = {}): Promise<WithHeader<{ readonly hash: number }>> {
-    this.#calls.admit(options);
-    return this.#calls.withHeader({ hash: await hashView(this.#member, storeHashOfView, options.signal) });
-  }
-
-  async hashKv(
-    request: { readonly revision: number },
-    options: CallOptions = {},
-  ): Promise<WithHeader<HashKvResult>> {
-    this.#calls.admit(options);
-    const steps = (view: EngineView) => hashKvOfView(view, request.revision);
-    return this.#calls.withHeader(await hashView(this.#member, steps, options.signal));
-  }
-
-  async moveLeader(
-    request: { readonly targetId: bigint },
-    options: CallOptions = {},
-  ): Promise<WithHeader<unknown>> {
-    this.#calls.admit(options);
-    const member = this.#member;
-    if (!member.isLeader) throw new KvError(member.soft.leader === NONE ? 'NO_LEADER' : 'NOT_LEADER');
-    if (!member.raft.status().confState.voters.includes(request.targetId)) {
-      throw new KvError('BAD_LEADER_TRANSFEREE');
-    }
-    const leads = await new Promise<boolean>((resolve) => {
-      member.leadership.transfer(request.targetId, member.timeoutMs(options.timeoutMs), resolve);
-      member.wake();
-    });
-    if (!leads) throw new KvError('TIMEOUT_LEADER_TRANSFER');
-    return this.#calls.withHeader({});
-  }
-
-  async defragment(options: CallOptions = {}): Promise<WithHeader<unknown>> {
-    this.#calls.admit(options);
-    try {
-      await this.#upkeep().defragment();
-    } catch (error) {
-      throw KvError.from(error);
-    }
-    return this.#calls.withHeader({});
-  }
-
-  snapshot(options: CallOptions = {}): AsyncIterable<SnapshotChunk> {
-    return translated(this.#upkeep().snapshot(options.signal));
-  }
-
-  #upkeep(): StorageUpkeep {
-    const { upkeep } = this.#options;
-    if (!upkeep) throw new KvError('UNIMPLEMENTED');
-    return upkeep;
-  }
-
-  /**
-   * There is one storage format yet, so that no older version could read it: what etcd says of a target that is not one
-   * minor below is true of every target.
-   */
-  async downgrade(
-    request: { readonly action: 'validate' | 'enable' | 'cancel' | number; readonly version: string },
-    options: CallOptions = {},
-  ): Promise<WithHeader<{ readonly version: string }>> {
-    this.#calls.admit(options);
-    const { action, version } = request;
-    if (action === 'cancel') throw new KvError('DOWNGRADE_NONE');
-    if (action !== 'validate' && action !== 'enable') {
-      throw new KvError('BAD_REQUEST', { detail: `unknown downgrade action ${action}` });
-    }
-    if (!SEMVER.test(version)) throw new KvError('DOWNGRADE_BAD_FORMAT');
-    throw new KvError('DOWNGRADE_BAD_VERSION');
-  }
-
-  get #storageVersion(): string {
-    return this.#options.storageVersion ?? STORAGE_VERSION_DEFAULT;
-  }
+    /** There is only one storage format so far, so every target gets etcd's error for an unsupported version. */
+    async downgrade({ action, version }, options = {}) {
+      await calls.permit(options, checkRoot);
+      calls.admit(options);
+      if (action === 'cancel') throw new KvError('DOWNGRADE_NONE');
+      if (action !== 'validate' && action !== 'enable') {
+        throw new KvError('BAD_REQUEST', { detail: `unknown downgrade action ${action}` });
+      }
+      throw new KvError(SEMVER.test(version) ? 'DOWNGRADE_BAD_VERSION' : 'DOWNGRADE_BAD_FORMAT');
+    },
+  } satisfies Partial<EtcdApi>;
 }
 
-async function* translated<T>(items: AsyncIterable<T>): AsyncGenerator<T, void, undefined> {
-  try {
-    yield* items;
-  } catch (error) {
-    throw KvError.from(error);
-  }
+/** These calls go through the whole store. */
+function storageCalls(calls: Calls, upkeep: StorageUpkeep | undefined) {
+  return {
+    async hash(options = {}) {
+      await calls.permit(options, checkRoot);
+      calls.admit(options);
+      return calls.withHeader({ hash: await hashView(calls.member, storeHashOfView, options.signal) });
+    },
+
+    async hashKv({ revision }, options = {}) {
+      await calls.permit(options, checkRoot);
+      calls.admit(options);
+      return calls.withHeader(await hashKeys(calls.member, revision, options.signal));
+    },
+
+    async defragment(options = {}) {
+      await calls.permit(options, checkRoot);
+      calls.admit(options);
+      if (!upkeep) throw new KvError('UNIMPLEMENTED');
+      try {
+        await upkeep.defragment();
+      } catch (error) {
+        throw KvError.from(error);
+      }
+      return calls.withHeader({});
+    },
+
+    /** Streams a backup, which etcd calls a snapshot. */
+    async *snapshot(options = {}) {
+      await calls.permit(options, checkRoot);
+      if (!upkeep) throw new KvError('UNIMPLEMENTED');
+      try {
+        yield* upkeep.snapshot(options.signal);
+      } catch (error) {
+        throw KvError.from(error);
+      }
+    },
+  } satisfies Partial<EtcdApi>;
+}
+
+function statusOf(member: Member, settings: MaintenanceOptions): StatusResult {
+  const raft = member.raft.status();
+  const { total, inUse } = member.machine.size();
+  const errors = alarmsOf(member).map((a) => `memberID:${a.memberId} alarm:${a.alarm.toUpperCase()} `);
+  if (raft.leader === NONE) errors.push('etcdserver: no leader');
+  if (member.diskTrouble !== undefined) errors.push(member.diskTrouble);
+  return {
+    version: settings.version,
+    dbSize: total,
+    dbSizeInUse: inUse,
+    leader: raft.leader,
+    raftIndex: raft.commit,
+    raftTerm: raft.term,
+    raftAppliedIndex: member.applied,
+    errors,
+    isLearner: member.isLearner,
+    dbSizeQuota: settings.quotaBytes,
+    storageVersion: settings.storageVersion ?? STORAGE_VERSION_DEFAULT,
+    downgrade: { enabled: false, targetVersion: '' },
+  };
+}
+
+/**
+ * Returns the cluster's alarms, plus a local NOSPACE while this member's disk refuses writes. That one is not replicated:
+ * it would stop writes on all members, and it should clear itself when there is room again.
+ */
+function alarmsOf(member: Member): readonly Alarm[] {
+  const alarms = member.machine.alarms();
+  const isRaised = alarms.some((a) => a.memberId === member.id && a.alarm === 'nospace');
+  if (member.diskTrouble === undefined || isRaised) return alarms;
+  return [...alarms, { memberId: member.id, alarm: 'nospace' }];
 }

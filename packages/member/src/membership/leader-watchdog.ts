@@ -1,6 +1,4 @@
 import { mark } from '@muster/base';
-import { ERRORS } from '@muster/contract';
-import type { WatchHandle, WatchRequest, WatchSink } from '@muster/kv';
 import type { MemberState } from '../state.ts';
 
 /** Checks in a row without a leader after which a watch that wants one is canceled (etcd: 3). */
@@ -15,7 +13,8 @@ const ENDS_MAX = 500;
  */
 export class LeaderWatchdog {
   readonly #member: MemberState;
-  readonly #lost = new Set<() => void>();
+  /** Each function cancels one watch that requires a leader. */
+  readonly watches = new Set<() => void>();
   #missed = 0;
   #hasFollowed = false;
   #nextMs = 0;
@@ -36,43 +35,6 @@ export class LeaderWatchdog {
     return this.#member.isFollowing || (this.#hasFollowed && !this.lost);
   }
 
-  /** `start` starts the watch itself. */
-  watch(
-    start: (request: WatchRequest, sink: WatchSink) => WatchHandle,
-    request: WatchRequest,
-    sink: WatchSink,
-  ): WatchHandle {
-    const handle = start(request, (response) => {
-      if (response.type === 'canceled') this.#lost.delete(lost);
-      return sink(response);
-    });
-    const lost = (): void => {
-      handle.cancel();
-      const reason = ERRORS.NO_LEADER.text;
-      sink({
-        type: 'canceled',
-        header: this.#member.header(this.#member.machine.currentRevision),
-        compactRevision: 0,
-        reason,
-      });
-    };
-    this.#lost.add(lost);
-    return {
-      cancel: () => {
-        this.#lost.delete(lost);
-        handle.cancel();
-      },
-      resume: () => handle.resume(),
-      requestProgress: () => handle.requestProgress(),
-      get synced() {
-        return handle.synced;
-      },
-      get nextRevision() {
-        return handle.nextRevision;
-      },
-    };
-  }
-
   /** Called with each heartbeat. Thousands of watches end over several: members that look for a leader need the time. */
   tick(nowMs: number): void {
     if (nowMs >= this.#nextMs) {
@@ -80,10 +42,10 @@ export class LeaderWatchdog {
       this.#missed = this.#member.isFollowing ? 0 : this.#missed + 1;
       if (this.#missed === 0) this.#hasFollowed = true;
     }
-    if (!this.lost || this.#lost.size === 0 || this.#member.isFollowing) return;
+    if (!this.lost || this.watches.size === 0 || this.#member.isFollowing) return;
     mark('member: watches-end-without-a-leader');
-    for (const end of [...this.#lost].slice(0, ENDS_MAX)) {
-      this.#lost.delete(end);
+    for (const end of [...this.watches].slice(0, ENDS_MAX)) {
+      this.watches.delete(end);
       end();
     }
   }

@@ -1,0 +1,78 @@
+import { KvError } from '@muster/contract';
+import {
+  checkRead,
+  checkTxn,
+  comparesRanges,
+  type EtcdApi,
+  isReadOnlyTxn,
+  isSerializableTxn,
+  validateDeleteRange,
+  validatePut,
+  validateRange,
+  validateTxn,
+} from '@muster/kv';
+import type { Calls, Check } from './calls.ts';
+
+/** etcd's KV service. Reads check their right here; for writes `Calls.write` does, with kv's `checkCommand`. */
+export function kvService(calls: Calls) {
+  const { member } = calls;
+  return {
+    async range(request, options = {}) {
+      validateRange(request);
+      const { key, rangeEnd, serializable = false } = request;
+      calls.admit(options, serializable);
+      const check: Check = (auth, origin) => checkRead(auth, origin, key, rangeEnd);
+      return calls.permitRead(options, serializable, check, () =>
+        rangeEnd === undefined || rangeEnd.length === 0
+          ? calls.withHeader(member.machine.range(request))
+          : calls.inSlices(options, (machine) => machine.rangeSteps(request)),
+      );
+    },
+
+    /** Needs write access to the key and to all keys of its lease, and read access for `prevKv`. */
+    async put(put, options = {}) {
+      validatePut(put);
+      const result = await calls.write({ type: 'put', put }, options, 'put');
+      return calls.withHeader(result.put);
+    },
+
+    /** Needs write access to the range, and read access for `prevKv`. */
+    async deleteRange(deleteRange, options = {}) {
+      validateDeleteRange(deleteRange);
+      const result = await calls.write({ type: 'deleteRange', deleteRange }, options, 'deleteRange');
+      return calls.withHeader(result.deleteRange);
+    },
+
+    /** Needs the rights for every compare and for every operation of both branches. */
+    async txn(txn, options = {}) {
+      validateTxn(txn, member.limits.txnOpsMax);
+      const check: Check = (auth, origin) => checkTxn(auth, origin, member.machine.leases, txn);
+      if (isReadOnlyTxn(txn)) {
+        calls.admit(options);
+        return calls.permitRead(options, isSerializableTxn(txn), check, () =>
+          calls.inSlices(options, (machine) => machine.readTxnSteps(txn)),
+        );
+      }
+      if (comparesRanges(txn)) {
+        calls.admit(options);
+        await calls.permitRead(options, true, check, () =>
+          calls.inSlices(options, (machine) => machine.tryCompares(txn)),
+        );
+      }
+      const result = await calls.write({ type: 'txn', txn }, options, 'txn');
+      return calls.withHeader(result.txn);
+    },
+
+    /** Needs the role root. */
+    async compact({ revision, physical = false }, options = {}) {
+      await calls.write({ type: 'compact', revision, physical }, options, 'compact');
+      if (physical) {
+        await new Promise<void>((resolve) => member.compactions.whenDone(resolve));
+        await new Promise<void>((resolve, reject) =>
+          member.engine.flush((error) => (error ? reject(KvError.from(error)) : resolve())),
+        );
+      }
+      return calls.withHeader({});
+    },
+  } satisfies Partial<EtcdApi>;
+}

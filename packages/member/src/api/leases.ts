@@ -1,0 +1,73 @@
+import { KvError } from '@muster/contract';
+import { checkLease, checkReadAll, checkUser, type EtcdApi } from '@muster/kv';
+import type { Member } from '../member.ts';
+import type { MemberCall } from '../requests/member-call-codec.ts';
+import type { Calls, Check } from './calls.ts';
+import { LeaseEviction } from './lease-eviction.ts';
+
+/** The errors of a client that is not logged in, as opposed to a user who lacks a right. */
+const UNIDENTIFIED: ReadonlySet<string> = new Set(['USER_EMPTY', 'INVALID_AUTH_TOKEN', 'AUTH_OLD_REVISION']);
+
+/** etcd's Lease service. Grants and revokes go through the log; the leader's `Lessor` answers for renewals and time. */
+export function leaseService(calls: Calls) {
+  const { member } = calls;
+  const eviction = new LeaseEviction(calls);
+  // As in etcd, a lease lives at least one and a half election timeouts.
+  const minTtlSeconds = Math.ceil((1.5 * member.options.electionMs) / 1000);
+  return {
+    /** Any user may grant a lease. */
+    async leaseGrant(request, options = {}) {
+      if (eviction.isFull) await eviction.makeRoom(options);
+      const id = request.id === 0n ? newLeaseId(member) : request.id;
+      const ttlSeconds = Math.max(request.ttlSeconds, minTtlSeconds);
+      const result = await calls.write({ type: 'leaseGrant', id, ttlSeconds }, options, 'leaseGrant');
+      return calls.withHeader({ id: result.id, ttlSeconds: result.ttlSeconds });
+    },
+
+    /** Needs write access to all keys of the lease. */
+    async leaseRevoke({ id }, options = {}) {
+      await calls.write({ type: 'leaseRevoke', id }, options, 'leaseRevoke');
+      return calls.withHeader({});
+    },
+
+    /** Needs the same right as `leaseRevoke`. */
+    async leaseRevokeUnused({ id }, options = {}) {
+      if (!eviction.isSupported) throw new KvError('UNIMPLEMENTED');
+      await calls.write({ type: 'leaseRevokeUnused', id }, options, 'leaseRevoke');
+      return calls.withHeader({});
+    },
+
+    async leaseKeepAlive({ id }, options = {}) {
+      const check: Check = (auth, origin) => checkLease(auth, origin, member.machine.leases, id);
+      await calls.permit(options, check).catch((error) => {
+        if (!calls.ports.legacy || !UNIDENTIFIED.has(KvError.from(error).code)) throw error;
+      });
+      const { ttlSeconds } = await calls.callLeader({ type: 'keepAlive', id }, options, 'keepAlive');
+      return calls.withHeader({ id, ttlSeconds });
+    },
+
+    async leaseTimeToLive(request, options = {}) {
+      const call: MemberCall = { type: 'timeToLive', id: request.id, keys: request.keys ?? false };
+      await calls.permit(options, checkUser);
+      const { ttlSeconds, grantedTtlSeconds, keys } = await calls.callLeader(call, options, 'timeToLive');
+      await calls.permit(options, (auth, origin) => checkReadAll(auth, origin, keys));
+      return calls.withHeader({ id: request.id, ttlSeconds, grantedTtlSeconds, keys });
+    },
+
+    async leaseLeases(options = {}) {
+      const check: Check = (auth, origin) => checkReadAll(auth, origin, member.machine.leases.attachedKeys());
+      return calls.permitRead(options, false, check, () => {
+        const ids = member.machine.leases.list().map((lease) => lease.id);
+        return calls.withHeader({ leases: member.lessor.byExpiry(ids) });
+      });
+    },
+  } satisfies Partial<EtcdApi>;
+}
+
+/** Returns a positive id that is unused here. If another member picks the same, the second grant fails at apply. */
+function newLeaseId({ options, machine }: Member): bigint {
+  for (;;) {
+    const id = options.prng.uint64() & 0x7fff_ffff_ffff_ffffn;
+    if (id !== 0n && !machine.leases.get(id)) return id;
+  }
+}

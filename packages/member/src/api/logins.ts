@@ -1,0 +1,163 @@
+import { mark, utf8 } from '@muster/base';
+import { KvError } from '@muster/contract';
+import type { AuthStore, CallOptions } from '@muster/kv';
+import type { Calls } from './calls.ts';
+import { PasswordGuard } from './password-guard.ts';
+
+const TOKEN_LETTERS = 16;
+/** Milliseconds in which logins of one user get the same token. */
+const SHARED_MS = 1000;
+/** Times that a login starts over because users or roles changed while its password was checked. */
+const LOGIN_RETRIES = 8;
+/** bcrypt looks at no more; the rest would be left out without a word. */
+const PASSWORD_BYTES_MAX = 72;
+const BCRYPT_TEXT = /^\$2[abxy]\$\d\d\$[./A-Za-z0-9]{53}$/;
+const TOO_LATE =
+  'a password was not looked at in time: this member has too much to do, or --bcrypt-cost is too high for it';
+
+type Credentials = { readonly name: string; readonly password: string };
+
+/** The calls of `LocalApi` about users, roles and credentials. Passwords are hashed and compared on this member. */
+export class Logins {
+  readonly #calls: Calls;
+  readonly #guard: PasswordGuard;
+  /** The newest token of each user who has logged in just now. */
+  readonly #lately = new Map<
+    string,
+    { readonly token: Promise<string | undefined>; readonly revision: number; readonly untilMs: number }
+  >();
+
+  constructor(calls: Calls) {
+    this.#calls = calls;
+    this.#guard = new PasswordGuard(calls.member.clock, calls.ports.passwords);
+  }
+
+  /** Checks a password and resolves with a token. */
+  async logIn({ name, password }: Credentials, options: CallOptions): Promise<string> {
+    const endMs = this.deadlineMs(options);
+    await this.#calls.barrier(options);
+    let right: string | undefined;
+    for (let retries = 0; retries <= LOGIN_RETRIES; retries++) {
+      const { enabled, revision } = this.#auth;
+      if (!enabled) throw new KvError('AUTH_NOT_ENABLED');
+      const user = this.#auth.user(name);
+      if (user?.noPassword) throw new KvError('AUTH_NO_PASSWORD_USER');
+      // What was found right once needs no second look while it is the same.
+      if (right === undefined || right !== user?.hashedPassword) {
+        await this.#checkPassword({ name, password }, user?.hashedPassword, endMs, options.source);
+        right = user?.hashedPassword;
+        if (this.#auth.revision !== revision) {
+          mark('member: users-changed-during-a-password-check');
+          continue;
+        }
+      }
+      const token = await this.#tokenFor(name, revision);
+      if (token !== undefined) return token;
+    }
+    throw new KvError('AUTH_OLD_REVISION');
+  }
+
+  get #auth(): AuthStore {
+    return this.#calls.member.machine.auth;
+  }
+
+  /** When the time of a call that begins now is over. */
+  deadlineMs({ timeoutMs }: CallOptions): number {
+    const { member } = this.#calls;
+    return member.clock.nowMs() + member.timeoutMs(timeoutMs);
+  }
+
+  /** The same call with what is left of its time. */
+  until(endMs: number, options: CallOptions): CallOptions {
+    return { ...options, timeoutMs: Math.max(0, endMs - this.#calls.member.clock.nowMs()) };
+  }
+
+  /** Passwords wait for each other and for a processor. The caller gets an answer in time all the same. */
+  #inTime<T>(looked: Promise<T>, endMs: number, source?: string): Promise<T> {
+    const { clock } = this.#calls.member;
+    return new Promise((resolve, reject) => {
+      const timer = clock.schedule(Math.max(0, endMs - clock.nowMs()), () => {
+        this.#calls.ports.refusals?.add('logins', TOO_LATE, {
+          ...(source !== undefined && { from: source }),
+        });
+        reject(new KvError('TIMEOUT', { detail: TOO_LATE }));
+      });
+      looked.then(resolve, reject).finally(() => clock.cancel(timer));
+    });
+  }
+
+  async #checkPassword(
+    { name, password }: Credentials,
+    hashed: string | undefined,
+    endMs: number,
+    source: string | undefined,
+  ): Promise<void> {
+    let right: boolean;
+    try {
+      right = await this.#inTime(this.#guard.check(name, password, hashed, source), endMs, source);
+    } catch (error) {
+      if (KvError.from(error).code === 'TOO_MANY_LOGINS') {
+        const text = 'a login was refused without a look: too many wait, or too many were wrong before it';
+        this.#calls.ports.refusals?.add('logins', text, { ...(source !== undefined && { from: source }) });
+      }
+      throw error;
+    }
+    if (right) return;
+    // The name of somebody who is not there may be a password typed into the wrong field.
+    this.#calls.ports.log?.('warn', 'a login was refused', {
+      ...(hashed === undefined ? {} : { user: name }),
+      ...(source === undefined ? {} : { source }),
+    });
+    throw new KvError('AUTH_FAILED');
+  }
+
+  /** Logins of one user within a moment share a token: each new one is a write, and takes the place of an old one. */
+  #tokenFor(name: string, revision: number): Promise<string | undefined> {
+    const now = this.#calls.member.clock.nowMs();
+    const last = this.#lately;
+    const known = last.get(name);
+    if (known?.revision === revision && now < known.untilMs) return known.token;
+    const token = this.#issue(name, revision);
+    const issued = { token, revision, untilMs: now + SHARED_MS };
+    last.delete(name);
+    last.set(name, issued);
+    token.catch(() => last.get(name) === issued && last.delete(name));
+    for (const [oldest, { untilMs }] of last) {
+      if (untilMs > now) break;
+      last.delete(oldest);
+    }
+    return token;
+  }
+
+  /** `undefined` when users or roles have changed since `revision`. */
+  async #issue(name: string, revision: number): Promise<string | undefined> {
+    const { signedTokens, randomText } = this.#calls.ports;
+    if (signedTokens) return signedTokens.sign({ username: name, revision });
+    const token = randomText(TOKEN_LETTERS);
+    try {
+      const command = { type: 'authenticate', name, token, authRevision: revision } as const;
+      return (await this.#calls.replicate(command, { internal: true }, 'authenticate')).token;
+    } catch (error) {
+      if (!(error instanceof KvError) || error.code !== 'AUTH_OLD_REVISION') throw error;
+      mark('member: users-changed-while-a-token-was-issued');
+      return undefined;
+    }
+  }
+
+  /** A hash that was made elsewhere counts only where no password is given. */
+  async hashOf(
+    request: { readonly password: string; readonly hashedPassword?: string },
+    endMs: number,
+  ): Promise<string> {
+    const { password, hashedPassword = '' } = request;
+    if (password === '' && hashedPassword !== '') {
+      if (BCRYPT_TEXT.test(hashedPassword)) return hashedPassword;
+      throw new KvError('INVALID_AUTH_MANAGEMENT', { detail: "expected a hash as bcrypt's text" });
+    }
+    if (utf8(password).length > PASSWORD_BYTES_MAX) {
+      const detail = `the password is longer than ${PASSWORD_BYTES_MAX} bytes, which is all that bcrypt looks at`;
+      throw new KvError('INVALID_AUTH_MANAGEMENT', { detail });
+    }
+    return this.#inTime(this.#guard.hash(password), endMs);
+  }
+}

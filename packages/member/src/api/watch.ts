@@ -1,0 +1,107 @@
+import { EMPTY_BYTES, mark } from '@muster/base';
+import { ERRORS, KvError } from '@muster/contract';
+import {
+  type CallOptions,
+  checkRead,
+  type EtcdApi,
+  type Origin,
+  type WatchHandle,
+  type WatchRequest,
+  type WatchSink,
+} from '@muster/kv';
+import { reasonAgainstWatch, watchReason } from '../apply/watch-rights.ts';
+import type { Member } from '../member.ts';
+import type { Calls, Check } from './calls.ts';
+import { lateWatch } from './late-watch.ts';
+
+/** etcd's Watch service. A watch needs read access to its range for as long as it lasts (see `revokeWatches`). */
+export function watchService(calls: Calls) {
+  return {
+    watch(request, sink, options = {}) {
+      const handle = open(calls, request, sink, options);
+      options.signal?.addEventListener('abort', () => handle.cancel(), { once: true });
+      return handle;
+    },
+  } satisfies Partial<EtcdApi>;
+}
+
+/** Never throws: the sink of a refused watch gets a single `canceled` response. */
+function open(calls: Calls, request: WatchRequest, sink: WatchSink, options: CallOptions): WatchHandle {
+  const { member } = calls;
+  try {
+    calls.admit(options);
+    // A member with a full disk knows its leader, but learns of no new events.
+    calls.requireLeader(options, member.isFollowing);
+  } catch (error) {
+    return member.hub.refuse(sink, KvError.from(error).message);
+  }
+  const { key, rangeEnd = EMPTY_BYTES } = request;
+  const reasonAgainst = (origin: Origin) =>
+    reasonAgainstWatch(member.machine.auth, origin, { key, rangeEnd });
+  const refuse = (error: unknown) => member.hub.refuse(sink, watchReason(error));
+  const startLate = (origin: Origin) => () => {
+    // The right may have been revoked since the check, when there was no watch to cancel yet.
+    const reason = reasonAgainst(origin);
+    if (reason === undefined) return start(member, request, sink, options, origin);
+    mark('member: rights-gone-while-a-watch-waited');
+    return member.hub.refuse(sink, reason);
+  };
+  try {
+    const origin = calls.gate.identify(options);
+    if (!(origin instanceof Promise) && reasonAgainst(origin) === undefined) {
+      return start(member, request, sink, options, origin);
+    }
+    const check: Check = (auth, now) => checkRead(auth, now, key, request.rangeEnd);
+    return lateWatch(calls.permit(options, check, origin).then(startLate, (error) => () => refuse(error)));
+  } catch (error) {
+    return refuse(error);
+  }
+}
+
+function start(
+  member: Member,
+  request: WatchRequest,
+  sink: WatchSink,
+  options: CallOptions,
+  origin: Origin,
+): WatchHandle {
+  const { certificateName, source } = options;
+  // If authentication is enabled while the watch lasts, it belongs to the user that the certificate names.
+  const isNamed = origin === 'anonymous' && certificateName !== undefined;
+  const holder: Origin = isNamed ? { username: certificateName, authRevision: 0 } : origin;
+  const watch = (into: WatchSink) => member.hub.watch(request, into, holder, source);
+  return options.requireLeader ? untilLeaderIsLost(member, watch, sink) : watch(sink);
+}
+
+/** Starts a watch that `LeaderWatchdog` cancels when the member is cut off from the cluster. */
+function untilLeaderIsLost(
+  member: Member,
+  watch: (into: WatchSink) => WatchHandle,
+  sink: WatchSink,
+): WatchHandle {
+  const { watches } = member.watchdog;
+  const handle = watch((response) => {
+    if (response.type === 'canceled') watches.delete(end);
+    return sink(response);
+  });
+  const end = (): void => {
+    handle.cancel();
+    const header = member.header(member.machine.currentRevision);
+    sink({ type: 'canceled', header, compactRevision: 0, reason: ERRORS.NO_LEADER.text });
+  };
+  watches.add(end);
+  return {
+    cancel: () => {
+      watches.delete(end);
+      handle.cancel();
+    },
+    resume: () => handle.resume(),
+    requestProgress: () => handle.requestProgress(),
+    get synced() {
+      return handle.synced;
+    },
+    get nextRevision() {
+      return handle.nextRevision;
+    },
+  };
+}
