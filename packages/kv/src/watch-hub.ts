@@ -12,24 +12,24 @@ import { Watcher, type WatcherOwner } from './watcher.ts';
 
 export type { HistoryQuery, HistorySlice, HistorySource } from './watch-refill.ts';
 
-/** Every bound of a hub. */
+/** The limits of a watch hub. */
 export type WatchLimits = {
-  /** Watchers at a time; more are refused with "too many requests". */
+  /** This many watchers may exist. Further ones are refused with "too many requests". */
   readonly watchers: number;
-  /** Different ranges that may hold one key: beyond it, those of whoever has most of them are canceled. */
+  /** This many different ranges may contain one key. Beyond it, watches of the address with the most are canceled. */
   readonly overlaps: number;
-  /** Revisions in the ring of recent history; a power of two. */
+  /** The ring of recent history holds this many revisions, which must be a power of two. */
   readonly ringRevisions: number;
-  /** Bytes in the ring, about. */
+  /** The ring holds about this many bytes. */
   readonly ringBytes: number;
-  /** Revisions in one historical batch, at most (etcd: 1000). */
+  /** A batch from history holds at most this many revisions (etcd: 1000). */
   readonly batchRevisions: number;
-  /** Bytes in one historical batch, about; a revision that is larger alone is still whole. */
+  /** A batch from history holds about this many bytes, but a revision is never split. */
   readonly batchBytes: number;
-  /** Sink calls plus revisions looked at in one turn of the event loop, and how long they may take in milliseconds. */
+  /** The hub yields to the event loop after this many sink calls and revisions read, or after this time. */
   readonly turnWork: number;
   readonly turnMs: number;
-  /** Periodic progress; etcd's default is ten minutes, its minimum 100 ms. */
+  /** The interval of periodic progress. etcd's default is ten minutes and its minimum 100 ms. */
   readonly progressIntervalMs: number;
   /** Up to this share of the interval is added, so that watchers do not all fire at once. */
   readonly progressJitter: number;
@@ -54,18 +54,18 @@ export type WatchHubOptions = {
   /** The answering member's header at a revision. */
   readonly header: (revision: number) => ResponseHeader;
   readonly limits?: Partial<WatchLimits>;
-  /** Spreads periodic progress. */
+  /** The source of the jitter of periodic progress. */
   readonly prng?: Prng;
 };
 
 export type WatchStats = {
   readonly watchers: number;
-  /** Cursors behind the newest revision, their sinks full or not. */
+  /** The number of watchers behind the newest revision, whether or not their sinks are full. */
   readonly slowWatchers: number;
-  /** Of the slow ones those whose sink is full. */
+  /** The number of slow watchers whose sink is full. */
   readonly stalledWatchers: number;
   readonly futureWatchers: number;
-  /** Events handed to watchers since the start, each time one is. */
+  /** The number of events delivered since the start, counted once per watcher. */
   readonly eventsSent: number;
   readonly groups: number;
   readonly ringRevisions: number;
@@ -94,15 +94,15 @@ export class WatchHub implements WatcherOwner {
   readonly #refills: RefillCache;
   readonly #groups: WatchGroups<Watcher>;
   readonly #watchers = new Set<Watcher>();
-  /** How many each address has. */
+  /** Counts the watchers of each client address. */
   readonly #shares: Shares;
-  /** Watchers with something to do in a turn, in order; one that still lags goes to the back. */
+  /** These watchers have work to do, in order. One that still lags after its step goes to the back. */
   readonly #work = new Set<Watcher>();
   readonly #future = new FutureWatchers();
   /** Watchers that wait for the revision of their progress floor. */
   readonly #awaitingFloor = new Set<Watcher>();
   readonly #periodic = new Set<Watcher>();
-  /** Watchers that are to be canceled for a crowd. */
+  /** These watchers will be canceled because too many ranges overlap. */
   readonly #leaving: Watcher[] = [];
   #newest: number;
   #eventsSent = 0;
@@ -125,7 +125,7 @@ export class WatchHub implements WatcherOwner {
     this.#ring.clear(this.#newest + 1);
   }
 
-  /** False while nobody watches: then events need no previous values, for none of them is kept. */
+  /** While this is false nobody watches, so events are not kept and need no previous values. */
   get active(): boolean {
     return this.#watchers.size > 0;
   }
@@ -144,7 +144,7 @@ export class WatchHub implements WatcherOwner {
     assert(revision > this.#newest, () => `published revision ${revision} after ${this.#newest}`);
     assert(!this.#publishing, () => `a sink published revision ${revision}`);
     if (this.#watchers.size === 0) {
-      // Nobody is behind: whoever comes later reads what it missed from the store.
+      // No watcher needs the ring. A later one reads its history from the store.
       this.#newest = revision;
       this.#ring.clear(revision + 1);
       this.#refills.clear();
@@ -169,8 +169,7 @@ export class WatchHub implements WatcherOwner {
   }
 
   /**
-   * Starts a watch; see `EtcdApi.watch`. `holder` is who asked: `revoke` asks again whether it may. `source` is the address
-   * from which.
+   * Starts a watch; see `EtcdApi.watch`. `revoke` checks the rights of `holder`, and `source` is the client's address.
    */
   watch(request: WatchRequest, sink: WatchSink, holder: Origin = 'anonymous', source?: string): WatchHandle {
     const watcher = this.#makeWatcher(request, sink, holder, source);
@@ -184,7 +183,7 @@ export class WatchHub implements WatcherOwner {
     return watcher;
   }
 
-  /** A watch that may not be: only gets its `canceled`, in a turn of its own. */
+  /** Returns a refused watch. Its sink gets only `canceled`, in a later turn of the event loop. */
   refuse(sink: WatchSink, reason: string): WatchHandle {
     const at = {
       createdRevision: this.#newest,
@@ -199,10 +198,7 @@ export class WatchHub implements WatcherOwner {
     return watcher;
   }
 
-  /**
-   * Rights have changed: every watch for which `reasonAgainst` gives a reason is canceled with it, at once, and gets
-   * nothing of what it had not got yet.
-   */
+  /** Cancels at once every watch for which `reasonAgainst` gives a reason. Its undelivered events are dropped. */
   revoke(reasonAgainst: (holder: Origin, range: WatchRange) => string | undefined): void {
     for (const watcher of [...this.#watchers]) {
       if (watcher.state === 'closed' || !watcher.group) continue;
@@ -214,8 +210,8 @@ export class WatchHub implements WatcherOwner {
   }
 
   /**
-   * A snapshot replaced the store. Every watcher is a cursor again and continues from where it was; one whose
-   * history is gone is canceled with the compact revision.
+   * Must be called when an image has replaced the store. Every watcher catches up from where it was, or is canceled
+   * with the compact revision if that history is gone.
    */
   reset(): void {
     for (const watcher of this.#watchers) watcher.next = watcher.nextRevision;
@@ -306,7 +302,7 @@ export class WatchHub implements WatcherOwner {
     return this.#shares.hasRoom(source) ? undefined : ERRORS.TOO_MANY_REQUESTS.text;
   }
 
-  /** One revision to all synced watchers of a group. Walks backwards, for a sink may make watchers leave. */
+  /** Delivers one revision to a group's synced watchers. It iterates backwards, because a sink may cancel watchers. */
   #deliver(group: WatchGroup<Watcher>, revision: number, header: ResponseHeader): void {
     const { synced, events } = group;
     if (events.length === 0) return;
@@ -329,8 +325,8 @@ export class WatchHub implements WatcherOwner {
   }
 
   /**
-   * Very many ranges hold one key, and each of them costs every write there. Of whoever has most of them the oldest half of
-   * what there may be stays, and the others are canceled in turns.
+   * Picks the watchers to cancel when so many ranges contain `key` that writing it gets slow. Only the address with the
+   * most such watchers loses any, and it keeps its oldest ranges up to half of `overlapsMax`.
    */
   #thin(key: Uint8Array): void {
     mark('kv: crowd-of-ranges-is-thinned');
@@ -397,7 +393,7 @@ export class WatchHub implements WatcherOwner {
     return 1;
   }
 
-  /** One slice of history for a cursor; returns how many revisions were looked at. */
+  /** Delivers one slice of history to a lagging watcher. Returns how many revisions it read. */
   #refill(watcher: Watcher): number {
     const group = watcher.group as WatchGroup<Watcher>;
     if (watcher.startCompacted) {
@@ -423,7 +419,7 @@ export class WatchHub implements WatcherOwner {
     return slice.cost;
   }
 
-  /** A cursor has nothing more to catch up with. */
+  /** Makes a watcher that has caught up synced, or parks it until its start revision. */
   #settle(watcher: Watcher): void {
     if (watcher.next > this.#newest + 1) {
       mark('kv: watch-waits-for-a-future-revision');
@@ -436,7 +432,7 @@ export class WatchHub implements WatcherOwner {
     this.#tellProgress(watcher);
   }
 
-  /** Of a synced or future watcher. */
+  /** Sends progress to a synced or future watcher that has asked for it. */
   #tellProgress(watcher: Watcher): void {
     if (!watcher.wantsProgress) return;
     if (this.#newest < watcher.progressFloor) {
@@ -448,7 +444,7 @@ export class WatchHub implements WatcherOwner {
     this.#send(watcher, { type: 'progress', header: this.#header(this.#newest) });
   }
 
-  /** Runs inside `publish`: progress follows in a turn, behind the events. */
+  /** This runs inside `publish`, so it only queues the watchers: progress must follow the events. */
   #wakeAtFloor(): void {
     for (const watcher of this.#awaitingFloor) {
       if (this.#newest < watcher.progressFloor) continue;
@@ -457,7 +453,7 @@ export class WatchHub implements WatcherOwner {
     }
   }
 
-  /** True when the watcher may get more. Events that it does not take come again with what follows `from`. */
+  /** Returns whether the watcher can take more. If its sink rejects the events, it continues at `from` later. */
   #send(watcher: Watcher, response: WatchResponse, from = watcher.next): boolean {
     const taken = watcher.sink(response);
     if (response.type === 'events' && taken !== 'later') this.#eventsSent += response.batch.events.length;
@@ -530,7 +526,7 @@ export class WatchHub implements WatcherOwner {
       }
       dueMs = Math.min(dueMs, watcher.progressDueMs);
     }
-    // At most TICKS_PER_INTERVAL walks an interval, however the due times are spread.
+    // This bounds the scans per interval, however the due times are spread.
     const delayMs = Math.max(dueMs - now, this.#limits.progressIntervalMs / TICKS_PER_INTERVAL);
     this.#progressTimer = this.#clock.schedule(delayMs, () => this.#progressTick());
   }

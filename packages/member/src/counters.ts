@@ -6,7 +6,7 @@ const LATE_INTERVALS = 2;
 
 type Options = Pick<MemberOptions, 'clock' | 'log' | 'slowApplyMs' | 'heartbeatMs' | 'observe'>;
 
-/** What a member counts of itself for those who watch over it. */
+/** Counts and times a member's work since it started, for the metrics. */
 export class Counters {
   leaderChanges = 0;
   proposalsFailed = 0;
@@ -29,7 +29,7 @@ export class Counters {
     this.#options = options;
   }
 
-  /** Runs one batch of entries. */
+  /** Times the apply of one batch, and logs it if it was slow. */
   applying<T>(run: () => T): T {
     const { clock, log, slowApplyMs = Number.POSITIVE_INFINITY } = this.#options;
     const startedMs = clock.nowMs();
@@ -43,7 +43,7 @@ export class Counters {
     return result;
   }
 
-  /** Runs one slice of a compaction, which returns whether it was the last. */
+  /** Times one slice of a compaction. `step` returns whether it was the last. */
   compacting(step: () => boolean): boolean {
     const { clock } = this.#options;
     const startedMs = clock.nowMs();

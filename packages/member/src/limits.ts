@@ -1,56 +1,53 @@
 import { assert } from '@muster/base';
 
-/** Every bound of a member. Times in milliseconds, sizes in bytes. */
+/** The limits of a member. Times are in milliseconds and sizes in bytes. */
 export type MemberLimits = {
   /** Largest encoded command: etcd's `max-request-bytes`. */
   readonly requestBytesMax: number;
   readonly txnOpsMax: number;
-  /** Requests of this member that wait for their own apply. Beyond: "too many requests". */
+  /** This many writes may wait for their apply. Further ones fail with "too many requests". */
   readonly pendingMax: number;
-  /** Bytes of those requests, kept so that they can be proposed again after a leader change. */
+  /** The total size of those writes, which are kept so that they can be proposed again after a leader change. */
   readonly pendingBytesMax: number;
-  /** Committed but not yet applied entries at which proposals are refused (etcd: 5000). */
+  /** Writes are refused while more committed entries than this wait to be applied (etcd: 5000). */
   readonly applyLagMax: number;
-  /** Reads that wait for a read index or for their apply. */
+  /** This many reads may wait for a read index or for its apply. */
   readonly pendingReadsMax: number;
-  /** Requests sent to the leader (keepalives, time-to-live) that wait for its answer. */
+  /** This many calls to members, such as lease renewals, may wait for their response. */
   readonly forwardedMax: number;
-  /** Entries and bytes handed to raft in one turn. */
+  /** One proposal to raft holds at most this many entries and bytes. */
   readonly proposalBatchMax: number;
   readonly proposalBatchBytesMax: number;
-  /** Of writes from the first size on, no more bytes are proposed at a time than the second. */
+  /** A write of `largeFromBytes` or more waits while `largeBytesMax` of such writes are in flight. */
   readonly largeFromBytes: number;
   readonly largeBytesMax: number;
-  /** Entries applied at a time before input is looked at again, and milliseconds that this may take, about. */
+  /** A batch of applied entries ends at this count, or after about this time. */
   readonly applyBatchMax: number;
   readonly applySliceMs: number;
-  /** Sealed bytes waiting for the engine at which applying pauses. */
+  /** Applying pauses while the engine has more than this to make durable. */
   readonly engineBacklogBytesMax: number;
-  /** Applied entries between compactions of the log: etcd's `snapshot-count`. */
+  /** The log is trimmed when it holds this many flushed entries: etcd's `snapshot-count`. */
   readonly logEntriesMax: number;
-  /** Entries kept for slow followers after a compaction: `snapshot-catchup-entries`. */
+  /** Trimming keeps this many entries for slow followers: etcd's `snapshot-catchup-entries`. */
   readonly logCatchUpEntries: number;
-  /** Bytes of log kept in memory after a compaction; cuts the catch-up entries short. */
+  /** A log of twice this size is trimmed to it, even if fewer catch-up entries remain. */
   readonly logCatchUpBytes: number;
-  /** Bytes up to which a leader's log may grow while a connected follower catches up. */
+  /** A leader's log may grow to this size while a connected follower catches up. */
   readonly logHoldBytes: number;
-  /**
-   * Bytes of log in memory at which a follower takes no more: its engine makes nothing durable, so that nothing of the
-   * log can be let go.
-   */
+  /** A follower drops new entries at this log size, which it reaches only if its engine cannot flush. */
   readonly logBytesMax: number;
-  /** Leases at a time: every member holds all of them in memory, also after a restart. */
+  /** This many leases may exist. Every member holds all of them in memory. */
   readonly leasesMax: number;
-  /** Leases revoked by expiry per second (etcd: 1000). */
+  /** This many expired leases are revoked per second (etcd: 1000). */
   readonly leaseRevokesPerSecondMax: number;
   /** An unrenewed lease's remaining time enters the log this often. */
   readonly leaseCheckpointMs: number;
-  /** Leases in one checkpoint command (etcd: 1000). */
+  /** One checkpoint command covers at most this many leases (etcd: 1000). */
   readonly leaseCheckpointBatchMax: number;
   /** An unanswered read-index round is asked again after this long (etcd: 500). */
   readonly readIndexRetryMs: number;
   readonly snapshotsKept: number;
-  /** Records that one step of a read looks at: slices end between steps. */
+  /** One step of a long read visits this many records. A slice can end only between steps. */
   readonly readStepWeight: number;
 };
 
@@ -83,7 +80,7 @@ export const DEFAULT_LIMITS: MemberLimits = {
   readStepWeight: 128,
 };
 
-/** Checks how the bounds relate; a contradiction is a programming error. */
+/** Fills in the defaults, and asserts that the limits do not contradict each other. */
 export function resolveLimits(given: Partial<MemberLimits> = {}): MemberLimits {
   const limits = { ...DEFAULT_LIMITS, ...given };
   assert(limits.proposalBatchBytesMax >= limits.requestBytesMax, 'a batch must hold the largest request');

@@ -9,32 +9,32 @@ export type MemberOptions = {
   readonly clusterId: bigint;
   readonly name: string;
   readonly clientUrls: readonly string[];
-  /** The members a new cluster starts with; none when this one joins. Ignored once there is data. */
+  /** The members of a new cluster. The list is empty for a joining member, and ignored once there is data. */
   readonly initialMembers: readonly MemberInfo[];
-  /** Who the members are, as the others said, until the state that they send says it. */
+  /** The members as peers reported them to a joining member. They count until it has received the state. */
   readonly joining?: readonly MemberInfo[];
   readonly membership: MembershipPolicy;
-  /** Goes on alone with the data that is there: all other members are dropped. */
+  /** Drops all other members and continues alone with the existing data. */
   readonly forceNewCluster?: boolean;
-  /** The data may be older than what this member had: a copy of its directory was put back. */
+  /** The data directory was restored from a copy, so it may lack writes that this member acknowledged. */
   readonly isCopy?: boolean;
-  /** The store has another epoch since, or another member leads it: called once where `isCopy` is set. */
+  /** With `isCopy`, this is called once when the store has a new epoch or another member leads. */
   readonly onCopySettled?: () => void;
   /** One tick of raft, in milliseconds. */
   readonly heartbeatMs: number;
   readonly electionMs: number;
-  /** Bytes of storage at which writes stop with a NOSPACE alarm; 0 for none. */
+  /** Writes stop with a NOSPACE alarm at this size of the store. 0 means no quota. */
   readonly quotaBytes: number;
-  /** Seconds that a simple token lives after its last use; etcd's 300 when left out. */
+  /** A simple token lives this long after its last use. The default is 300, as in etcd. */
   readonly tokenTtlSeconds?: number;
   /** Milliseconds between progress messages of watches that asked for them. */
   readonly watchProgressMs?: number;
-  /** Milliseconds beyond which applying a batch is counted and logged as slow; never when left out. */
+  /** A batch that takes longer to apply is counted and logged as slow. By default none is. */
   readonly slowApplyMs?: number;
   readonly observe?: (what: Observation, value: number) => void;
   readonly limits?: Partial<MemberLimits>;
   readonly clock: Clock;
-  /** What takes the long work; that of everybody with this clock when left out. */
+  /** The scheduler for long work. By default all users of `clock` share one. */
   readonly slices?: Slices;
   readonly prng: Prng;
   readonly engine: Engine;
@@ -43,15 +43,15 @@ export type MemberOptions = {
   readonly transport: PeerTransport;
   readonly snapshots: SnapshotStore;
   readonly log: MemberLog;
-  /** What the gateway of another member is told that asks; `undefined` for a question that nobody here knows. */
+  /** Answers a question from another member's gateway, or returns `undefined` if it does not know the question. */
   readonly answerGateway?: (question: Uint8Array) => Uint8Array | undefined;
-  /** What must never happen did (a failed sync, a broken invariant): the process must end. */
+  /** Reports an unrecoverable error, such as a failed sync or a broken invariant. The process must exit. */
   readonly onFatal: (error: Error) => void;
-  /** This member was removed and serves no longer: it should be stopped. Called once. */
+  /** Reports, once, that this member was removed from the cluster. The caller should stop it. */
   readonly onRemoved: () => void;
 };
 
-/** What a change of the members is judged by, and what it takes from outside. */
+/** The settings and ports that membership changes need. */
 export type MembershipPolicy = {
   /** Refuse changes that could cost the cluster its quorum. */
   readonly strictReconfigCheck: boolean;

@@ -8,12 +8,12 @@ import type { MemberAnswer, MemberCall } from './requests/member-call-codec.ts';
 import { hashKeys } from './upkeep/hashing.ts';
 
 /**
- * What members ask each other. Leases are the leader's business alone: it confirms that it leads by a read-index round
- * first, so that a deposed one renews nothing (etcd 3.6 does the same). Rounds are shared, so that many renewals cost few.
+ * Answers calls from members, including this one. Only the leader answers about leases. Like etcd 3.6 it first confirms
+ * its leadership with a read-index round, so that a deposed leader renews nothing. Many renewals share one round.
  */
 export class PeerAnswers {
   readonly #member: Member;
-  /** Hashes under way, by revision: who asks again because it takes long gets the same one. */
+  /** The running hashes by revision. A peer that repeats its call shares the running one. */
   readonly #hashes = new Map<number, Promise<HashKvResult>>();
 
   constructor(member: Member) {

@@ -1,33 +1,33 @@
 /**
- * What a member needs from the machine. Completion is by callback, never by promise, so that a whole cluster can be
- * stepped synchronously and replayed from a seed. Callbacks never run from inside the call that takes them.
+ * These ports are all that a member needs from its host. They complete by callback, not by promise, so that a whole
+ * cluster can be stepped synchronously and replayed from a seed. A callback never runs inside the call that takes it.
  */
 
 import type { MemberInfo, SnapshotChunk } from '@muster/kv';
 import type { Entry, HardState, Message, NodeId } from '@muster/raft';
 
-/** What was found in the log at start, in order, whole and checked. */
+/** The verified contents of the write-ahead log at start. */
 export type WalContents = {
   readonly hardState: HardState | undefined;
-  /** Contiguous; the first one's index is compactedIndex + 1. */
+  /** The entries are contiguous and start at `compactedIndex + 1`. */
   readonly entries: readonly Entry[];
   readonly compactedIndex: number;
   readonly compactedTerm: number;
 };
 
-/** One unit to make durable: state and entries together. */
+/** A hard state and entries that are made durable together. */
 export type WalBatch = { readonly hardState?: HardState; readonly entries: readonly Entry[] };
 
 export interface Wal {
   /**
-   * Appends and syncs. Any number may be under way; they complete in order, and those that wait while a sync runs
-   * share the next one (group commit). `sync` false may complete without one. After an error every later append
-   * fails with it too, except where the error says `retryable` (a full disk), when nothing of the batch was kept.
+   * Appends a batch, and syncs it if `sync` is true. Appends complete in order, and those that arrive during a sync
+   * share the next one (group commit). After an error every later append fails too, unless the error is `retryable` (a
+   * full disk), in which case nothing of the batch was kept.
    */
   append(batch: WalBatch, sync: boolean, done: (error?: WalError) => void): void;
-  /** Entries at or below `index` are no longer needed; `term` is the term at `index`. Released when convenient. */
+  /** Allows the log to drop the entries up to `index` at any later time. `term` is the term at `index`. */
   release(index: number, term: number): void;
-  /** A snapshot replaced everything: the log starts over after (index, term). Durable when `done` is called. */
+  /** Drops all entries and starts over after (index, term). The reset is durable when `done` is called. */
   reset(index: number, term: number, hardState: HardState, done: (error?: WalError) => void): void;
   close(done: () => void): void;
 }
@@ -42,10 +42,10 @@ export class WalError extends Error {
   }
 }
 
-/** A message between members: raft's, or one of the member's own requests (forwarded keepalives and the like). */
+/** A message between members: one of raft's, or a call to a member and its response. */
 export type PeerMessage =
   | { readonly type: 'raft'; readonly message: Message }
-  /** A request for the leader; `id` comes back in the response. Body and meaning are the member's. */
+  /** The response repeats `id`. The body is opaque to the transport. */
   | { readonly type: 'request'; readonly id: number; readonly body: Uint8Array }
   | { readonly type: 'response'; readonly id: number; readonly body: Uint8Array };
 
@@ -54,9 +54,9 @@ export type PeerEvent =
   | { readonly type: 'connected'; readonly peer: NodeId }
   /** `reset` is true when the peer's process is gone (connection reset or refused), not merely silent. */
   | { readonly type: 'disconnected'; readonly peer: NodeId; readonly reset: boolean }
-  /** A member of the same cluster says that this one is a member no longer. */
+  /** A member of the same cluster reports that this member was removed. */
   | { readonly type: 'removed'; readonly by: NodeId }
-  /** A snapshot came in whole and verified; it waits in the SnapshotStore under this name. */
+  /** An image has arrived and was verified. The `ImageStore` holds it under `name`. */
   | {
       readonly type: 'snapshotReceived';
       readonly from: NodeId;
@@ -65,22 +65,22 @@ export type PeerEvent =
     };
 
 export interface PeerTransport {
-  /** Where events go; set once, before `setPeers`. */
+  /** Sets the handler of all events. It is called once, before `setPeers`. */
   onEvent(handler: (event: PeerEvent) => void): void;
   /**
-   * Connects to these and no others. Ids map to peer URLs. `cluster` is what others that call are told: who the members
-   * are, this one included, and whose ids are members' no longer.
+   * Connects to exactly these peers, given as ids with their URLs. The transport tells `cluster` to those that connect:
+   * the members, including this one, and the ids that were removed.
    */
   setPeers(
     peers: ReadonlyMap<NodeId, readonly string[]>,
     cluster: { readonly members: readonly MemberInfo[]; readonly removed: ReadonlySet<NodeId> },
   ): void;
   /**
-   * Queues one message. False when the peer's queue is full or it is not connected: the message is dropped. One that
-   * was taken arrives once or not at all, in order on its connection: never twice, also not after a reconnect.
+   * Queues a message. Returns false and drops it if the peer is disconnected or its queue is full. A queued message
+   * arrives at most once, even across a reconnect, and in order within its connection.
    */
   send(to: NodeId, message: PeerMessage): boolean;
-  /** Streams a snapshot with the raft message that announces it; `done` says whether it arrived whole. */
+  /** Streams an image with the raft message that announces it. `done` gets an error unless all of it arrived. */
   sendSnapshot(
     to: NodeId,
     message: Message & { readonly type: 'snapshot' },
@@ -94,37 +94,36 @@ export interface PeerTransport {
   close(done: () => void): void;
 }
 
-/** What the machine does for the upkeep of this member's storage. Promises, for EtcdApi alone uses it. */
+/** Maintains this member's storage. Only `LocalApi` uses this port, so it may return promises. */
 export interface StorageUpkeep {
-  /** See `AdminApi.snapshot`. */
+  /** Streams a backup in the format of `AdminApi.snapshot`. */
   snapshot(signal?: AbortSignal): AsyncIterable<SnapshotChunk>;
-  /** Gives storage that is not used back to the machine. Reads and writes go on meanwhile. */
+  /** Returns unused storage to the file system. Reads and writes go on meanwhile. */
   defragment(): Promise<void>;
 }
 
-/** Checksummed images of the whole replicated state. */
+/** Stores checksummed images of the whole replicated state, for members that lag. Raft calls them snapshots. */
 export interface SnapshotStore {
   /**
-   * Writes the engine's state, as of some `commit` not older than the last one before this call, to a new snapshot
-   * and syncs it. `raftMeta` is what the image holds in table `meta` under the key `raft`: it says which index the
-   * image stands at.
+   * Writes and syncs a new image that holds at least every engine unit committed so far. `raftMeta` is the image's
+   * record `raft` of the table `meta`, which gives its log index.
    */
   create(
     done: (error: Error | undefined, image: { readonly name: string; readonly raftMeta: Uint8Array }) => void,
   ): void;
   /**
-   * Replaces the engine's whole state by the snapshot's, atomically with respect to crashes. After an error that is
-   * `retryable` (a full disk) nothing has changed, and it may be tried again.
+   * Replaces the engine's whole state with the image, atomically with respect to crashes. After a `retryable` error (a
+   * full disk) nothing has changed, and the call may be repeated.
    */
   install(name: string, done: (error?: Error & { readonly retryable?: boolean }) => void): void;
   /**
-   * Of the images up to `last`, by their names, removes all but the newest `keep` that are not being sent. Newer ones came
-   * in: raft has yet to say which of them it wants.
+   * Removes the images with names up to `last`, except the newest `keep` and those being sent. Later ones stay, because
+   * raft may still ask for them to be installed.
    */
   prune(keep: number, last: string): void;
 }
 
-/** Where a member writes what an operator should know. Fields are plain values; bigint ids come as hex text. */
+/** Logs a message for the operator. Fields are plain values, and ids are hexadecimal text. */
 export type MemberLog = (
   level: 'debug' | 'info' | 'warn' | 'error',
   text: string,

@@ -1,4 +1,4 @@
-/** Who takes part with an empty log, and who does not: see `Admission`. */
+/** Tests which members may take part with an empty log: see `Admission`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, ManualClock, utf8 } from '@muster/base';

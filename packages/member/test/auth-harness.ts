@@ -11,7 +11,7 @@ export async function codeOf(call: Promise<unknown>): Promise<string> {
   );
 }
 
-/** Users `root` and `ann`, whose password is their name; ann may do as granted. Authentication is on afterwards. */
+/** Adds the users `root` and `ann`, whose passwords are their names, grants ann's rights, and enables authentication. */
 export async function withUsers(
   cluster: SimCluster,
   granted: readonly (readonly [PermissionType, string, string?])[] = [['readwrite', 'a', 'b']],

@@ -35,7 +35,7 @@ describe('tokens', () => {
     }
     const token = await login(cluster, a, 'ann');
     assert.equal(await cluster.wait(codeOf(get(b, 'a', token))), 'ok');
-    // In order, so that nothing of the log is left to be applied again.
+    // A clean stop leaves no log entries to be applied again.
     await cluster.wait(new Promise<void>((resolve) => (b.member as Member).stop(resolve)));
     cluster.crash(b);
     cluster.start(b);
@@ -431,7 +431,7 @@ describe('watches', () => {
       isFull = true;
       const revoke = { role: 'r', key: utf8('a'), rangeEnd: utf8('b') };
       const grant = { name: 'r', permission: permissionOf('readwrite', 'a', 'b') };
-      // One batch of the log, were it not for the rights.
+      // These calls would be applied as one batch if they did not change rights.
       const calls = [
         put(leader, 'a1', INTERNAL),
         put(leader, 'a2', INTERNAL),
@@ -540,7 +540,7 @@ test('members stay equal while rights change under writes, leaders move and memb
         cluster.start(victim);
       }
     }
-    // Those of killed members never end.
+    // Calls to killed members never complete.
     await cluster.run(10_000);
     const target = Math.max(...cluster.members.map((m) => (m.member as Member).raft.status().commit));
     await cluster.run(20_000, () => cluster.members.every((m) => (m.member as Member).applied >= target));
@@ -575,7 +575,7 @@ test('what a user wrote is what the user could write when it was applied', async
   const leader = await cluster.elect();
   const ann = await login(cluster, leader, 'ann');
   const revoke = { role: 'r', key: utf8('a'), rangeEnd: utf8('b') };
-  // Checked before and applied after the revocation: all in one turn.
+  // All calls start together, so they are checked before the revocation and applied after it.
   const calls = [
     codeOf(put(leader, 'a', ann, 'before')),
     codeOf(leader.api.roleRevokePermission(revoke, INTERNAL)),

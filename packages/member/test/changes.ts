@@ -1,10 +1,10 @@
-/** Random changes of the members of a simulated cluster, and what must hold of them at every moment. */
+/** Changes the members of a simulated cluster at random, and checks the invariants of membership. */
 import assert from 'node:assert/strict';
 import type { Prng } from '@muster/base';
 import { decodeRaftMeta, RAFT_META_KEY } from '../src/index.ts';
 import type { SimCluster, SimMember } from './sim-cluster.ts';
 
-/** Members at a time; more would only make the runs slow. */
+/** More members than this would only make the runs slow. */
 const MEMBERS_MAX = 5;
 
 type AtIndex = { readonly member: bigint; readonly text: string };
@@ -12,13 +12,13 @@ type AtIndex = { readonly member: bigint; readonly text: string };
 export class Changes {
   readonly #cluster: SimCluster;
   readonly #prng: Prng;
-  /** Who led in each term. */
+  /** Maps each term to its leader. */
   readonly #leaders = new Map<number, bigint>();
   /** Configuration and members as of each applied index that was seen. */
   readonly #configurations = new Map<number, AtIndex>();
   /** Ids whose removal was acknowledged. */
   readonly #gone = new Set<bigint>();
-  /** What was acknowledged. */
+  /** These count the acknowledged changes. */
   added = 0;
   promoted = 0;
   removed = 0;
@@ -28,12 +28,12 @@ export class Changes {
     this.#prng = prng;
   }
 
-  /** Members that have not heard of a removal of theirs. */
+  /** Returns the members that have not been told of their removal. */
   current(): SimMember[] {
     return this.#cluster.members.filter((m) => !m.removed && !this.#gone.has(m.id));
   }
 
-  /** Those whose addition took place without anybody hearing of it: as an operator who looks at the list. */
+  /** Starts members that were added although the response was lost, as an operator would after reading the list. */
   startMissing(): void {
     for (const knows of this.#cluster.live()) {
       for (const { id } of knows.member?.machine.members() ?? []) {
@@ -50,7 +50,7 @@ export class Changes {
     this.check();
   }
 
-  /** One leader a term, and one configuration an index: for raft and for the table of members alike. */
+  /** Asserts one leader per term and one configuration per index, in raft and in the table of members. */
   check(): void {
     for (const { id, member, disk } of this.#cluster.members) {
       if (!member) continue;

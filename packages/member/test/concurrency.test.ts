@@ -63,7 +63,7 @@ for (const recipe of ['lock', 'campaign'] as const) {
     for (const member of [leader, others[0] as SimMember]) {
       const recipes = createConcurrency(member.api);
       const gone = new AbortController();
-      // As the doors do it: the deadline travels along, and whoever is gone says so in two ways.
+      // Like the real handlers, this passes the deadline along and signals a departed client in both ways.
       const caller = {
         connection: {},
         get over() {

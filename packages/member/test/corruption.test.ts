@@ -1,4 +1,4 @@
-/** Comparing the members' data: it finds what differs, raises no false alarm, and never waits for long. */
+/** The comparison of members' data finds differences, raises no false alarm, and never waits long. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, Prng, utf8 } from '@muster/base';
@@ -27,7 +27,7 @@ async function withData(seed: number, size = 3): Promise<{ cluster: SimCluster; 
   return { cluster, leader };
 }
 
-/** As a bad disk might. */
+/** Damages a member's data, as a bad disk might. */
 function spoil({ disk }: SimMember): void {
   const [at, record] = [...disk.engine.iterate('revisions')][5] ?? assert.fail('there is a record');
   const changed = record.slice();

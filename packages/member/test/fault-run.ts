@@ -4,7 +4,7 @@ import { Changes } from './changes.ts';
 import { Follower, Register, Renewals } from './observers.ts';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';
 
-/** Random faults under load; afterwards nothing acknowledged is missing and all members agree. */
+/** Injects random faults under load, then checks that no acknowledged write is missing and all members agree. */
 export class FaultRun {
   readonly cluster: SimCluster;
   readonly prng: Prng;
@@ -12,7 +12,7 @@ export class FaultRun {
   readonly register: Register;
   readonly renewals: Renewals;
   readonly followers = new Map<bigint, Follower>();
-  /** Set in runs whose members come and go. */
+  /** This is set only in runs that change the members. */
   readonly changes: Changes | undefined;
   #next = 0;
 
@@ -80,7 +80,7 @@ export class FaultRun {
     leader?.api.moveLeader({ targetId: this.prng.pick(members).id }).catch(() => {});
   }
 
-  /** Those that are members as the leader knows it: started, and in the end caught up. */
+  /** Returns the members in the leader's table, which must all run and catch up in the end. */
   #members(): SimMember[] {
     const table = this.cluster.leader?.member?.machine.members() ?? [];
     return this.cluster.members.filter((m) => m.member && table.some(({ id }) => id === m.id));
@@ -97,7 +97,7 @@ export class FaultRun {
     }
   }
 
-  /** Who was removed may be needed once more, to tell the others. */
+  /** A removed member may be needed once more, to tell the others. */
   #startAll(alsoRemoved = false): void {
     for (const m of this.cluster.members) if (!m.member && (!m.removed || alsoRemoved)) this.cluster.start(m);
   }
@@ -117,7 +117,7 @@ export class FaultRun {
     await cluster.run(3000);
     this.changes?.check();
     this.#startAll();
-    // Changes under way come to their end, and what they leave is started.
+    // Let running changes finish, then start the members that they added.
     if (this.changes) await cluster.run(8000);
     this.changes?.startMissing();
     await cluster.elect();

@@ -1,4 +1,4 @@
-/** What happens when as many leases are granted as members hold. */
+/** Tests a cluster that has reached its limit of leases. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, utf8 } from '@muster/base';

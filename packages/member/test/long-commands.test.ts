@@ -95,7 +95,7 @@ test('an image that comes in within a long command takes its place', async (t) =
   expectMarks(t, 'member: long-command-left-for-other-work', 'member: image-ends-a-long-command');
   const { cluster, leader } = await slowCluster();
   const [follower, other] = cluster.members.filter((m) => m !== leader) as [SimMember, SimMember];
-  // It alone is slow.
+  // Only that member is slow.
   for (const m of [leader, other]) m.clock.spend = () => {};
   await cluster.wait(leader.api.deleteRange(ALL), 60_000);
   assert.notEqual(follower.member?.applied, leader.member?.applied);

@@ -55,7 +55,7 @@ test('what a long read has found counts for its client while it goes on, and end
     },
   };
   await assert.rejects(cluster.wait(m.api.range(ALL, { caller })), { code: 'CANCELED' });
-  // Four pairs of three and six bytes in each step.
+  // Each step reads four pairs of three and six bytes.
   assert.deepEqual(held, [36, 72, 108]);
 });
 

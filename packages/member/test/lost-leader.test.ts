@@ -5,7 +5,7 @@ import type { KvError } from '@muster/contract';
 import type { WatchResponse } from '@muster/kv';
 import { SimCluster, type SimMember } from './sim-cluster.ts';
 
-/** What a watch is told that is to end only when the leader is lost for good. */
+/** Records the responses of a watch that ends only when the leader is lost for good. */
 function watchAt(m: SimMember): WatchResponse[] {
   const told: WatchResponse[] = [];
   const sink = (response: WatchResponse) => told.push(response) > 0;

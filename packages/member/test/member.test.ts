@@ -288,7 +288,7 @@ describe('three members', () => {
     const [follower, other] = cluster.members.filter((m) => m !== leader) as [SimMember, SimMember];
     const { engine } = follower.disk;
     engine.flush = (done) => cluster.clock.defer(() => done(new Error('no space')));
-    // An image would take the place of what is stuck.
+    // An image would replace the stuck state.
     const { transport } = leader;
     assert.ok(transport);
     transport.sendSnapshot = (_to, _message, _name, done) =>
@@ -351,7 +351,7 @@ describe('three members', () => {
   test('a member that is brought up by a snapshot catches up while writes go on', async () => {
     const cluster = new SimCluster(3, 26, { logEntriesMax: 20, logCatchUpEntries: 5 });
     const { leader, away } = await leaveBehind(cluster);
-    // Far longer than it takes to write what the log keeps.
+    // This is far longer than it takes to write as many entries as the log keeps.
     away.disk.installMs = 2000;
     cluster.start(away);
     let writing = true;
@@ -468,7 +468,7 @@ describe('leases', () => {
     await cluster.elect();
     await cluster.run(500);
     const room = cluster.quotaBytes - first.disk.engine.size().inUse;
-    // A put is taken to need 256 bytes more, a grant 64: each has room, both have not.
+    // The quota counts 256 extra bytes for a put and 64 for a grant. Each fits alone, but not both.
     const value = new Uint8Array(room - 256 - 1 - 30);
     const filling = first.api.put({ key: utf8('b'), value, lease: 0n });
     const granting = code(first.api.leaseGrant({ id: 7n, ttlSeconds: 5 }));

@@ -23,7 +23,7 @@ async function add(cluster: SimCluster, via: SimMember, isLearner: boolean): Pro
 const started = (on: SimMember, id: bigint) => () =>
   on.member?.machine.members().find((m) => m.id === id)?.name === `m${id}`;
 
-/** Everybody's configuration and table say the same. */
+/** Asserts that all members have the same configuration and table. */
 function assertAgreed(members: readonly SimMember[]): void {
   const views = members.map((m) => {
     const { confState } = m.member?.raft.status() ?? assert.fail('it runs');
@@ -198,7 +198,7 @@ describe('members', () => {
     const removal = code(leader.api.memberRemove({ id: gone.id }));
     assert.ok(await cluster.run(2000, () => gone.member?.removed === true));
     assert.equal(await code(cluster.wait(removal)), 'no error');
-    // That the change is committed was in its memory alone.
+    // Only the leader knew, in memory, that the change is committed.
     cluster.crash(leader);
     await cluster.run(5000);
     cluster.start(leader);
@@ -215,7 +215,7 @@ describe('members', () => {
       SimMember,
       SimMember,
     ];
-    // What says that the change is committed is still on its way when they lose the leader.
+    // The message that commits the change is still in flight when they lose the leader.
     cluster.network.options.delayMs = 50;
     void code(leader.api.memberRemove({ id: gone.id }));
     const isKnown = () => leader.member?.machine.removedMembers().includes(gone.id) === true;

@@ -4,13 +4,16 @@ import { type Prng, utf8, utf8Text } from '@muster/base';
 import type { Compare, WatchHandle, WatchResponse } from '@muster/kv';
 import type { SimCluster, SimMember } from './sim-cluster.ts';
 
-/** One register with one writer at a time, of growing values: a read sees at least what was acknowledged, or read, before it began. */
+/**
+ * One register with one writer at a time, of growing values: a read sees at least what was acknowledged, or read,
+ * before it began.
+ */
 export class Register {
   readonly #key = utf8('register');
   readonly #cluster: SimCluster;
   #next = 0;
   #least = 0;
-  /** The life of the member that the running write went to: it may end without an answer. */
+  /** The member process that the running write went to. It may crash without a response. */
   #writingTo: unknown;
   readonly problems: string[] = [];
   reads = 0;
@@ -32,7 +35,7 @@ export class Register {
     this.#writingTo = m.member;
     const value = ++this.#next;
     const text = utf8(String(value).padStart(9, '0'));
-    // One whose answer was lost may still come, but not on top of a later one.
+    // A write whose response was lost may still be applied, but must not overwrite a later one.
     const isLater = {
       key: this.#key,
       target: 'value',
@@ -131,7 +134,7 @@ export class Renewals {
   }
 }
 
-/** Watches a range through one life of a member after the other, with a sink that is full now and then. */
+/** Watches a range across restarts of a member, with a sink that is sometimes full. */
 export class Follower {
   readonly #cluster: SimCluster;
   readonly #prng: Prng;
@@ -145,7 +148,7 @@ export class Follower {
     this.#prng = prng;
   }
 
-  /** (Re)starts behind the last revision seen, when the member's process is another one. */
+  /** Resumes after the last revision seen if the member has restarted. */
   follow(m: SimMember): void {
     if (!m.member || this.#life === m.member) return;
     const life = m.member;

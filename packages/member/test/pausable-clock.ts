@@ -7,7 +7,7 @@ export class PausableClock implements Clock {
   readonly #inner: Clock;
   #paused = false;
   #dead = false;
-  /** What has run since time last went on has taken so long. */
+  /** The time that the process has spent since the clock last advanced. */
   #spentMs = 0;
   #backlog: (() => void)[] = [];
 
@@ -34,7 +34,7 @@ export class PausableClock implements Clock {
     for (const run of backlog) this.#inner.defer(() => this.run(run));
   }
 
-  /** What runs now takes so much longer: nothing else of the process runs in that time. */
+  /** Makes the running code take `ms` longer. Nothing else in the process runs meanwhile. */
   spend(ms: number): void {
     this.#spentMs += ms;
   }
@@ -47,7 +47,7 @@ export class PausableClock implements Clock {
     this.#inner.schedule(ms, () => this.resume());
   }
 
-  /** Now, or when the process goes on. */
+  /** Runs the function now, or when a paused process continues. */
   run(run: () => void): void {
     if (!this.#paused) {
       run();

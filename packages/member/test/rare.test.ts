@@ -1,4 +1,4 @@
-/** What a whole member does on branches that random runs reach seldom or never. Each test demands its mark. */
+/** Tests branches of a whole member that random runs rarely reach. Each test expects its mark. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, utf8 } from '@muster/base';

@@ -1,7 +1,7 @@
 import type { Prng } from '@muster/base';
 import type { AuthPorts } from '../src/index.ts';
 
-/** Authentication in simulation: hashes that cost nothing, and letters out of the seed. */
+/** Returns auth ports for simulation: hashes cost nothing, and random letters come from the seed. */
 export function simAuth(prng: Prng): AuthPorts {
   return {
     passwords: {

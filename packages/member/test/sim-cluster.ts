@@ -21,9 +21,9 @@ export type SimMember = {
   api: EtcdApi;
   transport: SimTransport | undefined;
   clock: PausableClock;
-  /** Who the others said the members are, when this one joined. */
+  /** The members as peers reported them when this one joined. */
   joining: readonly MemberInfo[] | undefined;
-  /** It was told that it is a member no longer. */
+  /** The member has learned of its removal. */
   removed: boolean;
 };
 
@@ -39,13 +39,13 @@ export class SimCluster {
   #lastId: number;
   /** etcd's strict-reconfig-check. */
   strict = true;
-  /** For members that start from now on; 0 for none. */
+  /** This applies to members that start from now on. 0 means no quota. */
   quotaBytes = 0;
 
-  /** For members that start from now on. */
+  /** These ports apply to members that start from now on. */
   auth: AuthPorts;
 
-  /** What a process would end with. */
+  /** Gets the error with which a real process would exit. */
   onFatal: (m: SimMember, error: Error) => void = (_m, error) => {
     throw error;
   };
@@ -98,7 +98,7 @@ export class SimCluster {
     m: SimMember,
     options: Pick<MemberOptions, 'forceNewCluster' | 'isCopy' | 'onCopySettled'> = {},
   ): void {
-    // Nothing came before it crashed: it asks again who the members are.
+    // The member crashed before it received any state, so it asks for the members again.
     if (m.joining && isUnfilled(m.disk.engine)) m.joining = this.#anyTable() ?? m.joining;
     m.clock = new PausableClock(this.clock);
     m.transport = new SimTransport(m.id, this.network, m.clock, (id) => this.#diskOf(id));
@@ -145,7 +145,7 @@ export class SimCluster {
     this.network.attach(m.transport);
   }
 
-  /** As `kill -9` and a power cut: nothing that was not synced is left, and some of what the engine sealed. */
+  /** Simulates a power cut: the log loses what was not synced, and the engine loses some sealed units. */
   crash(m: SimMember): void {
     if (!m.member) return;
     this.network.detach(m.id);

@@ -21,7 +21,7 @@ type Durable = {
   compactedTerm: number;
 };
 
-/** What of a member survives a crash: its log up to the last completed sync, and the engine's sealed units. */
+/** Holds what survives a crash: the log up to the last completed sync, and the engine's sealed units. */
 export class SimDisk {
   log: Durable = { entries: [], hardState: undefined, compactedIndex: 0, compactedTerm: 0 };
   readonly images = new Map<string, MemoryEngine>();
@@ -31,10 +31,10 @@ export class SimDisk {
   syncMs = 3;
   /** How long an image takes to be installed. */
   installMs = 2;
-  /** There is none for an image to be installed. */
+  /** While this is false, installing an image fails as on a full disk. */
   imageRoom = true;
 
-  /** All is gone. */
+  /** Erases all data. */
   wipe(): void {
     this.log = { entries: [], hardState: undefined, compactedIndex: 0, compactedTerm: 0 };
     this.images.clear();
@@ -155,7 +155,7 @@ export type NetworkOptions = { loss: number; delayMs: number; duplicate: number 
 /** Links between members with loss, delay, duplication and cuts. */
 export class SimNetwork {
   readonly options: NetworkOptions = { loss: 0, delayMs: 1, duplicate: 0 };
-  /** Of the peer protocol, what the oldest member speaks. */
+  /** The version of the peer protocol that the oldest member speaks. */
   protocol = 3;
   readonly #clock: Clock;
   readonly #prng: Prng;
@@ -200,7 +200,7 @@ export class SimNetwork {
     return this.#members.has(to) && !this.#cuts.has(`${from}>${to}`);
   }
 
-  /** As at the handshake: strangers are newer members, and who was removed is told so. */
+  /** Mimics the handshake: an unknown peer is taken for a newer member, and a removed one is told so. */
   #admits(from: NodeId, to: NodeId): boolean {
     const [caller, receiver] = [this.#members.get(from), this.#members.get(to)];
     if (!caller || !receiver?.removed.has(from)) return receiver !== undefined;
@@ -210,14 +210,14 @@ export class SimNetwork {
     return false;
   }
 
-  /** Whose connections it ends call again, and hear why. */
+  /** Removed members reconnect after being dropped, and learn why. */
   tellRemoved({ id, removed }: SimTransport): void {
     for (const other of removed) this.#admits(other, id);
   }
 
   carry(from: NodeId, to: NodeId, event: PeerEvent): boolean {
     if (!this.#members.has(to) || !this.#admits(from, to)) return false;
-    // Forwarded proposals are not: the port promises that nothing arrives twice, and they alone count on it.
+    // Forwarded proposals are never duplicated: only they rely on the port's promise of at-most-once delivery.
     const isProposal =
       event.type === 'message' && event.message.type === 'raft' && event.message.message.type === 'propose';
     const copies = !isProposal && this.#prng.chance(this.options.duplicate) ? 2 : 1;
@@ -243,7 +243,7 @@ export class SimTransport implements PeerTransport {
   closed = false;
   peers: ReadonlyMap<NodeId, readonly string[]> = new Map();
   removed: ReadonlySet<NodeId> = new Set();
-  /** What strangers are told who ask. */
+  /** The transport gives this list to joining members. */
   members: readonly MemberInfo[] = [];
 
   constructor(id: NodeId, network: SimNetwork, process: PausableClock, diskOf: (id: NodeId) => SimDisk) {

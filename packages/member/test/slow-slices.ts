@@ -1,6 +1,6 @@
 import { type Clock, Slices } from '@muster/base';
 
-/** Slices of one step each, with so much time between them that other things happen. */
+/** Returns a scheduler that runs one step per slice, with pauses in which other things happen. */
 export function slowSlices(clock: Clock, turnMs: number): Slices {
   return new Slices(
     {

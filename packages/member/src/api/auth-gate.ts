@@ -6,7 +6,7 @@ import type { SignedTokens } from './auth-ports.ts';
 
 const SIMPLE_TOKEN = /^[A-Za-z]{16}\.(\d{1,15})$/;
 
-/** Who asks: told by what came with a call. */
+/** Identifies the client of a request by its token or certificate. */
 export class AuthGate {
   readonly #member: Member;
   readonly #signed: SignedTokens | undefined;
@@ -27,9 +27,9 @@ export class AuthGate {
   }
 
   /**
-   * The token says who it is, else the certificate. Credentials mean nothing while authentication is off. Throws or
-   * rejects with `USER_EMPTY`, `INVALID_AUTH_TOKEN` or `AUTH_OLD_REVISION`. A promise only where it takes one, so that
-   * calls of one caller keep their order.
+   * A token takes precedence over a certificate, and both are ignored while authentication is off. Throws or rejects
+   * with `USER_EMPTY`, `INVALID_AUTH_TOKEN` or `AUTH_OLD_REVISION`. It returns a promise only if it has to wait, so
+   * that the requests of one client keep their order.
    */
   identify(options: CallOptions): Origin | Promise<Origin> {
     if (options.internal) return 'internal';
@@ -39,10 +39,7 @@ export class AuthGate {
     throw new KvError('USER_EMPTY');
   }
 
-  /**
-   * The same caller after time has passed: what it came with is looked at again when rights have changed meanwhile.
-   * Throws as `identify` does.
-   */
+  /** Identifies the client again if users or roles have changed since `origin` was found. Throws as `identify` does. */
   again(origin: Origin, options: CallOptions): Origin | Promise<Origin> {
     if (origin === 'internal') return origin;
     if (!this.enabled) return 'anonymous';
@@ -57,7 +54,7 @@ export class AuthGate {
     if (this.#signed !== undefined) return this.#ofSigned(this.#signed, token, options);
     const known = this.#ofKnownToken(token);
     if (known !== undefined) return known;
-    // Issued by an entry that is yet to be applied here: another member was quicker.
+    // A token ends in the index of the entry that issued it, which this member may not have applied yet.
     const index = SIMPLE_TOKEN.exec(token)?.[1];
     if (index === undefined || Number(index) <= this.#member.applied) return invalidToken();
     mark('member: token-of-an-entry-not-applied-yet');
@@ -69,7 +66,7 @@ export class AuthGate {
     return username === undefined ? undefined : this.#user(username);
   }
 
-  /** Good for the revision that it was issued at and no other, as in etcd. */
+  /** As in etcd, a signed token is valid only for the auth revision at which it was issued. */
   #ofSigned(signed: SignedTokens, token: string, options: CallOptions): Origin | Promise<Origin> {
     const finish = (claims: Awaited<ReturnType<SignedTokens['verify']>>): Origin | Promise<Origin> => {
       if (claims === undefined) return invalidToken();

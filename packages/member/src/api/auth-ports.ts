@@ -7,30 +7,30 @@ export type TokenClaims = { readonly username: string; readonly revision: number
 /** Signed tokens, which every member can check by itself. */
 export interface SignedTokens {
   sign(claims: TokenClaims): Promise<string>;
-  /** `undefined` of what is no valid token: altered, of another key, or past its end. */
+  /** Returns `undefined` if the token was altered, is signed with another key, or has expired. */
   verify(token: string): TokenClaims | undefined | Promise<TokenClaims | undefined>;
 }
 
-/** bcrypt's text and back, away from the thread that serves. */
+/** Computes and verifies bcrypt hashes off the main thread. */
 export interface PasswordHasher {
-  /** How many it is asked for at a time. */
+  /** The number of hashes that may run concurrently. */
   readonly atOnce: number;
   hash(password: string): Promise<string>;
   verify(password: string, hashed: string): Promise<boolean>;
-  /** At once, with a secret of this process: tells equal texts, and is of no use anywhere else. */
+  /** Returns a fast digest keyed with a secret of this process. It only serves to recognise equal texts. */
   digest(text: string): string;
 }
 
-/** What authentication takes from outside. */
+/** The ports and settings that authentication needs. */
 export type AuthPorts = {
   readonly passwords: PasswordHasher;
-  /** That many letters of which nobody can guess the next. */
+  /** Returns the given number of cryptographically random letters. */
   readonly randomText: (letters: number) => string;
-  /** In place of tokens that the log installs. */
+  /** If this is set, logins get signed tokens instead of simple ones, which go through the log. */
   readonly signedTokens?: SignedTokens;
   readonly log?: MemberLog;
-  /** Whether callers without a login are told the members and may renew leases, as by etcd before 3.6. Default: no. */
+  /** Lets clients without a login list members and renew leases, as etcd did before 3.6. The default is false. */
   readonly legacy?: boolean;
-  /** Where logins are counted that were turned away without a look. */
+  /** Counts logins that were refused before their password was checked. */
   readonly refusals?: Pick<Refusals, 'add'>;
 };

@@ -14,15 +14,15 @@ import {
 import type { Calls, Check } from './calls.ts';
 import { Logins } from './logins.ts';
 
-/** Names are keys in backups, and bbolt takes no longer ones. */
+/** Names become keys in backups, and this is bbolt's limit for a key. */
 const NAME_BYTES_MAX = 32_768;
 
-/** What newer etcd shows of the role root, whatever was granted to it: everything. */
+/** Newer versions of etcd report that the role root may do everything, whatever was granted to it. */
 const ROOT_PERMISSIONS: readonly Permission[] = [
   { type: 'readwrite', key: new Uint8Array(0), rangeEnd: new Uint8Array(1) },
 ];
 
-/** Of one name or key in a line of the log. */
+/** Names and keys are cut to this length in log messages. */
 const LOGGED_CHARS_MAX = 256;
 
 type ChangeCommand = Extract<
@@ -191,7 +191,7 @@ function checkLength(name: string): void {
   throw new KvError('INVALID_AUTH_MANAGEMENT', { detail: `the name is longer than ${NAME_BYTES_MAX} bytes` });
 }
 
-/** A range as keys are mostly written; what is no text shows as such. */
+/** Decodes a key range as UTF-8 for a log message. */
 function rangeFields(range: { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array }): {
   readonly key: string;
   readonly rangeEnd?: string;

@@ -12,7 +12,7 @@ import { watchService } from './watch.ts';
 
 const key = utf8('a');
 
-/** A state machine in which ann may read `a`, and what of a member a watch needs. */
+/** Returns a member on which the user ann may read the key `a`. */
 function withReader() {
   const clock = new ManualClock();
   const member = standIn(

@@ -17,20 +17,20 @@ import type { WriteDone } from '../requests/pending.ts';
 import { AuthGate } from './auth-gate.ts';
 import type { AuthPorts } from './auth-ports.ts';
 
-/** Times that a write is proposed again because rights changed between its check and its apply. */
+/** How often a write is proposed again because rights changed between its check and its apply. */
 const OLD_REVISION_RETRIES = 3;
 
 const tooMany = () => new KvError('TOO_MANY_REQUESTS');
 
-/** What a read comes to when it has to begin again. */
+/** A read returns this if an image replaced the state under it, so that it has to start over. */
 const REPLACED = Symbol('replaced');
 
-/** Throws what keeps a caller from something. */
+/** Throws if `origin` lacks the right for a call. */
 export type Check = (auth: AuthStore, origin: Origin) => void;
 
 type Result<T extends ApplyResult['type']> = Extract<ApplyResult, { type: T }>;
 
-/** What every call of `LocalApi` is made of: a header, a read barrier, a replicated command, a call to the leader. */
+/** The steps that the services build their calls from: check a right, read, replicate a command, call the leader. */
 export class Calls {
   readonly member: Member;
   readonly ports: AuthPorts;
@@ -43,8 +43,8 @@ export class Calls {
   }
 
   /**
-   * Resolves with who calls once `check` lets it pass. What this member knows may be old: it refuses only after it has
-   * caught up with the cluster.
+   * Resolves with the client's identity if `check` passes. This member's view of the rights may be stale, so it catches
+   * up with the cluster before it denies permission.
    */
   async permit(
     options: CallOptions,
@@ -63,8 +63,8 @@ export class Calls {
   }
 
   /**
-   * Behind a read barrier. `read` runs in the turn of `check`: nothing is applied between the two. What is long gives
-   * way (`inSlices`).
+   * Runs `check` and then `read`, behind a read barrier unless `serializable`. Nothing is applied between the two. A
+   * long `read` should use `inSlices`.
    */
   async permitRead<T>(
     options: CallOptions,
@@ -78,7 +78,7 @@ export class Calls {
     for (;;) {
       if (this.member.slices.spent) await this.#turn(options);
       let now = this.gate.again(origin, options);
-      // Rights may change again while a token is looked at.
+      // Rights may change again while a token is being verified.
       while (now instanceof Promise) now = this.gate.again(await now, options);
       check(this.member.machine.auth, now);
       const answer = read();
@@ -88,14 +88,14 @@ export class Calls {
     }
   }
 
-  /** Reads that became possible at once are done a few in a turn of the event loop. */
+  /** Waits for a later turn of the event loop, so that many reads released together do not block it. */
   #turn({ caller }: CallOptions): Promise<void> {
     const { slices, limits } = this.member;
     if (slices.size >= limits.pendingReadsMax) throw new KvError('TOO_MANY_REQUESTS');
     return slices.turn(caller);
   }
 
-  /** Reads in steps, a slice at once and the others in later turns. `REPLACED` when an image took the place of the state. */
+  /** Runs a long read: the first slice at once, the others in later turns of the event loop. */
   inSlices<T extends object>(
     options: CallOptions,
     stepsOf: (machine: StateMachine) => Steps<T>,
@@ -134,9 +134,8 @@ export class Calls {
   }
 
   /**
-   * Throws what keeps this member from answering at all: a learner serves nothing but what is `forLearners`
-   * (docs/etcd-behaviour.md#83-learners), and who wants a leader is told at once that there is none. The server's own
-   * housekeeping is always served.
+   * Throws if this member must not serve the request: it is a learner (docs/etcd-behaviour.md#83-learners), the client
+   * requires a leader and there is none, or the request is for another store. Internal requests are always served.
    */
   admit(options: CallOptions, forLearners = false): void {
     if (options.internal) return;
@@ -186,7 +185,7 @@ export class Calls {
     return this.replicate(command, options, type);
   }
 
-  /** etcd's rule: whoever meets the quota raises the alarm for itself, and the alarm stops writes everywhere. */
+  /** As in etcd, the member that reaches the quota raises the alarm, and the alarm stops writes on all members. */
   async #refuseForSpace(options: CallOptions): Promise<never> {
     const memberId = this.member.id;
     const raised = this.member.machine.alarms().some((a) => a.memberId === memberId && a.alarm === 'nospace');
@@ -202,8 +201,8 @@ export class Calls {
   }
 
   /**
-   * Replicates a command in the name of whoever calls. It is judged here, so that what may not be does not reach the log,
-   * and again where it is applied.
+   * Replicates a command in the client's name. Its right is checked here, to keep forbidden commands out of the log,
+   * and again when it is applied.
    */
   async replicate<T extends ApplyResult['type']>(
     command: Command,
@@ -224,8 +223,8 @@ export class Calls {
   }
 
   /**
-   * Whether a write was refused for what this member knew of its caller and by now knows better: nothing was changed. A
-   * signed token is refused at the next look, for it names its revision.
+   * Returns whether a write failed only because this member identified its client by stale rights. Such a write changed
+   * nothing and can be retried. A signed token names its revision, so its retry fails at once.
    */
   #mayKnowBetter(error: unknown, origin: Origin, { token, certificateName }: CallOptions): boolean {
     if (!(error instanceof KvError)) return false;
@@ -234,7 +233,7 @@ export class Calls {
     return origin === 'anonymous' && error.code === 'USER_EMPTY' && hasCredential;
   }
 
-  /** A promise only where it takes one: writes of one caller keep their order. */
+  /** Identifies the client and checks its right. It returns a promise only if it must wait, to keep writes in order. */
   #writer(command: Command, options: CallOptions): Origin | Promise<Origin> {
     const { machine } = this.member;
     const origin = this.gate.identify(options);
@@ -277,8 +276,8 @@ export class Calls {
   }
 
   /**
-   * Reads what the answer to a write that has just taken place lacks when its turn comes. To be called in the turn in which
-   * the write was applied: what the reads see stays from then on.
+   * Reads the ranges and previous values that the response to a write still lacks. It must be called synchronously
+   * after the apply, because its first step pins the revision that it reads.
    */
   async #withReads(result: Result<'txn' | 'deleteRange'>, options: CallOptions): Promise<typeof result> {
     const { machine, slices } = this.member;
@@ -329,7 +328,7 @@ function* ending<T>(steps: Steps<void>, result: T): Steps<T> {
   return result;
 }
 
-/** Rejects when the caller gives up; returns how to stop listening. */
+/** Calls `reject` when the signal aborts. Returns a function that removes the listener. */
 function onAbort(signal: AbortSignal | undefined, reject: (error: KvError) => void): () => void {
   if (!signal) return () => {};
   const abort = () => reject(new KvError('CANCELED'));

@@ -1,10 +1,10 @@
 /**
- * Turns for work of which little may run at a time. Sources take turns, and within a source its names: whoever asks for
- * much waits behind himself, not before others.
+ * Limits how many jobs run concurrently. Sources are served round-robin, and so are the names within a source, so a
+ * client with many jobs delays only itself.
  */
 export class FairTurns {
   readonly #atOnce: number;
-  /** By source, then by name; whose turn comes next stands first in both. */
+  /** The waiting jobs by source and then by name. The first entry of each map is served next. */
   readonly #waiting = new Map<string, Map<string, (() => void)[]>>();
   #running = 0;
 

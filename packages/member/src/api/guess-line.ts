@@ -3,14 +3,14 @@ import { KvError } from '@muster/contract';
 
 /** One password for one name from one source. */
 export type Attempt = {
-  /** How often it was asked: services repeat their password, and who guesses has to bring another each time. */
+  /** How often it was sent. Services repeat their password, while an attacker has to try a new one each time. */
   times: number;
 };
 
 export type LineRules = {
-  /** Wrong passwords that cost nothing; each further one costs twice the wait of the one before. */
+  /** This many wrong passwords cause no delay. Each further one doubles the delay. */
   readonly free: number;
-  /** Attempts that are looked at at a time. */
+  /** The number of attempts that are checked concurrently. */
   readonly atOnce: number;
   readonly slowestMs: number;
 };
@@ -22,24 +22,23 @@ type Waiting = {
   readonly refuse: (why: KvError) => void;
 };
 
-/** Attempts that wait in one line. */
+/** The maximum number of attempts that wait in one line. */
 export const LINE_MAX = 256;
-/** Clients give up after five seconds: the place is somebody else's then. */
+/** Clients give up after five seconds, so an attempt loses its place then. */
 const PATIENCE_MS = 5000;
 const DELAY_MS = 50;
-/** Of few that wait each has its turn before it gives up; of many, as often as this. */
+/** The delay shrinks so that all waiting attempts are checked within this time, down to the minimum below. */
 const CROWDED_MS = 4000;
 const CROWDED_DELAY_MS_MIN = 200;
 
 /**
- * Where attempts at one name wait for their turn, which comes the slower the more were wrong. A right password cannot be
- * told from a guess without a look, but by how it is asked: whatever is asked most comes first, and of the rest the
- * oldest.
+ * Queues login attempts for one name, and slows down with every wrong password. Before the check, only repetition tells
+ * a right password from a guess. So the most repeated attempt goes first, and among equals the oldest.
  */
 export class GuessLine {
   readonly #clock: Clock;
   readonly #rules: LineRules;
-  /** The oldest first. */
+  /** The oldest attempt comes first. */
   readonly #waiting: Waiting[] = [];
   #failures = 0;
   #running = 0;
@@ -63,7 +62,7 @@ export class GuessLine {
     return this.#failures >= this.#rules.free;
   }
 
-  /** Resolves when the attempt may be looked at, and `leave` has to follow; rejects with `TOO_MANY_LOGINS`. */
+  /** Resolves when the attempt may be checked; the caller must then call `leave`. Rejects with `TOO_MANY_LOGINS`. */
   enter(attempt: Attempt): Promise<void> {
     return new Promise((begin, refuse) => {
       this.#waiting.push({ attempt, sinceMs: this.#clock.nowMs(), begin, refuse });
@@ -72,7 +71,7 @@ export class GuessLine {
     });
   }
 
-  /** `undefined` when nothing was found out. */
+  /** `wasRight` is `undefined` if the password could not be checked. */
   leave(wasRight: boolean | undefined): void {
     this.#running--;
     if (wasRight === false) {

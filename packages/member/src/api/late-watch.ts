@@ -1,6 +1,6 @@
 import type { WatchHandle } from '@muster/kv';
 
-/** A watch that starts once it is known whether it may. `begin` must not reject: a refused watch is a watch too. */
+/** Returns a handle for a watch whose right is still being checked. `begin` must resolve even for a refused watch. */
 export function lateWatch(begin: Promise<() => WatchHandle>): WatchHandle {
   let handle: WatchHandle | undefined;
   let over = false;

@@ -3,26 +3,26 @@ import { GrpcCode, KvError } from '@muster/contract';
 import { type CallOptions, checkUser, type LeaseTable } from '@muster/kv';
 import type { Calls } from './calls.ts';
 
-/** One search finds this part of all leases, so that it is paid for by very many grants. */
+/** One search collects up to this share of all leases, which spreads its cost over many grants. */
 const FOUND_SHARE = 1 / 64;
-/** The next search after one that found nothing: where a million leases hold keys it takes seconds. */
+/** A fruitless search is not repeated for this long, because it takes seconds when a million leases hold keys. */
 const SEARCH_AGAIN_MS = 60_000;
-/** Leases that one step looks at, and those whose keys it looks for: a tenth of a millisecond or two. */
+/** One step visits this many leases, or looks up the keys of this many. Either takes 0.1 to 0.2 ms. */
 const STEP_LEASES = 512;
 const STEP_KEYS = 16;
-/** `rankOf` is below it. */
+/** Every result of `rankOf` is below this. */
 const LAST_RANK = 32;
 /** The first version of the peer protocol whose members know the command `leaseRevokeUnused`. */
 const REVOKE_UNUSED_SINCE = 3;
 
 /**
- * Makes room for new leases when as many are granted as members hold: a lease ends that holds no key, of those the longest
- * first. Whoever grants leases without end would keep everybody else from it otherwise. What clients work with is short and
- * has its key at once; short ones without keys end by themselves.
+ * Makes room for a new lease at `leasesMax` by revoking a lease without keys, the longest TTL first. Otherwise one
+ * client that keeps granting leases would lock all others out. Leases in real use are short and get a key at once, and
+ * short ones without keys soon expire anyway.
  */
 export class LeaseEviction {
   readonly #calls: Calls;
-  /** Leases that held no key when they were looked for; the next one to end is the last. */
+  /** These leases held no key during the last search. They are revoked from the end. */
   #found: bigint[] = [];
   #search: Promise<boolean> | undefined;
   #waiting = 0;
@@ -57,7 +57,7 @@ export class LeaseEviction {
         mark('member: unused-lease-ends-for-a-new-one');
         return;
       } catch (error) {
-        // It has a key since, or another member was first.
+        // The lease has got a key meanwhile, or another member revoked it first.
         if (!OVERTAKEN.has(KvError.from(error).code)) throw error;
       }
     }
@@ -72,7 +72,7 @@ export class LeaseEviction {
     }
   }
 
-  /** Resolves with whether a search has found all that there are. Those who ask meanwhile share it. */
+  /** Resolves with whether the search found every unused lease. Concurrent callers share one search. */
   async #searched(): Promise<boolean> {
     if (this.#waiting >= this.#calls.member.limits.pendingMax) throw new KvError('TOO_MANY_REQUESTS');
     this.#waiting++;
@@ -86,7 +86,7 @@ export class LeaseEviction {
     }
   }
 
-  /** One that still holds no key. */
+  /** Returns the next candidate that still holds no key. */
   #takeFound(): bigint | undefined | Promise<bigint | undefined> {
     return this.#calls.member.slices.run(this.#stillUnused());
   }
@@ -107,7 +107,7 @@ export class LeaseEviction {
     return this.#found.length < countMax;
   }
 
-  /** Of the state in force: an installed snapshot brings another table. */
+  /** The table is looked up each time, because an installed image replaces it. */
   get #leases(): LeaseTable {
     return this.#calls.member.machine.leases;
   }
@@ -116,8 +116,8 @@ export class LeaseEviction {
 const OVERTAKEN: ReadonlySet<string> = new Set(['CONFLICT', 'LEASE_NOT_FOUND']);
 
 /**
- * So many leases that hold no key, the longest at the end, and of those about as long the oldest. The youngest of all are
- * the last choice: their keys may be on their way.
+ * Finds up to `countMax` leases without keys. The best candidate comes last: the longest TTL, and among similar ones
+ * the oldest lease. The newest leases are the last choice, because their keys may be on the way.
  */
 function* longestUnused(leases: LeaseTable, countMax: number): Steps<bigint[]> {
   const used = yield* leases.usedInSteps();
@@ -133,7 +133,7 @@ function* longestUnused(leases: LeaseTable, countMax: number): Steps<bigint[]> {
   return ranks.flat().slice(0, countMax).reverse();
 }
 
-/** 0 for the longest; each rank is for half the time of the one before. */
+/** Rank 0 holds the longest TTLs, and each further rank holds TTLs half as long. */
 const rankOf = (ttlSeconds: number): number => Math.clz32(Math.ceil(ttlSeconds / 4));
 
 function tooManyLeases(count: number): KvError {

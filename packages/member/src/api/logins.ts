@@ -5,11 +5,11 @@ import type { Calls } from './calls.ts';
 import { PasswordGuard } from './password-guard.ts';
 
 const TOKEN_LETTERS = 16;
-/** Milliseconds in which logins of one user get the same token. */
+/** Logins of one user within this time get the same token. */
 const SHARED_MS = 1000;
-/** Times that a login starts over because users or roles changed while its password was checked. */
+/** How often a login starts over because users or roles changed while its password was checked. */
 const LOGIN_RETRIES = 8;
-/** bcrypt looks at no more; the rest would be left out without a word. */
+/** bcrypt silently ignores anything beyond this length. */
 const PASSWORD_BYTES_MAX = 72;
 const BCRYPT_TEXT = /^\$2[abxy]\$\d\d\$[./A-Za-z0-9]{53}$/;
 const TOO_LATE =
@@ -17,7 +17,7 @@ const TOO_LATE =
 
 type Credentials = { readonly name: string; readonly password: string };
 
-/** The calls of `LocalApi` about users, roles and credentials. Passwords are hashed and compared on this member. */
+/** Hashes and checks passwords, and issues tokens. Passwords never leave this member: the log carries only hashes. */
 export class Logins {
   readonly #calls: Calls;
   readonly #guard: PasswordGuard;
@@ -42,7 +42,7 @@ export class Logins {
       if (!enabled) throw new KvError('AUTH_NOT_ENABLED');
       const user = this.#auth.user(name);
       if (user?.noPassword) throw new KvError('AUTH_NO_PASSWORD_USER');
-      // What was found right once needs no second look while it is the same.
+      // A retry need not check the password again if the stored hash is unchanged.
       if (right === undefined || right !== user?.hashedPassword) {
         await this.#checkPassword({ name, password }, user?.hashedPassword, endMs, options.source);
         right = user?.hashedPassword;
@@ -61,18 +61,18 @@ export class Logins {
     return this.#calls.member.machine.auth;
   }
 
-  /** When the time of a call that begins now is over. */
+  /** Returns the deadline of a request that begins now. */
   deadlineMs({ timeoutMs }: CallOptions): number {
     const { member } = this.#calls;
     return member.clock.nowMs() + member.timeoutMs(timeoutMs);
   }
 
-  /** The same call with what is left of its time. */
+  /** Returns the options with the timeout reduced to the time left until `endMs`. */
   until(endMs: number, options: CallOptions): CallOptions {
     return { ...options, timeoutMs: Math.max(0, endMs - this.#calls.member.clock.nowMs()) };
   }
 
-  /** Passwords wait for each other and for a processor. The caller gets an answer in time all the same. */
+  /** Rejects with `TIMEOUT` at the deadline, even if the hash is still waiting for a processor. */
   #inTime<T>(looked: Promise<T>, endMs: number, source?: string): Promise<T> {
     const { clock } = this.#calls.member;
     return new Promise((resolve, reject) => {
@@ -103,7 +103,7 @@ export class Logins {
       throw error;
     }
     if (right) return;
-    // The name of somebody who is not there may be a password typed into the wrong field.
+    // An unknown name is not logged: it may be a password typed into the wrong field.
     this.#calls.ports.log?.('warn', 'a login was refused', {
       ...(hashed === undefined ? {} : { user: name }),
       ...(source === undefined ? {} : { source }),
@@ -111,7 +111,7 @@ export class Logins {
     throw new KvError('AUTH_FAILED');
   }
 
-  /** Logins of one user within a moment share a token: each new one is a write, and takes the place of an old one. */
+  /** Logins in quick succession share a token, because each new one costs a write and may evict an old one. */
   #tokenFor(name: string, revision: number): Promise<string | undefined> {
     const now = this.#calls.member.clock.nowMs();
     const last = this.#lately;
@@ -129,7 +129,7 @@ export class Logins {
     return token;
   }
 
-  /** `undefined` when users or roles have changed since `revision`. */
+  /** Resolves with `undefined` if users or roles have changed since `revision`. */
   async #issue(name: string, revision: number): Promise<string | undefined> {
     const { signedTokens, randomText } = this.#calls.ports;
     if (signedTokens) return signedTokens.sign({ username: name, revision });
@@ -144,7 +144,7 @@ export class Logins {
     }
   }
 
-  /** A hash that was made elsewhere counts only where no password is given. */
+  /** Hashes the password. The client's own hash is used only if the request has no password. */
   async hashOf(
     request: { readonly password: string; readonly hashedPassword?: string },
     endMs: number,

@@ -14,12 +14,12 @@ import { hashKeys, hashView } from '../upkeep/hashing.ts';
 import type { Calls } from './calls.ts';
 
 export type MaintenanceOptions = {
-  /** What Status reports; plain semver, because clients parse it. */
+  /** Status reports this version. It must be plain semver, because clients parse it. */
   readonly version: string;
-  /** Of the storage format, as etcd counts them, such as `3.7.0`. */
+  /** The version of the storage format in etcd's numbering, such as `3.7.0`. */
   readonly storageVersion?: string;
   readonly quotaBytes: number;
-  /** Without it this member takes no snapshots and cannot be defragmented. */
+  /** Without this port, backups and defragmentation fail with `UNIMPLEMENTED`. */
   readonly upkeep?: StorageUpkeep;
 };
 

@@ -5,7 +5,7 @@ import { KvError } from '@muster/contract';
 import { LINE_MAX } from './guess-line.ts';
 import { PasswordGuard, WAITING_MAX, WAITING_PER_SOURCE_MAX } from './password-guard.ts';
 
-/** A hasher that counts, and whose work ends when told. */
+/** Returns a hasher that counts its calls and finishes them when the test says so. */
 function counting() {
   const count = { running: 0, most: 0, verified: 0, hashed: 0 };
   let held: (() => void)[] = [];
@@ -103,7 +103,7 @@ test('few hashes run at once, few checks wait for a name and not many in all; wh
         (error) => (error as KvError).code,
       ),
     );
-  // Four are looked at.
+  // Four attempts are being checked and do not count as waiting.
   const asked = LINE_MAX + 4;
   for (let i = 0; i < asked + 2; i++) check('ann', `${i}`);
   for (let i = 0; i < WAITING_MAX; i++) check(`user ${i}`);
@@ -148,7 +148,7 @@ test('guesses from elsewhere, from one place or from many, do not keep the owner
   await settle(clock, attack('10.0.0.1'));
   assert.equal(await settle(clock, guard.check('ann', 'x', '#x', '10.0.0.2')), 0);
 
-  // From a place where the password was right once, nothing is to be waited for, whatever the others do.
+  // A source that has logged in before does not wait, whatever the others do.
   for (let round = 0; round < 20; round++) {
     const guesses = Array.from({ length: 99 }, (_, i) => attack(`10.0.1.${i}`));
     assert.equal(await settle(clock, guard.check('ann', 'x', '#x', '10.0.0.2')), 0, `round ${round}`);
@@ -244,7 +244,7 @@ test('a right password gets its turn among guesses at the same name behind the s
   await settle(clock, pause(10_000));
   for (let round = 0; round < 3; round++) {
     const services = () => guard.check('svc', 'x', '#x', '10.0.0.1');
-    // As etcd's clients do, they come again when they are refused.
+    // These clients retry when they are refused, as etcd's do.
     const patient = async (): Promise<boolean> => {
       for (;;) {
         try {

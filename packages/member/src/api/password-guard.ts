@@ -3,19 +3,19 @@ import type { PasswordHasher } from './auth-ports.ts';
 import { FairTurns } from './fair-turns.ts';
 import { type Attempt, GuessLine, type LineRules, tooMany } from './guess-line.ts';
 
-/** Different passwords that wait or are looked at, in all and from one source. A look takes some 60 ms of a core. */
+/** This many different passwords may be pending, in total and per source. A check takes about 60 ms of a core. */
 export const WAITING_MAX = 768;
 export const WAITING_PER_SOURCE_MAX = 512;
-/** Places kept for those who were right before. */
+/** These extra places are reserved for clients that have logged in before. */
 const WAITING_KNOWN_MAX = 64;
-/** How long a password that was right needs no other look, counted from its last login. */
+/** A correct password needs no new check for this long after its last login. */
 const REMEMBERED_MS = 10 * 60_000;
-/** For one name from one source, and from all strangers. */
+/** The first rules apply to one name from one source, the second to one name from all unknown sources together. */
 const OWN_RULES: LineRules = { free: 3, atOnce: 4, slowestMs: 1000 };
 const STRANGERS_RULES: LineRules = { free: 30, atOnce: 32, slowestMs: 200 };
-/** Names, with their sources, whose failures or successes are remembered; the oldest is forgotten first. */
+/** Each map of past failures or successes holds this many records, and forgets the oldest first. */
 const RECORDS_MAX = 4096;
-/** Longer names are remembered by a digest: a request has room for megabytes. */
+/** Longer names are stored as a digest, because a request can carry megabytes. */
 const NAME_CHARS_MAX = 64;
 
 type Lines = Map<string, GuessLine>;
@@ -30,28 +30,28 @@ type Question = {
 };
 
 /**
- * Checks passwords at a bounded pace: guesses at one name come slower and slower, and however many names are tried, few
- * hashes run at once. A name that nobody has costs as much as one that somebody has. Guesses count by where they come
- * from, so that nobody is kept out by those of others; many sources together are slowed too, but not a source from which
- * the name's password was once right. Who guesses behind the same address keeps nobody out either (`GuessLine`).
+ * Checks passwords at a bounded rate. Guesses at one name get slower and slower, and only a few hashes run at once. An
+ * unknown name takes as long as a known one. Failures count per source, so an attacker cannot lock others out. Many
+ * sources together are slowed too, except those from which the user has logged in before. `GuessLine` protects clients
+ * that share an address with an attacker.
  *
- * Many services log in with few passwords, and all at once when they restart. So the same question is answered once for
- * all who ask it, and a password that was right is known for a while by a digest with a key of this process. That is for
- * those alone whose guesses are not being slowed: it would answer them thousands of times a second.
+ * Many services share few passwords and log in together when they restart. So identical attempts share one check, and a
+ * correct password is cached for a while as a keyed digest. Clients that are being slowed bypass the cache, because it
+ * would let them guess thousands of times a second.
  */
 export class PasswordGuard {
   readonly #clock: Clock;
   readonly #hasher: PasswordHasher;
-  /** By name and source. */
+  /** There is one line for each pair of source and name. */
   readonly #own: Lines = new Map();
-  /** By name: of all sources that are not known. */
+  /** There is one line for each name, which all unknown sources share. */
   readonly #strangers: Lines = new Map();
-  /** Names and sources that were right, with the time of the last login. */
+  /** Maps each pair of source and name that has logged in to the time of its last login. */
   readonly #known = new Map<string, number>();
-  /** Digests of what was right, with the time of the last login. */
+  /** Maps the digest of each correct password to the time of its last login. */
   readonly #right = new Map<string, number>();
   readonly #asked = new Map<string, Asked>();
-  /** Questions that had no turn, with how often they were asked: who asks again comes before who has just come. */
+  /** Counts the repetitions of refused attempts, so that a client that retries goes before a newcomer. */
   readonly #refused = new Map<string, number>();
   readonly #waitingBySource = new Map<string, number>();
   readonly #turns: FairTurns;
@@ -69,8 +69,8 @@ export class PasswordGuard {
   }
 
   /**
-   * `hashed` is absent of a name that nobody has: then the answer is always no. `source` is the client's address, where
-   * that is known. Rejects with `TOO_MANY_LOGINS` without a look when too many wait.
+   * Resolves with whether the password is correct. `hashed` is `undefined` for an unknown user, and `source` is the
+   * client's address. Rejects with `TOO_MANY_LOGINS`, without a check, if too many attempts wait.
    */
   check(user: string, password: string, hashed: string | undefined, source?: string): Promise<boolean> {
     const name = user.length <= NAME_CHARS_MAX ? user : this.#hasher.digest(user);
@@ -110,7 +110,7 @@ export class PasswordGuard {
 
   #look(question: Question, attempt: Attempt): Promise<boolean> {
     const { name, password, hashed, from, isKnown } = question;
-    // Who was right before does not wait for the hashes of all the names that somebody else behind his address tries.
+    // A known client has its own queue, so it does not wait for an attacker behind the same address.
     const turn = isKnown ? `${from} known` : from;
     const verify = () => this.#turns.run(turn, name, () => this.#verify(password, hashed));
     const asStranger = () => this.#inLine(this.#strangers, name, STRANGERS_RULES, attempt, verify);
@@ -127,7 +127,7 @@ export class PasswordGuard {
     look: () => Promise<boolean>,
   ): Promise<boolean> {
     const line = lines.get(key) ?? new GuessLine(this.#clock, rules);
-    // Made, or moved to the end.
+    // Inserting the line again makes it the most recently used.
     lines.delete(key);
     lines.set(key, line);
     forgetOldest(lines, (other) => other.isEmpty && other !== line);
@@ -136,7 +136,7 @@ export class PasswordGuard {
       await line.enter(attempt);
       try {
         right = await look();
-        // What strangers failed stays.
+        // A success does not clear the failures of other sources.
         if (right && lines === this.#own) line.forgive();
         return right;
       } finally {

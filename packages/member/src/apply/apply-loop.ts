@@ -8,22 +8,22 @@ import { revokeWatches } from './watch-rights.ts';
 type Decoded = ReturnType<typeof decodeCommand>;
 type Applied = { readonly decoded: Decoded; readonly outcome: ApplyOutcome };
 
-/** A command that takes more than one turn. */
+/** A command that takes more than one turn of the pump. */
 type Long = { readonly entry: Entry; readonly decoded: Decoded; readonly steps: Steps<ApplyOutcome> };
 
 /**
- * Applies committed entries in order, for a bounded time and count, each batch one unit of the engine together with the
- * index it reaches. The queue is bounded by what raft hands out and by refusing proposals while it is long.
+ * Applies committed entries in order, in batches bounded by time and count. Each batch is one engine unit, together
+ * with the index that it reaches. The queue is bounded by raft's flow control and by `applyLagMax`.
  *
- * A command that takes long is a unit of its own and is left and taken up again, so that everything else goes on. Reads
- * see the state before it until it is whole, and a crash meanwhile leaves that state.
+ * A long command gets an engine unit of its own and is suspended between turns of the pump, so that other work goes on.
+ * Until it is complete, reads see the state before it, and so does a restart after a crash.
  */
 export class ApplyLoop {
   readonly #member: Applying;
   #queue: Entry[] = [];
   #head = 0;
   #long: Long | undefined;
-  /** The newest that was told. */
+  /** The newest revision that was published to the watch hub. */
   #revision: number;
 
   constructor(member: Applying) {
@@ -42,7 +42,7 @@ export class ApplyLoop {
     this.#member.counters.proposalsCommitted += entries.length;
   }
 
-  /** A snapshot took the place of everything. */
+  /** Drops the queue and continues from `meta`, after an image has replaced the state. */
   restart(meta: SnapshotMeta): void {
     if (this.#long) mark('member: image-ends-a-long-command');
     this.#long = undefined;
@@ -53,7 +53,7 @@ export class ApplyLoop {
     this.#head = 0;
   }
 
-  /** Applies one batch, or goes on with a long command; true when there is more. */
+  /** Applies one batch, or continues a long command. Returns whether more is left. */
   run(): boolean {
     const { machine, hub, counters } = this.#member;
     // Previous values cost a read each, and only watches need them. `#publish` covers a watch that starts later.
@@ -74,7 +74,7 @@ export class ApplyLoop {
     const authBefore = machine.auth.revision;
     let { index, term, confState } = meta;
     let long: Long | undefined;
-    // A change of rights ends the batch: watches are judged by it before they get what follows.
+    // A change of rights ends the batch, so that watches are checked before they get later events.
     while (this.#head < end && machine.auth.revision === authBefore) {
       const entry = this.#queue[this.#head] as Entry;
       assert(entry.index === index + 1, () => `applying entry ${entry.index} after ${index}`);
@@ -94,7 +94,7 @@ export class ApplyLoop {
     return long ? this.#goOn(long, endMs) : this.#head < this.#queue.length;
   }
 
-  /** Until the time is up. */
+  /** Continues a long command until it is complete or `endMs` is reached. */
   #goOn(long: Long, endMs: number): boolean {
     const { entry, decoded, steps } = long;
     this.#long = long;
@@ -115,7 +115,7 @@ export class ApplyLoop {
     }
   }
 
-  /** Commits the engine's transaction, and then reports what it holds in the order of the log. */
+  /** Commits the engine unit, and then reports what it holds in the order of the log. */
   #commit(meta: SnapshotMeta, done: readonly Applied[], authBefore: number): void {
     const member = this.#member;
     const before = member.meta;
@@ -131,8 +131,8 @@ export class ApplyLoop {
   }
 
   /**
-   * The members' table decides whether a change takes place, on every member alike; raft's configuration follows it in
-   * the same unit. Without a context there is nothing to decide (a joint configuration is left).
+   * Applies a membership change. The table of members accepts or rejects it, identically on every member, and raft's
+   * configuration follows in the same engine unit. A change without a command only leaves a joint configuration.
    */
   #configure(entry: Entry, before: ConfState, done: Applied[]): ConfState {
     const change = decodeConfChange(entry.data);
@@ -148,7 +148,7 @@ export class ApplyLoop {
     return this.#member.raft.applyConfChange(change);
   }
 
-  /** Applies a command, or returns it after its first step, which changes nothing. */
+  /** Applies a short command. A long one is returned after its first step, which changes nothing. */
   #apply(entry: Entry, done: Applied[]): Long | undefined {
     const decoded = decodeCommand(entry.data);
     const steps = this.#member.machine.applySteps(decoded.command, decoded.origin, entry.index);

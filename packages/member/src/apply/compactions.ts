@@ -1,6 +1,6 @@
 import type { MemberState } from '../state.ts';
 
-/** Removal behind the compact revision, a slice a turn, and those who wait until all of it is done. */
+/** Removes history below the compact revision, one slice per turn of the pump. */
 export class Compactions {
   readonly #member: MemberState;
   #waiting: (() => void)[] = [];
@@ -9,7 +9,7 @@ export class Compactions {
     this.#member = member;
   }
 
-  /** One slice, as a unit of its own at the applied index; true when more is left. */
+  /** Removes one slice in an engine unit of its own. Returns whether more is left. */
   step(): boolean {
     const { machine, engine, counters, applied } = this.#member;
     if (!machine.compactionPending) return false;
@@ -29,7 +29,7 @@ export class Compactions {
     else done();
   }
 
-  /** Another state may have taken the old one's place, with nothing left to remove. */
+  /** Calls the waiters if nothing is left to remove, which an installed image can also bring about. */
   settle(): void {
     if (this.#member.machine.compactionPending) return;
     const waiting = this.#waiting;

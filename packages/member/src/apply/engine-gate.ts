@@ -2,9 +2,9 @@ import { mark } from '@muster/base';
 import type { MemberState } from '../state.ts';
 
 /**
- * Watches how far the engine is behind in making durable what was applied. Half full it is asked whether it still can:
- * if not, writes are refused from then on, while there is room to apply what is committed and reads go on. Full, applying
- * pauses.
+ * Applies backpressure when the engine falls behind in making applied entries durable. At half the allowed backlog it
+ * forces a flush. If that fails, new writes are refused while there is still room to apply committed ones, and reads go
+ * on. At the full backlog, applying pauses.
  */
 export class EngineGate {
   readonly #member: MemberState;
@@ -14,7 +14,7 @@ export class EngineGate {
     this.#member = member;
   }
 
-  /** Whether another batch may be applied. Called each turn, and at least once a tick. */
+  /** Returns whether another batch may be applied. The pump calls it in every turn, so at least once per tick. */
   open(): boolean {
     const bytes = this.#member.engine.pendingBytes;
     if (bytes > this.#member.limits.engineBacklogBytesMax / 2 || this.#member.engineFailure) this.#ask();

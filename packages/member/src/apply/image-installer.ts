@@ -7,9 +7,9 @@ import type { Compactions } from './compactions.ts';
 import type { Applying } from './effects.ts';
 import { revokeWatches } from './watch-rights.ts';
 
-/** Images that wait for raft's word. It wants the newest that it was told of; a few more may be late ones. */
+/** This many received images are remembered. Raft normally picks the newest, but some may arrive late. */
 const RECEIVED_MAX = 4;
-/** Between attempts to install one for which there was no room: each writes all of it that fits. */
+/** The pause between attempts on a full disk. Each attempt writes as much of the image as fits. */
 const RETRY_MS = 1000;
 
 type Parts = Applying & {
@@ -19,16 +19,16 @@ type Parts = Applying & {
 };
 
 /**
- * Puts received snapshots in place of the whole state, in an order that a crash may cut anywhere: first what is on
- * its way to the log, then the engine, then the log, which starts over. A restart between the last two finds the engine
- * ahead of the log (`openRaftState`).
+ * Replaces the whole state with an image from the leader. The order is safe against a crash at any point: pending log
+ * writes finish, the engine is replaced, and the log starts over. After a crash between the last two steps,
+ * `openRaftState` finds the engine ahead of the log.
  */
 export class ImageInstaller {
   readonly #member: Parts;
-  /** Names by index, oldest first. Another may come in while one is being installed. */
+  /** Maps log indexes to image names, oldest first. Another image may arrive during an installation. */
   readonly #received = new Map<number, string>();
   #installing = false;
-  /** Installs what had no room. */
+  /** Repeats an installation that failed on a full disk. */
   #again: (() => void) | undefined;
   #triedMs = 0;
   #onIdle: (() => void)[] = [];
@@ -37,12 +37,12 @@ export class ImageInstaller {
     this.#member = member;
   }
 
-  /** Until it is over no Ready may be taken: the engine and the log do not belong together. */
+  /** While this is true the engine and the log do not match, so the pump must not take a Ready. */
   get busy(): boolean {
     return this.#installing;
   }
 
-  /** An image waits in the store under `name`; raft is told of it next and may want it installed. */
+  /** Records an image that the store holds under `name`, before raft decides whether to install it. */
   onReceived(index: number, name: string): void {
     this.#member.counters.imagesReceived++;
     if (this.#installing) mark('member: image-comes-in-while-one-is-installed');
@@ -54,7 +54,7 @@ export class ImageInstaller {
     }
   }
 
-  /** The persister reports the Ready when all is in place and durable; `finish` must follow. */
+  /** Installs the image that a Ready names, and acknowledges the Ready once the result is durable. */
   install(ready: Ready): void {
     const meta = ready.snapshot;
     assert(meta, 'only a Ready with a snapshot is installed');
@@ -86,7 +86,7 @@ export class ImageInstaller {
     });
   }
 
-  /** Tries again what had no room. */
+  /** Retries an installation that failed on a full disk. */
   retry(nowMs: number): void {
     const again = this.#again;
     if (!again || nowMs - this.#triedMs < RETRY_MS) return;
@@ -117,7 +117,7 @@ export class ImageInstaller {
 
   /** Runs `done` when nothing is being installed. */
   whenIdle(done: () => void): void {
-    // One that waits for room has changed nothing yet: the next start installs it.
+    // An installation that waits for disk space has changed nothing yet, so it is safe to stop.
     if (!this.#installing || this.#again) return done();
     mark('member: stop-waits-for-an-image');
     this.#onIdle.push(done);

@@ -1,23 +1,23 @@
 import type { Clock } from '@muster/base';
 import type { ApplyResult, Command } from '@muster/kv';
 
-/** etcd's `auth-token-ttl`. */
+/** The default of etcd's `--auth-token-ttl`. */
 const TOKEN_TTL_SECONDS = 300;
-/** Tokens alive at a time; the one that was not used for longest goes first. Each of them took a password check. */
+/** Beyond this many tokens, the least recently used one is dropped. */
 export const TOKENS_MAX = 65_536;
-/** Uses of a token within this time move its place in the order once. */
+/** A token is moved to the end of the eviction order at most once in this time. */
 const TOUCH_MS = 1000;
 
 type Token = { readonly username: string; usedMs: number; placedMs: number };
 
 /**
- * Tokens that a log entry installed on every member (docs/etcd-behaviour.md#214-auth): in memory alone, so that a
- * restart forgets them, and good for a time after their last use on this member.
+ * Holds the tokens that log entries install on every member (docs/etcd-behaviour.md#214-auth). They live only in
+ * memory, so a restart forgets them. A token expires some time after its last use on this member.
  */
 export class SimpleTokens {
   readonly #clock: Clock;
   readonly #ttlMs: number;
-  /** The one used longest ago first. */
+  /** The least recently used token comes first. */
   readonly #tokens = new Map<string, Token>();
 
   constructor(clock: Clock, ttlSeconds = TOKEN_TTL_SECONDS) {
@@ -39,7 +39,7 @@ export class SimpleTokens {
     }
   }
 
-  /** Whose token it is, if it is one; it lives on from now. */
+  /** Returns the user of a valid token, and restarts the token's TTL. */
   use(token: string): string | undefined {
     const found = this.#tokens.get(token);
     if (found === undefined) return undefined;
@@ -57,12 +57,12 @@ export class SimpleTokens {
     return found.username;
   }
 
-  /** Whose token it is, without any effect. */
+  /** Returns the user of a token without checking or restarting its TTL. */
   whose(token: string): string | undefined {
     return this.#tokens.get(token)?.username;
   }
 
-  /** The user is gone, or the password another. */
+  /** Drops the tokens of a user who was deleted or has a new password. */
   forgetUser(username: string): void {
     for (const [token, held] of this.#tokens) if (held.username === username) this.#tokens.delete(token);
   }
@@ -74,14 +74,14 @@ export class SimpleTokens {
   #expire(): void {
     const deadMs = this.#clock.nowMs() - this.#ttlMs;
     for (const [token, { usedMs }] of this.#tokens) {
-      // The order is that of uses within TOUCH_MS: what follows is not older by more.
+      // The map is ordered by last use to within TOUCH_MS, so no later token is much older.
       if (usedMs >= deadMs) return;
       this.#tokens.delete(token);
     }
   }
 }
 
-/** What an applied command means for tokens: the same on every member, apart from the time that each was last used. */
+/** Installs or drops tokens as an applied command requires. Every member does the same. */
 export function followTokens(tokens: SimpleTokens, command: Command, result: ApplyResult): void {
   if (command.type === 'authenticate' && result.type === 'authenticate') {
     tokens.install(result.token, command.name);

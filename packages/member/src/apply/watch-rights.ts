@@ -14,13 +14,13 @@ export function revokeWatches({ hub, machine }: MemberState): void {
   hub.revoke((holder, range) => reasonAgainstWatch(machine.auth, holder, range));
 }
 
-/** What etcd writes as the reason of a watch that is not allowed: a gRPC status as text. */
+/** Formats an error as etcd does in the cancel reason of a forbidden watch: as the text of a gRPC status. */
 export function watchReason(thrown: unknown): string {
   const { row, message } = KvError.from(thrown);
   return `rpc error: code = ${CODE_NAMES[row.grpc] ?? 'Unknown'} desc = ${message}`;
 }
 
-/** Why a watch may not go on as rights are now, or `undefined`. A new password does not end it: its token did begin it. */
+/** Returns the cancel reason if the current rights forbid the watch. A changed password does not end a watch. */
 export function reasonAgainstWatch(
   auth: AuthStore,
   holder: Origin,

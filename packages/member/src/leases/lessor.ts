@@ -9,38 +9,38 @@ type Deadline = {
   checkpointDueMs: number;
   /** A checkpoint of less than the full time was proposed since the last renewal, applied or not. */
   checkpointed: boolean;
-  /** Renewals that take a checkpoint back first and have not got that into the log yet. */
+  /** The number of renewals that are waiting for the log to clear the checkpoint. */
   renewing: number;
-  /** A revoke is on its way: the lease is over. */
+  /** The lease has expired, and its revoke has been proposed. */
   revoking: boolean;
 };
 
-/** Deadlines are kept by quarters of a second, so that a tick looks at those alone that may have something to do. */
+/** Deadlines are grouped into slots of this length, so that a tick visits only those that may be due. */
 const SLOT_MS = 250;
-/** A checkpoint that cannot be made now is thought of again after so long. */
+/** A checkpoint that cannot be proposed now is tried again after this time. */
 const POSTPONED_MS = 1000;
-/** Of a long lease's time so much may be given anew by a next leader. */
+/** A leader change may extend a long lease by up to this share of its remaining time. */
 const UNCHECKED_SHARE = 0.01;
 
 const slotOf = (atMs: number): number => Math.floor(atMs / SLOT_MS);
 
-/** Leases that are put in order for a list: a millisecond or two. */
+/** Lists of up to this many leases are sorted, which takes 1 to 2 ms. */
 const SORTED_MAX = 10_000;
 
 /**
- * Time for leases, on the leader only. Followers and the applied state know no clock: an expiry enters the log as a
- * revoke. A new leader gives every lease its remaining (checkpointed) or full time plus one election timeout, so
- * that no lease ends early because of a leader change (etcd does the same). `propose` must be bound to this leadership:
- * what a deposed leader concluded about time must never reach the log through another one.
+ * Keeps the deadlines of leases, on the leader only. The replicated state has no clock, so an expiry enters the log as
+ * a revoke. As in etcd, a new leader gives every lease its checkpointed or full TTL plus one election timeout, so that
+ * a leader change ends no lease early. All proposals use `proposeAsLeader`, because a deposed leader does not know of
+ * renewals at its successor.
  */
 export class Lessor {
   readonly #member: Requesting;
   readonly #deadlines = new Map<bigint, Deadline>();
-  /** By when they are to be looked at. One that was renewed or revoked since is passed over then. */
+  /** Groups deadlines by when they are due. Those renewed or revoked in the meantime are skipped then. */
   readonly #slots = new Map<number, Deadline[]>();
-  /** The first slot that may hold any. */
+  /** All slots before this one are empty. */
   #slot = 0;
-  /** Of leases that are over and wait for their turn to be revoked. */
+  /** These leases have expired and wait for the revoke budget. */
   readonly #over = new Set<Deadline>();
   #primary = false;
   #revokeBudget = 0;
@@ -54,7 +54,7 @@ export class Lessor {
     return this.#primary;
   }
 
-  /** This member leads and has applied an entry of its own term: the lease table is the current one. */
+  /** Starts keeping time. The leader must have applied an entry of its own term, so that the lease table is current. */
   promote(): void {
     this.#primary = true;
     this.#clear();
@@ -80,8 +80,8 @@ export class Lessor {
   }
 
   /**
-   * Restarts a lease's time; answers its granted seconds, or 0 when it is unknown or over. The caller has confirmed
-   * leadership. A checkpoint of less time is taken back first: a next leader must not go by it.
+   * Restarts a lease's TTL. `done` gets the granted seconds, or 0 if the lease is unknown or expired. The caller must
+   * have confirmed leadership. A checkpoint is cleared first, or the next leader would end the lease early.
    */
   renew(id: bigint, done: (ttlSeconds: number, error: KvError | undefined) => void): void {
     assert(this.#primary, 'only the leader renews leases');
@@ -105,7 +105,7 @@ export class Lessor {
     if (lease.remainingTtlSeconds === 0 && !deadline.checkpointed) return finish();
     const command: Command = { type: 'leaseCheckpoint', checkpoints: [{ id, remainingTtlSeconds: 0 }] };
     mark('member: renewal-takes-a-checkpoint-back');
-    // Until it is applied no further checkpoint may be made: that one would come behind it.
+    // No new checkpoint may be proposed meanwhile: it would follow this command in the log and undo it.
     deadline.renewing++;
     this.#member.proposer.proposeAsLeader(command, (error) => {
       deadline.renewing--;
@@ -114,21 +114,21 @@ export class Lessor {
     });
   }
 
-  /** Whole seconds left, floored; -1 when unknown. */
+  /** Returns the seconds left, rounded down, or -1 for an unknown lease. */
   remainingSeconds(id: bigint): number {
     const deadline = this.#deadlines.get(id);
     if (!deadline) return -1;
     return Math.max(0, Math.floor((deadline.expiresMs - this.#member.clock.nowMs()) / 1000));
   }
 
-  /** Those that end soonest first, where this member knows; very many are left as they come. */
+  /** Sorts leases by expiry, soonest first. A follower, or a leader with a very long list, leaves the order as it is. */
   byExpiry(ids: readonly bigint[]): readonly bigint[] {
     if (!this.#primary || ids.length > SORTED_MAX) return ids;
     const ends = ids.map((id) => ({ id, atMs: this.#deadlines.get(id)?.expiresMs ?? 0 }));
     return ends.sort((a, b) => a.atMs - b.atMs).map(({ id }) => id);
   }
 
-  /** Takes time away from every lease. Returns those that are over by that, and are yet to be revoked. */
+  /** Moves every deadline `ms` closer, for the test kit. Returns the leases that have expired and are not revoked yet. */
   skip(ms: number): readonly bigint[] {
     const over: bigint[] = [];
     this.#slots.clear();
@@ -141,7 +141,7 @@ export class Lessor {
     return over;
   }
 
-  /** Proposes what has fallen due. `sinceLastMs` feeds the revoke budget. */
+  /** Proposes the revokes and checkpoints that are due. `sinceLastMs` refills the revoke budget. */
   tick(sinceLastMs: number): void {
     if (!this.#primary) return;
     const max = this.#member.limits.leaseRevokesPerSecondMax;
@@ -156,7 +156,7 @@ export class Lessor {
     }
   }
 
-  /** Notes what is over; returns what is to be checkpointed now. */
+  /** Moves expired leases to `#over`, and returns those that need a checkpoint now. */
   #look(now: number): Deadline[] {
     const most = this.#checkpointing ? 0 : this.#member.limits.leaseCheckpointBatchMax;
     const due: Deadline[] = [];
@@ -191,7 +191,7 @@ export class Lessor {
     this.#member.counters.leasesExpired++;
     deadline.revoking = true;
     this.#member.proposer.proposeAsLeader({ type: 'leaseRevoke', id }, (error) => {
-      // Whatever went wrong, the lease is over: it is proposed again unless it is gone.
+      // The lease stays expired whatever went wrong, so the revoke is proposed again.
       if (error && error.code !== 'LEASE_NOT_FOUND' && this.#deadlines.get(id) === deadline) {
         mark('member: revoke-proposed-again');
         deadline.revoking = false;
@@ -215,7 +215,7 @@ export class Lessor {
     });
   }
 
-  /** A lease has so much time from now on. */
+  /** Sets a lease to expire `forMs` from now. */
   #start(id: bigint, forMs: number): void {
     const now = this.#member.clock.nowMs();
     const deadline: Deadline = {

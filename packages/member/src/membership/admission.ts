@@ -3,28 +3,28 @@ import type { NodeId } from '@muster/raft';
 import { decodeAnswer, encodeCall, type MemberAnswer } from '../requests/member-call-codec.ts';
 import type { MemberState } from '../state.ts';
 
-/** Voters of the cluster as of a log index: whose word is needed. */
+/** The voters of the cluster as of a log index. */
 type View = { readonly index: number; readonly voters: readonly NodeId[] };
 
-/** The others know this member, and it has nothing: its data directory is of no use. */
+/** The cluster knows this member, but its data directory is empty. */
 class DataLost extends Error {
   override readonly name = 'DataLost';
 }
 
 /**
- * Keeps a member that has lost its data out of the group. With an empty log a member is either new, or what it voted
- * and acknowledged is forgotten: then it could help elect a leader that lacks acknowledged writes. The others tell the
- * two apart, for a member publishes its client URLs once it has entries (etcd refuses the same way: "has already been
- * bootstrapped"). Until as many have answered as make a majority with this one, it takes no part in raft.
+ * Keeps a member that has lost its data out of raft. A member with an empty log is either new, or has forgotten its
+ * votes and acknowledgements and could help elect a leader that lacks committed writes. The others can tell which,
+ * because a member publishes its client URLs once it has entries (etcd: "has already been bootstrapped"). So the member
+ * waits until enough voters to form a majority with it have said that they do not know it.
  *
- * One that never ran itself, or lags, knows nobody, and two of these must not begin anew beside one that has the
- * data. So everybody who can be reached is heard, and has an election timeout to become reachable. And who the voters are
- * may have changed since this member was told: the newest word that knows it as a member counts.
+ * A peer that never ran or lags knows nobody, and two such members must not start afresh beside one that has the data.
+ * So every connected peer must answer, and the others get an election timeout to connect. The voters may also have
+ * changed since this member was configured: the newest answer that lists it as a member decides.
  */
 export class Admission {
   readonly #member: MemberState;
   readonly #requestId: number;
-  /** Those that this member was told of, and those that came to it. */
+  /** The configured voters, and every peer that has connected since. */
   readonly #asked: Set<NodeId>;
   readonly #strangerTo = new Set<NodeId>();
   #view: View;
@@ -54,7 +54,7 @@ export class Admission {
     this.#member.wake();
   }
 
-  /** Called each tick, for an answer may be lost, and at once when a peer is connected. */
+  /** Asks the peers that have not answered. It runs when a peer connects, and every tick because messages get lost. */
   ask(connected?: NodeId): void {
     if (this.#state !== 'asking') return;
     this.#sinceMs ??= this.#member.clock.nowMs();
@@ -67,7 +67,7 @@ export class Admission {
     this.#judge();
   }
 
-  /** True when the response was to this. */
+  /** Returns whether the response belongs to the admission request. */
   onResponse(from: NodeId, id: number, body: Uint8Array): boolean {
     if (id !== this.#requestId) return false;
     const answer = this.#state === 'asking' ? decoded(body) : undefined;
@@ -103,7 +103,7 @@ export class Admission {
   }
 }
 
-/** `undefined` when it makes no sense: it is asked again. */
+/** Returns `undefined` for a malformed response, so that the peer is asked again. */
 function decoded(body: Uint8Array): MemberAnswer | undefined {
   try {
     return decodeAnswer(body);

@@ -8,7 +8,7 @@ const HEALTHY_MS = 5000;
 /** A learner may be promoted once it has this share of the leader's log (etcd: 90 %). */
 const READY_SHARE = 0.9;
 
-/** Who the members are, as one of them sees it. */
+/** The cluster as one member sees it. */
 export type ClusterView = {
   readonly self: NodeId;
   readonly members: readonly MemberInfo[];
@@ -16,8 +16,9 @@ export type ClusterView = {
 };
 
 /**
- * etcd's `strict-reconfig-check` (docs/etcd-behaviour.md#84-reconfiguration-checks): refuses what would leave the
- * cluster without a majority of members that run. Each throws the `KvError` that etcd answers.
+ * This and the next two functions are etcd's `strict-reconfig-check`
+ * (docs/etcd-behaviour.md#84-reconfiguration-checks). They throw etcd's error if a change would leave the cluster
+ * without a running majority.
  */
 export function checkAdd(view: ClusterView, isLearner: boolean): void {
   const voters = votersOf(view);
@@ -39,7 +40,7 @@ export function checkRemove(view: ClusterView, leaving: MemberInfo): void {
   const started = staying.filter(isStarted).length;
   if (staying.length === 0 || started < majority(staying.length))
     throw new KvError('MEMBER_NOT_ENOUGH_STARTED');
-  // One that is down is no part of the majority that runs.
+  // Removing a member that is down cannot shrink the running majority.
   if (leaving.id !== view.self && view.connectedForMs(leaving.id) === undefined) return;
   if (healthy(view, voters) - 1 < majority(staying.length)) throw new KvError('UNHEALTHY_CLUSTER');
 }
@@ -55,7 +56,7 @@ export function isCaughtUp(match: number, leaderMatch: number): boolean {
   return match >= leaderMatch * READY_SHARE;
 }
 
-/** One that has run publishes its name. */
+/** A member publishes its name when it first runs. */
 export function isStarted(member: MemberInfo): boolean {
   return member.name !== '';
 }
@@ -69,7 +70,7 @@ function healthy(view: ClusterView, voters: readonly MemberInfo[]): number {
   return voters.filter(isHealthy).length;
 }
 
-/** What etcd takes for peer URLs: scheme, host and port, and nothing behind them. Throws `MEMBER_BAD_URLS`. */
+/** Returns the URLs sorted and without duplicates. Throws `MEMBER_BAD_URLS` unless each is just scheme, host and port. */
 export function checkedPeerUrls(urls: readonly string[]): readonly string[] {
   const trimmed = urls.map((url) => url.trim());
   const isBad = (url: string) => {

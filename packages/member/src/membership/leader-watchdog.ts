@@ -1,15 +1,14 @@
 import { mark } from '@muster/base';
 import type { MemberState } from '../state.ts';
 
-/** Checks in a row without a leader after which a watch that wants one is canceled (etcd: 3). */
+/** The leader counts as lost after this many checks in a row without one (etcd: 3). */
 const MISSED_MAX = 3;
-/** Watches ended at a time. */
+/** One tick cancels at most this many watches. */
 const ENDS_MAX = 500;
 
 /**
- * Watches whose callers want them to end when the member is cut off from the cluster (etcd's metadata `hasleader`):
- * once an election timeout it is looked whether it follows a leader. One that hears it and has no room on its disk for
- * what it says does not.
+ * Notices when the member is cut off from the cluster, and then cancels the watches that require a leader (etcd's
+ * metadata `hasleader`). It checks once per election timeout. A follower with a full disk counts as cut off.
  */
 export class LeaderWatchdog {
   readonly #member: MemberState;
@@ -23,19 +22,19 @@ export class LeaderWatchdog {
     this.#member = member;
   }
 
-  /** There has been no leader for so long that this is no election. */
+  /** The member has been without a leader for longer than an election takes. */
   get lost(): boolean {
     return this.#missed >= MISSED_MAX;
   }
 
-  /** It has been with a majority in this life, and is still. */
+  /** The member has been in touch with a majority since it started, and has not lost it. */
   get hasMajority(): boolean {
     // A learner is no part of a majority, and never gives its leader up.
     if (this.#member.isLearner) return false;
     return this.#member.isFollowing || (this.#hasFollowed && !this.lost);
   }
 
-  /** Called with each heartbeat. Thousands of watches end over several: members that look for a leader need the time. */
+  /** Spreads the cancellation of many watches over several ticks, so that it does not delay an election. */
   tick(nowMs: number): void {
     if (nowMs >= this.#nextMs) {
       this.#nextMs = nowMs + this.#member.options.electionMs;

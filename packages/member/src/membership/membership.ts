@@ -4,22 +4,22 @@ import type { NodeId } from '@muster/raft';
 import { failRequests, type Requesting } from '../requests/requests.ts';
 import type { LeaderWatchdog } from './leader-watchdog.ts';
 
-/** Election timeouts that a removed member stays for the others' sake while none of them says that it knows. */
+/** A removed member stays for this many election timeouts if no peer confirms the removal. */
 const PATIENCE_ELECTIONS = 60;
-/** And once one does, while the rest may hear of it from that one. Who is down, or removed since, is not waited for. */
+/** After the first confirmation it stays for this many, while the news spreads to the peers that are up. */
 const SPREAD_ELECTIONS = 10;
 
 type Parts = Requesting & { readonly watchdog: LeaderWatchdog };
 
-/** Where a change of the members leads besides the state: whom this member connects to, and its own end. */
+/** Follows the table of members: it tells the transport whom to connect to, and ends this member when it is removed. */
 export class Membership {
   readonly #member: Parts;
-  /** Who said that this member was removed, while a majority went on with it. */
+  /** This peer reported the member's removal while a majority still worked with the member. */
   #doubted: NodeId | undefined;
   #departure: Timer | undefined;
-  /** Who said that this member was removed, and would know it after a crash too. */
+  /** These peers have confirmed that this member's removal is durable on them. */
   readonly #knowing = new Set<NodeId>();
-  /** Whose removal would be known here after a crash too: they are told. */
+  /** The removal of these members is durable here, so the transport may tell them. */
   #announced: ReadonlySet<NodeId> = new Set();
   #announcing = false;
   #peers: ReadonlyMap<NodeId, readonly string[]> = new Map();
@@ -29,13 +29,13 @@ export class Membership {
     this.#member = member;
   }
 
-  /** As far as is known here: one that joins has been told, until the state itself says. */
+  /** Returns the members. A joining member uses the list from its peers until it has received the state. */
   members(): readonly MemberInfo[] {
     const members = this.#member.machine.members();
     return members.length > 0 ? members : (this.#member.options.joining ?? []);
   }
 
-  /** The table of members may be another one now. */
+  /** Must be called whenever the table of members may have changed. */
   refresh(): void {
     const removed = this.#removedMembers();
     this.#connect(removed);
@@ -48,14 +48,14 @@ export class Membership {
   }
 
   /**
-   * Voters alone help one another to find out that a removal is committed. The word of a learner, or of one that leaves
-   * itself, must not make another leave whose vote they may need for that.
+   * Only voters announce a removal. A learner or a departing member could send away a member whose vote the others
+   * still need to learn that the removal is committed.
    */
   get #mayAnnounce(): boolean {
     return this.members().some(({ id, isLearner }) => id === this.#member.id && !isLearner);
   }
 
-  /** One flush at a time, for their answers may come in any order; one that fails, as on a full disk, is tried again. */
+  /** Makes removals durable, then announces them. Flushes can finish in any order, so only one runs at a time. */
   #announce(): void {
     const removed = this.#removedMembers();
     this.#announcing =
@@ -76,7 +76,7 @@ export class Membership {
     });
   }
 
-  /** Who is `removed` stays connected until that is announced here. */
+  /** A removed member stays connected until its removal is announced. */
   #connect(removed: ReadonlySet<NodeId>): void {
     const { id, transport } = this.#member.options;
     const members = this.members();
@@ -90,8 +90,9 @@ export class Membership {
   }
 
   /**
-   * `peer` says that this member was removed. It is final, for no removed id ever comes back. But one that was started with
-   * `force-new-cluster` says so of all the others, who may be well and have newer writes: a majority does not believe it.
+   * Handles a peer's report that this member was removed. Removal is final, because ids are never reused. But a peer
+   * started with `--force-new-cluster` reports this to all others, which may be healthy and have newer writes. So a
+   * member that is part of a majority does not believe it.
    */
   onToldOfRemoval(peer: NodeId): void {
     if (!this.#member.removed) {
@@ -111,7 +112,7 @@ export class Membership {
     else if (isFirst) this.#departIn(SPREAD_ELECTIONS * this.#member.options.electionMs);
   }
 
-  /** Called now and then: whom the leader has left, too, was removed indeed. */
+  /** Believes a doubted removal once the member has lost its majority too. */
   tick(): void {
     if (this.#doubted !== undefined && !this.#member.removed && !this.#member.watchdog.hasMajority)
       this.#believe(this.#doubted);
@@ -124,9 +125,9 @@ export class Membership {
   }
 
   /**
-   * One that has its removal in its own log may be among the few who know that it is committed. If those are lost, the
-   * others need its vote to find out: so it serves nobody any more, but goes on answering them until half of the voters
-   * that stay know, without whom the rest would have no majority anyway.
+   * A member that applies its own removal may be one of few that know it is committed. If those fail, the others need
+   * its vote to find out. So it stops serving clients, but answers peers until half of the remaining voters have
+   * confirmed the removal. Every majority then includes one of them.
    */
   #leaveByOwnLog(): void {
     if (this.#member.removed) return;
@@ -153,7 +154,7 @@ export class Membership {
   }
 }
 
-/** etcd's words for it. */
+/** This is etcd's text. */
 export const REMOVED_TEXT = 'the member has been permanently removed from the cluster';
 
 const DOUBTED_TEXT =

@@ -3,8 +3,8 @@ import { NONE } from '@muster/raft';
 import type { Requesting } from '../requests/requests.ts';
 
 /**
- * Tells the cluster this member's name and client URLs, once it can, when they are not what is known. As in etcd nobody is
- * served before that is done, so that who finds a member healthy finds it in the list of members too.
+ * Proposes this member's name and client URLs if the table of members has others. As in etcd, linearizable reads wait
+ * for that, so a client that finds a member healthy also finds it in the member list.
  */
 export class Publisher {
   readonly #member: Requesting;
@@ -15,7 +15,7 @@ export class Publisher {
     this.#member = member;
   }
 
-  /** Not tried yet: at once, once there is a leader; later attempts wait for a tick. */
+  /** No attempt has been made yet. The first happens as soon as there is a leader; retries wait for a tick. */
   get fresh(): boolean {
     return this.#fresh;
   }

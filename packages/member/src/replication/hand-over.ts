@@ -2,7 +2,7 @@ import { mark } from '@muster/base';
 import { type ConfChangeStep, NONE, type NodeId, type PeerStatus } from '@muster/raft';
 import type { MemberState } from '../state.ts';
 
-/** Moves leadership to another voter and says when it leads. */
+/** Transfers leadership to another voter. */
 export class HandOver {
   readonly #member: MemberState;
   #givingUp = false;
@@ -12,7 +12,7 @@ export class HandOver {
     this.#member = member;
   }
 
-  /** `done` says whether `target` leads now; false after `timeoutMs`, when it went away, or another took over. */
+  /** `done` gets true once `target` leads, and false on timeout, if it disconnects, or if another member takes over. */
   transfer(target: NodeId, timeoutMs: number, done: (leads: boolean) => void): void {
     const self = this.#member.id;
     if (this.#member.raft.leader === target) return done(true);
@@ -34,7 +34,7 @@ export class HandOver {
     this.#member.raft.transferLeadership(target);
   }
 
-  /** Makes another voter lead, if this member does and there is one; `done` comes when it does, or after a time. */
+  /** Transfers to the best successor if this member leads. Calls `done` after an election timeout at the latest. */
   toAnother(done: () => void): void {
     const target = this.#member.raft.role === 'leader' ? this.#successor() : undefined;
     if (target === undefined) return done();
@@ -47,8 +47,8 @@ export class HandOver {
   }
 
   /**
-   * Before a leader lets a change into its log that removes itself, it makes another one lead, which then takes the
-   * change: else it could be gone before the others know that the change is committed, and could not elect without it.
+   * A leader hands over before its own removal, and its successor proposes the change. Otherwise it could leave before
+   * the others know that the change is committed, and they could not elect a leader without it.
    */
   beforeChange(steps: readonly ConfChangeStep[]): void {
     const { id, role } = this.#member.raft;
@@ -59,7 +59,7 @@ export class HandOver {
     this.#member.raft.transferLeadership(target);
   }
 
-  /** A leader that cannot write its own log applies nothing and answers no renewal: somebody else should lead. */
+  /** Hands over because the disk is full: a leader that cannot write its log applies nothing and renews no lease. */
   giveUp(): void {
     if (this.#givingUp) return;
     mark('member: leader-with-a-full-disk-gives-up');
@@ -69,12 +69,12 @@ export class HandOver {
     });
   }
 
-  /** The leader changed, or a peer went away. */
+  /** Checks the running transfers after the leader or the connected peers have changed. */
   onChange(): void {
     for (const check of [...this.#waiting]) check();
   }
 
-  /** Of the voters connected, one that answers rather than one that stands still, and then the furthest along. */
+  /** Picks a connected voter, preferring one that responded recently and then the one with the longest log. */
   #successor(): NodeId | undefined {
     const { peers, confState } = this.#member.raft.status();
     let best: PeerStatus | undefined;

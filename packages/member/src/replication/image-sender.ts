@@ -5,17 +5,17 @@ import { decodeRaftMeta } from './raft-meta.ts';
 
 type SnapshotMessage = Message & { readonly type: 'snapshot' };
 
-/** Between attempts to one peer. */
+/** The backoff between attempts to send to one peer. */
 const RETRY = { firstMs: 100, maxMs: 10_000 } as const;
 
 /**
- * Sends the whole state to a peer whose next entries are no longer in the log. Raft asks with the state of the
- * moment; what leaves is an image of that or a later index, and its message says which.
+ * Sends an image to a peer whose next entries are no longer in the log. The image may be newer than raft asked for, so
+ * the message carries the image's own index.
  */
 export class ImageSender {
   readonly #member: MemberState;
   readonly #sending = new Set<NodeId>();
-  /** Failures in a row. */
+  /** Counts consecutive failures per peer. */
   readonly #failures = new Map<NodeId, number>();
   #image: { readonly name: string; readonly meta: SnapshotMeta } | undefined;
   #waiters: ((error: Error | undefined) => void)[] = [];
@@ -24,7 +24,7 @@ export class ImageSender {
     this.#member = member;
   }
 
-  /** The lowest index that images under way stand at: the log behind it must stay, or they would be in vain. */
+  /** Returns the index of the image being sent. Its receiver will need the log entries after it. */
   holdIndex(): number {
     if (this.#sending.size === 0) return Number.POSITIVE_INFINITY;
     return this.#image ? this.#image.meta.index : 0;
@@ -49,7 +49,7 @@ export class ImageSender {
     });
   }
 
-  /** Raft asks again as soon as it hears of a failure: it hears of it later each time. */
+  /** Raft retries as soon as it learns of a failure, so the backoff works by delaying the report. */
   #finish(to: NodeId, error: Error | undefined): void {
     const { snapshots, log, clock, prng } = this.#member.options;
     this.#sending.delete(to);
@@ -73,7 +73,7 @@ export class ImageSender {
     this.#member.wake();
   }
 
-  /** An image of at least `index`; peers that ask while one is being made share it. */
+  /** Provides an image at `index` or later. Peers that need one while it is being created share it. */
   #withImage(index: number, done: (error: Error | undefined) => void): void {
     if (this.#image && this.#image.meta.index >= index) return done(undefined);
     this.#waiters.push(done);

@@ -3,8 +3,8 @@ import type { MemberState } from '../state.ts';
 import type { ImageSender } from './image-sender.ts';
 
 /**
- * Compacts the log behind what the engine has made durable, keeping enough for followers that lag a little. Never
- * above the flushed index: entries beyond it are what a restart replays.
+ * Drops old log entries, keeping enough for followers that lag a little. It never drops entries above the engine's
+ * flushed index, because a restart replays them. It is cheap when there is nothing to do.
  */
 export function trimLog(member: MemberState & { readonly imageSender: ImageSender }): void {
   const { memoryLog: log, limits, engine, imageSender } = member;
@@ -27,7 +27,7 @@ export function trimLog(member: MemberState & { readonly imageSender: ImageSende
   member.options.wal.release(to, term);
 }
 
-/** The lowest index to cut at so that about `logCatchUpBytes` stay. */
+/** Returns the index to trim to so that about `logCatchUpBytes` remain. */
 function cutByBytes({ memoryLog: log, limits }: MemberState, safe: number): number {
   const first = log.compactedIndex;
   const share = limits.logCatchUpBytes / log.byteSize;
@@ -35,7 +35,7 @@ function cutByBytes({ memoryLog: log, limits }: MemberState, safe: number): numb
   return Math.min(safe, log.lastIndex - keep);
 }
 
-/** The lowest index that a connected follower of this leader goes on from, as far as is known. */
+/** Returns the lowest index from which a connected follower of this leader continues. */
 function followersIndex(member: MemberState): number {
   let lowest = Number.POSITIVE_INFINITY;
   for (const peer of member.raft.status().peers) {

@@ -4,7 +4,7 @@ import type { WalBatch, WalError } from '../ports.ts';
 import type { Requesting } from '../requests/requests.ts';
 import type { ImageSender } from './image-sender.ts';
 
-/** Acknowledgements kept of what waits for room on the disk; older ones are lost, as messages may be. */
+/** This many messages are kept while the disk is full. Older ones are dropped, which raft tolerates. */
 const STALLED_MESSAGES_MAX = 256;
 
 type Job = {
@@ -16,17 +16,18 @@ type Job = {
 type Parts = Requesting & { readonly imageSender: ImageSender };
 
 /**
- * Takes Readys to the log in order and acknowledges them in order. A commit index alone is not worth a write: it is
- * remembered and rides with the next one, and a restart takes it from the applied index (Raft keeps it volatile).
+ * Writes each Ready to the log and sends its messages: some at once, the others when it is durable. Readys are
+ * acknowledged in order. A new commit index alone causes no write; it goes with the next one, and a restart can derive
+ * it from the applied index.
  *
- * A full disk is waited out: what could not be written stays here, in order, and is tried again by `retry`.
+ * While the disk is full, unwritten Readys wait here in order until `retry` succeeds.
  */
 export class Persister {
   readonly #member: Parts;
   #outstanding = 0;
   #stalled: Job[] = [];
   #stalledBy: WalError | undefined;
-  /** Starting over waits for room on the disk; nothing else is handed over meanwhile. */
+  /** A reset of the log that waits for disk space. No other Ready arrives meanwhile. */
   #stalledReset: (() => void) | undefined;
   #onIdle: (() => void) | undefined;
 
@@ -68,7 +69,9 @@ export class Persister {
     }
   }
 
-  /** Readys without anything to write go on coming for as long as the disk is full: they become one. */
+  /**
+   * Queues a job while the disk is full. Jobs with nothing to write keep coming, so they are merged to bound the queue.
+   */
   #keep(job: Job): void {
     const last = this.#stalled.at(-1);
     if (job.sync || !last || last.sync) {
@@ -81,12 +84,12 @@ export class Persister {
     this.#stalled[this.#stalled.length - 1] = { ...job, ready: { ...job.ready, messagesAfterPersist } };
   }
 
-  /** Readys that wait for room on the disk. */
+  /** The number of Readys that wait for disk space. */
   get stalled(): number {
     return this.#stalled.length;
   }
 
-  /** Tries again what a full disk refused. */
+  /** Retries the writes that failed on a full disk. */
   retry(): void {
     if (!this.#stalledBy || this.#outstanding > 0) return;
     mark('member: full-disk-tried-again');
@@ -99,14 +102,14 @@ export class Persister {
     for (const job of jobs) this.#append(job);
   }
 
-  /** Runs `done` once nothing is on its way to the log. */
+  /** Calls `done` once no write to the log is pending. */
   whenIdle(done: () => void): void {
     if (this.#outstanding === 0 && !this.#stalledBy) return done();
     mark('member: image-waits-for-the-log');
     this.#onIdle = done;
   }
 
-  /** Starts the log over behind an installed snapshot, and goes on with the entries that came with it. */
+  /** Starts the log over after an installed image, appends the Ready's entries, and calls `done` when all is durable. */
   reset(ready: Ready, index: number, term: number, done: () => void): void {
     const hardState = ready.hardState ?? this.#member.hardState;
     this.#member.hardState = { ...hardState, commit: Math.max(hardState.commit, index) };

@@ -2,16 +2,16 @@ import { assert, utf8 } from '@muster/base';
 import type { Engine, StateMachine } from '@muster/kv';
 import type { ConfState, NodeId, SnapshotMeta } from '@muster/raft';
 
-/** Where in table `meta` the member keeps which index the engine's state stands at. */
+/** The record under this key of the table `meta` holds the log position of the engine's state. */
 export const RAFT_META_KEY = utf8('raft');
 
 const VERSION = 1;
-/** Where records are put together: room for more members than any cluster has. */
+/** Records are encoded in this buffer, which has room for more members than any cluster has. */
 const scratch = new Uint8Array(1024);
 const view = new DataView(scratch.buffer);
 const LISTS = ['voters', 'votersOutgoing', 'learners', 'learnersNext'] as const;
 
-/** Commits the engine's open transaction together with its position in the log, so that no crash can separate them. */
+/** Commits the open engine unit together with its position in the log, so that no crash can separate them. */
 export function commitAt(engine: Engine, machine: StateMachine, meta: SnapshotMeta): void {
   engine.put('meta', RAFT_META_KEY, encodeRaftMeta(meta));
   machine.flushMeta();
@@ -27,7 +27,7 @@ export function encodeRaftMeta(meta: SnapshotMeta): Uint8Array {
   assert(length <= scratch.length, () => `${ids} members are too many`);
   view.setUint8(0, VERSION);
   view.setUint8(1, confState.autoLeave ? 1 : 0);
-  // Written with every batch that is applied: no detour over 64-bit integers.
+  // This runs for every applied batch, so it avoids bigint.
   view.setUint32(2, Math.floor(index / 2 ** 32));
   view.setUint32(6, index);
   view.setUint32(10, Math.floor(term / 2 ** 32));

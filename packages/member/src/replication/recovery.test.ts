@@ -15,7 +15,7 @@ const entry = (index: number, term: number): Entry => ({
   data: new Uint8Array(0),
 });
 
-/** What a member starts from whose state stands at (index, term). */
+/** Recovers a member whose state stands at (index, term). */
 function opened(index: number, term: number, walContents: WalContents) {
   const engine = new MemoryEngine();
   engine.put('meta', RAFT_META_KEY, encodeRaftMeta({ index, term, confState }));
@@ -40,7 +40,7 @@ test('a crash between an installed image and its log: the log starts over behind
     const start = opened(9, 4, log(3, terms));
     assert.equal(start.resetLog, true);
     assert.deepEqual([start.log.compactedIndex, start.log.lastIndex, start.log.term(9)], [9, 9, 4]);
-    // The image is of a later term: in that one this member has not voted.
+    // The image has a later term, in which this member has not voted.
     assert.deepEqual(start.hardState, { term: 4, vote: 0n, commit: 9 });
   }
 });

@@ -29,10 +29,10 @@ export function openMachine({ engine, quotaBytes }: MemberOptions, limits: Membe
 }
 
 /**
- * Brings the engine's applied index and the log together, or seeds a new cluster. The engine may stand behind the
- * log (entries are applied again from its own index) and, after a crash while a snapshot was installed, ahead of it.
+ * Reconciles the engine's applied index with the log, or seeds a new cluster. If the engine is behind the log, entries
+ * are applied again. It is ahead only after a crash while an image was installed.
  *
- * @throws Error when entries between the two are missing: the member's data is damaged
+ * @throws Error if entries between the two are missing, which means that the data is damaged
  */
 export function openRaftState(
   options: Pick<MemberOptions, 'engine' | 'walContents' | 'initialMembers'>,
@@ -57,8 +57,8 @@ export function openRaftState(
     mark('member: state-is-ahead-of-the-log');
     log.reset(meta.index, meta.term);
   }
-  // Entries are written before the term that they came in: a crash may have left them alone. Who had voted in it would
-  // have noted both before.
+  // Entries are written before the hard state, so a crash can leave entries of a term that was never recorded. The
+  // member cannot have voted in that term, because a vote is recorded before it is sent.
   const newest = log.term(log.lastIndex) ?? 0;
   if (newest > Math.max(hard.term, meta.term)) mark('member: entries-of-a-term-not-noted');
   const term = Math.max(hard.term, meta.term, newest);
@@ -70,7 +70,9 @@ export function openRaftState(
   return { machine, log, hardState, meta, resetLog };
 }
 
-/** True of the state of one that joins and has not been sent anything yet: it has to ask the others again. */
+/**
+ * Returns true for a joining member that has received no state yet, and so has to ask its peers for the members again.
+ */
 export function isUnfilled(engine: EngineReader): boolean {
   const stored = engine.get('meta', RAFT_META_KEY);
   if (stored === undefined) return true;
@@ -79,10 +81,10 @@ export function isUnfilled(engine: EngineReader): boolean {
 }
 
 /**
- * Makes `self` the only member, with all that is in its log (etcd's `force-new-cluster`, which drops what it does not
- * know to be committed: here that is kept, for some of it may have been acknowledged).
+ * Makes this member the only one (etcd's `force-new-cluster`). Unlike etcd it keeps entries that it does not know to be
+ * committed, because clients may have had a response for them.
  *
- * @throws Error when the member was removed
+ * @throws Error if the member was removed
  */
 function startAlone(start: Recovered, { id: self, engine }: MemberOptions): Recovered {
   if (isUnfilled(engine)) return start;
@@ -99,7 +101,7 @@ function startAlone(start: Recovered, { id: self, engine }: MemberOptions): Reco
   }
   for (const { id } of machine.members()) if (id !== self) machine.removeMember(id);
   machine.setMember({ ...member, isLearner: false });
-  // What the others had acknowledged may be missing.
+  // Writes that the others acknowledged may be missing, so this is a different store from now on.
   machine.forgetEpoch();
   const alone: SnapshotMeta = { ...meta, confState: { ...EMPTY_CONF_STATE, voters: [self] } };
   commitAt(engine, machine, alone);
@@ -109,14 +111,14 @@ function startAlone(start: Recovered, { id: self, engine }: MemberOptions): Reco
   return { machine, log, hardState, meta: alone, resetLog: true };
 }
 
-/** Where the state stands once every entry of the log is applied. */
+/** Applies the rest of the log and returns the position reached. */
 function appliedWhole({ log, meta, machine }: Recovered, engine: Engine): SnapshotMeta {
   if (log.lastIndex === meta.index) return meta;
   const entries = log.entries(meta.index + 1, log.lastIndex + 1, Number.POSITIVE_INFINITY);
   return applyAll(engine, machine, meta, entries);
 }
 
-/** Applies entries that follow `meta`, all of them committed, where no member runs. Returns where the state stands then. */
+/** Applies the entries after `meta` as one engine unit, without a running member. Returns the position reached. */
 export function applyAll(
   engine: Engine,
   machine: StateMachine,

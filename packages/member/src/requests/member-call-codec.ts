@@ -3,18 +3,17 @@ import { ERRORS, type ErrorCode, KvError } from '@muster/contract';
 import type { HashKvResult } from '@muster/kv';
 
 /**
- * Requests from member to member outside the log. Only the leader can answer those about leases: renewals and
- * remaining times (etcd forwards these over its peer port too), and how far a learner has come. `isKnown` is for any
- * member: see `Admission`.
+ * A request from member to member that bypasses the log. Only the leader answers `keepAlive`, `timeToLive` and
+ * `learnerReady`; any member answers the others. `Admission` explains `isKnown`.
  */
 export type MemberCall =
   | { readonly type: 'keepAlive'; readonly id: bigint }
   | { readonly type: 'timeToLive'; readonly id: bigint; readonly keys: boolean }
   | { readonly type: 'isKnown'; readonly id: bigint }
   | { readonly type: 'learnerReady'; readonly id: bigint }
-  /** Of any member: `id` is the revision. */
+  /** Here `id` is the revision. */
   | { readonly type: 'hashKv'; readonly id: bigint }
-  /** Of any member, from gateway to gateway: the words are theirs. */
+  /** One gateway asks another. The bytes are opaque to the members. */
   | { readonly type: 'gateway'; readonly question: Uint8Array };
 
 export type MemberAnswer =
@@ -27,8 +26,8 @@ export type MemberAnswer =
     }
   | { readonly type: 'error'; readonly code: ErrorCode }
   /**
-   * Whether the member has published itself: it has had entries in its log then. `voters` are those as of `index`, none
-   * where the asker is no member yet.
+   * `known` says that the caller has published itself, so its log once had entries. `voters` are those as of `index`;
+   * the list is empty if the caller is not a member there.
    */
   | {
       readonly type: 'isKnown';
@@ -54,7 +53,7 @@ export function encodeCall(call: MemberCall): Uint8Array {
   return bytes;
 }
 
-/** `undefined` when the bytes are none of ours: the caller answers with an error. */
+/** Returns `undefined` for a malformed or unknown call. */
 export function decodeCall(bytes: Uint8Array): MemberCall | undefined {
   if (bytes[0] === CALLS.indexOf('gateway')) return { type: 'gateway', question: bytes.slice(1) };
   if (bytes.length !== 10) return undefined;
@@ -121,7 +120,7 @@ export function encodeAnswer(answer: MemberAnswer): Uint8Array {
   }
 }
 
-/** @throws KvError `INTERNAL` when the bytes make no sense */
+/** @throws KvError `INTERNAL` for a malformed or unknown response */
 export function decodeAnswer(bytes: Uint8Array): MemberAnswer {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   try {

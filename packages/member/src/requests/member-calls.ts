@@ -15,9 +15,9 @@ type Waiting = {
   readonly call: MemberCall;
   readonly deadlineMs: number;
   readonly done: (answer: MemberAnswer | undefined, error: KvError | undefined) => void;
-  /** Who is asked, whoever leads; `undefined` for the leader. */
+  /** The member to call. `undefined` means whichever member leads. */
   readonly peer: NodeId | undefined;
-  /** Whom it was sent to last, NONE while nobody leads. */
+  /** The member that the call was last sent to, or NONE while there is no leader. */
   sentTo: NodeId;
   sentMs: number;
 };
@@ -26,14 +26,14 @@ type Waiting = {
 type Handler = { answer(call: MemberCall, done: (answer: MemberAnswer) => void): void };
 
 /**
- * Calls to whoever leads, or to one certain member: answered here when that is this one, else sent over the peer transport,
- * and sent again when the leader changes or who was asked stays silent (all of them may safely be asked twice).
+ * Calls the leader or a given member. A call to this member is answered locally. All calls are safe to repeat, so they
+ * are sent again when the leader changes or no response comes.
  */
 export class MemberCalls {
   readonly #member: MemberState;
   readonly #handler: Handler;
   readonly #waiting = new Map<number, Waiting>();
-  /** What other members asked and wait for, by member and number. */
+  /** The calls of peers that are being answered, by peer and request id. */
   readonly #answering = new Set<string>();
   #lastId: number;
 
@@ -43,7 +43,7 @@ export class MemberCalls {
     this.#lastId = member.firstRequestId();
   }
 
-  /** Calls under way. */
+  /** The number of calls that wait for a response. */
   get size(): number {
     return this.#waiting.size;
   }
@@ -64,11 +64,11 @@ export class MemberCalls {
     this.#send(id, waiting);
   }
 
-  /** Another member asks this one. */
+  /** Handles a call from a peer. */
   onRequest(from: NodeId, id: number, body: Uint8Array): void {
     const call = decodeCall(body);
     const asked = `${from} ${id}`;
-    // Who asks again because the answer takes long gets that one.
+    // A peer repeats a slow call. The response to the first one answers both.
     if (this.#answering.has(asked)) return;
     this.#answering.add(asked);
     const reply = (answer: MemberAnswer) => {
@@ -95,7 +95,7 @@ export class MemberCalls {
     this.#settle(id, waiting, answer);
   }
 
-  /** Everything that the former leader was asked is asked again. */
+  /** Sends all calls for the leader again. */
   onLeaderChange(): void {
     for (const [id, waiting] of [...this.#waiting]) {
       if (waiting.peer !== undefined) continue;
@@ -143,7 +143,7 @@ export class MemberCalls {
 
   #settle(id: number, waiting: Waiting, answer: MemberAnswer): void {
     if (answer.type === 'error') {
-      // A member that no longer leads: ask again once the leader is known (sweep, or the change itself).
+      // That member no longer leads. `sweep` or `onLeaderChange` sends the call again.
       if (answer.code === 'NOT_LEADER' || answer.code === 'LEADER_CHANGED') {
         mark('member: asked-one-that-does-not-lead');
         waiting.sentTo = NONE;

@@ -5,37 +5,37 @@ import type { ConfChangeStep } from '@muster/raft';
 
 export type WriteDone = (outcome: ApplyOutcome | undefined, error: KvError | undefined) => void;
 
-/** A request of this member that waits for its own apply. */
+/** A write that came in through this member and waits to be applied here. */
 export type PendingWrite = {
   readonly sequence: number;
   readonly data: Uint8Array;
-  /** Of a membership change: `data` is its context. */
+  /** Only a membership change has steps. `data` is then the context of raft's configuration change. */
   readonly steps: readonly ConfChangeStep[] | undefined;
-  /** In the clock's monotonic milliseconds. */
+  /** The deadline is a time on the monotonic clock. */
   readonly deadlineMs: number;
   readonly done: WriteDone;
-  /** Whose writes keep their order, if somebody's do. */
+  /** Writes with the same owner, usually a connection, keep their order. Others may overtake a large write. */
   readonly owner: unknown;
-  /** Means something only while this member leads in that term; it is never proposed in another. */
+  /** If this is set, the write is proposed only while this member leads in that term. */
   readonly onlyInTerm: number | undefined;
-  /** `done` wants to hear of its outcome even after its deadline. */
+  /** If this is true, `done` is called a second time when the write is applied after its deadline. */
   readonly wantsLate: boolean;
   /**
-   * The term it was last proposed in; 0 while it waits for a leader. Once an entry of a later term is applied here
-   * and this request was not, it never will be: the entries of older terms all come before (log matching), and a
-   * forwarded proposal counts only in the term it names. It may then be proposed again without being applied twice.
+   * The term in which the write was last proposed, or 0 while it is queued. If an entry of a later term is applied
+   * first, the write never will be: entries of older terms all come before (log matching), and a forwarded proposal
+   * counts only in the term that it names. It can then be proposed again without being applied twice.
    */
   proposedInTerm: number;
-  /** Names the message that it was forwarded in, if it was; unlike any other. */
+  /** The unique context of the proposal that last carried the write, or 0. */
   proposedAs: number;
-  /** A leader was lost while it waited: told apart in the text of the time-out. */
+  /** A leader was lost while the write waited, which changes the text of its timeout error. */
   sawLeaderLoss: boolean;
 };
 
-/** Requests by sequence, with deadlines. Bounded by count and bytes; the caller checks `full` before `add`. */
+/** Holds the waiting writes by sequence number. It is bounded by count and bytes: callers check `full` before `add`. */
 export class PendingWrites {
   readonly #bySequence = new Map<number, PendingWrite>();
-  /** Those of `wantsLate` whose deadline has passed, and that may be applied still. Their data is let go. */
+  /** Writes with `wantsLate` that have timed out but may still be applied. Their data is not kept. */
   readonly #overdue = new Map<number, Pick<PendingWrite, 'done' | 'proposedInTerm'>>();
   readonly #countMax: number;
   readonly #bytesMax: number;
@@ -66,7 +66,7 @@ export class PendingWrites {
     return this.#bySequence.has(sequence);
   }
 
-  /** Removes and returns it, so that it completes once. */
+  /** Removes and returns a write, so that it completes only once. */
   take(sequence: number): PendingWrite | undefined {
     const write = this.#bySequence.get(sequence);
     if (write) {
@@ -118,7 +118,7 @@ export class PendingWrites {
     for (const write of this.#bySequence.values()) write.sawLeaderLoss = true;
   }
 
-  /** What a snapshot may or may not hold must not be proposed again: only its deadline ends it. */
+  /** An installed image may contain the proposed writes, so they must not be proposed again. They time out instead. */
   forbidRetry(): void {
     for (const write of this.#bySequence.values()) {
       if (write.proposedInTerm === 0) continue;
@@ -127,7 +127,7 @@ export class PendingWrites {
     }
   }
 
-  /** Those that can no longer be committed now that an entry of `term` is applied, oldest first. */
+  /** Returns the writes that can no longer be committed now that an entry of `term` is applied, oldest first. */
   lostBefore(term: number): PendingWrite[] {
     for (const [sequence, { proposedInTerm }] of this.#overdue) {
       if (proposedInTerm < term) this.#overdue.delete(sequence);
@@ -139,7 +139,7 @@ export class PendingWrites {
     return lost;
   }
 
-  /** Fails those whose deadline has passed; returns how many. */
+  /** Fails the writes whose deadline has passed, and returns their number. */
   expire(nowMs: number): number {
     let count = 0;
     for (const write of this.#bySequence.values()) {
@@ -153,7 +153,7 @@ export class PendingWrites {
     return count;
   }
 
-  /** Those that were forwarded under this name last. */
+  /** Returns the writes that were last proposed under `context`. */
   proposedAs(context: number): PendingWrite[] {
     return [...this.#bySequence.values()].filter((write) => write.proposedAs === context);
   }

@@ -50,7 +50,7 @@ test('what a leader concluded in its term is refused once it leads in another, o
   assert.equal(proposer.queued + proposer.pending.size, 0);
 });
 
-/** A proposer before a raft that answers as told and notes how many commands came in each batch. */
+/** Returns a proposer over a fake raft that answers as told and records the size of each batch. */
 function before(answer: () => ConfChangeResult, limits: Partial<MemberLimits> = {}) {
   const clock = new ManualClock();
   const batches: number[] = [];

@@ -12,9 +12,8 @@ type Leadership = { beforeChange(steps: readonly ConfChangeStep[]): void };
 type WriteOptions = Partial<Pick<PendingWrite, 'owner' | 'wantsLate' | 'onlyInTerm'> & { origin: Origin }>;
 
 /**
- * From a command to its outcome: stamps an id, queues, proposes all that waits in one call, and completes it when
- * this member applies it. What a leader change swallowed is proposed again, under the same id, once it is certain
- * that the first proposal never will be applied.
+ * Gives each command a request id, queues it, and proposes the queue to raft in batches. A proposal lost in a leader
+ * change is repeated under the same id, once it is certain that the first will never be applied.
  */
 export class Proposer {
   readonly #member: MemberState;
@@ -33,7 +32,7 @@ export class Proposer {
     this.#context = this.#sequence;
   }
 
-  /** Writes that wait to be proposed. */
+  /** The number of writes that wait to be proposed. */
   get queued(): number {
     return this.#queue.length + this.#unsent.length;
   }
@@ -81,8 +80,8 @@ export class Proposer {
   }
 
   /**
-   * Hands raft all that waits; what it cannot take now (no leader, a transfer) stays queued. Of large writes no more are on
-   * their way than keep it busy: a small one that comes next has to wait for those alone.
+   * Proposes the queued writes. They stay queued while there is no leader or leadership is being transferred. Only a
+   * few large writes are in flight at a time, which bounds how long a small one waits behind them.
    */
   proposeQueued(): void {
     const heldBack = this.#holdBack();
@@ -90,12 +89,12 @@ export class Proposer {
     if (heldBack.length > 0) this.#queue.push(...heldBack);
   }
 
-  /** True once after a large write is over while others wait: the next may go. */
+  /** Returns true, once, if a large write has completed while others are queued. */
   takeRoom(): boolean {
     return this.pending.takeRoom() && this.#queue.length > 0;
   }
 
-  /** Takes large writes for which there is no room out of the queue, and what has to stay behind them. */
+  /** Removes from the queue the large writes that must wait, and later writes of the same owners. */
   #holdBack(): PendingWrite[] {
     const { largeFromBytes, largeBytesMax } = this.#member.limits;
     if (!this.#queue.some((write) => write.data.length >= largeFromBytes)) return [];
@@ -139,7 +138,7 @@ export class Proposer {
     }
   }
 
-  /** A membership change travels alone. */
+  /** Passes a batch to raft. A membership change is always a batch of its own. */
   #hand(batch: readonly PendingWrite[], context: number): ConfChangeResult {
     const [first] = batch;
     if (first?.steps) {
@@ -152,7 +151,7 @@ export class Proposer {
     );
   }
 
-  /** The first entry of `term` was applied: what was proposed before and is still pending never will be. */
+  /** Queues the writes of earlier terms again: once an entry of `term` is applied, they can no longer be. */
   onNewTerm(term: number): void {
     for (const write of this.pending.lostBefore(term)) this.#requeue(write);
   }
@@ -163,7 +162,7 @@ export class Proposer {
     this.#postpone(this.pending.proposedAs(context));
   }
 
-  /** Whom a proposal was forwarded to did not take it. It was delivered at most once, so it may go again. */
+  /** Handles the refusal of a forwarded proposal. It was delivered at most once, so it is safe to repeat. */
   onRefused(context: number, reason: ProposalRefusal): void {
     mark('member: forwarded-write-refused');
     this.#refused(this.pending.proposedAs(context), reason);
@@ -171,7 +170,7 @@ export class Proposer {
 
   #refused(writes: readonly PendingWrite[], reason: ProposalRefusal): void {
     if (reason === 'overloaded') this.#fail(writes, 'TOO_MANY_REQUESTS');
-    // The members' table says what exactly does not fit, where it can: it is asked when a change is applied.
+    // Raft gives no details. The specific errors come from the table of members, when a change is applied.
     else if (reason === 'invalidConfChange') this.#fail(writes, 'UNHEALTHY_CLUSTER');
     else this.#postpone(writes);
   }
@@ -184,7 +183,10 @@ export class Proposer {
     }
   }
 
-  /** At the next tick, or when the leader or the members changed: at once would be in vain. */
+  /**
+   * Queues postponed writes again. It runs every tick and when the leader or the members change; sooner would be
+   * futile.
+   */
   retryUnsent(): void {
     if (this.#unsent.length === 0) return;
     this.#queue.push(...this.#unsent);
@@ -195,7 +197,7 @@ export class Proposer {
     const expired = this.pending.expire(nowMs);
     if (expired === 0) return;
     this.#member.counters.proposalsFailed += expired;
-    // Without a leader nothing else takes them off: their bytes would pile up for as long as that lasts.
+    // Without a leader nothing else drains the queues, so expired writes would pile up.
     const alive = (write: PendingWrite) => this.pending.has(write.sequence);
     this.#queue = this.#queue.filter(alive);
     this.#unsent = this.#unsent.filter(alive);
@@ -268,7 +270,7 @@ export class Proposer {
   }
 }
 
-/** What a command changes of raft's configuration; `undefined` when nothing. */
+/** Returns how a command changes raft's configuration, or `undefined` if it does not. */
 export function confChangeSteps(command: Command): readonly ConfChangeStep[] | undefined {
   switch (command.type) {
     case 'memberAdd':

@@ -12,14 +12,14 @@ type ReadWaiter = {
 type Round = { readonly context: number; readonly startedMs: number; readonly waiters: ReadWaiter[] };
 
 /**
- * Linearizable reads (thesis section 6.4). All the reads of one turn share a round; rounds may overlap. A round that
- * gets no answer (leader lost, message lost) is asked again with its waiters: asking later is always safe.
+ * Makes reads linearizable (Raft thesis, section 6.4). All reads of one turn of the pump share a read-index round, and
+ * rounds may overlap. An unanswered round is repeated, which is safe because a later index is never too old.
  */
 export class ReadBarrier {
   readonly #member: MemberState;
   #queued: ReadWaiter[] = [];
   readonly #rounds = new Map<number, Round>();
-  /** Rounds whose index is known but not yet applied. Few: scanned. */
+  /** These rounds know their index and wait for it to be applied. They are few, so a list is enough. */
   #known: { index: number; waiters: ReadWaiter[] }[] = [];
   #count = 0;
   #context: number;
@@ -43,7 +43,7 @@ export class ReadBarrier {
     member.wake();
   }
 
-  /** Called once a turn: starts a round for what is queued. */
+  /** Starts a round for the queued reads. They stay queued while `mayServe` is false or there is no leader. */
   start(nowMs: number, mayServe: boolean): void {
     if (this.#queued.length === 0) return;
     const context = ++this.#context;
@@ -75,14 +75,14 @@ export class ReadBarrier {
     for (const { waiters } of ready) this.#complete(waiters, undefined);
   }
 
-  /** The leader changed: rounds under way are asked anew. */
+  /** Queues the reads of all running rounds again, after a leader change. */
   restartRounds(): void {
     if (this.#rounds.size > 0) mark('member: read-round-restarted');
     for (const round of this.#rounds.values()) this.#queued.push(...round.waiters);
     this.#rounds.clear();
   }
 
-  /** Fails what is over its deadline and asks again what got no answer. */
+  /** Fails the reads whose deadline has passed, and repeats unanswered rounds. */
   sweep(nowMs: number): void {
     for (const round of [...this.#rounds.values()]) {
       if (nowMs - round.startedMs < this.#member.limits.readIndexRetryMs) continue;
@@ -98,7 +98,7 @@ export class ReadBarrier {
     if (detail !== undefined) this.#failBehind(new KvError('NO_LEADER', { detail }));
   }
 
-  /** This member cannot catch up: who waits for that had better ask another one. */
+  /** Fails the reads that wait for an apply. This member cannot catch up, so their clients should try another. */
   #failBehind(error: KvError): void {
     const behind = this.#known.flatMap((k) => k.waiters);
     if (behind.length === 0) return;

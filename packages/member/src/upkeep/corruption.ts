@@ -7,11 +7,11 @@ import type { Requesting } from '../requests/requests.ts';
 import { type Answer, deviating } from './deviating.ts';
 import { hashKeys } from './hashing.ts';
 
-/** Of a store that is empty. */
+/** An empty store has this revision. */
 const FIRST_REVISION = 1;
 /** How long a member may take to hash its data for another. */
 const HASH_TIMEOUT_MS = 60_000;
-/** A member that has not come as far is asked again after this, and so many times. */
+/** A member that has not reached the revision is asked again after this time, up to this many times. */
 const BEHIND_RETRY_MS = 200;
 const BEHIND_RETRIES = 25;
 const PATIENT = { timeoutMs: HASH_TIMEOUT_MS, retries: BEHIND_RETRIES };
@@ -19,15 +19,15 @@ const PATIENT = { timeoutMs: HASH_TIMEOUT_MS, retries: BEHIND_RETRIES };
 export type CorruptionOptions = {
   /** Milliseconds between checks of the current revision, 0 for none: etcd's `corrupt-check-time`. */
   readonly periodicMs: number;
-  /** Milliseconds between looks at whether the newest compaction is to be checked, 0 for none. */
+  /** Milliseconds between checks of a new compact revision, 0 for none. */
   readonly compactionMs: number;
   readonly log: MemberLog;
 };
 
 /**
- * Compares what the members hold (docs/etcd-behaviour.md#86-corrupt). The leader hashes its key space and asks the
- * others for theirs at the same revision; whoever differs from the most is given the alarm CORRUPT, which stops writes.
- * Hashes count only where the compact revision is the same: then they depend on the data alone.
+ * Compares the members' data (docs/etcd-behaviour.md#86-corrupt). The leader hashes its keys and asks the others for
+ * their hashes at the same revision. A member that differs from the majority gets the alarm CORRUPT, which stops
+ * writes. Hashes are comparable only if the compact revisions are equal too.
  */
 export class CorruptionMonitor {
   readonly #member: Requesting;
@@ -54,8 +54,8 @@ export class CorruptionMonitor {
   }
 
   /**
-   * Before this member serves: rejects when another one holds other data at the same revision. Members that cannot be
-   * asked, that are behind or that have compacted more are passed over, as in etcd.
+   * Runs before this member serves, and rejects if a peer has different data at the same revision. As in etcd, it skips
+   * peers that are unreachable, are behind, or have compacted more.
    */
   async checkInitial(): Promise<void> {
     const own = await hashKeys(this.#member, 0);
@@ -77,7 +77,7 @@ export class CorruptionMonitor {
     }
   }
 
-  /** One comparison at `revision`, 0 for the current one. Does nothing on a member that does not lead. */
+  /** Compares the members once at `revision`, where 0 means the current one. It does nothing on a follower. */
   async check(revision: number): Promise<void> {
     const member = this.#member;
     if (!member.isLeader) return;
@@ -124,7 +124,7 @@ export class CorruptionMonitor {
       .map((member) => member.id);
   }
 
-  /** `undefined` when it could not be had, which is said in the log. */
+  /** Asks a peer for its hash. On failure it logs a warning and resolves with `undefined`. */
   async #ask(to: NodeId, revision: number, patience = PATIENT): Promise<Answer | undefined> {
     for (let round = 0; ; round++) {
       try {

@@ -2,12 +2,12 @@ import { mark } from '@muster/base';
 import type { HashKvResult } from '@muster/kv';
 import type { NodeId } from '@muster/raft';
 
-/** What a member holds; only comparable answers are put together. */
+/** The hash that one member reported. */
 export type Answer = { readonly member: NodeId; readonly result: HashKvResult };
 
 /**
- * Who is given the alarm: all that do not hold what a majority of the cluster holds. Without such a majority nobody can
- * say who is right, and as in etcd the alarm is that of member 0.
+ * Returns the members whose hash differs from that of the cluster's majority. Without a majority it is unknown who is
+ * right, and as in etcd the result is member 0.
  */
 export function deviating(answers: readonly Answer[], clusterSize: number): readonly NodeId[] {
   const counts = new Map<number, number>();

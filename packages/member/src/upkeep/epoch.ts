@@ -5,15 +5,15 @@ import type { Requesting } from '../requests/requests.ts';
 
 /** The first version of the peer protocol whose members know the command `storeEpoch`. */
 const KNOWN_SINCE = 2;
-/** Heartbeats with a leader for which answers wait: beyond them the log takes nothing, as on a full disk. */
+/** Reads wait for the epoch for this many ticks with a leader. After that the log is assumed stuck, as on a full disk. */
 const PATIENCE = 50;
 
 /**
- * Gives the store a name of its own, without which a revision says nothing: after a wipe or a restore the same numbers
- * are given out again. The cluster's id will not do, for it follows from the flags.
+ * Gives the store a random epoch. A wiped or restored store hands out the same revisions again, and the epoch tells
+ * them apart. The cluster id cannot, because it is derived from the flags.
  *
- * A copy that was put back has the name of what was there, and it may have forgotten acknowledged writes. If its member is
- * the first to lead, the store gets another name; if it follows, it hears the rest from those who have it.
+ * A data directory restored from a copy has the old epoch but may lack acknowledged writes. If its member is the first
+ * to lead, the store gets a new epoch. If it follows, it catches up from the leader.
  */
 export class StoreEpoch {
   readonly #member: Requesting;
@@ -28,8 +28,8 @@ export class StoreEpoch {
   }
 
   /**
-   * Until then nothing linearizable is answered, as answers name the store. While the program is replaced member by
-   * member there is nothing to wait for: an older member would end at a command that it does not know.
+   * Linearizable reads wait until this is true, because responses carry the epoch. They do not wait during a rolling
+   * upgrade, when the command cannot be proposed because an older member would exit on it.
    */
   get settled(): boolean {
     return this.#isNamed || this.#waited > PATIENCE || !this.#isKnownToAll;
@@ -43,13 +43,13 @@ export class StoreEpoch {
     return this.#member.options.transport.oldestProtocol() >= KNOWN_SINCE;
   }
 
-  /** Called in every turn: proposes at once where this member leads a store without a name. */
+  /** Proposes an epoch as soon as this member leads a store without one. The pump calls it in every turn. */
   run(): void {
     if (this.#isCopy && this.#member.soft.leader !== NONE && !this.#member.isLeader) this.#settleCopy();
     if (this.#fresh) this.#propose();
   }
 
-  /** Called now and then: an attempt that failed is made again. */
+  /** Retries a proposal that failed. */
   tick(): void {
     this.#fresh = true;
     if (this.#waited <= PATIENCE && this.#member.soft.leader !== NONE) this.#waited++;
@@ -67,7 +67,7 @@ export class StoreEpoch {
     const command: Command = { type: 'storeEpoch', epoch, ...(instead !== undefined && { instead }) };
     member.proposer.proposeAsLeader(command, () => {
       this.#proposed = false;
-      // Another one may have been in the log, not applied yet: then it is tried again.
+      // Another epoch may have come first in the log. The next tick then tries again.
       if (this.#isCopy && member.machine.epochs[0] === epoch) this.#settleCopy();
     });
   }

@@ -3,10 +3,7 @@ import { KvError } from '@muster/contract';
 import { type EngineView, type HashKvResult, hashKvOfView } from '@muster/kv';
 import type { MemberState } from '../state.ts';
 
-/**
- * Hashes a view of this member's engine, a slice a turn: the view stays as it is while writes and compactions go on.
- * Rejects with a `KvError`.
- */
+/** Hashes a fixed view of the engine in slices, while writes and compactions go on. Rejects with a `KvError`. */
 export async function hashView<T>(
   member: MemberState,
   stepsOf: (view: EngineView) => Steps<T>,
