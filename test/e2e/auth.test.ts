@@ -235,7 +235,7 @@ test('a password that takes too long is answered in time, and holds nobody else 
     const { status, body } = await added;
     assert.deepEqual([status, body.message], [503, 'etcdserver: request timed out']);
     assert.ok(performance.now() - began < 20_000);
-    assert.match(member?.log() ?? '', /a password was not looked at in time.*--bcrypt-cost/);
+    assert.match(member?.log() ?? '', /a password was not checked in time.*--bcrypt-cost/);
   } finally {
     await member?.stop('SIGKILL');
     await cluster.close();

@@ -261,7 +261,7 @@ export class SimCluster {
           term = Number(fields?.term);
           if (fields?.to === node.id.toString(16)) this.counts.elections++;
         }
-        if (text === 'installing a snapshot') this.counts.images++;
+        if (text === 'installing an image') this.counts.images++;
         this.note(
           `m${node.id} ${level === 'info' ? '' : `${level}: `}${text} ${this.timeline.fields(fields)}`,
         );

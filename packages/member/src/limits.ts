@@ -86,8 +86,8 @@ export function resolveLimits(given: Partial<MemberLimits> = {}): MemberLimits {
   assert(limits.proposalBatchBytesMax >= limits.requestBytesMax, 'a batch must hold the largest request');
   assert(limits.pendingBytesMax >= limits.requestBytesMax, 'pending bytes must hold the largest request');
   assert(limits.logCatchUpEntries <= limits.logEntriesMax, 'catch-up entries must fit into the kept log');
-  assert(limits.logHoldBytes >= 2 * limits.logCatchUpBytes, 'a held log is larger than one that is not');
-  assert(limits.logBytesMax > limits.logHoldBytes, 'a log that is held is not full yet');
+  assert(limits.logHoldBytes >= 2 * limits.logCatchUpBytes, 'a held log must exceed a trimmed one');
+  assert(limits.logBytesMax > limits.logHoldBytes, 'a held log must stay below the maximum');
   assert(limits.applyBatchMax <= limits.applyLagMax, 'one apply batch must fit into the allowed lag');
   assert(limits.txnOpsMax > 0 && limits.pendingMax > 0, 'limits must be positive');
   return limits;

@@ -102,7 +102,7 @@ export class Member extends MemberState {
     failRequests(this);
     if (this.#tickTimer) this.clock.cancel(this.#tickTimer);
     this.engine.flush((error) => {
-      if (error) this.options.log('error', 'the last flush failed', { error: error.message });
+      if (error) this.options.log('error', 'the flush at shutdown failed', { error: error.message });
       this.phase = 'stopped';
       done();
     });

@@ -77,7 +77,7 @@ test('when every lease holds a key a new one is refused with what to do, until o
   }
   await assert.rejects(cluster.wait(m.api.leaseGrant({ id: 3n, ttlSeconds: 60 })), {
     code: 'TOO_MANY_REQUESTS',
-    detail: /^2 leases are granted, and no more are taken: revoke those that nobody needs/,
+    detail: /^2 leases exist, which is the limit: revoke those that nobody needs/,
   });
   await cluster.wait(m.api.deleteRange({ key: utf8('k1') }));
   await cluster.run(60_000);

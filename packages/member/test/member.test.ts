@@ -210,7 +210,7 @@ describe('three members', () => {
     assert.equal(await get(cluster, away, 'k9'), '99');
     await cluster.run(1000);
     assert.ok(
-      cluster.logs.some((line) => line.includes('installing a snapshot')),
+      cluster.logs.some((line) => line.includes('installing an image')),
       'a snapshot was installed',
     );
     assert.equal(away.member?.machine.hashKv(0).hash, leader.member?.machine.hashKv(0).hash);
@@ -369,7 +369,7 @@ describe('three members', () => {
     writing = false;
     for (const each of loads) await cluster.wait(each);
     assert.ok(caughtUp, `still ${lag()} entries behind`);
-    const sent = cluster.logs.filter((line) => line.includes('sending a snapshot')).length;
+    const sent = cluster.logs.filter((line) => line.includes('sending an image')).length;
     assert.equal(sent, 1, 'one snapshot is enough');
   });
 
@@ -383,7 +383,7 @@ describe('three members', () => {
     const { leader, away } = await leaveBehind(cluster);
     away.disk.installMs = 300;
     cluster.start(away);
-    const installing = () => cluster.logs.filter((line) => line.includes('installing a snapshot')).length;
+    const installing = () => cluster.logs.filter((line) => line.includes('installing an image')).length;
     await cluster.run(5000, () => installing() === 1);
     for (let i = 0; i < 30; i++) await cluster.wait(put(leader, `l${i}`, 'x'));
     cluster.deliverImage(leader, away);

@@ -289,7 +289,7 @@ export class Calls {
       const read = isSame ? await this.inSlices(options, () => ending(reads, result)) : REPLACED;
       if (read !== REPLACED) return result;
       mark('member: image-ends-the-reads-of-a-transaction');
-      throw new KvError('TIMEOUT', { detail: 'the write took place, what it read is not known' });
+      throw new KvError('TIMEOUT', { detail: 'the write was applied, but the values it read are lost' });
     } catch (error) {
       if (result.type === 'txn') options.tookPlace?.(result.txn);
       throw error;

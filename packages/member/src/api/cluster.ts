@@ -46,7 +46,7 @@ export function clusterService(calls: Calls) {
       const id = memberIdOf(peerUrls, unixSeconds());
       const response = await change({ type: 'memberAdd', id, peerUrls, isLearner, learnersMax }, options);
       const added = response.members.find((each) => each.id === id);
-      if (!added) throw new KvError('INTERNAL', { detail: 'a member was added and is not there' });
+      if (!added) throw new KvError('INTERNAL', { detail: 'the added member is missing from the list' });
       return { member: added, ...response };
     },
 

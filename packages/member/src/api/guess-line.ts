@@ -132,6 +132,6 @@ export class GuessLine {
 
 export function tooMany(): KvError {
   return new KvError('TOO_MANY_LOGINS', {
-    detail: 'too many logins wait to be looked at: try again in a moment',
+    detail: 'too many logins are waiting for a password check: try again in a moment',
   });
 }

@@ -137,7 +137,7 @@ function* longestUnused(leases: LeaseTable, countMax: number): Steps<bigint[]> {
 const rankOf = (ttlSeconds: number): number => Math.clz32(Math.ceil(ttlSeconds / 4));
 
 function tooManyLeases(count: number): KvError {
-  const detail = `${count} leases are granted, and no more are taken: revoke those that nobody needs (lease list, lease revoke)`;
+  const detail = `${count} leases exist, which is the limit: revoke those that nobody needs (lease list, lease revoke)`;
   const remote = { code: GrpcCode.RESOURCE_EXHAUSTED, text: `etcdserver: too many requests: ${detail}` };
   return new KvError('TOO_MANY_REQUESTS', { detail, remote });
 }

@@ -13,7 +13,7 @@ const LOGIN_RETRIES = 8;
 const PASSWORD_BYTES_MAX = 72;
 const BCRYPT_TEXT = /^\$2[abxy]\$\d\d\$[./A-Za-z0-9]{53}$/;
 const TOO_LATE =
-  'a password was not looked at in time: this member has too much to do, or --bcrypt-cost is too high for it';
+  'a password was not checked in time: this member is overloaded, or --bcrypt-cost is too high for it';
 
 type Credentials = { readonly name: string; readonly password: string };
 
@@ -97,7 +97,7 @@ export class Logins {
       right = await this.#inTime(this.#guard.check(name, password, hashed, source), endMs, source);
     } catch (error) {
       if (KvError.from(error).code === 'TOO_MANY_LOGINS') {
-        const text = 'a login was refused without a look: too many wait, or too many were wrong before it';
+        const text = 'a login was refused unchecked: too many are waiting, or too many before it were wrong';
         this.#calls.ports.refusals?.add('logins', text, { ...(source !== undefined && { from: source }) });
       }
       throw error;
@@ -152,10 +152,10 @@ export class Logins {
     const { password, hashedPassword = '' } = request;
     if (password === '' && hashedPassword !== '') {
       if (BCRYPT_TEXT.test(hashedPassword)) return hashedPassword;
-      throw new KvError('INVALID_AUTH_MANAGEMENT', { detail: "expected a hash as bcrypt's text" });
+      throw new KvError('INVALID_AUTH_MANAGEMENT', { detail: 'expected a bcrypt hash, such as $2a$10$...' });
     }
     if (utf8(password).length > PASSWORD_BYTES_MAX) {
-      const detail = `the password is longer than ${PASSWORD_BYTES_MAX} bytes, which is all that bcrypt looks at`;
+      const detail = `the password is longer than ${PASSWORD_BYTES_MAX} bytes, which is bcrypt's limit`;
       throw new KvError('INVALID_AUTH_MANAGEMENT', { detail });
     }
     return this.#inTime(this.#guard.hash(password), endMs);

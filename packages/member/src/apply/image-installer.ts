@@ -57,11 +57,11 @@ export class ImageInstaller {
   /** Installs the image that a Ready names, and acknowledges the Ready once the result is durable. */
   install(ready: Ready): void {
     const meta = ready.snapshot;
-    assert(meta, 'only a Ready with a snapshot is installed');
+    assert(meta, 'only a Ready with an image is installed');
     const name = this.#received.get(meta.index);
-    assert(name !== undefined, () => `raft wants snapshot ${meta.index} installed, which was not received`);
+    assert(name !== undefined, () => `raft wants image ${meta.index} installed, which was not received`);
     this.#installing = true;
-    this.#member.options.log('info', 'installing a snapshot', { index: meta.index, name });
+    this.#member.options.log('info', 'installing an image', { index: meta.index, name });
     this.#member.persister.whenIdle(() => this.#replace(ready, meta, name));
   }
 
@@ -71,7 +71,7 @@ export class ImageInstaller {
       if (error?.retryable) {
         mark('member: image-waits-for-room-on-the-disk');
         if (!member.imageFailure)
-          member.options.log('error', 'a snapshot cannot be installed yet', { error: error.message });
+          member.options.log('error', 'an image cannot be installed yet', { error: error.message });
         member.imageFailure = error;
         this.#again = () => this.#replace(ready, meta, name);
         return;

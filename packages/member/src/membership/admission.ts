@@ -114,8 +114,8 @@ function decoded(body: Uint8Array): MemberAnswer | undefined {
 
 function refusalText(self: NodeId, from: NodeId): string {
   return (
-    `member ${self.toString(16)} has already been bootstrapped, as member ${from.toString(16)} knows, but its data ` +
-    'directory is empty. What it voted and acknowledged is lost with its data, so it must not take part under the ' +
+    `member ${self.toString(16)} has already been bootstrapped, according to member ${from.toString(16)}, but its data ` +
+    'directory is empty. It has lost its votes and the writes that it acknowledged, so it must not take part under the ' +
     'same id: put back its own data directory, not a copy, or remove the member and add it anew.'
   );
 }

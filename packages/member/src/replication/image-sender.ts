@@ -37,7 +37,7 @@ export class ImageSender {
     this.#withImage(message.snapshot.index, (error) => {
       const image = this.#image;
       if (error || !image) return this.#finish(to, error ?? new Error('no image was made'));
-      this.#member.options.log('info', 'sending a snapshot', {
+      this.#member.options.log('info', 'sending an image', {
         to: to.toString(16),
         index: image.meta.index,
         name: image.name,
@@ -64,7 +64,7 @@ export class ImageSender {
     this.#image = undefined;
     const failures = this.#failures.get(to) ?? 0;
     this.#failures.set(to, failures + 1);
-    log('warn', 'sending a snapshot failed', { to: to.toString(16), error: error.message });
+    log('warn', 'sending an image failed', { to: to.toString(16), error: error.message });
     clock.schedule(backoffDelayMs(RETRY, failures, prng), () => this.#report(to, false));
   }
 

@@ -36,7 +36,7 @@ export class Persister {
   }
 
   persist(ready: Ready): void {
-    assert(!ready.snapshot, 'a Ready with a snapshot is installed, not appended');
+    assert(!ready.snapshot, 'a Ready with an image is installed, not appended');
     this.#send(ready.messages);
     if (ready.hardState) this.#member.hardState = ready.hardState;
     const sync = ready.mustPersist || ready.entries.length > 0;

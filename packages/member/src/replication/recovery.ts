@@ -96,7 +96,7 @@ function startAlone(start: Recovered, { id: self, engine }: MemberOptions): Reco
     mark('member: removed-member-cannot-go-on-alone');
     throw new Error(
       `member ${self.toString(16)} was removed from its cluster, as its own log says: it cannot go on alone under its id. ` +
-        'Go on from another member, or restore a snapshot into a new cluster.',
+        'Go on from another member, or restore a backup into a new cluster.',
     );
   }
   for (const { id } of machine.members()) if (id !== self) machine.removeMember(id);

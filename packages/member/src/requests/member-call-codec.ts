@@ -160,9 +160,9 @@ export function decodeAnswer(bytes: Uint8Array): MemberAnswer {
       }
     }
   } catch (cause) {
-    throw new KvError('INTERNAL', { detail: 'the leader sent an answer that is cut short', cause });
+    throw new KvError('INTERNAL', { detail: 'a member sent a truncated response', cause });
   }
-  throw new KvError('INTERNAL', { detail: `the leader sent an unknown kind of answer: ${bytes[0]}` });
+  throw new KvError('INTERNAL', { detail: `a member sent an unknown kind of response: ${bytes[0]}` });
 }
 
 function textBytes(kind: number, text: Uint8Array): Uint8Array {

@@ -71,8 +71,8 @@ export class CorruptionMonitor {
       throw new KvError('CORRUPT', {
         detail:
           `found data inconsistency with peers: at revision ${own.hashRevision} member ${this.#member.id.toString(16)} ` +
-          `has the hash ${own.hash} and member ${member.toString(16)} ${result.hash}. Expected equal ones: remove this ` +
-          'member and add it anew, or restore the cluster from a snapshot',
+          `has the hash ${own.hash} and member ${member.toString(16)} ${result.hash}. The hashes should be equal: remove this ` +
+          'member and add it anew, or restore the cluster from a backup',
       });
     }
   }
@@ -103,7 +103,7 @@ export class CorruptionMonitor {
     const { machine } = this.#member;
     const raised = machine.alarms().some((a) => a.memberId === memberId && a.alarm === 'corrupt');
     if (raised || this.#stopped) return;
-    this.#options.log('error', 'a member holds other data than the rest: alarm CORRUPT', {
+    this.#options.log('error', 'the data of a member differs from the rest: alarm CORRUPT', {
       member: memberId.toString(16),
       revision,
     });
