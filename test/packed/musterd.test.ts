@@ -344,7 +344,7 @@ describe('musterd from npm', () => {
     );
     assert.match(
       await said('sevrer'),
-      /^exit code 2: musterd has no command sevrer, but .* Did you mean: musterd server$/,
+      /^exit code 2: musterd has no command sevrer\. Its commands are .* Did you mean: musterd server$/,
     );
     assert.match(await said('--members 12'), /^exit code 2: --members: expected a number from 1 to 9/);
     assert.match(

@@ -58,5 +58,5 @@ function unknownText(word: string): string {
   const near = nearest(word, [...CTL_VERBS, ...own]);
   const call = near && (CTL_VERBS.includes(near) ? `musterd ctl ${near}` : `musterd ${near}`);
   const meant = SERVE.includes(word) ? 'musterd' : call;
-  return `musterd has no command ${word}, but ${own.join(', ')}.${meant ? ` Did you mean: ${meant}` : ''}`;
+  return `musterd has no command ${word}. Its commands are ${own.join(', ')}.${meant ? ` Did you mean: ${meant}` : ''}`;
 }
