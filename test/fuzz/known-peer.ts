@@ -2,8 +2,8 @@
 import { connect, type Socket } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import type { Prng } from '@muster/base';
+import { ByteWriter } from '@muster/base';
 import type { PeerMessage } from '@muster/member';
-import { ByteWriter } from '../../packages/wire/src/peer/bytes.ts';
 import { encodePeerMessage } from '../../packages/wire/src/peer/codec.ts';
 import { FRAME, FrameReader, frameOf } from '../../packages/wire/src/peer/frames.ts';
 import { encodeHello } from '../../packages/wire/src/peer/handshake.ts';
@@ -176,7 +176,7 @@ function batch(messages: readonly PeerMessage[]): Uint8Array {
   return frameOf(FRAME.batch, (writer) => {
     for (const message of messages) {
       const bytes = encodedMessage(message);
-      writer.u32(bytes.length);
+      writer.u32le(bytes.length);
       writer.raw(bytes);
     }
   });
@@ -185,7 +185,7 @@ function batch(messages: readonly PeerMessage[]): Uint8Array {
 function encodedMessage(message: PeerMessage): Uint8Array {
   const writer = new ByteWriter();
   encodePeerMessage(writer, message);
-  return writer.finish();
+  return writer.peek();
 }
 
 /** A batch with something wrong in it, a frame out of place, or no frame. */

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Prng } from '@muster/base';
-import { ByteReader, ByteWriter, MalformedFrame } from '../../packages/wire/src/peer/bytes.ts';
+import { ByteReader, ByteWriter } from '@muster/base';
 import { decodePeerMessage, encodePeerMessage } from '../../packages/wire/src/peer/codec.ts';
 import {
   batchMessages,
@@ -10,6 +10,7 @@ import {
   type Frame,
   FrameReader,
   frameOf,
+  MalformedFrame,
 } from '../../packages/wire/src/peer/frames.ts';
 import { decodeHello, encodeHello, PROTOCOL_VERSION } from '../../packages/wire/src/peer/handshake.ts';
 import { KnownPeer } from './known-peer.ts';
@@ -124,7 +125,7 @@ const DECODERS = [
     });
   },
   function fields(bytes: Uint8Array) {
-    const reader = new ByteReader(bytes);
+    const reader = new ByteReader(bytes, MalformedFrame);
     while (reader.remaining > 0) reader.varint();
   },
 ];
@@ -138,5 +139,5 @@ const FRAME_DECODERS: readonly ((frame: Frame) => void)[] = [
 function encoded(prng: Prng): Uint8Array {
   const writer = new ByteWriter();
   encodePeerMessage(writer, peerMessage(prng, prng.uint64(), prng.uint64()));
-  return writer.finish();
+  return writer.peek();
 }

@@ -1,6 +1,6 @@
 import type { Prng } from '@muster/base';
+import { ByteWriter } from '@muster/base';
 import type { PeerEvent, PeerMessage } from '@muster/member';
-import { ByteWriter } from '../../packages/wire/src/peer/bytes.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../packages/wire/src/peer/codec.ts';
 import type { Scheduler } from './scheduler.ts';
 import type { SimTransport } from './transport.ts';
@@ -273,11 +273,11 @@ function mayComeTwice(message: PeerMessage): boolean {
 }
 
 function recoded(message: PeerMessage): PeerMessage {
-  if (encoder.length > ENCODER_BYTES) encoder = new ByteWriter(2 * ENCODER_BYTES);
+  if (encoder.length > ENCODER_BYTES) encoder = new ByteWriter({ capacity: 2 * ENCODER_BYTES });
   const start = encoder.length;
   encodePeerMessage(encoder, message);
   return decodePeerMessage(encoder.peek(start).slice());
 }
 
 const ENCODER_BYTES = 64 * 1024;
-let encoder = new ByteWriter(2 * ENCODER_BYTES);
+let encoder = new ByteWriter({ capacity: 2 * ENCODER_BYTES });

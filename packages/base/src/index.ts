@@ -1,6 +1,7 @@
 export { AssertionFailed, assert, assertNever } from './assert.ts';
 export { type BackoffOptions, backoffDelayMs } from './backoff.ts';
 export { type BudgetShare, ByteBudget, type Holder } from './byte-budget.ts';
+export { ByteReader, ByteWriter } from './byte-codec.ts';
 export {
   binaryString,
   compareBytes,

@@ -2,7 +2,7 @@
  * The replicated commands and their bytes in the log. Byte 0 is the format version, byte 1 the kind of command and
  * where it comes from, then the request id, the user if there is one, and the command's own fields. Decoded keys and values are views into the given bytes.
  */
-import { assertNever } from '@muster/base';
+import { assertNever, ByteReader, ByteWriter } from '@muster/base';
 import type { Identity, Origin } from './auth/auth-checks.ts';
 import {
   AUTH_COMMANDS,
@@ -12,7 +12,6 @@ import {
   readAuthCommand,
   writeAuthCommand,
 } from './auth/auth-commands.ts';
-import { ByteReader, ByteWriter } from './byte-codec.ts';
 import { readDeleteRange, readPut, readTxn, writeDeleteRange, writePut, writeTxn } from './request-codec.ts';
 import type { AlarmType, DeleteRangeRequest, PutRequest, TxnRequest } from './types.ts';
 

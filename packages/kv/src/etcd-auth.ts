@@ -1,5 +1,5 @@
 /** Users, roles and the state of authentication as etcd's backend holds them (docs/etcd-behaviour.md#13-messages). */
-import { prefixEnd, utf8, utf8Text } from '@muster/base';
+import { ByteWriter, prefixEnd, utf8, utf8Text } from '@muster/base';
 import {
   AUTH_META_KEY,
   type AuthRole,
@@ -16,7 +16,6 @@ import {
   userKey,
 } from './auth/auth-records.ts';
 import type { Permission } from './auth-api.ts';
-import { ByteWriter } from './byte-codec.ts';
 import type { EngineReader, Entry } from './engine.ts';
 import {
   BackendDamaged,

@@ -1,5 +1,5 @@
 /** Protobuf, as far as etcd's stored records need it: numbers and bytes, fields in order, zero values left out. */
-import type { ByteWriter } from './byte-codec.ts';
+import type { ByteWriter } from '@muster/base';
 
 const VARINT = 0;
 const FIXED64 = 1;

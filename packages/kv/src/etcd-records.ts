@@ -2,8 +2,7 @@
  * The records of etcd's backend (docs/etcd-behaviour.md#21-revision-model): revisions with their key-values, leases,
  * alarms.
  */
-import { hex } from '@muster/base';
-import { ByteWriter } from './byte-codec.ts';
+import { ByteWriter, hex } from '@muster/base';
 import {
   BackendDamaged,
   ProtoReader,

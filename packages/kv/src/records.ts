@@ -3,8 +3,7 @@
  * and carries two skip pointers, so that history is a chain that can be walked back in long steps. A `keys` record is
  * the newest change of a key without its value. Distances back are stored as differences: they are small.
  */
-import { assert, crc32c } from '@muster/base';
-import { ByteReader, ByteWriter } from './byte-codec.ts';
+import { assert, ByteReader, ByteWriter, crc32c } from '@muster/base';
 import type { Revision } from './revision.ts';
 import type { KeyValue } from './types.ts';
 

@@ -1,5 +1,5 @@
 /** Encodes the requests inside commands. An absent field costs only one bit of a flags byte. */
-import type { ByteReader, ByteWriter } from './byte-codec.ts';
+import type { ByteReader, ByteWriter } from '@muster/base';
 import type {
   Compare,
   DeleteRangeRequest,

@@ -1,6 +1,5 @@
 /** Records of the small tables: leases, members, alarms, and the store's own entry in `meta`. */
-import { concatBytes, utf8 } from '@muster/base';
-import { ByteReader, ByteWriter } from './byte-codec.ts';
+import { ByteReader, ByteWriter, concatBytes, utf8 } from '@muster/base';
 import type { EngineReader } from './engine.ts';
 import { type Revision, revisionKey, revisionMain, revisionSub } from './revision.ts';
 import type { Alarm, AlarmType, MemberInfo } from './types.ts';

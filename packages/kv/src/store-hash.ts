@@ -1,7 +1,6 @@
-import { crc32c, mark, type Steps, utf8 } from '@muster/base';
+import { ByteWriter, crc32c, mark, type Steps, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { HashKvResult } from './api.ts';
-import { ByteWriter } from './byte-codec.ts';
 import type { EngineReader } from './engine.ts';
 import { etcdKeyValue, writeRevisionKey } from './etcd-records.ts';
 import { MvccReader } from './mvcc-store.ts';

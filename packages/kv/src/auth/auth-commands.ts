@@ -1,6 +1,7 @@
 /** The replicated commands for users, roles and credentials, and their encoding. Passwords are already hashed. */
+
+import type { ByteReader, ByteWriter } from '@muster/base';
 import type { Permission } from '../auth-api.ts';
-import type { ByteReader, ByteWriter } from '../byte-codec.ts';
 import { readPermission, writePermission } from './auth-records.ts';
 
 export type AuthCommand =

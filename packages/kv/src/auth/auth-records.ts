@@ -1,7 +1,6 @@
 /** Records of table `auth`. The key is `m` for global state, `u<name>` for a user and `r<name>` for a role. */
-import { utf8, utf8Text } from '@muster/base';
+import { ByteReader, ByteWriter, utf8, utf8Text } from '@muster/base';
 import type { Permission, PermissionType } from '../auth-api.ts';
-import { ByteReader, ByteWriter } from '../byte-codec.ts';
 
 const FORMAT = 1;
 const NO_PASSWORD = 1;

@@ -2,11 +2,11 @@
  * What one that is to join asks before it has an id: who the members are. A connection of its own carries one question
  * and one answer; with TLS it takes the same certificates as any other.
  */
+
 import type { MemberInfo } from '@muster/kv';
-import { ByteReader, MalformedFrame } from './bytes.ts';
 import type { PeerEnv } from './env.ts';
 import { FramedSocket } from './framed-socket.ts';
-import { FRAME, type Frame, frameOf } from './frames.ts';
+import { FRAME, type Frame, frameOf, MalformedFrame, readerOf, readText } from './frames.ts';
 import { MAGIC, PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from './handshake.ts';
 import { PEER_LIMITS } from './limits.ts';
 import { openSocket } from './open-socket.ts';
@@ -27,12 +27,12 @@ export type ClusterInfo = {
 const LEARNER = 1;
 
 function encodeQuery(): Uint8Array {
-  return frameOf(FRAME.query, (writer) => writer.u32(MAGIC));
+  return frameOf(FRAME.query, (writer) => writer.u32le(MAGIC));
 }
 
 /** Throws `MalformedFrame` when it is none. */
 export function checkQuery(frame: Frame): void {
-  if (new ByteReader(frame.payload).u32() !== MAGIC) throw new MalformedFrame('a query without magic number');
+  if (readerOf(frame).u32le() !== MAGIC) throw new MalformedFrame('a query without magic number');
 }
 
 export function encodeClusterInfo(
@@ -41,20 +41,18 @@ export function encodeClusterInfo(
   return frameOf(FRAME.clusterInfo, (writer) => {
     writer.varint(PROTOCOL_VERSION_MIN);
     writer.varint(PROTOCOL_VERSION);
-    writer.u64(info.clusterId);
+    writer.u64le(info.clusterId);
     writer.text(info.serverVersion);
     writer.varint(info.members.length);
     for (const member of info.members) {
-      writer.u64(member.id);
+      writer.u64le(member.id);
       writer.u8(member.isLearner ? LEARNER : 0);
       writer.text(member.name);
       for (const urls of [member.peerUrls, member.clientUrls]) {
-        writer.varint(urls.length);
-        for (const url of urls) writer.text(url);
+        writer.list(urls, (url) => writer.text(url));
       }
     }
-    writer.varint(info.removed.length);
-    for (const id of info.removed) writer.u64(id);
+    writer.list(info.removed, (id) => writer.u64le(id));
   });
 }
 
@@ -62,26 +60,22 @@ export function encodeClusterInfo(
 function decodeClusterInfo(frame: Frame): ClusterInfo {
   if (frame.type !== FRAME.clusterInfo)
     throw new MalformedFrame(`expected cluster info, got frame ${frame.type}`);
-  const reader = new ByteReader(frame.payload);
-  const list = <T>(one: () => T): T[] => {
-    const count = reader.varint();
-    if (count > PEER_LIMITS.confStateIds) throw new MalformedFrame(`a list of ${count}`);
-    return Array.from({ length: count }, one);
-  };
-  const text = () => reader.text(PEER_LIMITS.textBytes);
+  const reader = readerOf(frame);
+  const list = <T>(read: () => T): T[] => reader.list(read, PEER_LIMITS.confStateIds);
+  const text = () => readText(reader);
   return {
     versionMin: reader.varint(),
     versionMax: reader.varint(),
-    clusterId: reader.u64(),
+    clusterId: reader.u64le(),
     serverVersion: text(),
     members: list(() => {
-      const id = reader.u64();
+      const id = reader.u64le();
       const isLearner = (reader.u8() & LEARNER) !== 0;
       const name = text();
       const peerUrls = list(text);
       return { id, name, peerUrls, clientUrls: list(text), isLearner };
     }),
-    removed: list(() => reader.u64()),
+    removed: list(() => reader.u64le()),
   };
 }
 

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { ByteReader, ByteWriter } from '@muster/base';
 import type { PeerMessage } from '@muster/member';
 import type { Message } from '@muster/raft';
 import fc from 'fast-check';
-import { ByteReader, ByteWriter, MalformedFrame } from './bytes.ts';
 import { decodePeerMessage, encodePeerMessage, peerMessageBytes } from './codec.ts';
+import { MalformedFrame } from './frames.ts';
 
 const id = fc.bigInt({ min: 1n, max: 2n ** 64n - 1n });
 const number = fc.oneof(
@@ -80,7 +81,7 @@ const anyMessage: fc.Arbitrary<PeerMessage> = fc.oneof(
 function encoded(message: PeerMessage): Uint8Array {
   const writer = new ByteWriter();
   encodePeerMessage(writer, message);
-  return writer.finish();
+  return writer.peek();
 }
 
 /** Decodes, and lets nothing but `MalformedFrame` out. */
@@ -147,10 +148,10 @@ describe('peer codec', () => {
     const writer = new ByteWriter();
     writer.u8(0);
     writer.u8(0);
-    writer.u64(1n);
-    writer.u64(2n);
+    writer.u64le(1n);
+    writer.u64le(2n);
     for (const value of [1, 1, 1, 1, 2 ** 50]) writer.varint(value);
-    assert.throws(() => decodePeerMessage(writer.finish()), /a list of 1125899906842624 in 0 bytes/);
+    assert.throws(() => decodePeerMessage(writer.peek()), /a list of 1125899906842624 in 0 bytes/);
   });
 
   it('hands out entry data as views of what came in', () => {
@@ -178,15 +179,15 @@ describe('varints', () => {
       fc.property(number, (value) => {
         const writer = new ByteWriter();
         writer.varint(value);
-        const wire = writer.finish();
-        assert.equal(new ByteReader(wire).varint(), value);
+        const wire = writer.peek();
+        assert.equal(new ByteReader(wire, MalformedFrame).varint(), value);
         assert.equal(wire.length, Math.max(1, Math.ceil(value.toString(2).length / 7)));
       }),
     );
   });
 
   it('refuse numbers above 2^53 - 1 and superfluous bytes', () => {
-    const read = (...wire: number[]) => new ByteReader(Uint8Array.from(wire)).varint();
+    const read = (...wire: number[]) => new ByteReader(Uint8Array.from(wire), MalformedFrame).varint();
     assert.throws(() => read(0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x1f), MalformedFrame);
     assert.throws(() => read(0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 1), MalformedFrame);
     assert.throws(() => read(0x81, 0x00), MalformedFrame);

@@ -2,10 +2,10 @@
  * Messages between members as bytes. The layout is version 1 of the peer protocol: a kind byte, then fields in the
  * order written here. Versions are negotiated in the handshake; within a version the layout never changes.
  */
-import { assert, assertNever } from '@muster/base';
+import { assert, assertNever, ByteReader, type ByteWriter } from '@muster/base';
 import type { PeerMessage } from '@muster/member';
 import type { ConfState, Entry, Message, MessageType, ProposalRefusal, SnapshotMeta } from '@muster/raft';
-import { ByteReader, type ByteWriter, MalformedFrame } from './bytes.ts';
+import { MalformedFrame } from './frames.ts';
 import { PEER_LIMITS } from './limits.ts';
 
 type MessageOf<T extends MessageType> = Extract<Message, { readonly type: T }>;
@@ -66,18 +66,18 @@ export function encodePeerMessage(writer: ByteWriter, message: PeerMessage): voi
 
 /** `bytes` is one whole message; bodies and entry data are views of it. Throws `MalformedFrame`. */
 export function decodePeerMessage(bytes: Uint8Array): PeerMessage {
-  const reader = new ByteReader(bytes);
+  const reader = new ByteReader(bytes, MalformedFrame);
   const kind = reader.u8();
   if (kind === KIND_RAFT) {
     const message = decodeRaftMessage(reader);
-    reader.end();
+    reader.finish();
     return { type: 'raft', message };
   }
   if (kind !== KIND_REQUEST && kind !== KIND_RESPONSE) {
     throw new MalformedFrame(`unknown kind of peer message: ${kind}`);
   }
   const id = reader.varint();
-  return { type: kind === KIND_REQUEST ? 'request' : 'response', id, body: reader.rest() };
+  return { type: kind === KIND_REQUEST ? 'request' : 'response', id, body: reader.raw(reader.remaining) };
 }
 
 /** An upper bound of what `encodePeerMessage` will write, without encoding. */
@@ -107,8 +107,8 @@ function idsOf(state: ConfState): number {
 
 export function encodeRaftMessage(writer: ByteWriter, message: Message): void {
   writer.u8(CODE_OF[message.type]);
-  writer.u64(message.from);
-  writer.u64(message.to);
+  writer.u64le(message.from);
+  writer.u64le(message.to);
   writer.varint(message.term);
   switch (message.type) {
     case 'append':
@@ -157,7 +157,7 @@ export function encodeRaftMessage(writer: ByteWriter, message: Message): void {
       for (const entry of message.entries) encodeData(writer, entry);
       return;
     case 'transferLeader':
-      writer.u64(message.target);
+      writer.u64le(message.target);
       return;
     case 'proposeRefused':
       writer.varint(message.context);
@@ -173,7 +173,7 @@ export function decodeRaftMessage(reader: ByteReader): Message {
   const code = reader.u8();
   const type = CODES[code];
   if (type === undefined) throw new MalformedFrame(`unknown raft message: ${code}`);
-  const base: Addressed = { from: reader.u64(), to: reader.u64(), term: reader.varint() };
+  const base: Addressed = { from: reader.u64le(), to: reader.u64le(), term: reader.varint() };
   switch (type) {
     case 'append':
       return decodeAppend(reader, base);
@@ -214,7 +214,7 @@ export function decodeRaftMessage(reader: ByteReader): Message {
     case 'propose':
       return decodePropose(reader, base);
     case 'transferLeader':
-      return { type, ...base, target: reader.u64() };
+      return { type, ...base, target: reader.u64le() };
     case 'proposeRefused':
       return { type, ...base, context: reader.varint(), reason: refusalOf(reader.u8()) };
     default:
@@ -278,9 +278,9 @@ function encodeData(writer: ByteWriter, entry: Pick<Entry, 'type' | 'data'>): vo
 }
 
 /** A count is believed only as far as the bytes that are there could carry it. */
-function countOf(reader: ByteReader, bytesEach: number, max = Number.MAX_SAFE_INTEGER): number {
+function countOf(reader: ByteReader, bytesEach: number): number {
   const count = reader.varint();
-  if (count > max || count * bytesEach > reader.remaining) {
+  if (count * bytesEach > reader.remaining) {
     throw new MalformedFrame(`a list of ${count} in ${reader.remaining} bytes`);
   }
   return count;
@@ -291,8 +291,7 @@ function encodeSnapshotMeta(writer: ByteWriter, meta: SnapshotMeta): void {
   writer.varint(meta.term);
   const state = meta.confState;
   for (const ids of [state.voters, state.votersOutgoing, state.learners, state.learnersNext]) {
-    writer.varint(ids.length);
-    for (const id of ids) writer.u64(id);
+    writer.list(ids, (id) => writer.u64le(id));
   }
   writer.bool(state.autoLeave);
 }
@@ -300,10 +299,7 @@ function encodeSnapshotMeta(writer: ByteWriter, meta: SnapshotMeta): void {
 function decodeSnapshotMeta(reader: ByteReader): SnapshotMeta {
   const index = reader.varint();
   const term = reader.varint();
-  const ids = (): bigint[] => {
-    const count = countOf(reader, 8, PEER_LIMITS.confStateIds);
-    return Array.from({ length: count }, () => reader.u64());
-  };
+  const ids = () => reader.list(() => reader.u64le(), PEER_LIMITS.confStateIds);
   const confState: ConfState = {
     voters: ids(),
     votersOutgoing: ids(),

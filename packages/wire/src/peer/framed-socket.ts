@@ -1,8 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Clock, Timer } from '@muster/base';
 import { tlsReason } from '@muster/port';
-import { MalformedFrame } from './bytes.ts';
-import { FRAME, type Frame, FrameReader } from './frames.ts';
+import { FRAME, type Frame, FrameReader, MalformedFrame } from './frames.ts';
 import { decodeGoodbye, encodeGoodbye, type Goodbye } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
 

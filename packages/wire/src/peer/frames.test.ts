@@ -2,8 +2,15 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { concatBytes } from '@muster/base';
 import fc from 'fast-check';
-import { MalformedFrame } from './bytes.ts';
-import { batchMessages, FRAME, type Frame, FrameReader, frameHead, frameOf } from './frames.ts';
+import {
+  batchMessages,
+  FRAME,
+  type Frame,
+  FrameReader,
+  frameHead,
+  frameOf,
+  MalformedFrame,
+} from './frames.ts';
 import {
   decodeAnswer,
   decodeHello,

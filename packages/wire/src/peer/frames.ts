@@ -3,8 +3,10 @@
  * Little-endian. The checksum is the one that the runtime computes natively: it guards memory and middleboxes, not
  * the disk.
  */
+
 import { crc32 } from 'node:zlib';
-import { ByteReader, ByteWriter, MalformedFrame } from './bytes.ts';
+import { ByteReader, ByteWriter, utf8TextOrUndefined } from '@muster/base';
+import { PEER_LIMITS } from './limits.ts';
 
 /** Numbers on the wire; never reused. */
 export const FRAME = {
@@ -27,11 +29,25 @@ export const FRAME_HEADER_BYTES = 8;
 
 export type Frame = { readonly type: number; readonly payload: Uint8Array };
 
+/** The peer broke the protocol. This error closes the one connection and nothing else. */
+export class MalformedFrame extends Error {
+  override readonly name = 'MalformedFrame';
+}
+
+export const readerOf = (frame: Frame): ByteReader => new ByteReader(frame.payload, MalformedFrame);
+
+export function readText(reader: ByteReader): string {
+  const bytes = reader.bytes();
+  const text = bytes.length > PEER_LIMITS.textBytes ? undefined : utf8TextOrUndefined(bytes);
+  if (text === undefined) throw reader.malformed('a text that is too long or not UTF-8');
+  return text;
+}
+
 /** A writer with room for the header and the type already in it. */
-export function beginFrame(type: number, capacity?: number): ByteWriter {
-  const writer = new ByteWriter(capacity);
-  writer.u32(0);
-  writer.u32(0);
+export function beginFrame(type: number, capacity = 256): ByteWriter {
+  const writer = new ByteWriter({ capacity });
+  writer.u32le(0);
+  writer.u32le(0);
   writer.u8(type);
   return writer;
 }
@@ -39,9 +55,9 @@ export function beginFrame(type: number, capacity?: number): ByteWriter {
 /** Fills in length and checksum. The writer must not be used afterwards. */
 export function endFrame(writer: ByteWriter): Uint8Array {
   const body = writer.peek(FRAME_HEADER_BYTES);
-  writer.setU32(0, body.length);
-  writer.setU32(4, crc32(body));
-  return writer.finish();
+  writer.setU32le(0, body.length);
+  writer.setU32le(4, crc32(body));
+  return writer.peek();
 }
 
 export function frameOf(type: number, fill?: (writer: ByteWriter) => void): Uint8Array {
@@ -126,14 +142,14 @@ export class FrameReader {
 
 /** The messages of a batch, each a u32 length and its bytes. Throws `MalformedFrame` when one overruns it. */
 export function* batchMessages(frame: Frame): Generator<Uint8Array> {
-  const reader = new ByteReader(frame.payload);
-  while (reader.remaining > 0) yield reader.raw(reader.u32());
+  const reader = readerOf(frame);
+  while (reader.remaining > 0) yield reader.raw(reader.u32le());
 }
 
 /** Header and type of a frame whose payload is written right after it, without copying the payload. */
 export function frameHead(type: number, payload: Uint8Array): Uint8Array {
   const writer = beginFrame(type);
-  writer.setU32(0, payload.length + 1);
-  writer.setU32(4, crc32(payload, crc32(writer.peek(FRAME_HEADER_BYTES))));
-  return writer.finish();
+  writer.setU32le(0, payload.length + 1);
+  writer.setU32le(4, crc32(payload, crc32(writer.peek(FRAME_HEADER_BYTES))));
+  return writer.peek();
 }

@@ -1,8 +1,8 @@
 /** Who is calling whom, in which cluster and with which versions of the protocol: the first frames of a connection. */
+
 import { hex } from '@muster/base';
 import type { NodeId } from '@muster/raft';
-import { ByteReader, MalformedFrame } from './bytes.ts';
-import { FRAME, type Frame, frameOf } from './frames.ts';
+import { FRAME, type Frame, frameOf, MalformedFrame, readerOf, readText } from './frames.ts';
 import { PEER_LIMITS } from './limits.ts';
 
 /**
@@ -58,28 +58,26 @@ export type Goodbye = (typeof GOODBYES)[number];
 
 export function encodeHello(hello: Hello): Uint8Array {
   return frameOf(FRAME.hello, (writer) => {
-    writer.u32(MAGIC);
+    writer.u32le(MAGIC);
     writer.varint(hello.versionMin);
     writer.varint(hello.versionMax);
     writer.u8(hello.kind === 'messages' ? 0 : 1);
-    writer.u64(hello.clusterId);
-    writer.u64(hello.from);
-    writer.u64(hello.to);
+    writer.u64le(hello.clusterId);
+    writer.u64le(hello.from);
+    writer.u64le(hello.to);
     writer.text(hello.serverVersion);
     const urls = hello.urls.slice(0, HELLO_URLS_MAX);
-    writer.varint(urls.length);
-    for (const url of urls) writer.text(url);
+    writer.list(urls, (url) => writer.text(url));
     const epochs = hello.epochs.slice(0, HELLO_EPOCHS_MAX);
-    writer.varint(epochs.length);
-    for (const epoch of epochs) writer.u64(epoch);
-    if (hello.life !== undefined) writer.u64(hello.life);
+    writer.list(epochs, (epoch) => writer.u64le(epoch));
+    if (hello.life !== undefined) writer.u64le(hello.life);
   });
 }
 
 /** Later versions may add fields to the end of a hello; they are ignored. */
 export function decodeHello(frame: Frame): Hello {
-  const reader = new ByteReader(frame.payload);
-  if (frame.type !== FRAME.hello || reader.u32() !== MAGIC) {
+  const reader = readerOf(frame);
+  if (frame.type !== FRAME.hello || reader.u32le() !== MAGIC) {
     throw new MalformedFrame('not a Muster peer: the handshake does not begin with its magic number');
   }
   const versionMin = reader.varint();
@@ -89,33 +87,21 @@ export function decodeHello(frame: Frame): Hello {
     versionMin,
     versionMax,
     kind,
-    clusterId: reader.u64(),
-    from: reader.u64(),
-    to: reader.u64(),
-    serverVersion: reader.text(PEER_LIMITS.textBytes),
-    urls: decodeUrls(reader),
-    epochs: decodeEpochs(reader),
-    ...(reader.remaining === 0 ? {} : { life: reader.u64() }),
+    clusterId: reader.u64le(),
+    from: reader.u64le(),
+    to: reader.u64le(),
+    serverVersion: readText(reader),
+    urls: reader.list(() => readText(reader), HELLO_URLS_MAX),
+    // Version 1 sends no epochs.
+    epochs: reader.hasMore ? reader.list(() => reader.u64le(), HELLO_EPOCHS_MAX) : [],
+    ...(reader.remaining === 0 ? {} : { life: reader.u64le() }),
   };
-}
-
-/** Callers of version 1 say none. */
-function decodeEpochs(reader: ByteReader): bigint[] {
-  const count = reader.remaining === 0 ? 0 : reader.varint();
-  if (count > HELLO_EPOCHS_MAX) throw new MalformedFrame(`a hello with ${count} epochs`);
-  return Array.from({ length: count }, () => reader.u64());
-}
-
-function decodeUrls(reader: ByteReader): string[] {
-  const count = reader.varint();
-  if (count > HELLO_URLS_MAX) throw new MalformedFrame(`a hello with ${count} URLs`);
-  return Array.from({ length: count }, () => reader.text(PEER_LIMITS.textBytes));
 }
 
 export function encodeWelcome(welcome: Welcome): Uint8Array {
   return frameOf(FRAME.welcome, (writer) => {
     writer.varint(welcome.version);
-    writer.u64(welcome.id);
+    writer.u64le(welcome.id);
     writer.text(welcome.serverVersion);
   });
 }
@@ -132,15 +118,15 @@ type HandshakeAnswer =
   | { readonly type: 'refused'; readonly refusal: Refusal };
 
 export function decodeAnswer(frame: Frame): HandshakeAnswer {
-  const reader = new ByteReader(frame.payload);
+  const reader = readerOf(frame);
   if (frame.type === FRAME.welcome) {
     const version = reader.varint();
-    const id = reader.u64();
-    return { type: 'welcome', welcome: { version, id, serverVersion: reader.text(PEER_LIMITS.textBytes) } };
+    const id = reader.u64le();
+    return { type: 'welcome', welcome: { version, id, serverVersion: readText(reader) } };
   }
   if (frame.type !== FRAME.refuse) throw new MalformedFrame(`expected a welcome, got frame ${frame.type}`);
   const code = REFUSALS[reader.u8()] ?? 'malformed';
-  return { type: 'refused', refusal: { code, reason: reader.text(PEER_LIMITS.textBytes) } };
+  return { type: 'refused', refusal: { code, reason: readText(reader) } };
 }
 
 export function encodeGoodbye(why: Goodbye): Uint8Array {
@@ -148,7 +134,7 @@ export function encodeGoodbye(why: Goodbye): Uint8Array {
 }
 
 export function decodeGoodbye(frame: Frame): Goodbye {
-  const reader = new ByteReader(frame.payload);
+  const reader = readerOf(frame);
   return GOODBYES[reader.u8()] ?? 'stopping';
 }
 

@@ -3,12 +3,11 @@ import type { Timer } from '@muster/base';
 import type { PeerMessage } from '@muster/member';
 import { Places } from '@muster/port';
 import type { NodeId } from '@muster/raft';
-import { MalformedFrame } from './bytes.ts';
 import { checkQuery } from './cluster-info.ts';
 import { decodePeerMessage } from './codec.ts';
 import type { PeerEnv } from './env.ts';
 import { FramedSocket, type SocketEnd } from './framed-socket.ts';
-import { batchMessages, FRAME, type Frame, frameOf } from './frames.ts';
+import { batchMessages, FRAME, type Frame, frameOf, MalformedFrame } from './frames.ts';
 import {
   decodeHello,
   encodeRefusal,

@@ -1,11 +1,10 @@
-import { assert, backoffDelayMs, type Timer } from '@muster/base';
+import { assert, type ByteWriter, backoffDelayMs, type Timer } from '@muster/base';
 import type { PeerMessage } from '@muster/member';
 import type { NodeId } from '@muster/raft';
-import { ByteReader, type ByteWriter } from './bytes.ts';
 import { encodePeerMessage, peerMessageBytes } from './codec.ts';
 import type { PeerEnv } from './env.ts';
 import { FramedSocket, type SocketEnd } from './framed-socket.ts';
-import { beginFrame, endFrame, FRAME, type Frame, frameOf } from './frames.ts';
+import { beginFrame, endFrame, FRAME, type Frame, frameOf, readerOf } from './frames.ts';
 import {
   type ConnectionKind,
   decodeAnswer,
@@ -137,9 +136,9 @@ export class Outbound {
     queue.batch ??= beginFrame(FRAME.batch, bound + 512);
     const writer = queue.batch;
     const start = writer.length;
-    writer.u32(0);
+    writer.u32le(0);
     encodePeerMessage(writer, message);
-    writer.setU32(start, writer.length - start - 4);
+    writer.setU32le(start, writer.length - start - 4);
     queue.bytes += writer.length - start;
     queue.messages++;
     queue.batchMessages++;
@@ -242,7 +241,7 @@ export class Outbound {
     const state = this.#state;
     if (state.at === 'dialing') this.#onAnswer(frame, state);
     if (state.at !== 'up' || frame.type !== FRAME.pong) return;
-    const number = new ByteReader(frame.payload).varint();
+    const number = readerOf(frame).varint();
     if (number !== this.#ping.number) return;
     this.#roundTripMs = this.#env.clock.nowMs() - this.#ping.sentMs;
     this.#env.onRoundTrip(this.peer, this.#roundTripMs);

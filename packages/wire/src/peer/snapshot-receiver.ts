@@ -1,10 +1,9 @@
 import type { Timer } from '@muster/base';
 import type { Message, NodeId } from '@muster/raft';
-import { ByteReader, MalformedFrame } from './bytes.ts';
 import { decodeRaftMessage, encodeRaftMessage } from './codec.ts';
 import type { PeerEnv } from './env.ts';
 import type { FramedSocket, SocketEnd } from './framed-socket.ts';
-import { FRAME, type Frame, frameOf } from './frames.ts';
+import { FRAME, type Frame, frameOf, MalformedFrame, readerOf, readText } from './frames.ts';
 import { idText } from './handshake.ts';
 import { PEER_LIMITS } from './limits.ts';
 import type { SnapshotSink } from './snapshot-files.ts';
@@ -32,12 +31,12 @@ export function encodeSnapshotHead(head: SnapshotHead): Uint8Array {
 function decodeSnapshotHead(frame: Frame): SnapshotHead {
   if (frame.type !== FRAME.snapshotHead)
     throw new MalformedFrame(`expected a snapshot, got frame ${frame.type}`);
-  const reader = new ByteReader(frame.payload);
-  const name = reader.text(PEER_LIMITS.textBytes);
+  const reader = readerOf(frame);
+  const name = readText(reader);
   if (!SAFE_NAME.test(name)) throw new MalformedFrame(`unsafe snapshot name ${JSON.stringify(name)}`);
   const size = reader.varint();
   const message = decodeRaftMessage(reader);
-  reader.end();
+  reader.finish();
   if (message.type !== 'snapshot')
     throw new MalformedFrame(`expected a snapshot message, got ${message.type}`);
   return { name, size, message };
@@ -51,7 +50,7 @@ function encodeSnapshotResult(problem: string): Uint8Array {
 export function decodeSnapshotResult(frame: Frame): string {
   if (frame.type !== FRAME.snapshotResult)
     throw new MalformedFrame(`expected a result, got frame ${frame.type}`);
-  return new ByteReader(frame.payload).text(PEER_LIMITS.textBytes);
+  return readText(readerOf(frame));
 }
 
 /**

@@ -1,4 +1,5 @@
-import { AssertionFailed, assert, utf8, utf8Text } from '@muster/base';
+import { AssertionFailed, assert } from './assert.ts';
+import { EMPTY_BYTES, utf8, utf8Text } from './bytes.ts';
 
 const INITIAL_BYTES = 512;
 /** A buffer that one big record made large is not kept for the small ones that follow. */
@@ -20,10 +21,19 @@ export class ByteWriter {
   #start = 0;
   #at = 0;
 
-  constructor(options: { readonly pooling?: boolean } = {}) {
+  constructor(options: { readonly pooling?: boolean; readonly capacity?: number } = {}) {
     this.#pooling = options.pooling ?? false;
-    this.#bytes = new Uint8Array(this.#pooling ? POOL_BYTES : INITIAL_BYTES);
+    this.#bytes = new Uint8Array(options.capacity ?? (this.#pooling ? POOL_BYTES : INITIAL_BYTES));
     this.#view = new DataView(this.#bytes.buffer);
+  }
+
+  /** The size of the current record in bytes. */
+  get length(): number {
+    return this.#at - this.#start;
+  }
+
+  bool(value: boolean): void {
+    this.u8(value ? 1 : 0);
   }
 
   u8(value: number): void {
@@ -51,15 +61,38 @@ export class ByteWriter {
 
   /** A safe integer of either sign, small magnitudes in few bytes. */
   signedVarint(value: number): void {
-    this.u8(value < 0 ? 1 : 0);
+    this.bool(value < 0);
     this.varint(Math.abs(value));
   }
 
-  /** The low 64 bits of `value`. */
+  /** Writes the low 64 bits, big-endian, so that keys sort by number. */
   u64(value: bigint): void {
     this.#reserve(8);
     this.#view.setBigUint64(this.#at, BigInt.asUintN(64, value));
     this.#at += 8;
+  }
+
+  u64le(value: bigint): void {
+    this.#reserve(8);
+    this.#view.setBigUint64(this.#at, value, true);
+    this.#at += 8;
+  }
+
+  u32le(value: number): void {
+    this.#reserve(4);
+    this.#view.setUint32(this.#at, value, true);
+    this.#at += 4;
+  }
+
+  /** Overwrites four bytes of the current record. */
+  setU32le(offset: number, value: number): void {
+    assert(offset + 4 <= this.length, 'only written bytes are overwritten');
+    this.#view.setUint32(this.#start + offset, value, true);
+  }
+
+  list<T>(items: readonly T[], write: (item: T) => void): void {
+    this.varint(items.length);
+    for (const item of items) write(item);
   }
 
   bytes(value: Uint8Array): void {
@@ -76,6 +109,11 @@ export class ByteWriter {
     this.#reserve(value.length);
     this.#bytes.set(value, this.#at);
     this.#at += value.length;
+  }
+
+  /** Returns the current record from `offset` on, without a copy. The view is valid until the next write. */
+  peek(offset = 0): Uint8Array {
+    return this.#bytes.subarray(this.#start + offset, this.#at);
   }
 
   take(): Uint8Array {
@@ -124,14 +162,31 @@ export class ByteWriter {
   }
 }
 
-/** Reads what `ByteWriter` wrote. Malformed input fails an assertion, since lower layers guard against damage. */
+/**
+ * Reads what `ByteWriter` wrote. Malformed input throws `Failure`. The default suits stored records, which lower layers guard
+ * against damage; readers of the network pass an error class of their own.
+ */
 export class ByteReader {
   readonly #bytes: Uint8Array;
-  #at: number;
+  readonly #Failure: new (
+    message: string,
+  ) => Error;
+  #lazyView: DataView | undefined;
+  #at = 0;
 
-  constructor(bytes: Uint8Array, at = 0) {
+  constructor(bytes: Uint8Array, Failure: new (message: string) => Error = AssertionFailed) {
     this.#bytes = bytes;
-    this.#at = at;
+    this.#Failure = Failure;
+  }
+
+  get remaining(): number {
+    return this.#bytes.length - this.#at;
+  }
+
+  bool(): boolean {
+    const value = this.u8();
+    if (value > 1) throw this.malformed(`${value} in place of a boolean`);
+    return value === 1;
   }
 
   u8(): number {
@@ -150,8 +205,10 @@ export class ByteReader {
       byte = bytes[this.#at++] as number;
       value += (byte & 0x7f) * scale;
       scale *= 128;
-    } while (byte >= 0x80);
-    if (this.#at > bytes.length || !Number.isSafeInteger(value)) throw this.malformed('too short');
+    } while (byte >= 0x80 && scale < 2 ** 56);
+    if (this.#at > bytes.length) throw this.malformed('too short');
+    if (byte === 0 || byte >= 0x80 || !Number.isSafeInteger(value))
+      throw this.malformed('an overlong number');
     return value;
   }
 
@@ -162,11 +219,15 @@ export class ByteReader {
   }
 
   u64(): bigint {
-    const bytes = this.#bytes;
-    if (this.#at + 8 > bytes.length) throw this.malformed('too short');
-    const view = new DataView(bytes.buffer, bytes.byteOffset + this.#at, 8);
-    this.#at += 8;
-    return view.getBigUint64(0);
+    return this.#view.getBigUint64(this.#skip(8));
+  }
+
+  u64le(): bigint {
+    return this.#view.getBigUint64(this.#skip(8), true);
+  }
+
+  u32le(): number {
+    return this.#view.getUint32(this.#skip(4), true);
   }
 
   i64(): bigint {
@@ -175,12 +236,14 @@ export class ByteReader {
 
   /** A view into the record, not a copy. */
   bytes(): Uint8Array {
-    const length = this.varint();
-    const end = this.#at + length;
-    if (!(end <= this.#bytes.length)) throw this.malformed('too short');
-    const out = this.#bytes.subarray(this.#at, end);
-    this.#at = end;
-    return out;
+    const start = this.#skip(this.varint());
+    return this.#bytes.subarray(start, this.#at);
+  }
+
+  /** Returns a view of the next `length` bytes. */
+  raw(length: number): Uint8Array {
+    const start = this.#skip(length);
+    return length === 0 ? EMPTY_BYTES : this.#bytes.subarray(start, this.#at);
   }
 
   text(): string {
@@ -188,9 +251,9 @@ export class ByteReader {
   }
 
   /** A count, then that many of what `read` reads. */
-  list<T>(read: () => T): T[] {
+  list<T>(read: () => T, max = Number.MAX_SAFE_INTEGER): T[] {
     const count = this.varint();
-    if (count > this.#bytes.length - this.#at) throw this.malformed(`a list of ${count}`);
+    if (count > max || count > this.remaining) throw this.malformed(`a list of ${count}`);
     const out: T[] = [];
     for (let i = 0; i < count; i++) out.push(read());
     return out;
@@ -213,7 +276,19 @@ export class ByteReader {
     if (this.#at !== this.#bytes.length) throw this.malformed('more than was expected');
   }
 
-  malformed(what: string): AssertionFailed {
-    return new AssertionFailed(`malformed record: ${what} at byte ${this.#at} of ${this.#bytes.length}`);
+  malformed(what: string): Error {
+    return new this.#Failure(`malformed record: ${what} at byte ${this.#at} of ${this.#bytes.length}`);
+  }
+
+  /** Moves past `length` bytes and returns their offset. */
+  #skip(length: number): number {
+    if (length > this.remaining) throw this.malformed('too short');
+    this.#at += length;
+    return this.#at - length;
+  }
+
+  get #view(): DataView {
+    this.#lazyView ??= new DataView(this.#bytes.buffer, this.#bytes.byteOffset, this.#bytes.length);
+    return this.#lazyView;
   }
 }
