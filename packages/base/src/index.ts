@@ -21,6 +21,7 @@ export { Collector } from './collector.ts';
 export { crc32c } from './crc32c.ts';
 export { type Deferred, deferred } from './deferred.ts';
 export { FairQueue } from './fair-queue.ts';
+export { type Log, LogThrottle } from './log.ts';
 export { longStepsOf } from './long-steps.ts';
 export { LoopTurns } from './loop-turns.ts';
 export { expectMarks, listenToMarks, mark } from './marks.ts';

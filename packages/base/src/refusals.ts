@@ -1,4 +1,5 @@
 import type { Clock } from './clock.ts';
+import { type Log, LogThrottle } from './log.ts';
 
 /** Why a connection, request or stream was turned away: the label `reason` of `muster_refused_total`. */
 export type RefusalReason =
@@ -17,8 +18,6 @@ export type RefusalReason =
   /** Too many concurrent logins, or too many wrong passwords. */
   | 'logins';
 
-type Log = { warn(fields: object, text: string): void };
-
 /** The minimum time between two log lines for one reason, since refused clients tend to retry at once. */
 const PERIOD_MS = 10_000;
 
@@ -28,10 +27,10 @@ const PERIOD_MS = 10_000;
  */
 export class Refusals {
   readonly #clock: Clock;
-  readonly #log: Log;
-  readonly #seen = new Map<RefusalReason, { total: number; unsaid: number; quietUntilMs: number }>();
+  readonly #log: Log<'warn'>;
+  readonly #seen = new Map<RefusalReason, { total: number; readonly throttle: LogThrottle }>();
 
-  constructor(clock: Clock, log: Log) {
+  constructor(clock: Clock, log: Log<'warn'>) {
     this.#clock = clock;
     this.#log = log;
   }
@@ -43,16 +42,10 @@ export class Refusals {
 
   /** `text` says what was refused and which flag or call fixes it; `fields` identify the client. */
   add(reason: RefusalReason, text: string, fields: Readonly<Record<string, unknown>> = {}): void {
-    const seen = this.#seen.get(reason) ?? { total: 0, unsaid: 0, quietUntilMs: Number.NEGATIVE_INFINITY };
+    const seen = this.#seen.get(reason) ?? { total: 0, throttle: new LogThrottle(1, PERIOD_MS) };
     this.#seen.set(reason, seen);
     seen.total++;
-    const nowMs = this.#clock.nowMs();
-    if (nowMs < seen.quietUntilMs) {
-      seen.unsaid++;
-      return;
-    }
-    this.#log.warn({ reason, ...fields, ...(seen.unsaid > 0 && { others: seen.unsaid }) }, text);
-    seen.unsaid = 0;
-    seen.quietUntilMs = nowMs + PERIOD_MS;
+    const admitted = seen.throttle.admit(this.#clock.nowMs());
+    if (admitted) this.#log.warn({ reason, ...fields, ...admitted }, text);
   }
 }

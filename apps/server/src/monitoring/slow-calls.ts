@@ -1,4 +1,5 @@
 import type { Clock } from '@muster/base';
+import { LogThrottle } from '@muster/base';
 import type { Logger } from '@muster/daemon/logger';
 import type { GrpcMethod } from '@muster/gateway';
 
@@ -11,21 +12,11 @@ export function slowCallLog(
   logger: Pick<Logger, 'warn'>,
   expectedMs: number,
 ): (method: GrpcMethod, code: number, seconds: number) => void {
-  let quietUntilMs = Number.NEGATIVE_INFINITY;
-  let unsaid = 0;
+  const throttle = new LogThrottle(1, PERIOD_MS);
   return ({ service, method }, code, seconds) => {
-    const nowMs = clock.nowMs();
-    if (nowMs < quietUntilMs) {
-      unsaid++;
-      return;
-    }
-    const tookMs = Math.round(seconds * 1000);
-    const others = unsaid === 0 ? {} : { others: unsaid };
-    logger.warn(
-      { method: `/${service}/${method}`, code, tookMs, expectedMs, ...others },
-      'a request took too long',
-    );
-    quietUntilMs = nowMs + PERIOD_MS;
-    unsaid = 0;
+    const admitted = throttle.admit(clock.nowMs());
+    if (!admitted) return;
+    const fields = { method: `/${service}/${method}`, code, tookMs: Math.round(seconds * 1000), expectedMs };
+    logger.warn({ ...fields, ...admitted }, 'a request took too long');
   };
 }

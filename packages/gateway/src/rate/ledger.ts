@@ -1,12 +1,7 @@
-import type { Clock } from '@muster/base';
+import type { Clock, Log } from '@muster/base';
 import type { Redis } from 'ioredis';
 import { RateLimiterMemory, RateLimiterRedis, RateLimiterRes } from 'rate-limiter-flexible';
 import type { Ledger } from './budgets.ts';
-
-type LedgerLog = {
-  info(fields: object, text: string): void;
-  warn(fields: object, text: string): void;
-};
 
 type LedgerOptions = {
   readonly clock: Clock;
@@ -15,7 +10,7 @@ type LedgerOptions = {
   readonly windowMs: number;
   /** `redis://[user:password@]host:port[/db]`, or `rediss:` for TLS. Without it the ledger is local. */
   readonly redisUrl?: string | undefined;
-  readonly log: LedgerLog;
+  readonly log: Log;
 };
 
 type OpenLedger = { readonly ledger: Ledger; close(): void };
@@ -87,10 +82,10 @@ export function sharedLedger(
 /** Logs once when Redis fails and once when it recovers. */
 class RedisHealth {
   readonly #clock: Clock;
-  readonly #log: LedgerLog;
+  readonly #log: Log;
   #failedMs: number | undefined;
 
-  constructor(clock: Clock, log: LedgerLog) {
+  constructor(clock: Clock, log: Log) {
     this.#clock = clock;
     this.#log = log;
   }

@@ -1,16 +1,10 @@
+import type { Log } from '@muster/base';
 import { ByteBudget, type Clock, type Prng, Shares } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, ResponseHeader } from '@muster/kv';
 import type { GatewayLimits } from '../limits.ts';
 import type { AskOthers } from './other-observers.ts';
 import { SharedReads } from './shared-reads.ts';
-
-/** A logger with pino's signature. */
-export type V1Log = {
-  debug(fields: object, message: string): void;
-  info(fields: object, message: string): void;
-  warn(fields: object, message: string): void;
-};
 
 export type V1Deps = {
   readonly api: EtcdApi;
@@ -19,7 +13,7 @@ export type V1Deps = {
   readonly limits: GatewayLimits;
   /** Bounds the memory held for clients. Share it with the other handlers; by default `/v1` creates its own. */
   readonly budget?: ByteBudget;
-  readonly log: V1Log;
+  readonly log: Log<'debug' | 'info' | 'warn'>;
   /** Absent in a standalone gateway, which does not know the cluster's other gateways. */
   readonly askOthers?: AskOthers;
   /** Reports whether a member is up. If it returns `undefined`, `probe` decides. */
@@ -37,7 +31,7 @@ export class V1Context {
   readonly prng: Prng;
   readonly limits: GatewayLimits;
   readonly budget: ByteBudget;
-  readonly log: V1Log;
+  readonly log: Log<'debug' | 'info' | 'warn'>;
   readonly reads: SharedReads;
   readonly #held = new Set<() => void>();
   readonly #shares: Shares;

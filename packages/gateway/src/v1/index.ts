@@ -40,7 +40,7 @@ import { batch, txn } from './routes/txn.ts';
 import { makeValidators, type Validators } from './validate.ts';
 import { WatchGateway } from './watch/watch-gateway.ts';
 
-export type { V1Deps, V1Log } from './context.ts';
+export type { V1Deps } from './context.ts';
 
 /** A path whose upgrade requests become WebSockets. `protocols` are those the server may choose. */
 export type SocketRoute = {

@@ -11,15 +11,11 @@ import {
   type SecureVersion,
   type TLSSocket,
 } from 'node:tls';
+import type { Log } from '@muster/base';
+import { LogThrottle } from '@muster/base';
 import { tlsReason } from './alerts.ts';
 import { cipherList, opensslCipher } from './cipher-suites.ts';
 import { type CertificateFile, Validity } from './validity.ts';
-
-/** Structured logging, fields first; pino's loggers fit. */
-export type TlsLog = {
-  info(fields: Readonly<Record<string, unknown>>, text: string): void;
-  warn(fields: Readonly<Record<string, unknown>>, text: string): void;
-};
 
 type TlsFiles = {
   /** PEM, the leaf first. */
@@ -56,7 +52,7 @@ export type TlsIdentityOptions = {
   readonly name: string;
   readonly files: TlsFiles;
   readonly policy: TlsPolicy;
-  readonly log: TlsLog;
+  readonly log: Log;
 };
 
 /** Contexts for both directions, made of one reading of the files. */
@@ -82,13 +78,13 @@ export class TlsIdentity {
   readonly policy: TlsPolicy;
   readonly #name: string;
   readonly #files: TlsFiles;
-  readonly #log: TlsLog;
+  readonly #log: Log;
   #loaded: Loaded;
   #edition = 0;
   #lookedMs = -Infinity;
   /** The state of the files that was found broken, so that it is said once. */
   #broken = '';
-  #refusals = { sinceMs: -Infinity, logged: 0, suppressed: 0 };
+  readonly #refusals = new LogThrottle(REFUSALS_LOGGED, REFUSALS_WINDOW_MS);
 
   /** Reads the files. Throws `TlsFilesRefused`. */
   constructor(options: TlsIdentityOptions) {
@@ -181,17 +177,10 @@ export class TlsIdentity {
   }
 
   #refuse(fields: Readonly<Record<string, unknown>>): void {
-    const nowMs = performance.now();
-    if (nowMs - this.#refusals.sinceMs >= REFUSALS_WINDOW_MS) {
-      const { suppressed } = this.#refusals;
-      this.#refusals = { sinceMs: nowMs, logged: 0, suppressed: 0 };
-      if (suppressed > 0) this.#log.warn({ at: this.#name, suppressed }, 'more connections were rejected');
-    }
-    if (this.#refusals.logged >= REFUSALS_LOGGED) {
-      this.#refusals.suppressed++;
-      return;
-    }
-    this.#refusals.logged++;
+    const admitted = this.#refusals.admit(performance.now());
+    if (!admitted) return;
+    const { others: suppressed } = admitted;
+    if (suppressed) this.#log.warn({ at: this.#name, suppressed }, 'more connections were rejected');
     this.#log.warn({ at: this.#name, ...fields }, 'rejected connection');
   }
 

@@ -1,6 +1,7 @@
 /** Says in the log when certificates in files of our own have expired, are not valid yet, or soon will not be. */
+
 import { X509Certificate } from 'node:crypto';
-import type { TlsLog } from './identity.ts';
+import type { Log } from '@muster/base';
 
 const DAY_MS = 86_400_000;
 /** Time to renew by hand. Of certificates that live shorter a tenth of their life: who renews them does so earlier. */
@@ -35,9 +36,9 @@ const REMEDY = {
 export class Validity {
   readonly #watched: readonly Watched[];
   readonly #name: string;
-  readonly #log: TlsLog;
+  readonly #log: Log;
 
-  constructor(files: readonly CertificateFile[], name: string, log: TlsLog) {
+  constructor(files: readonly CertificateFile[], name: string, log: Log) {
     this.#name = name;
     this.#log = log;
     const all = files.flatMap(certificatesOf);

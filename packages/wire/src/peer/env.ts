@@ -1,16 +1,10 @@
-import type { Clock, Prng } from '@muster/base';
+import type { Clock, Log, Prng } from '@muster/base';
 import type { PeerEvent } from '@muster/member';
 import type { TlsIdentity } from '@muster/port';
 import type { NodeId } from '@muster/raft';
 import type { Self } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
 import type { SnapshotFiles } from './snapshot-files.ts';
-
-/** Structured logging as the transport needs it; pino's loggers fit. */
-export type PeerLog = {
-  info(fields: Readonly<Record<string, unknown>>, text: string): void;
-  warn(fields: Readonly<Record<string, unknown>>, text: string): void;
-};
 
 /** What went wrong so far. */
 export type PeerTallies = {
@@ -27,7 +21,7 @@ export type PeerEnv = {
   readonly self: Self;
   readonly clock: Clock;
   readonly prng: Prng;
-  readonly log: PeerLog;
+  readonly log: Log;
   readonly limits: PeerLimits;
   readonly snapshots: SnapshotFiles;
   /** There must be one where an address says `tls`. */

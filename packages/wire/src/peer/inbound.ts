@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Timer } from '@muster/base';
+import { LogThrottle } from '@muster/base';
 import type { PeerMessage } from '@muster/member';
 import { Places } from '@muster/port';
 import type { NodeId } from '@muster/raft';
@@ -59,7 +60,7 @@ export class Inbound {
   readonly #hellos = new WeakMap<FramedSocket, Hello>();
   readonly #receivers = new Map<NodeId, SnapshotReceiver>();
   readonly #refused = new Map<string, string>();
-  readonly #refusals = { sinceMs: Number.NEGATIVE_INFINITY, logged: 0, others: 0 };
+  readonly #refusals = new LogThrottle(REFUSALS_LOGGED, REFUSALS_PERIOD_MS);
   #received = 0;
   /** Callers from before it was known who the members are: answered by the first `retain`. */
   #early: (() => void)[] | undefined = [];
@@ -279,19 +280,10 @@ export class Inbound {
   #logRefusal(who: string, refusal: Refusal): void {
     if (this.#refused.get(who) === refusal.reason) return;
     const { clock, log } = this.#host.env;
-    const refusals = this.#refusals;
-    const nowMs = clock.nowMs();
-    if (nowMs - refusals.sinceMs >= REFUSALS_PERIOD_MS)
-      Object.assign(refusals, { sinceMs: nowMs, logged: 0 });
-    if (refusals.logged >= REFUSALS_LOGGED) {
-      refusals.others++;
-      return;
-    }
+    const admitted = this.#refusals.admit(clock.nowMs());
+    if (!admitted) return;
     if (this.#refused.size >= REFUSALS_REMEMBERED) this.#refused.clear();
     this.#refused.set(who, refusal.reason);
-    const { others } = refusals;
-    log.warn({ from: who, ...refusal, ...(others > 0 && { others }) }, 'peer connection refused');
-    refusals.logged++;
-    refusals.others = 0;
+    log.warn({ from: who, ...refusal, ...admitted }, 'peer connection refused');
   }
 }

@@ -1,10 +1,11 @@
 /** What the transport's tests share: real time, images in memory, and a transport that records its events. */
+
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import type { Log } from '@muster/base';
 import { type Clock, concatBytes, Prng, type Timer } from '@muster/base';
 import type { PeerEvent } from '@muster/member';
 import { TlsIdentity, type TlsIdentityOptions } from '@muster/port';
-import type { PeerLog } from './env.ts';
 import type { PeerLimits } from './limits.ts';
 import type { SnapshotFiles, SnapshotSink, SnapshotSource } from './snapshot-files.ts';
 import { TcpPeerTransport } from './transport.ts';
@@ -111,7 +112,7 @@ export class Station {
   ): Promise<Station> {
     const snapshots = new MemorySnapshots();
     const logged: LogLine[] = [];
-    const log: PeerLog = {
+    const log: Log = {
       info: (fields, text) => void logged.push({ text, fields }),
       warn: (fields, text) => void logged.push({ text, fields }),
     };

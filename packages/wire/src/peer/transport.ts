@@ -1,13 +1,13 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:tls';
-import type { Clock, Prng, Timer } from '@muster/base';
+import type { Clock, Log, Prng, Timer } from '@muster/base';
 import { assert } from '@muster/base';
 import type { PeerEvent, PeerMessage, PeerTransport } from '@muster/member';
 import type { TlsIdentity } from '@muster/port';
 import { guardTls, Places } from '@muster/port';
 import type { NodeId } from '@muster/raft';
 import { encodeClusterInfo } from './cluster-info.ts';
-import type { PeerEnv, PeerLog, PeerTallies } from './env.ts';
+import type { PeerEnv, PeerTallies } from './env.ts';
 import { idText, PROTOCOL_VERSION } from './handshake.ts';
 import { Inbound } from './inbound.ts';
 import { PEER_LIMITS, type PeerLimits } from './limits.ts';
@@ -32,7 +32,7 @@ export type TcpPeerTransportOptions = {
   readonly snapshots: SnapshotFiles;
   /** This member's certificate and whom it trusts; for addresses that speak TLS. */
   readonly tls?: TlsIdentity;
-  readonly log: PeerLog;
+  readonly log: Log;
   readonly limits?: Partial<PeerLimits>;
   /** Told when a peer refuses this process because another one runs as the same member. */
   readonly onTwin?: (reason: string) => void;
