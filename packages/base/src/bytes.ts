@@ -118,3 +118,6 @@ export function hex(bytes: Uint8Array): string {
   for (const byte of bytes) out += byte.toString(16).padStart(2, '0');
   return out;
 }
+
+/** Formats a member or cluster id as etcdctl does: unsigned hexadecimal without leading zeros. */
+export const idText = (id: bigint): string => BigInt.asUintN(64, id).toString(16);

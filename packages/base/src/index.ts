@@ -10,6 +10,7 @@ export {
   equalBytes,
   fromBinaryString,
   hex,
+  idText,
   prefixEnd,
   startsWithBytes,
   utf8,
@@ -21,6 +22,7 @@ export { Collector } from './collector.ts';
 export { crc32c } from './crc32c.ts';
 export { type Deferred, deferred } from './deferred.ts';
 export { FairQueue } from './fair-queue.ts';
+export { goDurationMs } from './go-duration.ts';
 export { type Log, LogThrottle } from './log.ts';
 export { longStepsOf } from './long-steps.ts';
 export { LoopTurns } from './loop-turns.ts';

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { Refusals } from '@muster/base';
+import { networkOf, type Refusals } from '@muster/base';
 import { connectionCame } from './arrivals.ts';
 
 /** The last places, as a share of all, are kept from whoever holds more than half of them. */
@@ -78,7 +78,7 @@ export class Places {
   /** Takes a place for a new connection, until it closes. False when there is none: it is to be closed at once. */
   admit(socket: Socket): boolean {
     connectionCame();
-    const from = networkOf(socket.remoteAddress);
+    const from = networkOf(socket.remoteAddress ?? 'unix');
     if (!this.#hasRoom(this.#holders.get(from), from)) return false;
     // Only now: making room may have closed the last connection from there.
     const holder = this.#holders.get(from) ?? { size: 0, idle: new Set() };
@@ -163,14 +163,4 @@ export class Places {
 function keyOf(socket: Socket): unknown {
   const { remoteAddress, remotePort, localAddress, localPort } = socket;
   return remotePort === undefined ? socket : `${remoteAddress}:${remotePort}>${localAddress}:${localPort}`;
-}
-
-/** Whoever has one address of IPv6 mostly has all that share its first half. */
-function networkOf(address = 'unix'): string {
-  const [head = '', tail] = address.split('::');
-  if (!address.includes(':') || address.includes('.')) return address;
-  const groups = head === '' ? [] : head.split(':');
-  const rest = tail === undefined || tail === '' ? [] : tail.split(':');
-  const zeros = tail === undefined ? 0 : 8 - groups.length - rest.length;
-  return [...groups, ...Array<string>(zeros).fill('0'), ...rest].slice(0, 4).join(':');
 }

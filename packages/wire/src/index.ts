@@ -4,7 +4,6 @@ export { connectEtcd, type RemoteEtcd } from './client/remote-etcd.ts';
 export { ENVELOPE_BYTES, GRPC_LIMITS, type GrpcLimits } from './grpc/grpc-limits.ts';
 export { GrpcServer, type GrpcServerOptions } from './grpc/grpc-server.ts';
 export { type ClusterInfo, fetchClusterInfo, speaksWith } from './peer/cluster-info.ts';
-export { idText } from './peer/handshake.ts';
 export { PEER_LIMITS, type PeerLimits } from './peer/limits.ts';
 export type { PeerStats } from './peer/outbound.ts';
 export { type PeerAddress, peerAddressOf } from './peer/peer-url.ts';

@@ -1,27 +1,12 @@
+import { goDurationMs } from '@muster/base';
+
 /** Go's durations: as flags read them and as results print them. */
 export type Duration = { readonly text: string; readonly ms: number };
 
-const UNITS_MS: Readonly<Record<string, number>> = {
-  ns: 1e-6,
-  us: 1e-3,
-  µs: 1e-3,
-  μs: 1e-3,
-  ms: 1,
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-};
-
 /** Parses `1h2m3.5s`, `100ms` or `0`. Returns `undefined` for anything that is not a duration. */
 export function parseDuration(text: string): Duration | undefined {
-  const body = text.replace(/^[+-]/, '');
-  if (body === '0') return { text, ms: 0 };
-  if (!/^(?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+$/.test(body)) return undefined;
-  let ms = 0;
-  for (const match of body.matchAll(/(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g)) {
-    ms += Number(match[1]) * (UNITS_MS[match[2] as string] as number);
-  }
-  return { text, ms: text.startsWith('-') ? -ms : ms };
+  const ms = goDurationMs(text);
+  return ms === undefined ? undefined : { text, ms };
 }
 
 /** As Go prints a duration: `1.951539ms`, `2.5s`, `1m3s`. */

@@ -1,5 +1,5 @@
+import { goDurationMs } from '@muster/base';
 import { StartRefused } from '@muster/port/start-refused';
-import { durationMs } from '../config/flag-values.ts';
 
 /** What `--auth-token` asks for. */
 export type TokenOptions =
@@ -69,7 +69,7 @@ function jwtOptions(text: string, options: ReadonlyMap<string, string>): TokenOp
     throw refused(text, `${method} takes the shared secret as priv-key`);
   }
   const ttl = options.get('ttl');
-  const ttlMs = ttl === undefined ? JWT_TTL_MS : durationMs(ttl);
+  const ttlMs = ttl === undefined ? JWT_TTL_MS : goDurationMs(ttl);
   if (ttlMs === undefined || ttlMs <= 0)
     throw refused(text, `ttl is "${ttl}"; expected a duration such as 10m`);
   return { type: 'jwt', method, publicKeyFile, privateKeyFile, ttlMs };

@@ -1,8 +1,10 @@
 /** Who this member is: computed from the flags at the first start as etcd does, read from the data directory later. */
+
+import { idText } from '@muster/base';
 import { clusterIdOf, memberIdOf } from '@muster/disk/member-ids';
 import type { MemberInfo } from '@muster/kv';
 import { StartRefused } from '@muster/port/start-refused';
-import { idText, peerAddressOf } from '@muster/wire';
+import { peerAddressOf } from '@muster/wire';
 import type { Config } from '../config/config.ts';
 import { type AskMember, joinedCluster } from './join.ts';
 import { resolved, sameTexts } from './peer-urls.ts';

@@ -1,6 +1,6 @@
+import { idText } from '@muster/base';
 import type { MemberInfo } from '@muster/kv';
 import { StartRefused } from '@muster/port/start-refused';
-import { idText } from '@muster/wire';
 import type { Config } from '../config/config.ts';
 import { sameUrls } from './peer-urls.ts';
 

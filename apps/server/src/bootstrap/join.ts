@@ -1,7 +1,9 @@
 /** Joining a running cluster: its members say who they are, and which of them this one is to be. */
+
+import { idText } from '@muster/base';
 import type { MemberInfo } from '@muster/kv';
 import { StartRefused } from '@muster/port/start-refused';
-import { type ClusterInfo, idText, speaksWith } from '@muster/wire';
+import { type ClusterInfo, speaksWith } from '@muster/wire';
 import type { Config } from '../config/config.ts';
 import { LostMember } from './lost-member.ts';
 import { sameUrls } from './peer-urls.ts';

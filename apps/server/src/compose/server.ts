@@ -1,7 +1,7 @@
 /** Wires one member out of its parts, and takes it down again in order. */
 
 import { randomBytes } from 'node:crypto';
-import { ByteBudget, hex, Prng, Refusals } from '@muster/base';
+import { ByteBudget, hex, idText, Prng, Refusals } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Logger } from '@muster/daemon/logger';
 import { memberIdOf } from '@muster/disk/member-ids';
@@ -29,7 +29,6 @@ import {
   fetchClusterInfo,
   GrpcServer,
   type GrpcServerOptions,
-  idText,
   TcpPeerTransport,
 } from '@muster/wire';
 import { openAuthPorts } from '../auth/auth-ports.ts';

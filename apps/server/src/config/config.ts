@@ -1,11 +1,12 @@
 import { fileURLToPath } from 'node:url';
+import { goDurationMs } from '@muster/base';
 import type { Level } from '@muster/daemon/logger';
 import { defaultClientBytes, listensOnLoopback } from '@muster/gateway';
 import { StartRefused } from '@muster/port/start-refused';
 import { type CommandLine, flagsRefused } from './command-line.ts';
 import { type TlsConfig, tlsConfigOf } from './config-tls.ts';
 import { FLAGS } from './flag-table.ts';
-import { BadValue, durationMs, parseUnsigned, parseUrls } from './flag-values.ts';
+import { BadValue, parseUnsigned, parseUrls } from './flag-values.ts';
 
 /** How one member runs. Times in milliseconds, sizes in bytes. Every rule between values has been checked. */
 export type Config = {
@@ -394,7 +395,7 @@ function autoCompactionOf(mode: string, retention: string): AutoCompaction {
     );
   }
   if (whole !== undefined) return { mode, retentionMs: whole * 3_600_000 };
-  const retentionMs = durationMs(retention);
+  const retentionMs = goDurationMs(retention);
   if (retentionMs === undefined || retentionMs < 0) {
     throw new StartRefused(`error parsing CompactionRetention: time: invalid duration "${retention}"`);
   }

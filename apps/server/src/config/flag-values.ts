@@ -1,4 +1,5 @@
 /** How the text of a flag or variable becomes a value. The sentences are those of etcd, and of Go's flag package. */
+import { goDurationMs } from '@muster/base';
 import { isRedisUrl, normalOrigin } from '@muster/gateway';
 
 /** What is wrong with a value: the part after `invalid value "x" for flag -y: `. */
@@ -46,30 +47,9 @@ function inRange(value: number): number {
   return value;
 }
 
-const UNIT_MS: Readonly<Record<string, number>> = {
-  ns: 1e-6,
-  us: 1e-3,
-  µs: 1e-3,
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-};
-
-/** Milliseconds of a duration as Go writes it ("1h30m", "250ms", "0"), or `undefined`. */
-export function durationMs(text: string): number | undefined {
-  const match = /^([+-]?)((?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|ms|s|m|h))+|0)$/.exec(text);
-  if (!match) return undefined;
-  let sum = 0;
-  for (const [, count, unit] of (match[2] as string).matchAll(/([\d.]+)(ns|us|µs|ms|s|m|h)/g)) {
-    sum += Number(count) * (UNIT_MS[unit as string] as number);
-  }
-  return match[1] === '-' ? -sum : sum;
-}
-
 /** In milliseconds, fractions kept. */
 export function parseDuration(text: string): number {
-  const value = durationMs(text);
+  const value = goDurationMs(text);
   if (value === undefined) throw new BadValue('parse error');
   return value;
 }

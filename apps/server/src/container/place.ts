@@ -1,8 +1,9 @@
 /** A member that finds its place in a cluster by itself, where pods and their disks come and go. */
 
+import { idText } from '@muster/base';
 import type { Logger } from '@muster/daemon/logger';
 import type { MemberInfo } from '@muster/kv';
-import { type ClusterInfo, idText } from '@muster/wire';
+import type { ClusterInfo } from '@muster/wire';
 import type { AskMember } from '../bootstrap/join.ts';
 import { sameUrls } from '../bootstrap/peer-urls.ts';
 import type { Config } from '../config/config.ts';

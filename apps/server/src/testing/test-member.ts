@@ -1,4 +1,4 @@
-import { utf8, utf8Text } from '@muster/base';
+import { goDurationMs, utf8, utf8Text } from '@muster/base';
 import {
   DEFAULT_NAMESPACE,
   type InstancePut,
@@ -11,7 +11,6 @@ import type { LocalApi } from '@muster/member';
 import { Server } from '../compose/server.ts';
 import { readCommandLine } from '../config/command-line.ts';
 import { configOf } from '../config/config.ts';
-import { durationMs } from '../config/flag-values.ts';
 import { type HeldPort, holdPort } from './held-port.ts';
 import { memoryStorage } from './memory-storage.ts';
 
@@ -181,7 +180,7 @@ function listed(instances: readonly string[]): string {
 }
 
 function millisecondsOf(what: string, time: number | string): number {
-  const ms = typeof time === 'number' ? time : durationMs(time);
+  const ms = typeof time === 'number' ? time : goDurationMs(time);
   if (ms !== undefined && ms >= 0) return ms;
   throw new Error(
     `${what}: expected milliseconds or text such as 500ms, 30s or 2m; got ${JSON.stringify(time)}`,

@@ -1,6 +1,6 @@
 /** Who is calling whom, in which cluster and with which versions of the protocol: the first frames of a connection. */
 
-import { hex } from '@muster/base';
+import { idText } from '@muster/base';
 import type { NodeId } from '@muster/raft';
 import { FRAME, type Frame, frameOf, MalformedFrame, readerOf, readText } from './frames.ts';
 import { PEER_LIMITS } from './limits.ts';
@@ -200,11 +200,4 @@ export function refusalOf(
 
 export function versionSpokenWith(hello: Hello): number {
   return Math.min(hello.versionMax, PROTOCOL_VERSION);
-}
-
-/** As etcdctl prints ids. */
-export function idText(id: bigint): string {
-  const bytes = new Uint8Array(8);
-  new DataView(bytes.buffer).setBigUint64(0, id);
-  return hex(bytes).replace(/^0+(?=.)/, '');
 }

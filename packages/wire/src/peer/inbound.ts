@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Timer } from '@muster/base';
-import { LogThrottle } from '@muster/base';
+import { idText, LogThrottle } from '@muster/base';
 import type { PeerMessage } from '@muster/member';
 import { Places } from '@muster/port';
 import type { NodeId } from '@muster/raft';
@@ -15,7 +15,6 @@ import {
   encodeWelcome,
   type Goodbye,
   type Hello,
-  idText,
   otherStore,
   type Refusal,
   refusalOf,

@@ -1,4 +1,4 @@
-import { assert, type ByteWriter, backoffDelayMs, type Timer } from '@muster/base';
+import { assert, type ByteWriter, backoffDelayMs, idText, type Timer } from '@muster/base';
 import type { PeerMessage } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import { encodePeerMessage, peerMessageBytes } from './codec.ts';
@@ -10,7 +10,6 @@ import {
   decodeAnswer,
   encodeHello,
   type Goodbye,
-  idText,
   PROTOCOL_VERSION,
   PROTOCOL_VERSION_MIN,
 } from './handshake.ts';

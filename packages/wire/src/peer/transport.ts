@@ -1,14 +1,14 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:tls';
 import type { Clock, Log, Prng, Timer } from '@muster/base';
-import { assert } from '@muster/base';
+import { assert, idText } from '@muster/base';
 import type { PeerEvent, PeerMessage, PeerTransport } from '@muster/member';
 import type { TlsIdentity } from '@muster/port';
 import { guardTls, Places } from '@muster/port';
 import type { NodeId } from '@muster/raft';
 import { encodeClusterInfo } from './cluster-info.ts';
 import type { PeerEnv, PeerTallies } from './env.ts';
-import { idText, PROTOCOL_VERSION } from './handshake.ts';
+import { PROTOCOL_VERSION } from './handshake.ts';
 import { Inbound } from './inbound.ts';
 import { PEER_LIMITS, type PeerLimits } from './limits.ts';
 import { Outbound, type PeerStats } from './outbound.ts';
