@@ -7,13 +7,7 @@ import { files, read } from './repository.ts';
 const MAX_LINES = 70;
 
 /** Files whose long functions are being split. Remove a file when it is done; add none. */
-const NOT_YET = new Set([
-  'apps/gateway/src/compose.ts',
-  'apps/server/src/compose/server.ts',
-  'apps/server/src/monitoring/member-metrics.ts',
-  'apps/server/src/run.ts',
-  'packages/sdk/src/core/client.ts',
-]);
+const NOT_YET = new Set(['packages/sdk/src/core/client.ts']);
 
 const isProduct = (path: string) =>
   /^(packages|apps)\/[^/]+\/src\/.*\.(tsx?|mjs)$/.test(path) && !/(\.test|-suite)\.tsx?$|\/gen\//.test(path);

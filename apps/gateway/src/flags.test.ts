@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { helpText, readCommandLine, StartRefused } from './flags.ts';
+import { StartRefused } from '@muster/port/start-refused';
+import { helpText, readCommandLine } from './flags.ts';
 
 function run(args: readonly string[], env: NodeJS.ProcessEnv = {}) {
   const line = readCommandLine(args, env);

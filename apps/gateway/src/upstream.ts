@@ -1,14 +1,16 @@
 /** The cluster behind the gateway: how it is reached, and what it is. */
 import { readFileSync } from 'node:fs';
 import type { Clock, Timer } from '@muster/base';
+import type { Logger } from '@muster/daemon/logger';
 import { asksForRights, type VersionInfo } from '@muster/gateway';
+import { StartRefused } from '@muster/port/start-refused';
 import { type ClientTls, type ConnectOptions, connectEtcd, type RemoteEtcd } from '@muster/wire';
-import { type FlagValues, StartRefused } from './flags.ts';
-import type { Logger } from './logger.ts';
+import { type FlagValues, misused } from './flags.ts';
 
 /** How often the cluster is asked for its version, and whether it is there. */
 const LOOK_MS = 5_000;
 const LOOK_TIMEOUT_MS = 3_000;
+const PROBE_TIMEOUT_MS = 1_000;
 /** Until the cluster has said so itself. */
 const UNKNOWN = '0.0.0';
 
@@ -34,7 +36,7 @@ export class Upstream {
     try {
       this.remote = connectEtcd(options);
     } catch (error) {
-      throw new StartRefused((error as Error).message, error instanceof TypeError ? 2 : 1);
+      throw new StartRefused((error as Error).message, { exitCode: error instanceof TypeError ? 2 : 1 });
     }
   }
 
@@ -51,6 +53,16 @@ export class Upstream {
   /** Looks now, and again and again; resolves after the first look, whatever it found. */
   async start(): Promise<void> {
     await this.#look();
+  }
+
+  /** Reports whether one member responds. A demand for credentials counts as a response. */
+  async probe(clientUrl: string): Promise<boolean> {
+    try {
+      await this.remote.direct(clientUrl).status({ timeoutMs: PROBE_TIMEOUT_MS });
+      return true;
+    } catch (error) {
+      return asksForRights(error);
+    }
   }
 
   close(): void {
@@ -130,7 +142,7 @@ function connectOptions(values: FlagValues, pems: Pems): ConnectOptions {
 
 function credentialsOf({ user, password }: FlagValues): ConnectOptions['credentials'] {
   if (user === '') {
-    if (password !== '') throw new StartRefused('--password is of no use without --user', 2);
+    if (password !== '') throw misused('--password is of no use without --user');
     return undefined;
   }
   const colon = user.indexOf(':');
@@ -140,7 +152,7 @@ function credentialsOf({ user, password }: FlagValues): ConnectOptions['credenti
 
 function tlsOf(values: FlagValues, pems: Pems): ClientTls {
   if ((values.cert === '') !== (values.key === '')) {
-    throw new StartRefused('--cert and --key are given together or not at all', 2);
+    throw misused('--cert and --key are given together or not at all');
   }
   const serverName = values['server-name'];
   return {

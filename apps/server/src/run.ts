@@ -1,8 +1,8 @@
 /** The process of one member, whichever program it is started by. */
+
 import nodeModule from 'node:module';
-import { AssertionFailed } from '@muster/base';
+import { failStart, Lifecycle } from '@muster/daemon/lifecycle';
 import { createLogger, type Logger } from '@muster/daemon/logger';
-import { StartRefused } from '@muster/port/start-refused';
 import { refuseEtcdData } from './bootstrap/etcd-data.ts';
 import { LostMember } from './bootstrap/lost-member.ts';
 import { keepCompiledCode } from './compiled-code.ts';
@@ -13,8 +13,6 @@ import { discovered } from './config/discovery.ts';
 import { helpText } from './config/flags.ts';
 import type { Arrival } from './container/place.ts';
 import { versionText } from './version.ts';
-
-const SIGNALS = { SIGINT: 2, SIGTERM: 15 } as const;
 
 /** Node 20 has none. */
 const { flushCompileCache } = nodeModule as { readonly flushCompileCache?: () => void };
@@ -37,14 +35,9 @@ type RunOptions = {
  * status.
  */
 export function runMember(argv: readonly string[], options: RunOptions): Promise<void> {
-  return start(argv, options).catch((error: unknown) => {
-    if (error instanceof StartRefused) {
-      process.stderr.write(refusalText(error, options.program));
-      process.exit(error.exitCode);
-    }
-    process.stderr.write(`${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`);
-    process.exit(1);
-  });
+  return start(argv, options).catch((error: unknown) =>
+    failStart(error, (refusal) => refusalText(refusal, options.program)),
+  );
 }
 
 async function start(argv: readonly string[], options: RunOptions): Promise<void> {
@@ -68,20 +61,10 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
     outputs: config.logOutputs,
   });
   for (const warning of warnings) logger.warn(warning);
-  const fatal = endOnFatal(logger, () => onUseless?.(config));
-  let server: Server | undefined;
-  let stopping = false;
-  const stop = (signal: keyof typeof SIGNALS): void => {
-    if (stopping || !server) {
-      logger.warn({ signal }, stopping ? 'cut short by a second signal' : 'stopped while starting');
-      process.exit(128 + SIGNALS[signal]);
-    }
-    stopping = true;
-    logger.info({ signal }, 'stopping');
-    server.stop().then(() => process.exit(0), fatal);
-  };
-  for (const signal of Object.keys(SIGNALS) as (keyof typeof SIGNALS)[])
-    process.on(signal, () => stop(signal));
+  const lifecycle = new Lifecycle(logger, (error) => {
+    // Importing the class would load the whole member even for a start that is refused.
+    if (error instanceof Error && error.name === 'DataLost') onUseless?.(config);
+  });
   keepCompiledCode();
   // What a refused start, --help and --version do not need is not loaded for them.
   const [compose, { openStorage }] = await Promise.all([
@@ -93,20 +76,16 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
   let leaving: number | undefined;
   const leave = (status: number): void => {
     leaving = status;
-    if (stopping || !server) return;
-    stopping = true;
-    server.stop().then(() => {
-      if (status === 0) onUseless?.(config);
-      process.exit(status);
-    }, fatal);
+    lifecycle.stop(status, () => status === 0 && onUseless?.(config));
   };
+  let server: Server;
   try {
     server = await compose.Server.start({
       config,
       logger,
       openStorage,
       place,
-      onFatal: fatal,
+      onFatal: lifecycle.fatal,
       // As etcd does: status 0, so that no supervisor starts it again.
       onRemoved: () => leave(0),
       onTwin: (reason) => {
@@ -118,6 +97,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
     if (error instanceof LostMember) onUseless?.(config);
     throw error;
   }
+  lifecycle.server = server;
   onStarted?.(server, logger);
   if (leaving !== undefined) return leave(leaving);
   server.serving().then(
@@ -127,18 +107,4 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
     },
     () => {},
   );
-}
-
-/** Nothing goes on after a broken invariant or an error that nobody expected: the log has all that was acknowledged. */
-function endOnFatal(logger: Logger, onDataLost: () => void): (error: unknown) => never {
-  const end = (error: unknown): never => {
-    const text = error instanceof AssertionFailed ? 'a broken invariant' : 'an unexpected error';
-    logger.fatal({ err: error }, `${text} ends this process`);
-    // By its name, for its class comes with all that a refused start does without.
-    if (error instanceof Error && error.name === 'DataLost') onDataLost();
-    process.exit(1);
-  };
-  process.on('uncaughtException', end);
-  process.on('unhandledRejection', end);
-  return end;
 }

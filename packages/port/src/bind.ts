@@ -1,7 +1,10 @@
+import { lstatSync, unlinkSync } from 'node:fs';
+import type { Server } from 'node:net';
+import { deferred } from '@muster/base';
 import { StartRefused } from './start-refused.ts';
 
 /** Where to bind: a port, or a Unix socket. */
-export type BindAddress = { readonly host: string; readonly port: number } | { readonly path: string };
+type BindAddress = { readonly host: string; readonly port: number } | { readonly path: string };
 
 /**
  * Where to bind for a URL. `localhost` is the IPv4 loopback, as etcd binds it; the path of a Unix socket is what comes
@@ -32,4 +35,26 @@ export function bindRefusal(error: unknown, address: BindAddress): unknown {
   if ('path' in address) return new StartRefused(`listen unix ${address.path}: bind: ${reason}`);
   const { host, port } = address;
   return new StartRefused(`listen tcp ${host.includes(':') ? `[${host}]` : host}:${port}: bind: ${reason}`);
+}
+
+/** Connections that wait to be taken, or as many as the system allows: beyond, clients try again after a second. */
+const BACKLOG = 4096;
+
+/** Starts listening. Throws `StartRefused` if the address is not available. */
+export async function bind(server: Server, address: BindAddress, reusePort: boolean): Promise<void> {
+  const bound = deferred<void>();
+  // Later ones, too, are heard here: of a connection that could not be taken, as when no descriptors are left.
+  server.removeAllListeners('error').on('error', (error) => bound.reject(bindRefusal(error, address)));
+  if ('path' in address) {
+    removeStaleSocket(address.path);
+    server.listen({ path: address.path, backlog: BACKLOG }, () => bound.resolve());
+  } else {
+    server.listen({ ...address, reusePort, backlog: BACKLOG }, () => bound.resolve());
+  }
+  await bound.promise;
+}
+
+/** What a process that was killed left behind would keep its successor from binding; etcd removes it too. */
+function removeStaleSocket(path: string): void {
+  if (lstatSync(path, { throwIfNoEntry: false })?.isSocket()) unlinkSync(path);
 }

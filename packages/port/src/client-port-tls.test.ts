@@ -12,7 +12,7 @@ import { temporaryDirectory } from '../../../test/support/at-exit.ts';
 import { CertificateAuthority, type KeyPair } from '../../../test/support/certificates.ts';
 import { HTTP2_PREFACE, http2Frame } from '../../../test/support/http2-frames.ts';
 import { freePorts } from '../../../test/support/ports.ts';
-import { type ClientDoor, ClientPort, type GrpcDoor } from './client-port.ts';
+import { ClientPort, type GrpcHandler, type HttpHandler } from './client-port.ts';
 import { Places } from './places.ts';
 import { TlsIdentity, type TlsIdentityOptions } from './tls/identity.ts';
 
@@ -29,7 +29,7 @@ const POLICY = {
 } as const;
 
 /** Says what it was asked, and how. */
-const echo: ClientDoor = {
+const echo: HttpHandler = {
   request(req, res) {
     const chunks: Buffer[] = [];
     req.on('data', (chunk: Buffer) => chunks.push(chunk));
@@ -48,10 +48,10 @@ const echo: ClientDoor = {
   },
 };
 
-class FakeGrpc implements GrpcDoor {
+class FakeGrpc implements GrpcHandler {
   readonly http2Options = { settings: { maxConcurrentStreams: 77 } };
   closed = 0;
-  attach: GrpcDoor['attach'] = (server) => {
+  attach: GrpcHandler['attach'] = (server) => {
     server.on('stream', (stream, headers) => {
       if (!headers['content-type']?.startsWith('application/grpc')) return;
       stream.respond(
@@ -86,7 +86,7 @@ async function withPort(
   const grpc = new FakeGrpc();
   const port = await ClientPort.open({
     urls: [`${tls ? 'https' : 'http'}://127.0.0.1:0`],
-    door: echo,
+    http: echo,
     grpc,
     tls:
       tls &&
@@ -145,7 +145,7 @@ describe('a port that two URLs name, one with TLS and one without', () => {
     const urls = [`http://localhost:${number}`, `https://127.0.0.1:${number}`];
     const port = await ClientPort.open({
       urls,
-      door: echo,
+      http: echo,
       grpc: new FakeGrpc(),
       tls,
       limits: LIMITS,
@@ -232,8 +232,8 @@ describe('the client port without TLS', () => {
 
   it('closes no HTTP/2 connection with an open stream to make room, and says goodbye to an idle one', async () => {
     const waiting: ServerResponse[] = [];
-    const door: ClientDoor = { ...echo, request: (_, res) => void waiting.push(res) };
-    const options = { urls: ['http://127.0.0.1:0'], door, grpc: undefined, tls: undefined, limits: LIMITS };
+    const http: HttpHandler = { ...echo, request: (_, res) => void waiting.push(res) };
+    const options = { urls: ['http://127.0.0.1:0'], http, grpc: undefined, tls: undefined, limits: LIMITS };
     const port = await ClientPort.open({ ...options, places: new Places(2) });
     const url = `http://${port.addresses[0]}`;
     const sessions = [connectHttp2(url), connectHttp2(url)] as const;
@@ -257,7 +257,7 @@ describe('the client port without TLS', () => {
   });
 
   it('keeps no idle HTTP/2 connection whose client stays when it is told to go', async () => {
-    const options = { urls: ['http://127.0.0.1:0'], door: echo, grpc: undefined, tls: undefined };
+    const options = { urls: ['http://127.0.0.1:0'], http: echo, grpc: undefined, tls: undefined };
     const port = await ClientPort.open({ ...options, limits: LIMITS, places: new Places(2) });
     const number = Number(port.addresses[0]?.split(':')[1]);
     const stubborn: Socket[] = [];
@@ -278,7 +278,7 @@ describe('the client port without TLS', () => {
     writeFileSync(path.replace('socket', 'other'), '');
     const options = {
       urls: [`unix://${path}`],
-      door: echo,
+      http: echo,
       grpc: undefined,
       tls: undefined,
       limits: LIMITS,

@@ -5,7 +5,7 @@ import { type IncomingMessage, request, type ServerResponse } from 'node:http';
 import { connect, Server, type Socket } from 'node:net';
 import { describe, it } from 'node:test';
 import { bindAddress } from './bind.ts';
-import { type ClientDoor, ClientPort } from './client-port.ts';
+import { ClientPort, type HttpHandler } from './client-port.ts';
 import { Places } from './places.ts';
 import { StartRefused } from './start-refused.ts';
 
@@ -13,7 +13,7 @@ const LIMITS = { headerBytes: 2048, headersTimeoutMs: 200 };
 
 const REST = { grpc: undefined, tls: undefined, limits: LIMITS };
 
-const hello: ClientDoor = {
+const hello: HttpHandler = {
   request: (_, res) => void res.end('hello'),
   shouldUpgrade: (req) => /websocket/i.test(req.headers.upgrade ?? ''),
   upgrade: (_, socket) => void socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'),
@@ -21,11 +21,11 @@ const hello: ClientDoor = {
 
 async function withPort(
   run: (port: ClientPort, number: number) => Promise<void>,
-  door: ClientDoor = hello,
+  http: HttpHandler = hello,
 ): Promise<void> {
   const port = await ClientPort.open({
     urls: ['http://127.0.0.1:0', 'http://localhost:0'],
-    door,
+    http,
     ...REST,
     places: new Places(3),
   });
@@ -73,7 +73,7 @@ describe('the client port', () => {
 
   it('reads few of the thousands of requests that one client sends before it is answered', async () => {
     const begun = new Map<string | undefined, number>();
-    const door = {
+    const http = {
       ...hello,
       request(req: IncomingMessage, res: ServerResponse) {
         begun.set(req.url, (begun.get(req.url) ?? 0) + 1);
@@ -87,7 +87,22 @@ describe('the client port', () => {
       const floods = begun.get('/flood') ?? 0;
       assert.ok(floods > 0 && floods < 200, `${floods}`);
       flood.destroy();
-    }, door);
+    }, http);
+  });
+
+  it('refuses HTTP/2 when it serves HTTP/1.1 only', async (t) => {
+    const urls = ['http://127.0.0.1:0'];
+    const port = await ClientPort.open({
+      ...REST,
+      urls,
+      http: hello,
+      http1Only: true,
+      places: new Places(1),
+    });
+    t.after(() => port.destroy());
+    const socket = await dial(Number(port.addresses[0]?.split(':')[1]));
+    socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+    assert.match(await answer(socket), /^HTTP\/1.1 400 /);
   });
 
   it('serves every URL', async () => {
@@ -110,7 +125,7 @@ describe('the client port', () => {
       assert.match(await answer(plain), /hello$/, 'the connection goes on');
       const socket = await dial(number);
       socket.write('GET / HTTP/1.1\r\nHost: x\r\nConnection: upgrade\r\nUpgrade: WebSocket\r\n\r\n');
-      assert.match(await answer(socket), /^HTTP\/1.1 400 /, 'it reached the door');
+      assert.match(await answer(socket), /^HTTP\/1.1 400 /, 'it reached the handler');
     });
   });
 
@@ -118,7 +133,7 @@ describe('the client port', () => {
     await withPort(async (_, number) => {
       const free = await ClientPort.open({
         urls: ['http://127.0.0.1:0'],
-        door: hello,
+        http: hello,
         ...REST,
         places: new Places(3),
       });
@@ -126,21 +141,21 @@ describe('the client port', () => {
       await free.close(0);
       const urls = [url, `http://127.0.0.1:${number}`];
       await assert.rejects(
-        ClientPort.open({ urls, door: hello, ...REST, places: new Places(3) }),
+        ClientPort.open({ urls, http: hello, ...REST, places: new Places(3) }),
         (error) => {
           assert.ok(error instanceof StartRefused);
           assert.equal(error.message, `listen tcp 127.0.0.1:${number}: bind: address already in use`);
           return true;
         },
       );
-      const again = await ClientPort.open({ urls: [url], door: hello, ...REST, places: new Places(3) });
+      const again = await ClientPort.open({ urls: [url], http: hello, ...REST, places: new Places(3) });
       await again.close(0);
     });
   });
 
   it('takes no more connections than it may, and closes none that is in use', async () => {
     const waiting: ServerResponse[] = [];
-    const door: ClientDoor = { ...hello, request: (_, res) => void waiting.push(res) };
+    const http: HttpHandler = { ...hello, request: (_, res) => void waiting.push(res) };
     await withPort(async (port, number) => {
       const ask = 'GET / HTTP/1.1\r\nHost: x\r\n\r\n';
       const sockets = [await dial(number), await dial(number), await dial(number)];
@@ -157,7 +172,7 @@ describe('the client port', () => {
       assert.match(await replaced, /hello/);
       while (waiting.length < 4) await new Promise((resolve) => setImmediate(resolve));
       assert.equal(port.connections, 3);
-    }, door);
+    }, http);
   });
 
   it('refuses headers that are too long, malformed or too slow', async () => {
@@ -239,7 +254,7 @@ describe('the client port', () => {
 
   it('answers what runs before it closes, and takes nothing new', async () => {
     let finish = (): void => {};
-    const door: ClientDoor = {
+    const http: HttpHandler = {
       ...hello,
       request: (_, res) => {
         finish = () => void res.end('late');
@@ -261,7 +276,7 @@ describe('the client port', () => {
       idle.destroy();
       await closed;
       while (port.connections > 0) await new Promise((resolve) => setImmediate(resolve));
-    }, door);
+    }, http);
   });
 
   it('answers what a proxy was sending when the port closed, and ends its connections with that', async () => {
@@ -284,7 +299,7 @@ describe('the client port', () => {
   });
 
   it('cuts what does not end in time', async () => {
-    const door: ClientDoor = { ...hello, request: () => {} };
+    const http: HttpHandler = { ...hello, request: () => {} };
     await withPort(async (port, number) => {
       const socket = await dial(number);
       socket.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n');
@@ -292,7 +307,7 @@ describe('the client port', () => {
       await new Promise((resolve) => setTimeout(resolve, 20));
       await port.close(50);
       assert.equal(await gone, '');
-    }, door);
+    }, http);
   });
 
   it('binds localhost as the IPv4 loopback', () => {

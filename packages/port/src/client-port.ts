@@ -1,6 +1,4 @@
 /** The client port: gRPC, HTTP/1.1 and HTTP/2 with WebSocket upgrades on every listen URL, plain or over TLS. */
-import { once } from 'node:events';
-import { lstatSync, unlinkSync } from 'node:fs';
 import {
   createServer as createHttpServer,
   type IncomingMessage,
@@ -17,8 +15,8 @@ import { createServer as createHttpsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { assert, type ByteBudget, deferred } from '@muster/base';
-import { type BindAddress, bindAddress, bindRefusal } from './bind.ts';
+import { assert, type ByteBudget } from '@muster/base';
+import { bind, bindAddress } from './bind.ts';
 import { closeServers, takeWaiting } from './close-servers.ts';
 import { serveHttp2 } from './http2/connection.ts';
 import { serveHttp2Requests } from './http2/requests.ts';
@@ -30,7 +28,8 @@ import { guardTls } from './tls/guard.ts';
 import type { TlsIdentity } from './tls/identity.ts';
 
 /** What answers HTTP on the port. */
-export type ClientDoor = {
+export type HttpHandler = {
+  /** The port looks this up for every request, so its owner can replace it. */
   request(req: IncomingMessage, res: ServerResponse): void;
   upgrade(req: IncomingMessage, socket: Duplex, head: Buffer): void;
   /** Chooses the upgrade offers that go to `upgrade`. Other offers are ignored and the request is served as usual. */
@@ -38,7 +37,7 @@ export type ClientDoor = {
 };
 
 /** What answers gRPC on the port: it takes the streams whose content type is gRPC's, and leaves the others alone. */
-export type GrpcDoor = {
+export type GrpcHandler = {
   readonly http2Options: ServerOptions;
   attach(server: Http2Server): void;
   /** Ends streaming calls, now and from now on. Unary calls are still served. */
@@ -48,13 +47,15 @@ export type GrpcDoor = {
 type ListenOptions = {
   readonly urls: readonly string[];
   /** Without one, nothing but gRPC is answered. */
-  readonly door: ClientDoor | undefined;
+  readonly http: HttpHandler | undefined;
   /** Without one, nothing but HTTP is answered. */
-  readonly grpc: GrpcDoor | undefined;
+  readonly grpc?: GrpcHandler | undefined;
   /** For the URLs with https and unixs; there must be one when there are such. */
-  readonly tls: TlsIdentity | undefined;
+  readonly tls?: TlsIdentity | undefined;
   /** Other processes may bind the same addresses; the kernel spreads connections among them. */
   readonly reusePort?: boolean;
+  /** Turns HTTP/2 off, and gRPC with it. */
+  readonly http1Only?: boolean;
   /** For its connections; other ports may have theirs there too. */
   readonly places: Places;
   /** For what its clients have sent and nobody reads yet. */
@@ -69,14 +70,12 @@ type ListenOptions = {
 const KEEP_ALIVE_MS = 75_000;
 /** A connection that is silent for this long is probed, as by Go's servers. */
 const PROBE_MS = 15_000;
-/** Connections that wait to be taken, or as many as the system allows: beyond, clients try again after a second. */
-const BACKLOG = 4096;
 /** How often Node looks for connections whose headers are late. */
 const CHECK_MS = 1000;
 /** A client that was refused has this long to read it and to close. */
 const REFUSED_MS = 1000;
 
-/** Servers that share one door. */
+/** Servers that share one http. */
 export class ClientPort {
   readonly #servers: Server[] = [];
   /** Those that listen nowhere: they are handed what speaks TLS on a port that serves both. */
@@ -160,9 +159,12 @@ export class ClientPort {
     this.destroy();
     return async () => {
       for (const [server, at] of bound) {
-        if (typeof at === 'string') server.listen(at);
-        else server.listen({ host: at?.address, port: at?.port, reusePort, backlog: BACKLOG });
-        await once(server, 'listening');
+        assert(at !== null, 'a port is suspended while it listens');
+        await bind(
+          server,
+          typeof at === 'string' ? { path: at } : { host: at.address, port: at.port },
+          reusePort,
+        );
       }
     };
   }
@@ -182,10 +184,10 @@ export class ClientPort {
   }
 
   #answering(server: Server): Server {
-    const { door, places } = this.#options;
+    const { http, places } = this.#options;
     const inputs = this.#inputs;
     server.on('request', (req, res) => {
-      if (door === undefined) return void req.socket.destroy();
+      if (http === undefined) return void req.socket.destroy();
       if (this.#closing) res.setHeader('Connection', 'close');
       const { socket } = req;
       const place = places.of(socket);
@@ -195,12 +197,12 @@ export class ClientPort {
         place?.end();
         inputs.end(socket);
       });
-      door.request(req, res);
+      http.request(req, res);
     });
     server.on('upgrade', (req, socket, head) => {
       places.of(req.socket)?.begin();
-      if (door === undefined) socket.destroy();
-      else door.upgrade(req, socket, inputs.behind(req.socket, head));
+      if (http === undefined) socket.destroy();
+      else http.upgrade(req, socket, inputs.behind(req.socket, head));
     });
     server.on('clientError', (error, socket) => refuseBadRequest(error, socket));
     return server;
@@ -219,7 +221,7 @@ export class ClientPort {
       // HTTP/2 has no idle time: of a client's machine that is gone without a word nobody else would hear.
       keepAlive: true,
       keepAliveInitialDelay: PROBE_MS,
-      shouldUpgradeCallback: this.#options.door?.shouldUpgrade ?? (() => false),
+      shouldUpgradeCallback: this.#options.http?.shouldUpgrade ?? (() => false),
     };
   }
 
@@ -236,9 +238,9 @@ export class ClientPort {
         // HTTP/1.1 lets clients close their side first. Node's other servers do not count on that, and would never end it.
         if (what !== 'http1') socket.allowHalfOpen = false;
         this.#undecided.delete(socket);
-        if (what === 'http2') this.#serveHttp2(socket);
+        if (what === 'http2' && !this.#options.http1Only) this.#serveHttp2(socket);
         else if (what === 'tls' && secure !== undefined) secure.emit('connection', socket);
-        else if (what === 'http1' || what === 'tls') this.#inputs.serve(socket, serveHttp1);
+        else if (what !== 'late') this.#inputs.serve(socket, serveHttp1);
         else refuseBadRequest(Object.assign(new Error('late'), { code: 'ERR_HTTP_REQUEST_TIMEOUT' }), socket);
       });
     });
@@ -252,7 +254,7 @@ export class ClientPort {
     const server = createHttpsServer({
       ...this.#httpOptions(),
       ...tls.serverOptions,
-      ALPNProtocols: ['h2', 'http/1.1'],
+      ALPNProtocols: this.#options.http1Only ? ['http/1.1'] : ['h2', 'http/1.1'],
       handshakeTimeout: limits.headersTimeoutMs,
     });
     const shakeHands = takeListener(server, 'connection');
@@ -279,13 +281,13 @@ export class ClientPort {
 
   /** Listens nowhere: it is handed the connections that speak HTTP/2. */
   #createHttp2(): Http2Server {
-    const { grpc, door } = this.#options;
+    const { grpc, http } = this.#options;
     const server = createHttp2Server({ ...grpc?.http2Options });
     server.on('session', (session) => {
       session.on('error', () => {});
       this.#placeStreams(session);
     });
-    serveHttp2Requests(server, door?.request.bind(door), grpc !== undefined);
+    serveHttp2Requests(server, http && ((req, res) => http.request(req, res)), grpc !== undefined);
     grpc?.attach(server);
     return server;
   }
@@ -347,24 +349,6 @@ function takeListener(server: Server, event: string): (socket: Socket) => void {
   assert(listener !== undefined, () => `the server listens to ${event}`);
   server.removeAllListeners(event);
   return (socket) => void listener.call(server, socket);
-}
-
-async function bind(server: Server, address: BindAddress, reusePort: boolean): Promise<void> {
-  const bound = deferred<void>();
-  // Later ones, too, are heard here: of a connection that could not be taken, as when no descriptors are left.
-  server.on('error', (error) => bound.reject(bindRefusal(error, address)));
-  if ('path' in address) {
-    removeStaleSocket(address.path);
-    server.listen({ path: address.path, backlog: BACKLOG }, () => bound.resolve());
-  } else {
-    server.listen({ ...address, reusePort, backlog: BACKLOG }, () => bound.resolve());
-  }
-  await bound.promise;
-}
-
-/** What a process that was killed left behind would keep its successor from binding; etcd removes it too. */
-function removeStaleSocket(path: string): void {
-  if (lstatSync(path, { throwIfNoEntry: false })?.isSocket()) unlinkSync(path);
 }
 
 const STATUS_OF: Readonly<Record<string, string>> = {

@@ -1,10 +1,8 @@
 export { bindRefusal, tcpAddress } from './bind.ts';
-export { type ClientDoor, ClientPort, type GrpcDoor } from './client-port.ts';
-export { closeServers, takeWaiting } from './close-servers.ts';
+export { ClientPort, type GrpcHandler, type HttpHandler } from './client-port.ts';
 export { connectionsThatFit, descriptorLimit } from './descriptors.ts';
-export { InputTurns } from './input-turns.ts';
 export { Places } from './places.ts';
 export { tlsReason } from './tls/alerts.ts';
 export { guardTls } from './tls/guard.ts';
-export { TlsFilesRefused, TlsIdentity, type TlsIdentityOptions } from './tls/identity.ts';
+export { TlsIdentity, type TlsIdentityOptions } from './tls/identity.ts';
 export { selfSigned } from './tls/self-signed.ts';

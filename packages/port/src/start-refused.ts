@@ -9,9 +9,13 @@ export class StartRefused extends Error {
 
   constructor(
     message: string,
-    options: { readonly exitCode?: number; readonly usage?: boolean; readonly hint?: string } = {},
+    options: ErrorOptions & {
+      readonly exitCode?: number;
+      readonly usage?: boolean;
+      readonly hint?: string;
+    } = {},
   ) {
-    super(message);
+    super(message, options);
     this.exitCode = options.exitCode ?? 1;
     this.usage = options.usage ?? false;
     this.hint = options.hint ?? '';

@@ -2,18 +2,18 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { describe, it } from 'node:test';
-import type { ClientDoor, GrpcDoor } from '@muster/port';
+import type { GrpcHandler, HttpHandler } from '@muster/port';
 import { Places } from '@muster/port';
 import { readCommandLine } from '../config/command-line.ts';
 import { configOf } from '../config/config.ts';
 import { ClientPorts } from './client-ports.ts';
 
-const door: ClientDoor = {
+const http: HttpHandler = {
   request: (req, res) => void res.end(`answer to ${req.url}`),
   shouldUpgrade: (req) => /websocket/i.test(req.headers.upgrade ?? ''),
   upgrade: (_, socket) => void socket.destroy(),
 };
-const grpc: GrpcDoor = {
+const grpc: GrpcHandler = {
   http2Options: {},
   attach: (server) =>
     void server.on('stream', (stream, headers) => {
@@ -30,7 +30,7 @@ async function withPorts(
 ): Promise<void> {
   const advertise = '--advertise-client-urls=http://127.0.0.1:1';
   const config = configOf(readCommandLine([...flags, advertise], {}));
-  const ports = await ClientPorts.open({ config, door, grpc, tls: undefined, places: new Places(100) });
+  const ports = await ClientPorts.open({ config, http, grpc, tls: undefined, places: new Places(100) });
   try {
     await run(ports.addresses.map((address) => `http://${address}`));
   } finally {

@@ -1,13 +1,13 @@
 /** Everything a member listens on for clients: the client URLs, and what HTTP and metrics have for themselves. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ByteBudget } from '@muster/base';
-import { type ClientDoor, ClientPort, type GrpcDoor, Places, type TlsIdentity } from '@muster/port';
+import { ClientPort, type GrpcHandler, type HttpHandler, Places, type TlsIdentity } from '@muster/port';
 import type { Config } from '../config/config.ts';
 
 type ClientPortsOptions = {
   readonly config: Config;
-  readonly door: ClientDoor;
-  readonly grpc: GrpcDoor;
+  readonly http: HttpHandler;
+  readonly grpc: GrpcHandler;
   readonly tls: TlsIdentity | undefined;
   readonly places: Places;
   readonly budget?: ByteBudget | undefined;
@@ -27,15 +27,15 @@ export class ClientPorts {
   }
 
   /** Binds every URL, or none. Throws `StartRefused`. */
-  static async open({ config, door, grpc, tls, places, budget }: ClientPortsOptions): Promise<ClientPorts> {
+  static async open({ config, http, grpc, tls, places, budget }: ClientPortsOptions): Promise<ClientPorts> {
     const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = config;
     const common = { tls, places, budget, reusePort: config.socketReusePort, limits: config.gateway };
     const wanted = [
-      { urls: listenClientUrls, door: listenClientHttpUrls.length === 0 ? door : undefined, grpc },
-      { urls: listenClientHttpUrls, door, grpc: undefined },
+      { urls: listenClientUrls, http: listenClientHttpUrls.length === 0 ? http : undefined, grpc },
+      { urls: listenClientHttpUrls, http, grpc: undefined },
       {
         urls: listenMetricsUrls,
-        door: metricsDoor(door),
+        http: metricsOnly(http),
         grpc: undefined,
         places: new Places(METRICS_CONNECTIONS),
       },
@@ -73,11 +73,11 @@ export class ClientPorts {
   }
 }
 
-function metricsDoor(door: ClientDoor): ClientDoor {
+function metricsOnly(http: HttpHandler): HttpHandler {
   return {
-    ...door,
+    ...http,
     request(req: IncomingMessage, res: ServerResponse) {
-      if (METRICS_PATH.test(req.url ?? '')) return door.request(req, res);
+      if (METRICS_PATH.test(req.url ?? '')) return http.request(req, res);
       res.writeHead(404, ['Content-Type', 'text/plain; charset=utf-8', 'X-Content-Type-Options', 'nosniff']);
       res.end('404 page not found\n');
     },

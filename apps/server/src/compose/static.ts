@@ -1,15 +1,9 @@
 /** The built dashboard, and the SDK for pages, as files in memory: they are few, and never change while the server runs. */
+
 import { createHash } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import { extname, join, relative, sep } from 'node:path';
-
-/** What the gateway serves as a file. */
-type StaticFile = {
-  readonly body: Uint8Array<ArrayBuffer>;
-  readonly contentType: string;
-  readonly cacheControl: string;
-  readonly etag: string;
-};
+import type { StaticFile } from '@muster/gateway';
 
 const TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',

@@ -3,12 +3,11 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Logger } from '@muster/daemon/logger';
-import { selfSigned, TlsFilesRefused, TlsIdentity } from '@muster/port';
-import { StartRefused } from '@muster/port/start-refused';
+import { selfSigned, TlsIdentity } from '@muster/port';
 import type { Config } from '../config/config.ts';
 import type { TlsConfig } from '../config/config-tls.ts';
 
-export type TlsIdentities = {
+type TlsIdentities = {
   /** `undefined` where a port speaks no TLS. */
   readonly client: TlsIdentity | undefined;
   readonly peer: TlsIdentity | undefined;
@@ -37,12 +36,7 @@ function open(
 ): TlsIdentity {
   const { selfSignedYears: years, policy } = tls;
   const made = years === undefined ? {} : ownFiles(join(dataDir, 'fixtures', port), urls, years);
-  try {
-    return new TlsIdentity({ name: `${port} port`, files: { ...tls.files, ...made }, policy, log });
-  } catch (error) {
-    if (error instanceof TlsFilesRefused) throw new StartRefused(error.message);
-    throw error;
-  }
+  return new TlsIdentity({ name: `${port} port`, files: { ...tls.files, ...made }, policy, log });
 }
 
 /** A certificate signed by itself, kept for the next start as etcd keeps it, unless it has expired by then. */

@@ -1,10 +1,10 @@
 /** From arguments and environment to typed values, by the rules of Go's flag package and etcd's environment. */
 
 import { nearest } from '@muster/base';
+import { BadBoolean, BadValue, withoutPassword } from '@muster/daemon/flags';
 import { StartRefused } from '@muster/port/start-refused';
 import { readConfigFile } from './config-file.ts';
-import { FLAGS, type Flag, type FlagName, type FlagValues, FORMER_NAMES } from './flag-table.ts';
-import { BadBoolean, BadValue } from './flag-values.ts';
+import { FLAGS, type FlagName, type FlagValues, FORMER_NAMES, type MemberFlag } from './flag-table.ts';
 import { envOf, helpText, IDLE, IDLE_BOOLEANS, knownNames, PROGRAM, REFUSED } from './flags.ts';
 
 export { StartRefused };
@@ -32,7 +32,11 @@ export function readCommandLine(argv: readonly string[], env: Environment): Comm
   const values: Record<string, unknown> = {};
   const given = new Set<FlagName>();
   for (const [name, text] of texts) {
-    values[name] = parseFlag(name, text);
+    values[name] = parse(name, text, (shown, error) =>
+      error instanceof BadBoolean
+        ? misused(`invalid boolean value "${text}" for -${name}: ${error.message}`)
+        : misused(`invalid value "${shown}" for flag -${name}: ${error.message}`),
+    );
     given.add(name);
   }
   for (const [variable, name] of variablesOf()) {
@@ -41,7 +45,9 @@ export function readCommandLine(argv: readonly string[], env: Environment): Comm
     if (given.has(name)) {
       warnings.push(`environment variable ${variable} is shadowed by flag --${name}`);
     } else {
-      values[name] = parseVariable(FLAGS[name], variable, text);
+      values[name] = parse(name, text, (shown, { message }) =>
+        refused(`invalid value "${shown}" for ${variable}: ${message}`),
+      );
       given.add(name);
     }
   }
@@ -54,7 +60,7 @@ function finished(
   given: ReadonlySet<FlagName>,
   warnings: string[],
 ): CommandLine {
-  for (const [name, one] of Object.entries<Flag<unknown>>(FLAGS)) {
+  for (const [name, one] of Object.entries<MemberFlag<unknown>>(FLAGS)) {
     if (!given.has(name as FlagName)) values[name] = one.parse(one.fallback);
   }
   return { values: values as FlagValues, given, warnings };
@@ -70,7 +76,10 @@ function readFile(path: string): CommandLine {
   for (const [key, text] of readConfigFile(path)) {
     const name = tableName(key);
     if (name !== undefined) {
-      values[name] = parseKey(path, key, name, text);
+      values[name] = parse(name, text, (shown, { message }) => {
+        const problem = `invalid value ${JSON.stringify(shown)} for ${key}: ${message}`;
+        return new StartRefused(`error verifying flags, ${path}: ${problem}`);
+      });
       given.add(name);
     } else if (Object.hasOwn(REFUSED, key)) {
       if (text !== '') throw refusedFor(`${path}: ${key}`, REFUSED[key] as string);
@@ -92,7 +101,7 @@ function tableName(name: string): FlagName | undefined {
 /** Every variable of the table's flags; those of former names come last, so that the present ones win. */
 function variablesOf(): readonly (readonly [string, FlagName])[] {
   return [
-    ...Object.entries<Flag<unknown>>(FLAGS).map(
+    ...Object.entries<MemberFlag<unknown>>(FLAGS).map(
       ([name, one]) => [envOf(name, one.own), name as FlagName] as const,
     ),
     ...Object.entries(FORMER_NAMES).map(([former, name]) => [envOf(former, false), name] as const),
@@ -137,38 +146,12 @@ function isBoolean(name: string): boolean {
   return !isKnown(name) || IDLE_BOOLEANS.has(name);
 }
 
-function parseFlag(name: FlagName, text: string): unknown {
+/** Parses a value. `refusal` words the error, which differs for flags, variables and files. */
+function parse(name: FlagName, text: string, refusal: (shown: string, error: BadValue) => Error): unknown {
   try {
     return FLAGS[name].parse(text);
   } catch (error) {
-    if (error instanceof BadBoolean)
-      throw misused(`invalid boolean value "${text}" for -${name}: ${error.message}`);
-    if (error instanceof BadValue)
-      throw misused(`invalid value "${withoutPassword(text)}" for flag -${name}: ${error.message}`);
-    throw error;
-  }
-}
-
-function parseVariable(one: Flag<unknown>, variable: string, text: string): unknown {
-  try {
-    return one.parse(text);
-  } catch (error) {
-    if (error instanceof BadValue)
-      throw refused(`invalid value "${withoutPassword(text)}" for ${variable}: ${error.message}`);
-    throw error;
-  }
-}
-
-function parseKey(path: string, key: string, name: FlagName, text: string): unknown {
-  try {
-    return FLAGS[name].parse(text);
-  } catch (error) {
-    if (error instanceof BadValue) {
-      throw new StartRefused(
-        `error verifying flags, ${path}: invalid value ${JSON.stringify(withoutPassword(text))} for ${key}: ${error.message}`,
-      );
-    }
-    throw error;
+    throw error instanceof BadValue ? refusal(withoutPassword(text), error) : error;
   }
 }
 
@@ -230,8 +213,3 @@ export function refusalText(refusal: StartRefused, program = PROGRAM): string {
 }
 
 export { refused as flagsRefused };
-
-/** A URL may hold one, and what is refused is shown and logged. */
-function withoutPassword(text: string): string {
-  return text.replace(/.*@/s, '…@');
-}

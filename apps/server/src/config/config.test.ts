@@ -6,7 +6,7 @@ import { StartRefused } from '@muster/port/start-refused';
 import { temporaryDirectory } from '../../../../test/support/at-exit.ts';
 import { readCommandLine, refusalText } from './command-line.ts';
 import { type Config, configOf } from './config.ts';
-import { FLAGS, type Flag, FORMER_NAMES } from './flag-table.ts';
+import { FLAGS, FORMER_NAMES, type MemberFlag } from './flag-table.ts';
 import { envOf, helpText, IDLE, IDLE_BOOLEANS, REFUSED as REFUSED_NAMES } from './flags.ts';
 
 const CLIENTS = '--listen-client-urls=http://127.0.0.1:21410 --advertise-client-urls=http://127.0.0.1:21410';
@@ -518,7 +518,7 @@ describe('the environment', () => {
 describe('the table', () => {
   it('has defaults that its own parsers accept, and shows every flag in the help', () => {
     const help = helpText();
-    for (const [name, flag] of Object.entries<Flag<unknown>>(FLAGS)) {
+    for (const [name, flag] of Object.entries<MemberFlag<unknown>>(FLAGS)) {
       assert.doesNotThrow(() => flag.parse(flag.fallback), name);
       assert.ok(help.includes(`--${name} '${flag.fallback}'`), name);
       assert.ok(![IDLE, REFUSED_NAMES, FORMER_NAMES].some((table) => Object.hasOwn(table, name)), name);
@@ -527,7 +527,7 @@ describe('the table', () => {
   });
 
   it('accepts a command line that names every flag', () => {
-    const args = Object.entries<Flag<unknown>>(FLAGS)
+    const args = Object.entries<MemberFlag<unknown>>(FLAGS)
       .filter(([name]) => name !== 'config-file')
       .map(([name, flag]) => `--${name}=${flag.fallback}`);
     assert.doesNotThrow(() => configOf(readCommandLine([...args, ...CLIENTS.split(' ')], {})));

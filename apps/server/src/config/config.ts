@@ -1,15 +1,16 @@
 import { fileURLToPath } from 'node:url';
 import { goDurationMs } from '@muster/base';
+import { BadValue, type ClientPolicy, clientPolicyOf, parseUnsigned } from '@muster/daemon/flags';
 import type { Level } from '@muster/daemon/logger';
-import { defaultClientBytes, listensOnLoopback } from '@muster/gateway';
+import { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from '@muster/gateway';
 import { StartRefused } from '@muster/port/start-refused';
 import { type CommandLine, flagsRefused } from './command-line.ts';
 import { type TlsConfig, tlsConfigOf } from './config-tls.ts';
 import { FLAGS } from './flag-table.ts';
-import { BadValue, parseUnsigned, parseUrls } from './flag-values.ts';
+import { parseUrls } from './flag-values.ts';
 
 /** How one member runs. Times in milliseconds, sizes in bytes. Every rule between values has been checked. */
-export type Config = {
+export type Config = ClientPolicy & {
   readonly name: string;
   readonly dataDir: string;
   /** `undefined`: inside the data directory. */
@@ -64,18 +65,9 @@ export type Config = {
     readonly bcryptCost: number;
     readonly legacy: boolean;
   };
-  readonly rate: { readonly perSecond: number; readonly redisUrl: string };
-  /** Which web pages may call, and under which host names. */
-  readonly pages: {
-    readonly origins: readonly string[];
-    readonly hosts: readonly string[];
-    readonly loopbackOnly: boolean;
-  };
   /** Whether etcd's JSON is served. */
   readonly etcdJson: boolean;
-  readonly gateway: GatewayConfig;
-  /** Bytes held for all clients together. */
-  readonly clientBytes: number;
+  readonly gateway: GatewayLimits;
   readonly dashboardDir: string | undefined;
   readonly logLevel: Level;
   readonly logFormat: 'json' | 'console';
@@ -100,20 +92,6 @@ type GrpcConfig = {
   /** Silence after which a client is pinged, and how long the answer may take; 0 is never. */
   readonly keepAliveIntervalMs: number;
   readonly keepAliveTimeoutMs: number;
-};
-
-type GatewayConfig = {
-  readonly connections: number;
-  readonly sockets: number;
-  readonly streams: number;
-  readonly subscriptionsPerSocket: number;
-  readonly frameBytes: number;
-  readonly bodyBytes: number;
-  readonly headerBytes: number;
-  readonly bufferedBytes: number;
-  readonly headersTimeoutMs: number;
-  readonly requestTimeoutMs: number;
-  readonly heartbeatMs: number;
 };
 
 const MIB = 2 ** 20;
@@ -175,18 +153,9 @@ export function configOf(line: CommandLine, warnings: string[] = []): Config {
     grpc: grpcOf(line),
     ...checksOf(line, warnings),
     metrics: values.metrics,
-    rate: { perSecond: values['rate-limit'], redisUrl: values['redis-url'] },
-    pages: {
-      origins: [...values.cors, ...values['allowed-origins']],
-      hosts: values['host-whitelist'],
-      loopbackOnly: listensOnLoopback([
-        ...values['listen-client-urls'],
-        ...values['listen-client-http-urls'],
-      ]),
-    },
+    ...clientPolicyOf(values, [...values['listen-client-urls'], ...values['listen-client-http-urls']]),
     etcdJson: values['enable-grpc-gateway'],
     gateway: gatewayOf(line),
-    clientBytes: values['max-client-bytes'] || defaultClientBytes(),
     dashboardDir: values['dashboard-dir'] === '' ? undefined : values['dashboard-dir'],
     logLevel: values['log-level'] === 'panic' ? 'fatal' : values['log-level'],
     logFormat: values['log-format'],
@@ -199,12 +168,13 @@ export function configOf(line: CommandLine, warnings: string[] = []): Config {
   return config;
 }
 
-function gatewayOf({ values, given }: CommandLine): GatewayConfig {
+function gatewayOf({ values, given }: CommandLine): GatewayLimits {
   // JSON carries keys and values in base64: a third more, and some for the rest.
   const bodyBytes = given.has('max-body-bytes')
     ? values['max-body-bytes']
     : Math.max(values['max-body-bytes'], 2 * values['max-request-bytes']);
-  return {
+  const valueBytes = Math.min(values['max-request-bytes'], bodyBytes);
+  return gatewayLimits({
     connections: values['max-connections'],
     sockets: values['max-sockets'],
     streams: values['max-streams'],
@@ -216,7 +186,12 @@ function gatewayOf({ values, given }: CommandLine): GatewayConfig {
     headersTimeoutMs: values['headers-timeout'],
     requestTimeoutMs: values['body-timeout'],
     heartbeatMs: values['socket-heartbeat-interval'],
-  };
+    txnOps: values['max-txn-ops'],
+    // These have no flag, and must fit within the limits that have one.
+    valueBytes,
+    keyBytes: Math.min(DEFAULT_LIMITS.keyBytes, valueBytes),
+    outFrameBytes: Math.min(DEFAULT_LIMITS.outFrameBytes, values['max-buffered-bytes']),
+  });
 }
 
 function discoveryOf({ values }: CommandLine): Config['discoverySrv'] {

@@ -1,20 +1,23 @@
 /** THE table of flags: parsing, environment, `--help` and the documentation are all made from it. */
 import {
+  CLIENT_FLAGS,
+  type Flag,
   type Parser,
   parseBoolean,
-  parseChoice,
-  parseDuration,
-  parseFeatureGates,
   parseInteger,
   parseNames,
   parseOneOf,
-  parseOrigins,
   parsePositive,
-  parsePositiveDuration,
-  parseRedisUrl,
   parseText,
-  parseTlsVersion,
   parseUnsigned,
+  type ValuesOf,
+} from '@muster/daemon/flags';
+import {
+  parseChoice,
+  parseDuration,
+  parseFeatureGates,
+  parsePositiveDuration,
+  parseTlsVersion,
   parseUrls,
   parseUrlsOrNone,
 } from './flag-values.ts';
@@ -36,22 +39,23 @@ type FlagGroup = (typeof FLAG_GROUPS)[number];
  * One flag. `own` ones are Muster's: their variable begins with `MUSTER_`, etcd's with `ETCD_`. `fallback` is the
  * default as it would be typed.
  */
-export type Flag<T> = {
+export type MemberFlag<T> = Flag<T> & {
   readonly group: FlagGroup;
-  readonly fallback: string;
-  readonly parse: Parser<T>;
-  readonly help: string;
   readonly own: boolean;
   /** May stand without a value. */
   readonly boolean: boolean;
 };
 
-function flag<T>(group: FlagGroup, parse: Parser<T>, fallback: string, help: string): Flag<T> {
+function flag<T>(group: FlagGroup, parse: Parser<T>, fallback: string, help: string): MemberFlag<T> {
   return { group, fallback, parse, help, own: false, boolean: (parse as unknown) === parseBoolean };
 }
 
-function own<T>(group: FlagGroup, parse: Parser<T>, fallback: string, help: string): Flag<T> {
+function own<T>(group: FlagGroup, parse: Parser<T>, fallback: string, help: string): MemberFlag<T> {
   return { ...flag(group, parse, fallback, help), own: true };
+}
+
+function shared<T>(define: typeof flag, { parse, fallback, help }: Flag<T>): MemberFlag<T> {
+  return define('Gateway', parse, fallback, help);
 }
 
 const LEVELS = ['debug', 'info', 'warn', 'error', 'panic', 'fatal'] as const;
@@ -207,52 +211,20 @@ export const FLAGS = {
       'revisions. 0 never compacts.',
   ),
 
-  cors: flag(
-    'Gateway',
-    parseOrigins,
-    '',
-    "Origins whose web pages may call, besides this server's own, the other members' and, while only this machine " +
-      'reaches the server, those of this machine; * is any.',
-  ),
-  'host-whitelist': flag(
-    'Gateway',
-    parseNames,
-    '',
-    'Host names that requests without TLS may come under; * is any. Empty: any, but while only this machine reaches ' +
-      'the server, addresses, localhost and the names that members advertise.',
-  ),
+  cors: shared(flag, CLIENT_FLAGS.cors),
+  'host-whitelist': shared(flag, CLIENT_FLAGS['host-whitelist']),
   'enable-grpc-gateway': flag('Gateway', parseBoolean, 'true', "Serve etcd's JSON below /v3."),
-  'allowed-origins': own('Gateway', parseOrigins, '', 'More origins, beside those of --cors.'),
-  'max-connections': own(
-    'Gateway',
-    parsePositive,
-    '20000',
-    'Open TCP connections of clients; fewer where the process may not open as many files (ulimit -n).',
-  ),
-  'rate-limit': own(
-    'Gateway',
-    parseUnsigned,
-    '50000',
-    'Requests a second from one address, with one token or of one user. 0 is no limit.',
-  ),
-  'redis-url': own(
-    'Gateway',
-    parseRedisUrl,
-    '',
-    'redis://[user:password@]host:port in which servers with the same URL share the rate limit.',
-  ),
-  'max-sockets': own('Gateway', parsePositive, '10000', 'Open WebSockets.'),
-  'max-streams': own('Gateway', parsePositive, '10000', 'Open event streams and held long polls, together.'),
+  'allowed-origins': shared(own, CLIENT_FLAGS['allowed-origins']),
+  'max-connections': shared(own, CLIENT_FLAGS['max-connections']),
+  'rate-limit': shared(own, CLIENT_FLAGS['rate-limit']),
+  'redis-url': shared(own, CLIENT_FLAGS['redis-url']),
+  'max-sockets': shared(own, CLIENT_FLAGS['max-sockets']),
+  'max-streams': shared(own, CLIENT_FLAGS['max-streams']),
   'max-subscriptions': own('Gateway', parsePositive, '256', 'Subscriptions on one WebSocket.'),
   'max-frame-bytes': own('Gateway', parsePositive, '65536', 'One WebSocket frame from a client, in bytes.'),
   'max-body-bytes': own('Gateway', parsePositive, '3145728', 'One request body, in bytes.'),
   'max-header-bytes': own('Gateway', parsePositive, '16384', 'Request line and headers together, in bytes.'),
-  'max-client-bytes': own(
-    'Gateway',
-    parseUnsigned,
-    '0',
-    'Bytes held for all clients: requests in part, answers not taken. 0 is an eighth of the memory, 512 MiB at most.',
-  ),
+  'max-client-bytes': shared(own, CLIENT_FLAGS['max-client-bytes']),
   'max-buffered-bytes': own(
     'Gateway',
     parsePositive,
@@ -434,12 +406,10 @@ export const FLAGS = {
   proxy: flag('Other', parseChoice(['off', 'readonly', 'on']), 'off', 'Only off: there is no v2 proxy.'),
   version: flag('Other', parseBoolean, 'false', 'Print the version and exit.'),
   help: flag('Other', parseBoolean, 'false', 'Print this help and exit.'),
-} as const satisfies Readonly<Record<string, Flag<unknown>>>;
+} as const satisfies Readonly<Record<string, MemberFlag<unknown>>>;
 
 export type FlagName = keyof typeof FLAGS;
-export type FlagValues = {
-  readonly [K in FlagName]: (typeof FLAGS)[K] extends Flag<infer T> ? T : never;
-};
+export type FlagValues = ValuesOf<typeof FLAGS>;
 
 /** Former names of flags, most of them from when they were experimental. */
 export const FORMER_NAMES: Readonly<Record<string, FlagName>> = {

@@ -1,51 +1,6 @@
 /** How the text of a flag or variable becomes a value. The sentences are those of etcd, and of Go's flag package. */
 import { goDurationMs } from '@muster/base';
-import { isRedisUrl, normalOrigin } from '@muster/gateway';
-
-/** What is wrong with a value: the part after `invalid value "x" for flag -y: `. */
-export class BadValue extends Error {
-  override readonly name = 'BadValue';
-}
-
-/** Go's message for booleans differs from that for everything else. */
-export class BadBoolean extends BadValue {}
-
-export type Parser<T> = (text: string) => T;
-
-const INT = /^[+-]?\d+$/;
-const UINT = /^\d+$/;
-
-export function parseText(text: string): string {
-  return text;
-}
-
-export function parseBoolean(text: string): boolean {
-  if (['1', 't', 'T', 'true', 'TRUE', 'True'].includes(text)) return true;
-  if (['0', 'f', 'F', 'false', 'FALSE', 'False'].includes(text)) return false;
-  throw new BadBoolean('parse error');
-}
-
-/** A whole number that JavaScript keeps exactly; etcd's own range is wider. */
-export function parseInteger(text: string): number {
-  if (!INT.test(text)) throw new BadValue('parse error');
-  return inRange(Number(text));
-}
-
-export function parseUnsigned(text: string): number {
-  if (!UINT.test(text)) throw new BadValue('parse error');
-  return inRange(Number(text));
-}
-
-export function parsePositive(text: string): number {
-  const value = parseUnsigned(text);
-  if (value === 0) throw new BadValue('expected a whole number above 0');
-  return value;
-}
-
-function inRange(value: number): number {
-  if (!Number.isSafeInteger(value)) throw new BadValue('value out of range');
-  return value;
-}
+import { BadValue, type Parser, parseBoolean, parseNames } from '@muster/daemon/flags';
 
 /** In milliseconds, fractions kept. */
 export function parseDuration(text: string): number {
@@ -58,6 +13,7 @@ export function parseDuration(text: string): number {
 export function parsePositiveDuration(text: string): number {
   const value = parseDuration(text);
   if (value <= 0) throw new BadValue('expected a duration above 0, such as 30s');
+  if (value > Number.MAX_SAFE_INTEGER) throw new BadValue('value out of range');
   return Math.ceil(value);
 }
 
@@ -96,26 +52,6 @@ function checkedUrl(url: string): string {
   return url;
 }
 
-/** Comma-separated origins, or `*`, as browsers write them. */
-export function parseOrigins(text: string): string[] {
-  return parseNames(text).map((one) => {
-    if (one === '*') return one;
-    if (!/^https?:\/\//i.test(one)) {
-      throw new BadValue(`URL scheme must be http, https, unix, or unixs: ${one}`);
-    }
-    const origin = normalOrigin(one);
-    if (origin === undefined) {
-      throw new BadValue(`an origin has the form scheme://host:port, without a path or a pattern: ${one}`);
-    }
-    return origin;
-  });
-}
-
-export function parseRedisUrl(text: string): string {
-  if (text !== '' && !isRedisUrl(text)) throw new BadValue('expected redis://host:port, or rediss: for TLS');
-  return text;
-}
-
 /** One of a few words, refused in etcd's words. */
 export function parseChoice<const T extends string>(choices: readonly T[]): Parser<T> {
   return (text) => {
@@ -123,23 +59,6 @@ export function parseChoice<const T extends string>(choices: readonly T[]): Pars
     if (choice === undefined) throw new BadValue('invalid value');
     return choice;
   };
-}
-
-/** One of a few words, refused with a list of them. */
-export function parseOneOf<const T extends string>(choices: readonly T[]): Parser<T> {
-  return (text) => {
-    const choice = choices.find((one) => one === text);
-    if (choice === undefined) throw new BadValue(`expected one of ${choices.join(', ')}`);
-    return choice;
-  };
-}
-
-/** Comma-separated, without blanks; an empty text is an empty list. */
-export function parseNames(text: string): string[] {
-  return text
-    .split(',')
-    .map((name) => name.trim())
-    .filter((name) => name !== '');
 }
 
 /** TLS as etcd names it, as Node does; empty is no choice. */

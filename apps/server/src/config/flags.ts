@@ -1,5 +1,5 @@
 /** What flags there are besides those of the table, what their variables are called, and the help text. */
-import { FLAG_GROUPS, FLAGS, type Flag, FORMER_NAMES } from './flag-table.ts';
+import { FLAG_GROUPS, FLAGS, FORMER_NAMES, type MemberFlag } from './flag-table.ts';
 
 /**
  * Flags of etcd that are taken in so that its command lines and files work, and change nothing here, with the reason;
@@ -139,7 +139,7 @@ export function helpText(program = PROGRAM): string {
   ];
   for (const group of FLAG_GROUPS) {
     lines.push('', `${group}:`);
-    for (const [name, one] of Object.entries<Flag<unknown>>(FLAGS)) {
+    for (const [name, one] of Object.entries<MemberFlag<unknown>>(FLAGS)) {
       if (one.group !== group) continue;
       lines.push(
         `  --${name} '${one.fallback}'${one.own ? `  (${envOf(name, true)})` : ''}`,

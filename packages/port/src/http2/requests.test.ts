@@ -9,7 +9,7 @@ import { encodeFramed } from '../../../etcd/src/protobuf/codec.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { createConcurrency } from '../../../kv/src/index.ts';
 import { GrpcServer } from '../../../wire/src/index.ts';
-import { type ClientDoor, ClientPort } from '../client-port.ts';
+import { ClientPort, type HttpHandler } from '../client-port.ts';
 import { NodeClock } from '../node-clock.ts';
 import { Places } from '../places.ts';
 
@@ -60,19 +60,19 @@ const ENDS = {
   'a goodbye that names its own stream': http2Frame(TYPE.goaway, 0, 0, Buffer.from([0, 0, 0, 1, 0, 0, 0, 0])),
 } as const;
 
-const hello: ClientDoor = {
+const hello: HttpHandler = {
   request: (_, res) => void res.end('hello'),
   shouldUpgrade: (req) => /websocket/i.test(req.headers.upgrade ?? ''),
   upgrade: (_, socket) => void socket.destroy(),
 };
 
 test('requests that are given up in the same piece end nothing but themselves, and leave nothing', async () => {
-  for (const door of [undefined, hello]) {
+  for (const http of [undefined, hello]) {
     const api = new StoreApi(new NodeClock());
     const grpc = new GrpcServer({ api, concurrency: createConcurrency(api), clock: new NodeClock() });
     const port = await ClientPort.open({
       urls: ['http://127.0.0.1:0'],
-      door,
+      http,
       grpc,
       tls: undefined,
       limits: LIMITS,

@@ -68,7 +68,7 @@ async function connected(t: TestContext) {
   const api = new StoreApi(clock);
   const port = await ClientPort.open({
     urls: ['http://127.0.0.1:0'],
-    door: undefined,
+    http: undefined,
     grpc: new GrpcServer({ api, concurrency: createConcurrency(api), clock }),
     tls: undefined,
     places: new Places(1),

@@ -13,6 +13,7 @@ import {
 } from 'node:tls';
 import type { Log } from '@muster/base';
 import { LogThrottle } from '@muster/base';
+import { StartRefused } from '../start-refused.ts';
 import { tlsReason } from './alerts.ts';
 import { cipherList, opensslCipher } from './cipher-suites.ts';
 import { type CertificateFile, Validity } from './validity.ts';
@@ -69,11 +70,6 @@ const LOOK_MS = 200;
 const REFUSALS_LOGGED = 20;
 const REFUSALS_WINDOW_MS = 10_000;
 
-/** Files that cannot serve: the sentence names the file. */
-export class TlsFilesRefused extends Error {
-  override readonly name = 'TlsFilesRefused';
-}
-
 export class TlsIdentity {
   readonly policy: TlsPolicy;
   readonly #name: string;
@@ -86,7 +82,7 @@ export class TlsIdentity {
   #broken = '';
   readonly #refusals = new LogThrottle(REFUSALS_LOGGED, REFUSALS_WINDOW_MS);
 
-  /** Reads the files. Throws `TlsFilesRefused`. */
+  /** Reads the files. Throws `StartRefused`. */
   constructor(options: TlsIdentityOptions) {
     this.#name = options.name;
     this.#files = options.files;
@@ -186,7 +182,7 @@ export class TlsIdentity {
 
   #load(print: string): Loaded {
     const unknown = this.policy.cipherSuites.find((name) => opensslCipher(name) === undefined);
-    if (unknown !== undefined) throw new TlsFilesRefused(`unexpected TLS cipher suite "${unknown}"`);
+    if (unknown !== undefined) throw new StartRefused(`unexpected TLS cipher suite "${unknown}"`);
     const { cert, key, clientCert, clientKey, ca, crl } = this.#files;
     const { requireCertificate, cipherSuites, minVersion, maxVersion } = this.policy;
     const certificates: CertificateFile[] = [];
@@ -220,7 +216,7 @@ export class TlsIdentity {
       return { print, server, client, validity: new Validity(certificates, this.#name, this.#log) };
     } catch (error) {
       const files = Object.values(this.#files).join(', ');
-      throw new TlsFilesRefused(`${files}: ${error instanceof Error ? error.message : String(error)}`);
+      throw new StartRefused(`${files}: ${error instanceof Error ? error.message : String(error)}`);
     }
   }
 }
@@ -312,7 +308,7 @@ function read(file: string): Buffer {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     const reason = code === 'ENOENT' ? 'no such file or directory' : code;
-    throw new TlsFilesRefused(`open ${file}: ${reason}`, { cause: error });
+    throw new StartRefused(`open ${file}: ${reason}`, { cause: error });
   }
 }
 

@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { gatewayLimits } from '@muster/gateway';
-import { readCommandLine } from '../config/command-line.ts';
-import { configOf } from '../config/config.ts';
-import { limitsOf } from './server.ts';
+import { readCommandLine } from './command-line.ts';
+import { configOf } from './config.ts';
 
 describe("the gateway's limits", () => {
-  const of = (...args: string[]) => gatewayLimits(limitsOf(configOf(readCommandLine(args, {}))));
+  const of = (...args: string[]) => configOf(readCommandLine(args, {})).gateway;
 
   it('follow the flags, and fit each other whatever these say', () => {
     assert.equal(of('--max-request-bytes=8388608').bodyBytes, 16777216);
@@ -16,5 +14,6 @@ describe("the gateway's limits", () => {
     assert.equal(of('--max-buffered-bytes=1').outFrameBytes, 1);
     assert.equal(of('--headers-timeout=1500us').headersTimeoutMs, 2);
     assert.equal(of('--max-txn-ops=7').txnOps, 7);
+    assert.throws(() => of('--headers-timeout=9999999999999h'), /value out of range/);
   });
 });

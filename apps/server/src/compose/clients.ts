@@ -1,0 +1,77 @@
+import { KvError } from '@muster/contract';
+import { openFrontend } from '@muster/daemon/frontend';
+import type { RateLimit } from '@muster/gateway';
+import { createConcurrency } from '@muster/kv';
+import type { TlsIdentity } from '@muster/port';
+import { ENVELOPE_BYTES, GrpcServer, type GrpcServerOptions } from '@muster/wire';
+import { dashboardDirOf } from '../config/config.ts';
+import { ETCD_CLUSTER_VERSION, ETCD_STORAGE_VERSION, ETCD_VERSION } from '../version.ts';
+import { ClientPorts } from './client-ports.ts';
+import type { OpenMember } from './member.ts';
+import { askOthers } from './other-gateways.ts';
+import type { Startup } from './startup.ts';
+import { loadStatic } from './static.ts';
+
+/** Serves the member's API over HTTP and gRPC. `failReadiness` fails the health checks of both. */
+export async function serveClients(
+  { config, runtime, undo }: Startup,
+  { member, transport, api }: OpenMember,
+  tls: TlsIdentity | undefined,
+) {
+  const { clock, budget, metrics, log } = runtime;
+  // HTTP and gRPC share this, because a client may retry a lock over the other protocol.
+  const concurrency = createConcurrency(api, clock);
+  const frontend = await openFrontend(runtime, {
+    role: 'member',
+    api,
+    concurrency,
+    limits: config.gateway,
+    etcdJson: config.etcdJson,
+    authEnabled: () => api.authEnabled,
+    userOf: (token) => api.userOf(token),
+    memberUrls: () => member.machine.members().flatMap(({ clientUrls }) => clientUrls),
+    memberHealth: (id) => id === member.id || transport.connectedForMs(id) !== undefined,
+    askOthers: askOthers(member, transport),
+    version: () => ({ server: ETCD_VERSION, cluster: ETCD_CLUSTER_VERSION, storage: ETCD_STORAGE_VERSION }),
+    staticFiles: await loadStatic(dashboardDirOf(config)),
+  });
+  const { gateway, v1, http, pages, rate, places } = frontend;
+  undo.push(async () => gateway.close());
+  let isReady = true;
+  const grpc = new GrpcServer({
+    api,
+    concurrency,
+    clock,
+    budget,
+    log,
+    observer: metrics,
+    health: () => {
+      // etcd's learners refuse this call too.
+      if (member.isLearner) throw new KvError('LEARNER_UNSUPPORTED');
+      return isReady ? 'serving' : 'notServing';
+    },
+    refuse: (headers, socket) => pages.refuseOrigin(headers, socket),
+    ...(rate && { admit: admission(rate) }),
+    epoch: () => member.machine.epoch,
+    limits: {
+      messageBytes: config.maxRequestBytes + ENVELOPE_BYTES,
+      concurrentStreams: config.grpc.maxConcurrentStreams,
+      keepAliveMinMs: config.grpc.keepAliveMinMs,
+      keepAlivePingMs: config.grpc.keepAliveIntervalMs,
+      keepAliveTimeoutMs: config.grpc.keepAliveTimeoutMs,
+    },
+  });
+  const port = await ClientPorts.open({ config, http, grpc, tls, places, budget });
+  undo.push(() => port.close(0));
+  const failReadiness = (): void => {
+    isReady = false;
+    frontend.failReadiness();
+  };
+  return { gateway, v1, port, failReadiness };
+}
+
+/** Health checks are free. */
+function admission(rate: RateLimit): NonNullable<GrpcServerOptions['admit']> {
+  return ({ source, token }, path) =>
+    path.startsWith('/grpc.health.') || rate.take({ address: source, token }, path).ok;
+}

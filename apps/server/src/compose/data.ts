@@ -1,0 +1,59 @@
+import type { Logger } from '@muster/daemon/logger';
+import { isUnfilled } from '@muster/member';
+import { fetchClusterInfo } from '@muster/wire';
+import { identify, join } from '../bootstrap/bootstrap.ts';
+import type { Startup } from './startup.ts';
+import type { OpenParts } from './storage.ts';
+import { openTls } from './tls-identities.ts';
+
+export type MemberData = Readonly<Awaited<ReturnType<typeof openData>>>;
+
+/** Opens the data directory and the certificates, and determines which member of which cluster this is. */
+export async function openData({ config, logger, runtime, undo, openStorage, place }: Startup) {
+  const { clock, metrics } = runtime;
+  let logBytes = 0;
+  const storage = await openStorage(config, logger, {
+    onLogSync: (seconds, bytes) => {
+      metrics.observe('etcd_disk_wal_fsync_duration_seconds', seconds);
+      logBytes += bytes;
+    },
+    onEngineCommit: (seconds) => metrics.observe('etcd_disk_backend_commit_duration_seconds', seconds),
+    onImageSync: (seconds) => metrics.observe('etcd_snap_fsync_duration_seconds', seconds),
+  });
+  undo.push(() => storage.close());
+  const tls = openTls(config, logger);
+  const ask = (url: string) => fetchClusterInfo(url, { clock, tls: tls.peer });
+  const isKnown = storage.identity !== undefined;
+  const placed = (await place?.({ config, isKnown, ask, log: logger })) ?? config;
+  let start = await identify(placed, storage.identity, ask, (text) => logger.warn(text));
+  const { identity } = start;
+  const parts = await storage.open(identity, config.name);
+  await defragmentAtStart(parts, config.bootDefragBytes, logger);
+  // Joining was cut short before the others had sent anything.
+  if (start.founding.length === 0 && !start.joining && isUnfilled(parts.engine)) {
+    start = await join(placed, ask, identity);
+  }
+  if (parts.place.isCopy) {
+    logger.warn(
+      { dataDir: config.dataDir },
+      'the data directory is a copy, which may have forgotten writes: unless another member leads, clients are told to read again',
+    );
+  }
+  return { storage, parts, tls, identity, start, logBytes: () => logBytes };
+}
+
+/** etcd's `--bootstrap-defrag-threshold-megabytes`; 0 bytes is never. */
+async function defragmentAtStart(
+  { engine, upkeep }: OpenParts,
+  bytes: number,
+  logger: Logger,
+): Promise<void> {
+  const { total, inUse } = engine.size();
+  if (bytes === 0 || total - inUse < bytes) return;
+  try {
+    await upkeep.defragment();
+    logger.info({ bytesBefore: total, bytesAfter: engine.size().total }, 'defragmented at the start');
+  } catch (error) {
+    logger.warn({ error: String(error) }, 'the defragmentation at the start failed');
+  }
+}

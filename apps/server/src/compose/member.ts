@@ -1,0 +1,147 @@
+import { randomBytes } from 'node:crypto';
+import { hex, idText, Prng } from '@muster/base';
+import { KvError } from '@muster/contract';
+import type { Logger } from '@muster/daemon/logger';
+import { memberIdOf } from '@muster/disk/member-ids';
+import type { V1 } from '@muster/gateway';
+import { CorruptionMonitor, localApi, Member, type MemberLog } from '@muster/member';
+import { bindRefusal, tcpAddress } from '@muster/port';
+import { StartRefused } from '@muster/port/start-refused';
+import { TcpPeerTransport } from '@muster/wire';
+import { openAuthPorts } from '../auth/auth-ports.ts';
+import { checkEnvironment } from '../bootstrap/environment.ts';
+import { OBSERVED } from '../monitoring/member-metrics.ts';
+import { ETCD_STORAGE_VERSION, ETCD_VERSION, MUSTER_VERSION } from '../version.ts';
+import type { MemberData } from './data.ts';
+import type { Startup } from './startup.ts';
+
+const PROPOSAL_BATCH_BYTES = 4 * 1024 * 1024;
+
+export type OpenMember = Readonly<Awaited<ReturnType<typeof openMember>>>;
+
+/** Binds the peer port and builds the member with its API. The member is started only for the initial corruption check. */
+export async function openMember(startup: Startup, data: MemberData, answerGateway: V1['answerMember']) {
+  const { config, logger, runtime, undo } = startup;
+  const authPorts = await openAuthPorts(config.auth, memberLog(logger), runtime.refusals);
+  let member: Member | undefined;
+  const transport = await openTransport(startup, data, () => member?.machine.epochs ?? []);
+  undo.push(() => new Promise((resolve) => transport.close(resolve)));
+  member = createMember(startup, data, transport, answerGateway);
+  await checkEnvironment(config, member.id, member.machine.members());
+  const api = localApi(member, {
+    version: ETCD_VERSION,
+    storageVersion: ETCD_STORAGE_VERSION,
+    quotaBytes: config.quotaBytes,
+    upkeep: data.parts.upkeep,
+    auth: authPorts,
+  });
+  const corruption = new CorruptionMonitor(member, {
+    periodicMs: config.corruptCheckMs,
+    compactionMs: config.compactHashCheckMs,
+    log: memberLog(logger),
+  });
+  if (config.initialCorruptCheck) await checkCorruption(member, corruption, undo);
+  return { member, transport, api, corruption };
+}
+
+function createMember(
+  { config, logger, runtime: { clock, metrics }, onFatal, onRemoved }: Startup,
+  { identity, start, parts }: MemberData,
+  transport: TcpPeerTransport,
+  answerGateway: V1['answerMember'],
+): Member {
+  return new Member({
+    id: identity.memberId,
+    clusterId: identity.clusterId,
+    name: config.name,
+    clientUrls: config.advertiseClientUrls,
+    initialMembers: start.founding,
+    ...(start.joining && { joining: start.joining }),
+    forceNewCluster: config.membership.forceNewCluster,
+    isCopy: parts.place.isCopy,
+    onCopySettled: () => void parts.place.settle(),
+    membership: {
+      strictReconfigCheck: config.membership.strictReconfig,
+      learnersMax: config.membership.maxLearners,
+      // etcd leaves the cluster's token out of ids that are given at run time.
+      memberIdOf: (peerUrls, unixSeconds) => memberIdOf(peerUrls, String(unixSeconds)),
+      unixSeconds: () => Math.floor(Date.now() / 1000),
+    },
+    tokenTtlSeconds: config.auth.tokenTtlSeconds,
+    heartbeatMs: config.heartbeatMs,
+    electionMs: config.electionMs,
+    quotaBytes: config.quotaBytes,
+    watchProgressMs: config.watchProgressMs,
+    slowApplyMs: config.slowApplyMs,
+    observe: (what, value) => metrics.observe(OBSERVED[what], value),
+    limits: {
+      requestBytesMax: config.maxRequestBytes,
+      proposalBatchBytesMax: Math.max(PROPOSAL_BATCH_BYTES, config.maxRequestBytes),
+      txnOpsMax: config.maxTxnOps,
+      logEntriesMax: config.snapshotCount,
+      logCatchUpEntries: config.snapshotCatchUpEntries,
+    },
+    clock,
+    prng: new Prng(hex(randomBytes(16))),
+    engine: parts.engine,
+    wal: parts.wal,
+    walContents: parts.walContents,
+    transport,
+    snapshots: parts.snapshots,
+    log: memberLog(logger),
+    answerGateway,
+    onFatal,
+    onRemoved,
+  });
+}
+
+async function openTransport(
+  { config, logger, runtime, onTwin }: Startup,
+  { identity, start, parts, tls }: MemberData,
+  epochs: () => readonly bigint[],
+): Promise<TcpPeerTransport> {
+  const isNewcomer = parts.place.isCopy || start.joining !== undefined;
+  const listen = config.listenPeerUrls.map((url) => ({ ...tcpAddress(url), tls: url.startsWith('https:') }));
+  try {
+    return await TcpPeerTransport.listen({
+      clusterId: identity.clusterId,
+      id: identity.memberId,
+      serverVersion: MUSTER_VERSION,
+      epochs,
+      listen,
+      clock: runtime.clock,
+      prng: runtime.prng,
+      snapshots: parts.snapshotFiles,
+      ...(tls.peer && { tls: tls.peer }),
+      // Whose own data it is goes on, and says so: it may be the other process that is wrong.
+      ...(isNewcomer && onTwin && { onTwin }),
+      onRoundTrip: (peer, ms) => runtime.metrics.observeRoundTrip(idText(peer), ms / 1000),
+      log: logger,
+    });
+  } catch (error) {
+    const { address, port } = error as { address?: string; port?: number };
+    throw bindRefusal(error, {
+      host: address ?? listen[0]?.host ?? '',
+      port: port ?? listen[0]?.port ?? 0,
+    });
+  }
+}
+
+/** Before any client is let in. The others are asked over the member's own connections, so that it has to run. */
+async function checkCorruption(
+  member: Member,
+  corruption: CorruptionMonitor,
+  undo: (() => Promise<void>)[],
+): Promise<void> {
+  undo.push(() => new Promise((resolve) => member.stop(resolve)));
+  member.start();
+  try {
+    await corruption.checkInitial();
+  } catch (error) {
+    throw new StartRefused(error instanceof KvError ? (error.detail ?? error.message) : String(error));
+  }
+}
+
+function memberLog(logger: Logger): MemberLog {
+  return (level, text, fields = {}) => logger[level](fields, text);
+}

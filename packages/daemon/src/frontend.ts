@@ -1,0 +1,62 @@
+/** Builds the HTTP API on an `EtcdApi`, which is a local member's or a remote cluster's. */
+import { randomBytes } from 'node:crypto';
+import { ByteBudget, hex, Prng, Refusals } from '@muster/base';
+import {
+  createGateway,
+  createV1,
+  type GatewayOptions,
+  type Metrics,
+  openRateLimit,
+  PageGuard,
+  type V1Deps,
+} from '@muster/gateway';
+import { connectionsThatFit, descriptorLimit, Places } from '@muster/port';
+import { NodeClock } from '@muster/port/clock';
+import type { ClientPolicy } from './flags.ts';
+import type { Logger } from './logger.ts';
+import { failingReadiness } from './readiness-gate.ts';
+
+/** What all parts of one server share. */
+export type Runtime = Readonly<ReturnType<typeof createRuntime>>;
+
+export function createRuntime(policy: ClientPolicy, log: Logger, metrics: Metrics) {
+  const clock = new NodeClock();
+  const refusals = new Refusals(clock, log);
+  const budget = new ByteBudget(policy.clientBytes, refusals);
+  metrics.addRefusals(() => refusals.totals);
+  metrics.addGauge(
+    'muster_client_bytes',
+    'Bytes of partial requests and unread responses.',
+    () => budget.used,
+  );
+  return { policy, log, metrics, clock, refusals, budget, prng: new Prng(hex(randomBytes(16))) };
+}
+
+type FrontendOptions = Omit<GatewayOptions & V1Deps, keyof Runtime | 'pages' | 'rate' | 'v1'> & {
+  /** Names the server in the response of a failing `/readyz`. */
+  readonly role: 'member' | 'gateway';
+  /** Returns the members' client URLs, whose web pages may call this server. */
+  readonly memberUrls: () => readonly string[];
+  /** Lets the rate limit count all tokens of a user together. */
+  readonly userOf?: (token: string) => string | undefined;
+};
+
+/** In the result, `http` and `places` are options for `ClientPort`. Closing `gateway` also closes `rate`. */
+export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
+  const { policy, clock, log, refusals } = runtime;
+  const { role, memberUrls, userOf, limits } = options;
+  const pages = new PageGuard({ ...policy.pages, memberUrls }, refusals);
+  const v1 = createV1({ ...runtime, ...options });
+  const rate = await openRateLimit({ ...policy.rate, ...(userOf && { userOf }), clock, refusals, log });
+  const gateway = createGateway({ ...runtime, ...options, pages, rate, v1 });
+  const connections = connectionsThatFit(limits.connections, descriptorLimit(), log.warn.bind(log));
+  const http = {
+    request: gateway.listener,
+    upgrade: gateway.upgrade,
+    shouldUpgrade: gateway.serverOptions.shouldUpgradeCallback,
+  };
+  const failReadiness = (): void => {
+    http.request = failingReadiness(gateway.listener, role);
+  };
+  return { gateway, v1, pages, rate, http, places: new Places(connections, refusals), failReadiness };
+}

@@ -1,0 +1,60 @@
+import { constants } from 'node:os';
+import { AssertionFailed } from '@muster/base';
+import { StartRefused } from '@muster/port/start-refused';
+import type { Logger } from './logger.ts';
+
+type Stoppable = { stop(): Promise<void> };
+
+/** Ends the process: gracefully on the first signal, at once on a second signal or an unexpected error. */
+export class Lifecycle {
+  /** Set this when the start is complete. Until then a signal ends the process at once. */
+  server: Stoppable | undefined;
+  readonly #log: Logger;
+  readonly #onFatal: ((error: unknown) => void) | undefined;
+  #stopping = false;
+
+  constructor(log: Logger, onFatal?: (error: unknown) => void) {
+    this.#log = log;
+    this.#onFatal = onFatal;
+    process.on('uncaughtException', this.fatal);
+    process.on('unhandledRejection', this.fatal);
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => this.#onSignal(signal));
+  }
+
+  /** Exits without cleaning up. That loses nothing, because every acknowledged write is on disk. */
+  readonly fatal = (error: unknown): never => {
+    const text = error instanceof AssertionFailed ? 'a broken invariant' : 'an unexpected error';
+    this.#log.fatal({ err: error }, `${text} ends this process`);
+    this.#onFatal?.(error);
+    process.exit(1);
+  };
+
+  /** Stops the server and exits with `status`. Does nothing while the server is starting or stopping. */
+  stop(status: number, beforeExit?: () => void): void {
+    if (this.#stopping || !this.server) return;
+    this.#stopping = true;
+    this.server.stop().then(() => {
+      beforeExit?.();
+      process.exit(status);
+    }, this.fatal);
+  }
+
+  #onSignal(signal: NodeJS.Signals): void {
+    if (this.#stopping || !this.server) {
+      this.#log.warn({ signal }, this.#stopping ? 'cut short by a second signal' : 'stopped while starting');
+      process.exit(128 + constants.signals[signal]);
+    }
+    this.#log.info({ signal }, 'stopping');
+    this.stop(0);
+  }
+}
+
+/** Prints why the start failed, and exits. Only an error other than `StartRefused` gets a stack trace. */
+export function failStart(error: unknown, textOf = ({ message }: StartRefused) => `${message}\n`): never {
+  if (error instanceof StartRefused) {
+    process.stderr.write(textOf(error));
+    process.exit(error.exitCode);
+  }
+  process.stderr.write(`${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`);
+  process.exit(1);
+}

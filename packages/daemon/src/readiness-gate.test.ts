@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect } from 'node:http2';
+import { it } from 'node:test';
+import { createMetrics, gatewayLimits } from '@muster/gateway';
+import { ClientPort } from '@muster/port';
+import { StoreApi } from '../../gateway/test/store-api.ts';
+import { createConcurrency } from '../../kv/src/index.ts';
+import { createRuntime, openFrontend } from './frontend.ts';
+import { createLogger } from './logger.ts';
+
+const POLICY = {
+  pages: { origins: [], hosts: [], loopbackOnly: true },
+  rate: { perSecond: 0, redisUrl: '' },
+  clientBytes: 2 ** 20,
+};
+
+it('a stopping server fails readiness over both HTTP versions, and serves everything else', async () => {
+  const log = createLogger({ level: 'error', format: 'json', outputs: ['stderr'] });
+  const runtime = createRuntime(POLICY, log, createMetrics());
+  const api = new StoreApi(runtime.clock);
+  const limits = gatewayLimits();
+  const { gateway, http, places, failReadiness } = await openFrontend(runtime, {
+    role: 'member',
+    api,
+    limits,
+    concurrency: createConcurrency(api),
+    memberUrls: () => [],
+    version: () => ({ server: '3.7.4', cluster: '3.7.0', storage: '3.7.0' }),
+  });
+  const port = await ClientPort.open({ urls: ['http://127.0.0.1:0'], http, places, limits });
+  const url = `http://${port.addresses[0]}`;
+  const statusOf = async (path: string) => (await fetch(`${url}${path}`)).status;
+  const session = connect(url);
+  try {
+    assert.equal(await statusOf('/readyz'), 200);
+    failReadiness();
+    for (const path of ['/readyz', '/readyz?verbose', '/readyz/linearizable_read']) {
+      const response = await fetch(`${url}${path}`);
+      assert.equal(response.status, 503);
+      assert.match(await response.text(), /this member is stopping/);
+    }
+    const [headers] = await once(session.request({ ':path': '/readyz' }), 'response');
+    assert.equal(headers[':status'], 503);
+    assert.deepEqual(
+      await Promise.all(['/livez', '/readyzz', '/v3/kv/range'].map(statusOf)),
+      [200, 404, 501],
+    );
+  } finally {
+    session.destroy();
+    port.destroy();
+    gateway.close();
+  }
+});
