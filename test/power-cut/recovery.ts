@@ -6,7 +6,7 @@ import {
   nodeFs,
   openDataDir,
   openEngine,
-  openSnapshotStore,
+  openImageStore,
   openWal,
 } from '@muster/disk';
 import { type MemberInfo, StateMachine } from '@muster/kv';
@@ -159,7 +159,7 @@ export function entryHash(entry: Entry): string {
 
 /** An image that has its name is whole. */
 async function checkedImages(directory: DataDir, engine: LmdbEngine): Promise<string[]> {
-  const store = await openSnapshotStore(directory.snapPath, engine);
+  const store = await openImageStore(directory.snapPath, engine);
   const names = await called<readonly string[]>((done) => nodeFs.list(directory.snapPath, done));
   const images = names.filter((name) => name.endsWith('.snap')).sort();
   for (const name of images) {

@@ -2,7 +2,7 @@
 import type { Prng } from '@muster/base';
 import type { Fs, FsFile } from '@muster/disk';
 import { type Entry, MemoryEngine, TABLES, type Table } from '@muster/kv';
-import { RAFT_META_KEY, type SnapshotStore } from '@muster/member';
+import { type ImageStore, RAFT_META_KEY } from '@muster/member';
 import { called } from '../../packages/disk/src/fs.ts';
 import {
   BlockWriter,
@@ -63,7 +63,7 @@ export function afterCrash(engine: SimEngine, loseSealed: number): SimEngine {
 }
 
 /** Images in the format that the disk package writes, as files that a crash may lose. */
-export class SimImages implements SnapshotStore {
+export class SimImages implements ImageStore {
   readonly #fs: Fs;
   readonly #engine: SimEngine;
   readonly #process: SimProcess;
@@ -82,7 +82,7 @@ export class SimImages implements SnapshotStore {
     this.#installMs = options.installMs;
   }
 
-  create(done: Parameters<SnapshotStore['create']>[0]): void {
+  create(done: Parameters<ImageStore['create']>[0]): void {
     this.#engine.flush((error) => {
       if (error) return done(error, undefined as never);
       const { bytes, tag, raftMeta } = encodeImage(this.#engine);

@@ -60,7 +60,7 @@ export class SimTransport implements PeerTransport {
     return this.#network.send(this.id, to, message);
   }
 
-  sendSnapshot(to: bigint, message: SnapshotMessage, name: string, done: (error?: Error) => void): void {
+  sendImage(to: bigint, message: SnapshotMessage, name: string, done: (error?: Error) => void): void {
     const transfer = this.#transfer(to, message, name);
     this.process.track(transfer).then(
       () => this.process.run(() => done()),
@@ -83,7 +83,7 @@ export class SimTransport implements PeerTransport {
     if (!images) throw new Error('nobody takes it');
     // Keep the sender's name for the image, because pruning goes by name.
     await images.receive(name, network.transmitted(bytes));
-    network.carry(this.id, to, { type: 'snapshotReceived', from: this.id, name, message });
+    network.carry(this.id, to, { type: 'imageReceived', from: this.id, name, message });
   }
 
   connectedForMs(peer: bigint): number | undefined {

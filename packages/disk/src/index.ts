@@ -21,8 +21,8 @@ export { clusterIdOf, memberIdOf } from './member-ids.ts';
 export { nodeFs } from './node-fs.ts';
 export { type Place, placeOf } from './place.ts';
 export {
-  type DiskSnapshotStore,
-  openSnapshotStore,
+  type DiskImageStore,
+  openImageStore,
   type SnapshotReader,
   type SnapshotWriter,
 } from './snapshot.ts';

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
-import { openEngine, openSnapshotStore } from './index.ts';
+import { openEngine, openImageStore } from './index.ts';
 import { unitOf } from './testing/units.ts';
 
 const CHILD = new URL('./testing/replace.child.ts', import.meta.url).pathname;
@@ -32,7 +32,7 @@ async function check(root: string, what: string, { tag }: Life): Promise<void> {
     assert.deepEqual(Buffer.from(engine.get(table, key) as Uint8Array), Buffer.from(value));
   }
   assert.deepEqual(readdirSync(`${root}/kv`).sort(), ['data.mdb', 'data.mdb-lock'], what);
-  const store = await openSnapshotStore(`${root}/snap`, engine);
+  const store = await openImageStore(`${root}/snap`, engine);
   await store.defragment();
   assert.equal([...engine.iterate('revisions')].length, found);
   await engine.close();

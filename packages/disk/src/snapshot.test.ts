@@ -4,16 +4,16 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { expectMarks, Prng, utf8 } from '@muster/base';
 import { type Entry, TABLES } from '@muster/kv';
-import { type Fs, type LmdbEngine, nodeFs, openEngine, openSnapshotStore, SnapshotDamaged } from './index.ts';
-import type { DiskSnapshotStore } from './snapshot.ts';
+import { type Fs, type LmdbEngine, nodeFs, openEngine, openImageStore, SnapshotDamaged } from './index.ts';
+import type { DiskImageStore } from './snapshot.ts';
 import { canLimitFiles, limitFiles } from './testing/limit-files.ts';
 
-type Site = { readonly root: string; readonly engine: LmdbEngine; readonly store: DiskSnapshotStore };
+type Site = { readonly root: string; readonly engine: LmdbEngine; readonly store: DiskImageStore };
 
 async function site(fs?: Fs): Promise<Site & { readonly close: () => Promise<void> }> {
   const root = mkdtempSync(`${tmpdir()}/muster-snap-`);
   const engine = openEngine(`${root}/kv`);
-  const store = await openSnapshotStore(`${root}/snap`, engine, fs ? { fs } : {});
+  const store = await openImageStore(`${root}/snap`, engine, fs ? { fs } : {});
   const close = async (): Promise<void> => {
     await engine.close();
     rmSync(root, { recursive: true });
@@ -21,9 +21,9 @@ async function site(fs?: Fs): Promise<Site & { readonly close: () => Promise<voi
   return { root, engine, store, close };
 }
 
-const create = (store: DiskSnapshotStore): Promise<{ name: string; raftMeta: Uint8Array }> =>
+const create = (store: DiskImageStore): Promise<{ name: string; raftMeta: Uint8Array }> =>
   new Promise((resolve, reject) => store.create((error, image) => (error ? reject(error) : resolve(image))));
-const install = (store: DiskSnapshotStore, name: string): Promise<void> =>
+const install = (store: DiskImageStore, name: string): Promise<void> =>
   new Promise((resolve, reject) => store.install(name, (error) => (error ? reject(error) : resolve())));
 const flush = (engine: LmdbEngine): Promise<void> =>
   new Promise((resolve, reject) => engine.flush((error) => (error ? reject(error) : resolve())));
@@ -45,12 +45,7 @@ function fill(engine: LmdbEngine, seed: number, tag: number): void {
   engine.commit(tag);
 }
 
-async function send(
-  from: DiskSnapshotStore,
-  to: DiskSnapshotStore,
-  name: string,
-  chunk: number,
-): Promise<void> {
+async function send(from: DiskImageStore, to: DiskImageStore, name: string, chunk: number): Promise<void> {
   const reader = await from.openRead(name);
   const writer = await to.receive(name, reader.size);
   for (let bytes = await reader.read(chunk); bytes.length > 0; bytes = await reader.read(chunk))
@@ -236,7 +231,7 @@ test('leftovers of an interrupted making are removed at the next start', async (
   const { root, engine, store, close } = await site();
   const writer = await store.receive('5.snap', 100);
   assert.equal(readdirSync(`${root}/snap`).length, 1);
-  await openSnapshotStore(`${root}/snap`, engine);
+  await openImageStore(`${root}/snap`, engine);
   assert.deepEqual(readdirSync(`${root}/snap`), []);
   await writer.abort();
   await close();

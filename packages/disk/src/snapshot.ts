@@ -1,5 +1,5 @@
 import { assert, mark, utf8 } from '@muster/base';
-import type { SnapshotStore } from '@muster/member';
+import type { ImageStore } from '@muster/member';
 import { called, type Fs, type FsFile } from './fs.ts';
 import { inTransaction } from './lmdb/commit.ts';
 import { DATA_FILE, INSTALL_FILE, type LmdbEngine, LOCK_SUFFIX } from './lmdb/engine.ts';
@@ -56,7 +56,7 @@ export interface SnapshotWriter {
 }
 
 /** A directory of images that are made from and installed into an `LmdbEngine`, one operation at a time. */
-export class DiskSnapshotStore implements SnapshotStore {
+export class DiskImageStore implements ImageStore {
   readonly #directory: string;
   readonly #engine: LmdbEngine;
   readonly #fs: Fs;
@@ -72,7 +72,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     this.#onSync = onSync;
   }
 
-  create(done: Parameters<SnapshotStore['create']>[0]): void {
+  create(done: Parameters<ImageStore['create']>[0]): void {
     this.#inTurn(() => this.#create()).then(
       (image) => done(undefined, image),
       (error: unknown) => done(asError(error), undefined as never),
@@ -440,7 +440,7 @@ function asError(error: unknown): Error {
 }
 
 /** Opens the images in `directory` for `engine`, and removes partial files left by an interruption. */
-export async function openSnapshotStore(
+export async function openImageStore(
   directory: string,
   engine: LmdbEngine,
   options: {
@@ -448,7 +448,7 @@ export async function openSnapshotStore(
     /** Receives the duration of each image's sync, in seconds. */
     readonly onSync?: (seconds: number) => void;
   } = {},
-): Promise<DiskSnapshotStore> {
+): Promise<DiskImageStore> {
   const fs = options.fs ?? nodeFs;
   await called((done) => fs.makeDirectory(directory, done));
   const names = await called<readonly string[]>((done) => fs.list(directory, done));
@@ -457,5 +457,5 @@ export async function openSnapshotStore(
     mark('disk: leftover-image-removed');
     await called((done) => fs.remove(`${directory}/${name}`, done));
   }
-  return new DiskSnapshotStore(directory, engine, fs, options.onSync ?? (() => {}));
+  return new DiskImageStore(directory, engine, fs, options.onSync ?? (() => {}));
 }

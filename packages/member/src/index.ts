@@ -5,11 +5,11 @@ export { Member } from './member.ts';
 export { REMOVED_TEXT } from './membership/membership.ts';
 export type { MemberOptions, MembershipPolicy, Observation } from './options.ts';
 export {
+  type ImageStore,
   type MemberLog,
   type PeerEvent,
   type PeerMessage,
   type PeerTransport,
-  type SnapshotStore,
   type StorageUpkeep,
   type Wal,
   type WalBatch,

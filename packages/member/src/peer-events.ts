@@ -11,7 +11,7 @@ export function onPeerEvent(member: Member, event: PeerEvent): void {
     case 'message':
       onMessage(member, event.from, event.message);
       break;
-    case 'snapshotReceived':
+    case 'imageReceived':
       if (!admission.admitted) break;
       member.installer.onReceived(event.message.snapshot.index, event.name);
       raft.step(event.message);

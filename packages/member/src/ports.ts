@@ -58,7 +58,7 @@ export type PeerEvent =
   | { readonly type: 'removed'; readonly by: NodeId }
   /** An image has arrived and was verified. The `ImageStore` holds it under `name`. */
   | {
-      readonly type: 'snapshotReceived';
+      readonly type: 'imageReceived';
       readonly from: NodeId;
       readonly name: string;
       readonly message: Message & { readonly type: 'snapshot' };
@@ -81,7 +81,7 @@ export interface PeerTransport {
    */
   send(to: NodeId, message: PeerMessage): boolean;
   /** Streams an image with the raft message that announces it. `done` gets an error unless all of it arrived. */
-  sendSnapshot(
+  sendImage(
     to: NodeId,
     message: Message & { readonly type: 'snapshot' },
     name: string,
@@ -97,13 +97,13 @@ export interface PeerTransport {
 /** Maintains this member's storage. Only `LocalApi` uses this port, so it may return promises. */
 export interface StorageUpkeep {
   /** Streams a backup in the format of `AdminApi.snapshot`. */
-  snapshot(signal?: AbortSignal): AsyncIterable<SnapshotChunk>;
+  backup(signal?: AbortSignal): AsyncIterable<SnapshotChunk>;
   /** Returns unused storage to the file system. Reads and writes go on meanwhile. */
   defragment(): Promise<void>;
 }
 
 /** Stores checksummed images of the whole replicated state, for members that lag. Raft calls them snapshots. */
-export interface SnapshotStore {
+export interface ImageStore {
   /**
    * Writes and syncs a new image that holds at least every engine unit committed so far. `raftMeta` is the image's
    * record `raft` of the table `meta`, which gives its log index.

@@ -291,8 +291,7 @@ describe('three members', () => {
     // An image would replace the stuck state.
     const { transport } = leader;
     assert.ok(transport);
-    transport.sendSnapshot = (_to, _message, _name, done) =>
-      cluster.clock.defer(() => done(new Error('later')));
+    transport.sendImage = (_to, _message, _name, done) => cluster.clock.defer(() => done(new Error('later')));
     const batch = async (from: number) => {
       for (let i = from; i < from + 100; i++) {
         await cluster.wait(put(leader, `k${i}`, 'x'.repeat(1000)));
@@ -306,7 +305,7 @@ describe('three members', () => {
     assert.ok(applied < 20, `${applied} applied`);
     assert.ok(stable > 20 && stable < 60, `${stable} in the log`);
     delete (engine as Partial<typeof engine>).flush;
-    delete (transport as Partial<typeof transport>).sendSnapshot;
+    delete (transport as Partial<typeof transport>).sendImage;
     assert.equal(await get(cluster, follower, 'k199'), 'x'.repeat(1000));
   });
 

@@ -161,7 +161,7 @@ export class SimCluster {
     to.disk.images.set(name, image);
     const term = (from.member as Member).soft.term;
     const message = { type: 'snapshot', from: from.id, to: to.id, term, snapshot } as const;
-    to.transport?.deliver({ type: 'snapshotReceived', from: from.id, name, message });
+    to.transport?.deliver({ type: 'imageReceived', from: from.id, name, message });
   }
 
   get leader(): SimMember | undefined {

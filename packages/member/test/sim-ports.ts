@@ -2,11 +2,11 @@ import type { Clock, Prng } from '@muster/base';
 import { type MemberInfo, MemoryEngine } from '@muster/kv';
 import type { Entry, HardState, Message, NodeId } from '@muster/raft';
 import {
+  type ImageStore,
   type PeerEvent,
   type PeerMessage,
   type PeerTransport,
   RAFT_META_KEY,
-  type SnapshotStore,
   type Wal,
   type WalBatch,
   type WalContents,
@@ -114,7 +114,7 @@ export class SimWal implements Wal {
   }
 }
 
-export class SimSnapshots implements SnapshotStore {
+export class SimSnapshots implements ImageStore {
   readonly #disk: SimDisk;
   readonly #clock: Clock;
   #count = 0;
@@ -133,7 +133,7 @@ export class SimSnapshots implements SnapshotStore {
     });
   }
 
-  install(name: string, done: Parameters<SnapshotStore['install']>[1]): void {
+  install(name: string, done: Parameters<ImageStore['install']>[1]): void {
     const image = this.#disk.images.get(name);
     this.#clock.schedule(this.#disk.installMs, () => {
       if (!this.#disk.imageRoom) return done(Object.assign(new Error('no room'), { retryable: true }));
@@ -279,7 +279,7 @@ export class SimTransport implements PeerTransport {
     return this.#network.carry(this.id, to, { type: 'message', from: this.id, message });
   }
 
-  sendSnapshot(
+  sendImage(
     to: NodeId,
     message: Message & { readonly type: 'snapshot' },
     name: string,
@@ -291,7 +291,7 @@ export class SimTransport implements PeerTransport {
       if (!image || !this.#network.up(this.id, to)) return done(new Error('not connected'));
       const received = `from-${this.id}-${name}`;
       this.#diskOf(to).images.set(received, image);
-      this.#network.carry(this.id, to, { type: 'snapshotReceived', from: this.id, name: received, message });
+      this.#network.carry(this.id, to, { type: 'imageReceived', from: this.id, name: received, message });
       done();
     });
   }

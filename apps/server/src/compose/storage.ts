@@ -7,13 +7,13 @@ import {
   openBackups,
   openDataDir,
   openEngine,
-  openSnapshotStore,
+  openImageStore,
   openWal,
   type Place,
   placeOf,
 } from '@muster/disk';
 import type { Engine } from '@muster/kv';
-import type { SnapshotStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
+import type { ImageStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
 import { StartRefused } from '@muster/port/start-refused';
 import type { SnapshotFiles } from '@muster/wire';
 import type { Identity } from '../bootstrap/bootstrap.ts';
@@ -24,7 +24,7 @@ export type OpenParts = {
   readonly engine: Engine & { readonly openViews: number };
   readonly wal: Wal;
   readonly walContents: WalContents;
-  readonly snapshots: SnapshotStore;
+  readonly snapshots: ImageStore;
   readonly snapshotFiles: SnapshotFiles;
   readonly upkeep: StorageUpkeep;
   readonly place: Place;
@@ -85,7 +85,7 @@ export const openStorage: OpenStorage = async (places, logger, timings) => {
       mustExist: directory.identity !== undefined,
     });
     closers.push(() => new Promise((done) => wal.close(done)));
-    const snapshots = await openSnapshotStore(directory.snapPath, engine, {
+    const snapshots = await openImageStore(directory.snapPath, engine, {
       onSync: timings.onImageSync,
     });
     const backups = await openBackups({
@@ -95,7 +95,7 @@ export const openStorage: OpenStorage = async (places, logger, timings) => {
       storageVersion: ETCD_BACKUP_VERSION,
     });
     const upkeep: StorageUpkeep = {
-      snapshot: (signal) => backups.snapshot(signal),
+      backup: (signal) => backups.snapshot(signal),
       defragment: () => snapshots.defragment(),
     };
     if (directory.identity === undefined) {

@@ -1,7 +1,7 @@
 /** In place of a data directory: log and state in memory, gone with the process. For tests. */
 import { KvError } from '@muster/contract';
 import { MemoryEngine } from '@muster/kv';
-import type { SnapshotStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
+import type { ImageStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
 import { type HardState, MemoryLog } from '@muster/raft';
 import type { SnapshotFiles } from '@muster/wire';
 import type { Identity } from '../bootstrap/bootstrap.ts';
@@ -73,7 +73,7 @@ class MemoryWal implements Wal {
 const refused = (): Promise<never> => Promise.reject(new KvError('UNIMPLEMENTED', { detail: IN_MEMORY }));
 
 /** Only other members want images. */
-const noImages: SnapshotStore & SnapshotFiles = {
+const noImages: ImageStore & SnapshotFiles = {
   create: (done) => queueMicrotask(() => done(new Error(IN_MEMORY), undefined as never)),
   install: (_, done) => queueMicrotask(() => done(new Error(IN_MEMORY))),
   prune: () => {},
@@ -83,7 +83,7 @@ const noImages: SnapshotStore & SnapshotFiles = {
 
 const upkeep: StorageUpkeep = {
   // biome-ignore lint/correctness/useYield: it has none
-  async *snapshot() {
+  async *backup() {
     await refused();
   },
   defragment: async () => {},

@@ -6,7 +6,7 @@ import { expectMarks, utf8, utf8Text } from '@muster/base';
 import type { EngineView } from '@muster/kv';
 import { engineSuite } from '../../../kv/src/engine-suite.ts';
 import { called } from '../fs.ts';
-import { openSnapshotStore } from '../snapshot.ts';
+import { openImageStore } from '../snapshot.ts';
 import { openEngine } from './engine.ts';
 
 engineSuite('LmdbEngine', () => {
@@ -66,7 +66,7 @@ test('a view goes on over a file that was replaced', async (t) => {
   engine.put('keys', key, utf8('old'));
   engine.commit(1);
   const view = await called<EngineView>((done) => engine.view(done));
-  const store = await openSnapshotStore(`${root}/snap`, engine);
+  const store = await openImageStore(`${root}/snap`, engine);
   const replaced = engine.environment;
   const defragmented = store.defragment();
   while (engine.environment === replaced) await new Promise((resolve) => setImmediate(resolve));
@@ -107,7 +107,7 @@ test('closed at any moment of a defragmentation, it is closed once that is over'
   for (let turns = 0; turns < 12; turns++) {
     const root = mkdtempSync(`${tmpdir()}/muster-engine-`);
     const engine = openEngine(`${root}/kv`);
-    const store = await openSnapshotStore(`${root}/snap`, engine);
+    const store = await openImageStore(`${root}/snap`, engine);
     for (let i = 0; i < 300; i++) engine.put('keys', utf8(`k${i}`), new Uint8Array(3000));
     engine.commit(1);
     await called((done) => engine.flush(done));

@@ -5,7 +5,7 @@
 import { called, type Fs } from '../fs.ts';
 import { openEngine } from '../lmdb/engine.ts';
 import { nodeFs } from '../node-fs.ts';
-import { openSnapshotStore } from '../snapshot.ts';
+import { openImageStore } from '../snapshot.ts';
 import { unitOf } from './units.ts';
 
 const [root, what, killBefore] = process.argv.slice(2) as [string, 'defragment' | 'install', string];
@@ -43,7 +43,7 @@ const fs: Fs = new Proxy(nodeFs, {
     };
   },
 });
-const store = await openSnapshotStore(`${root}/snap`, engine, { fs });
+const store = await openImageStore(`${root}/snap`, engine, { fs });
 const { name } = await new Promise<{ name: string }>((resolve, reject) =>
   store.create((error, image) => (error ? reject(error) : resolve(image))),
 );

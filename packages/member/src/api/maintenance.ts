@@ -109,7 +109,7 @@ function storageCalls(calls: Calls, upkeep: StorageUpkeep | undefined) {
       await calls.permit(options, checkRoot);
       if (!upkeep) throw new KvError('UNIMPLEMENTED');
       try {
-        yield* upkeep.snapshot(options.signal);
+        yield* upkeep.backup(options.signal);
       } catch (error) {
         throw KvError.from(error);
       }

@@ -4,15 +4,15 @@ import { expectMarks } from '@muster/base';
 import { EMPTY_CONF_STATE, type Ready } from '@muster/raft';
 import { standIn } from '../../test/stand-in.ts';
 import { DEFAULT_LIMITS } from '../limits.ts';
-import type { SnapshotStore } from '../ports.ts';
+import type { ImageStore } from '../ports.ts';
 import { PendingWrites } from '../requests/pending.ts';
 import { ImageInstaller } from './image-installer.ts';
 
 /** `finish` reports that the log has started over after the installed image. */
-function installing(snapshots: Partial<SnapshotStore>) {
+function installing(snapshots: Partial<ImageStore>) {
   const resets: (() => void)[] = [];
   const member = standIn(
-    { snapshots, limits: { snapshotsKept: 1 } },
+    { snapshots, limits: { imagesKept: 1 } },
     {
       persister: {
         whenIdle: (run) => run(),
@@ -33,7 +33,7 @@ function installing(snapshots: Partial<SnapshotStore>) {
 test('images that came in while one was installed stay until raft has said which it wants', () => {
   const images = new Set<string>();
   const installed: string[] = [];
-  const store: Partial<SnapshotStore> = {
+  const store: Partial<ImageStore> = {
     install(name, done) {
       installed.push(name);
       done(images.has(name) ? undefined : new Error(`${name} is gone`));
@@ -68,7 +68,7 @@ test('an image for which the disk has no room is installed once there is room, a
   expectMarks(t, 'member: image-waits-for-room-on-the-disk');
   let isFull = true;
   const full = Object.assign(new Error('no space left'), { retryable: true });
-  const store: Partial<SnapshotStore> = { install: (_, done) => done(isFull ? full : undefined) };
+  const store: Partial<ImageStore> = { install: (_, done) => done(isFull ? full : undefined) };
   const { installer, member } = installing(store);
   const before = member.machine;
   installer.onReceived(10, '10.snap');

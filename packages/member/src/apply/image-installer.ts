@@ -100,7 +100,7 @@ export class ImageInstaller {
     this.#installing = false;
     const name = this.#received.get(meta.index);
     for (const index of [...this.#received.keys()]) if (index <= meta.index) this.#received.delete(index);
-    if (name !== undefined) member.options.snapshots.prune(member.limits.snapshotsKept, name);
+    if (name !== undefined) member.options.snapshots.prune(member.limits.imagesKept, name);
     const waiting = this.#onIdle;
     this.#onIdle = [];
     for (const run of waiting) run();

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { expectMarks, ManualClock } from '@muster/base';
 import { EMPTY_CONF_STATE, type NodeId } from '@muster/raft';
 import { standIn } from '../../test/stand-in.ts';
-import type { SnapshotStore } from '../ports.ts';
+import type { ImageStore } from '../ports.ts';
 import { ImageSender } from './image-sender.ts';
 import { encodeRaftMeta } from './raft-meta.ts';
 
@@ -12,7 +12,7 @@ const meta = { index: 50, term: 3, confState: { ...EMPTY_CONF_STATE, voters: [1n
 test('peers that ask while an image is made share it; one that fails is told of later each time', (t) => {
   expectMarks(t, 'member: peers-share-an-image', 'member: image-not-sent');
   const clock = new ManualClock();
-  const made: Parameters<SnapshotStore['create']>[0][] = [];
+  const made: Parameters<ImageStore['create']>[0][] = [];
   const sent: [to: NodeId, name: string, index: number][] = [];
   const reports: [to: NodeId, ok: boolean][] = [];
   const member = standIn(
@@ -22,7 +22,7 @@ test('peers that ask while an image is made share it; one that fails is told of 
         prune: () => {},
       },
       transport: {
-        sendSnapshot(to, { snapshot }, name, done) {
+        sendImage(to, { snapshot }, name, done) {
           sent.push([to, name, snapshot.index]);
           done(to === 3n ? new Error('not connected') : undefined);
         },

@@ -43,7 +43,7 @@ export class ImageSender {
         name: image.name,
       });
       const { transport } = this.#member.options;
-      transport.sendSnapshot(to, { ...message, snapshot: image.meta }, image.name, (failure) =>
+      transport.sendImage(to, { ...message, snapshot: image.meta }, image.name, (failure) =>
         this.#finish(to, failure),
       );
     });
@@ -56,7 +56,7 @@ export class ImageSender {
     if (!error) {
       this.#member.counters.imagesSent++;
       this.#failures.delete(to);
-      if (this.#image) snapshots.prune(this.#member.limits.snapshotsKept, this.#image.name);
+      if (this.#image) snapshots.prune(this.#member.limits.imagesKept, this.#image.name);
       return this.#report(to, true);
     }
     mark('member: image-not-sent');

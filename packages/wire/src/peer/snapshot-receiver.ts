@@ -149,7 +149,7 @@ export class SnapshotReceiver {
     const fields = { from: idText(this.#from), name: head.name, bytes: head.size };
     this.#env.log.info(fields, 'snapshot received');
     const event = {
-      type: 'snapshotReceived',
+      type: 'imageReceived',
       from: this.#from,
       name: head.name,
       message: head.message,

@@ -34,7 +34,7 @@ async function pair(run: (a: Station, b: Station) => Promise<void>): Promise<voi
 }
 
 const send = (a: Station, name = 's-1.snap'): Promise<Error | undefined> =>
-  new Promise((resolve) => a.transport.sendSnapshot(2n, message, name, resolve));
+  new Promise((resolve) => a.transport.sendImage(2n, message, name, resolve));
 
 /** Greets station 2 as member 1 for a snapshot, announces `size` bytes, and sends `bytes` of them. */
 async function halfASnapshot(b: Station, name: string, size: number, bytes: Uint8Array) {
@@ -57,8 +57,8 @@ describe('snapshot transfer', () => {
   it('brings the image over whole, and then the message', async () => {
     await pair(async (a, b) => {
       assert.equal(await send(a), undefined);
-      const event = await b.event((one) => one.type === 'snapshotReceived');
-      assert.deepEqual(event, { type: 'snapshotReceived', from: 1n, name: 's-1.snap', message });
+      const event = await b.event((one) => one.type === 'imageReceived');
+      assert.deepEqual(event, { type: 'imageReceived', from: 1n, name: 's-1.snap', message });
       assert.deepEqual(b.snapshots.images.get('s-1.snap'), image);
       assert.deepEqual(a.snapshots.log, ['closed s-1.snap']);
       assert.equal(a.count('disconnected') + b.count('disconnected'), 0);
@@ -76,7 +76,7 @@ describe('snapshot transfer', () => {
       assert.match(String(await send(a)), /a snapshot is already on its way to member 2/);
       open();
       assert.equal(await first, undefined);
-      const stranger = new Promise((resolve) => a.transport.sendSnapshot(9n, message, 's-1.snap', resolve));
+      const stranger = new Promise((resolve) => a.transport.sendImage(9n, message, 's-1.snap', resolve));
       assert.match(String(await stranger), /member 9 is not a peer/);
     });
   });
@@ -86,7 +86,7 @@ describe('snapshot transfer', () => {
       b.snapshots.rejectFinish = 'checksum differs';
       assert.match(String(await send(a)), /the receiver refused the snapshot: checksum differs/);
       assert.deepEqual(b.snapshots.log, ['receiving s-1.snap 3000000']);
-      assert.equal(b.count('snapshotReceived'), 0);
+      assert.equal(b.count('imageReceived'), 0);
     });
   });
 
@@ -100,7 +100,7 @@ describe('snapshot transfer', () => {
         b.snapshots.log.length = 0;
       }
       assert.equal(b.snapshots.images.size, 0);
-      assert.equal(b.count('snapshotReceived'), 0);
+      assert.equal(b.count('imageReceived'), 0);
     });
   });
 

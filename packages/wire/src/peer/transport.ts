@@ -154,7 +154,7 @@ export class TcpPeerTransport implements PeerTransport {
     return this.#outbound.get(to)?.send(message) ?? false;
   }
 
-  sendSnapshot(to: NodeId, message: SnapshotMessage, name: string, done: (error?: Error) => void): void {
+  sendImage(to: NodeId, message: SnapshotMessage, name: string, done: (error?: Error) => void): void {
     const address = this.#outbound.get(to)?.address;
     const refusal =
       address === undefined || this.#closed
