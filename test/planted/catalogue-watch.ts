@@ -3,7 +3,11 @@ import type { Planted } from './planted.ts';
 
 const HUB = 'packages/kv/src/watch-hub.ts';
 /** No bug of its own: a history takes several batches. */
-const SMALL_BATCHES = { file: HUB, find: '  batchRevisions: 1000,', replace: '  batchRevisions: 3,' };
+const SMALL_BATCHES = {
+  file: 'packages/kv/src/watch-limits.ts',
+  find: '  batchRevisions: 1000,',
+  replace: '  batchRevisions: 3,',
+};
 
 export const WATCH: readonly Planted[] = [
   {

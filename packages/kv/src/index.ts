@@ -44,12 +44,11 @@ export { comparesRanges } from './txn.ts';
 export type * from './types.ts';
 export { fragmentEvents } from './watch-filter.ts';
 export {
-  DEFAULT_WATCH_LIMITS,
   type HistoryQuery,
   type HistorySlice,
   type HistorySource,
   WatchHub,
   type WatchHubOptions,
-  type WatchLimits,
   type WatchStats,
 } from './watch-hub.ts';
+export { DEFAULT_WATCH_LIMITS, type WatchLimits } from './watch-limits.ts';

@@ -1,52 +1,18 @@
-import { assert, type Clock, mark, Prng, Shares, type Timer } from '@muster/base';
+import { assert, type Clock, mark, Prng, Shares } from '@muster/base';
 import { ERRORS, type ErrorCode } from '@muster/contract';
 import type { ResponseHeader, WatchHandle, WatchRequest, WatchResponse, WatchSink } from './api.ts';
 import type { Origin } from './auth/auth-checks.ts';
 import { HistoryRing } from './history-ring.ts';
 import type { Event } from './types.ts';
-import { rangeHolds, type WatchRange, watchOptions, watchRange } from './watch-filter.ts';
+import { type WatchRange, watchOptions, watchRange } from './watch-filter.ts';
 import { FutureWatchers } from './watch-future.ts';
 import { type WatchGroup, WatchGroups } from './watch-groups.ts';
+import { DEFAULT_WATCH_LIMITS, overlapVictims, type WatchLimits } from './watch-limits.ts';
+import { PeriodicProgress } from './watch-progress.ts';
 import { type HistorySource, RefillCache } from './watch-refill.ts';
 import { Watcher, type WatcherOwner } from './watcher.ts';
 
 export type { HistoryQuery, HistorySlice, HistorySource } from './watch-refill.ts';
-
-/** The limits of a watch hub. */
-export type WatchLimits = {
-  /** This many watchers may exist. Further ones are refused with "too many requests". */
-  readonly watchers: number;
-  /** This many different ranges may contain one key. Beyond it, watches of the address with the most are canceled. */
-  readonly overlaps: number;
-  /** The ring of recent history holds this many revisions, which must be a power of two. */
-  readonly ringRevisions: number;
-  /** The ring holds about this many bytes. */
-  readonly ringBytes: number;
-  /** A batch from history holds at most this many revisions (etcd: 1000). */
-  readonly batchRevisions: number;
-  /** A batch from history holds about this many bytes, but a revision is never split. */
-  readonly batchBytes: number;
-  /** The hub yields to the event loop after this many sink calls and revisions read, or after this time. */
-  readonly turnWork: number;
-  readonly turnMs: number;
-  /** The interval of periodic progress. etcd's default is ten minutes and its minimum 100 ms. */
-  readonly progressIntervalMs: number;
-  /** Up to this share of the interval is added, so that watchers do not all fire at once. */
-  readonly progressJitter: number;
-};
-
-export const DEFAULT_WATCH_LIMITS: WatchLimits = {
-  watchers: 200_000,
-  overlaps: 2000,
-  ringRevisions: 8192,
-  ringBytes: 16 * 1024 * 1024,
-  batchRevisions: 1000,
-  batchBytes: 256 * 1024,
-  turnWork: 4096,
-  turnMs: 5,
-  progressIntervalMs: 600_000,
-  progressJitter: 0.1,
-};
 
 export type WatchHubOptions = {
   readonly source: HistorySource;
@@ -89,7 +55,6 @@ export class WatchHub implements WatcherOwner {
   readonly #clock: Clock;
   readonly #header: (revision: number) => ResponseHeader;
   readonly #limits: WatchLimits;
-  readonly #prng: Prng;
   readonly #ring: HistoryRing;
   readonly #refills: RefillCache;
   readonly #groups: WatchGroups<Watcher>;
@@ -101,13 +66,12 @@ export class WatchHub implements WatcherOwner {
   readonly #future = new FutureWatchers();
   /** Watchers that wait for the revision of their progress floor. */
   readonly #awaitingFloor = new Set<Watcher>();
-  readonly #periodic = new Set<Watcher>();
+  readonly #periodic: PeriodicProgress;
   /** These watchers will be canceled because too many ranges overlap. */
-  readonly #leaving: Watcher[] = [];
+  #leaving: Watcher[] = [];
   #newest: number;
   #eventsSent = 0;
   #turnScheduled = false;
-  #progressTimer: Timer | undefined;
   #publishing = false;
   #closedWith: string | undefined;
 
@@ -118,7 +82,8 @@ export class WatchHub implements WatcherOwner {
     this.#limits = { ...DEFAULT_WATCH_LIMITS, ...options.limits };
     this.#shares = new Shares(this.#limits.watchers);
     this.#groups = new WatchGroups(this.#limits.overlaps);
-    this.#prng = options.prng ?? new Prng('watch progress');
+    const prng = options.prng ?? new Prng('watch progress');
+    this.#periodic = new PeriodicProgress(options.clock, prng, this.#limits);
     this.#ring = new HistoryRing(this.#limits.ringRevisions, this.#limits.ringBytes);
     this.#refills = new RefillCache(options.source, this.#ring, this.#limits);
     this.#newest = options.source.currentRevision;
@@ -177,7 +142,7 @@ export class WatchHub implements WatcherOwner {
     if (watcher.group) {
       this.#shares.take(source);
       watcher.group.members++;
-      if (request.progressNotify) this.#startPeriodic(watcher);
+      if (request.progressNotify) this.#periodic.add(watcher);
     }
     this.#enqueue(watcher);
     return watcher;
@@ -324,25 +289,9 @@ export class WatchHub implements WatcherOwner {
     }
   }
 
-  /**
-   * Picks the watchers to cancel when so many ranges contain `key` that writing it gets slow. Only the address with the
-   * most such watchers loses any, and it keeps its oldest ranges up to half of `overlapsMax`.
-   */
   #thin(key: Uint8Array): void {
     mark('kv: crowd-of-ranges-is-thinned');
-    const members = [...this.#watchers].filter(
-      ({ group }) => group && group.range.kind !== 'exact' && rangeHolds(group.range, key),
-    );
-    const counts = new Map<string | undefined, number>();
-    for (const { source } of members) counts.set(source, (counts.get(source) ?? 0) + 1);
-    const [[most] = []] = [...counts].sort(([, a], [, b]) => b - a);
-    const kept = new Set<unknown>();
-    for (const watcher of members) {
-      if (watcher.source !== most) continue;
-      if (kept.size < this.#limits.overlaps / 2) kept.add(watcher.group);
-      if (kept.has(watcher.group)) continue;
-      this.#leaving.push(watcher);
-    }
+    this.#leaving = overlapVictims(this.#watchers, key, this.#limits.overlaps);
     this.#scheduleTurn();
   }
 
@@ -487,7 +436,6 @@ export class WatchHub implements WatcherOwner {
     watcher.state = 'closed';
     this.#watchers.delete(watcher);
     this.#periodic.delete(watcher);
-    if (this.#periodic.size === 0) this.#stopTimer();
     const { group } = watcher;
     if (group) this.#shares.leave(watcher.source);
     if (group && --group.members === 0) this.#groups.remove(group);
@@ -497,44 +445,4 @@ export class WatchHub implements WatcherOwner {
     this.#drop(watcher);
     watcher.sink({ type: 'canceled', header: this.#header(this.#newest), compactRevision, reason });
   }
-
-  #startPeriodic(watcher: Watcher): void {
-    watcher.progressMark = watcher.next;
-    watcher.progressDueMs = this.#nextDueMs();
-    this.#periodic.add(watcher);
-    this.#progressTimer ??= this.#clock.schedule(watcher.progressDueMs - this.#clock.nowMs(), () =>
-      this.#progressTick(),
-    );
-  }
-
-  #nextDueMs(): number {
-    const { progressIntervalMs, progressJitter } = this.#limits;
-    return this.#clock.nowMs() + progressIntervalMs * (1 + this.#prng.float() * progressJitter);
-  }
-
-  /** Asks for progress on behalf of each watcher that is due and got no events since it was due last. */
-  #progressTick(): void {
-    const now = this.#clock.nowMs();
-    let dueMs = Number.POSITIVE_INFINITY;
-    for (const watcher of this.#periodic) {
-      if (watcher.progressDueMs <= now) {
-        if (watcher.next === watcher.progressMark && watcher.state === 'synced') {
-          this.requestProgress(watcher);
-        }
-        watcher.progressMark = watcher.next;
-        watcher.progressDueMs = this.#nextDueMs();
-      }
-      dueMs = Math.min(dueMs, watcher.progressDueMs);
-    }
-    // This bounds the scans per interval, however the due times are spread.
-    const delayMs = Math.max(dueMs - now, this.#limits.progressIntervalMs / TICKS_PER_INTERVAL);
-    this.#progressTimer = this.#clock.schedule(delayMs, () => this.#progressTick());
-  }
-
-  #stopTimer(): void {
-    if (this.#progressTimer) this.#clock.cancel(this.#progressTimer);
-    this.#progressTimer = undefined;
-  }
 }
-
-const TICKS_PER_INTERVAL = 64;

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { ManualClock, utf8, utf8Text } from '@muster/base';
 import type { WatchHandle, WatchRequest, WatchResponse } from '../src/api.ts';
-import { WatchHub, type WatchLimits } from '../src/watch-hub.ts';
+import { WatchHub } from '../src/watch-hub.ts';
+import type { WatchLimits } from '../src/watch-limits.ts';
 import { type Change, WatchHistory } from './watch-history.ts';
 
 export const SMALL: Partial<WatchLimits> = {

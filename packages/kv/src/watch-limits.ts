@@ -1,0 +1,60 @@
+import { rangeHolds } from './watch-filter.ts';
+import type { Watcher } from './watcher.ts';
+
+/** The limits of a watch hub. */
+export type WatchLimits = {
+  /** This many watchers may exist. Further ones are refused with "too many requests". */
+  readonly watchers: number;
+  /** This many different ranges may contain one key. Beyond it, watches of the address with the most are canceled. */
+  readonly overlaps: number;
+  /** The ring of recent history holds this many revisions, which must be a power of two. */
+  readonly ringRevisions: number;
+  /** The ring holds about this many bytes. */
+  readonly ringBytes: number;
+  /** A batch from history holds at most this many revisions (etcd: 1000). */
+  readonly batchRevisions: number;
+  /** A batch from history holds about this many bytes, but a revision is never split. */
+  readonly batchBytes: number;
+  /** The hub yields to the event loop after this many sink calls and revisions read, or after this time. */
+  readonly turnWork: number;
+  readonly turnMs: number;
+  /** The interval of periodic progress. etcd's default is ten minutes and its minimum 100 ms. */
+  readonly progressIntervalMs: number;
+  /** Up to this share of the interval is added, so that watchers do not all fire at once. */
+  readonly progressJitter: number;
+};
+
+export const DEFAULT_WATCH_LIMITS: WatchLimits = {
+  watchers: 200_000,
+  overlaps: 2000,
+  ringRevisions: 8192,
+  ringBytes: 16 * 1024 * 1024,
+  batchRevisions: 1000,
+  batchBytes: 256 * 1024,
+  turnWork: 4096,
+  turnMs: 5,
+  progressIntervalMs: 600_000,
+  progressJitter: 0.1,
+};
+
+/**
+ * Picks the watchers to cancel when so many ranges contain `key` that writing it gets slow. Only the address with the
+ * most such watchers loses any, and it keeps its oldest ranges up to half of `overlapsMax`.
+ */
+export function overlapVictims(watchers: Iterable<Watcher>, key: Uint8Array, overlapsMax: number): Watcher[] {
+  const members = [...watchers].filter(
+    ({ group }) => group && group.range.kind !== 'exact' && rangeHolds(group.range, key),
+  );
+  const counts = new Map<string | undefined, number>();
+  for (const { source } of members) counts.set(source, (counts.get(source) ?? 0) + 1);
+  const [[most] = []] = [...counts].sort(([, a], [, b]) => b - a);
+  const victims: Watcher[] = [];
+  const kept = new Set<unknown>();
+  for (const watcher of members) {
+    if (watcher.source !== most) continue;
+    if (kept.size < overlapsMax / 2) kept.add(watcher.group);
+    if (kept.has(watcher.group)) continue;
+    victims.push(watcher);
+  }
+  return victims;
+}
