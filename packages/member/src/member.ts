@@ -124,7 +124,8 @@ export class Member extends MemberState {
       const isOver = this.clock.nowMs() - startedMs >= 2 * this.limits.applySliceMs;
       if (round === ROUNDS_MAX || isOver || applyLoop.busy) return this.wake();
     }
-    if (this.compactions.step() || proposer.takeRoom()) this.wake();
+    // A long command that the gate has paused still holds the open engine unit.
+    if ((!applyLoop.busy && this.compactions.step()) || proposer.takeRoom()) this.wake();
     trimLog(this);
   }
 

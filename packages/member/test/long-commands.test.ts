@@ -124,3 +124,21 @@ test('a transaction that compares too much is refused before it is in the log', 
   assert.equal(await cluster.wait(refused, 60_000), 'TOO_MANY_OPS');
   assert.equal(leader.member?.applied, applied);
 });
+
+test('a compaction waits for a long command that is paused by the backlog of the engine', async () => {
+  const { cluster, leader } = await slowCluster();
+  const member = leader.member as Member;
+  let isBehind = true;
+  Object.defineProperty(member.engine, 'pendingBytes', {
+    get: () => (isBehind && member.applyLoop.busy ? member.limits.engineBacklogBytesMax + 1 : 0),
+  });
+  const flush = member.engine.flush.bind(member.engine);
+  member.engine.flush = (done) => void cluster.clock.schedule(50, () => flush(done));
+  const compacted = leader.api.compact({ revision: member.machine.currentRevision, physical: true });
+  const gone = leader.api.deleteRange(ALL);
+  await cluster.run(300);
+  assert.ok(member.applyLoop.busy && member.machine.compactionPending);
+  isBehind = false;
+  assert.equal((await cluster.wait(gone, 60_000)).deleted, KEYS);
+  await cluster.wait(compacted, 60_000);
+});
