@@ -119,6 +119,7 @@ export class DiskImageStore implements ImageStore {
     return {
       size,
       read: async (maxBytes) => {
+        assert(maxBytes > 0, 'a read of no bytes would look like the end of the image');
         const chunk = new Uint8Array(Math.min(maxBytes, size - position));
         if (chunk.length === 0) return chunk;
         const read = await called<number>((done) => file.read(chunk, position, done));

@@ -1,3 +1,5 @@
+import { assert } from '@muster/base';
+
 /** The revisions that running reads use. Compaction must keep everything that is visible at them. */
 export class HeldRevisions {
   readonly #counts = new Map<number, number>();
@@ -15,6 +17,7 @@ export class HeldRevisions {
 
   release(revision: number): void {
     const left = (this.#counts.get(revision) ?? 0) - 1;
+    assert(left >= 0, 'a revision was released that no read holds');
     if (left > 0) this.#counts.set(revision, left);
     else this.#counts.delete(revision);
   }

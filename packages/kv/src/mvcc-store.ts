@@ -235,6 +235,7 @@ export class RevisionWriter {
 
   /** Makes the revision the store's current one, if anything was changed. */
   finish(): number {
+    assert(this.main === this.#store.currentRevision + 1, 'another revision was written during this one');
     if (this.dirty) this.#store.currentRevision = this.main;
     const { keyCounts } = this.#store;
     if (this.changes > COUNTED_CHANGES_MAX) keyCounts.clear();

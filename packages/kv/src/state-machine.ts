@@ -348,6 +348,7 @@ export class StateMachine {
   }
 
   #compact(revision: number): void {
+    assert(revision <= this.currentRevision, () => `compacting at the future revision ${revision}`);
     this.#store.compactRevision = revision;
     this.#compactor.schedule(revision);
     this.#metaChanged = true;

@@ -179,6 +179,7 @@ export class WatchHub implements WatcherOwner {
    * with the compact revision if that history is gone.
    */
   reset(): void {
+    assert(!this.#publishing, 'the store was replaced while a revision was being published');
     for (const watcher of this.#watchers) watcher.next = watcher.nextRevision;
     this.#newest = this.#source.currentRevision;
     this.#ring.clear(this.#newest + 1);

@@ -1,3 +1,4 @@
+import { assert } from '@muster/base';
 import type { WatchHandle, WatchSink } from './api.ts';
 import type { Origin } from './auth/auth-checks.ts';
 import type { WatchGroup } from './watch-groups.ts';
@@ -95,6 +96,7 @@ export class Watcher implements WatchHandle {
   /** Joins the group's list of synced watchers. */
   join(): void {
     const { synced } = this.group as WatchGroup<Watcher>;
+    assert(this.slot === -1, 'a watcher joined its group twice');
     this.state = 'synced';
     this.slot = synced.push(this) - 1;
   }
@@ -102,6 +104,7 @@ export class Watcher implements WatchHandle {
   /** Leaves the group's list; the last one takes its place, so that leaving costs the same at any size. */
   leave(): void {
     const { synced } = this.group as WatchGroup<Watcher>;
+    assert(synced[this.slot] === this, 'a watcher left a group that it had not joined');
     const last = synced.pop() as Watcher;
     if (last !== this) {
       synced[this.slot] = last;

@@ -140,6 +140,7 @@ export class Member extends MemberState {
 
   #onSoftState(soft: SoftState): void {
     const before = this.soft;
+    assert(soft.term >= before.term, () => `raft's term fell from ${before.term} to ${soft.term}`);
     this.soft = soft;
     if (soft.role !== 'leader' && this.lessor.primary) this.lessor.demote();
     if (soft.leader === before.leader) return;

@@ -181,6 +181,10 @@ export class RaftLog {
   /** Records that Ready `number` is durable. Returns the snapshot that this installed, if any. */
   persisted(number: number): SnapshotMeta | undefined {
     const installed = this.#unstable.persisted(number);
+    assert(
+      this.stableIndex <= this.#reader.lastIndex,
+      'entries were reported durable, but the log lacks them',
+    );
     if (!installed) return undefined;
     this.#batches = [];
     this.#applyingBytes = 0;
@@ -207,6 +211,7 @@ export class RaftLog {
     );
     let bytes = 0;
     for (const entry of entries) bytes += entryBytes(entry);
+    assert(entries[0]?.index === this.#applying + 1, 'the log did not return the next committed entry');
     this.#applying += entries.length;
     this.#applyingBytes += bytes;
     this.#batches.push({ last: this.#applying, bytes });

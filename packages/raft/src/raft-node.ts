@@ -165,6 +165,7 @@ export class RaftNode {
   onPersisted(number: number): void {
     if (!this.#readys.persisted(number)) return;
     const s = this.#s;
+    assert(s.durable.term <= s.term, 'the durable term is ahead of the current one');
     countOwnVote(s);
     const self = s.self;
     if (s.role === 'leader' && self?.maybeAdvance(s.log.stableIndex)) maybeCommit(s);

@@ -142,6 +142,7 @@ export class LmdbEngine implements Engine {
   }
 
   #viewGone(): void {
+    assert(this.#viewCount > 0, 'more views were closed than opened');
     this.#viewCount--;
     const next = this.#viewWaiters.shift();
     if (next) this.view(next);

@@ -142,6 +142,10 @@ export class WalWriter implements Wal {
 
   release(index: number, term: number): void {
     if (index <= (this.#marker ?? this.#written.compacted).index) return;
+    assert(
+      index <= this.#acceptedIndex,
+      () => `release of entry ${index} of a log that ends at ${this.#acceptedIndex}`,
+    );
     this.#marker = { index, term };
   }
 

@@ -1,4 +1,4 @@
-import type { Clock } from '@muster/base';
+import { assert, type Clock } from '@muster/base';
 import { KvError } from '@muster/contract';
 
 /** One password for one name from one source. */
@@ -73,6 +73,7 @@ export class GuessLine {
 
   /** `wasRight` is `undefined` if the password could not be checked. */
   leave(wasRight: boolean | undefined): void {
+    assert(this.#running > 0, 'a login attempt left a line that it had not entered');
     this.#running--;
     if (wasRight === false) {
       this.#failures++;

@@ -119,6 +119,7 @@ export class ApplyLoop {
   #commit(meta: SnapshotMeta, done: readonly Applied[], authBefore: number): void {
     const member = this.#member;
     const before = member.meta;
+    assert(meta.index <= member.committed, 'an entry was applied that raft has not committed');
     this.#trim();
     member.meta = meta;
     commitAt(member.engine, member.machine, meta);

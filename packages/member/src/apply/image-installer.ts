@@ -60,6 +60,7 @@ export class ImageInstaller {
     assert(meta, 'only a Ready with an image is installed');
     const name = this.#received.get(meta.index);
     assert(name !== undefined, () => `raft wants image ${meta.index} installed, which was not received`);
+    assert(!this.#installing, 'a Ready was taken while an image was being installed');
     this.#installing = true;
     this.#member.options.log('info', 'installing an image', { index: meta.index, name });
     this.#member.persister.whenIdle(() => this.#replace(ready, meta, name));
@@ -78,6 +79,7 @@ export class ImageInstaller {
       }
       member.imageFailure = undefined;
       if (error) return member.options.onFatal(error);
+      assert(meta.index > member.applied, () => `image ${meta.index} would undo entry ${member.applied}`);
       member.machine = openMachine(member.options, member.limits);
       member.applyLoop.restart(meta);
       member.memoryLog.reset(meta.index, meta.term);
@@ -97,6 +99,7 @@ export class ImageInstaller {
 
   #finish(ready: Ready, meta: SnapshotMeta): void {
     const member = this.#member;
+    assert(member.applied === meta.index, 'entries were applied while an image was being installed');
     this.#installing = false;
     const name = this.#received.get(meta.index);
     for (const index of [...this.#received.keys()]) if (index <= meta.index) this.#received.delete(index);

@@ -187,6 +187,10 @@ export class Lessor {
 
   #expire(deadline: Deadline): void {
     const { id } = deadline;
+    assert(
+      deadline.expiresMs <= this.#member.clock.nowMs(),
+      () => `lease ${id} is revoked before its deadline`,
+    );
     this.#revokeBudget--;
     this.#member.counters.leasesExpired++;
     deadline.revoking = true;
@@ -202,6 +206,7 @@ export class Lessor {
 
   #checkpoint(due: readonly Deadline[], now: number): void {
     mark('member: rest-of-a-lease-checkpointed');
+    assert(!this.#checkpointing, 'two lease checkpoints are in flight');
     this.#checkpointing = true;
     const checkpoints = due.map((deadline) => {
       const leftMs = deadline.expiresMs - now;

@@ -38,6 +38,7 @@ export class Persister {
   persist(ready: Ready): void {
     assert(!ready.snapshot, 'a Ready with an image is installed, not appended');
     this.#send(ready.messages);
+    assert(!this.#stalledReset, 'a Ready was appended before the log had started over');
     if (ready.hardState) this.#member.hardState = ready.hardState;
     const sync = ready.mustPersist || ready.entries.length > 0;
     if (!sync && this.#outstanding === 0 && !this.#stalledBy) return this.acknowledge(ready);
@@ -106,11 +107,16 @@ export class Persister {
   whenIdle(done: () => void): void {
     if (this.#outstanding === 0 && !this.#stalledBy) return done();
     mark('member: image-waits-for-the-log');
+    assert(!this.#onIdle, 'two images wait for the log');
     this.#onIdle = done;
   }
 
   /** Starts the log over after an installed image, appends the Ready's entries, and calls `done` when all is durable. */
   reset(ready: Ready, index: number, term: number, done: () => void): void {
+    assert(
+      this.#outstanding === 0 && this.#stalled.length === 0,
+      'the log is reset while writes are pending',
+    );
     const hardState = ready.hardState ?? this.#member.hardState;
     this.#member.hardState = { ...hardState, commit: Math.max(hardState.commit, index) };
     const { entries } = ready;

@@ -1,4 +1,4 @@
-import { mark } from '@muster/base';
+import { assert, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { NONE } from '@muster/raft';
 import type { MemberState } from '../state.ts';
@@ -125,6 +125,7 @@ export class ReadBarrier {
   }
 
   #complete(waiters: readonly ReadWaiter[], error: KvError | undefined): void {
+    assert(waiters.length <= this.#count, 'a read was completed twice');
     this.#count -= waiters.length;
     if (error !== undefined) this.#member.counters.readsFailed += waiters.length;
     for (const waiter of waiters) waiter.done(error);
