@@ -92,7 +92,7 @@ test('a transaction whose reads an image overtakes says that it took place', asy
   for (let i = 0; i < 20; i++) ops.push({ type: 'range', range: ALL });
   const asked = assert.rejects(
     follower.api.txn({ compare: [], success: ops, failure: [] }),
-    (error) => error instanceof KvError && /took place/.test(error.detail ?? ''),
+    (error) => error instanceof KvError && /was applied/.test(error.detail ?? ''),
   );
   const { applied } = leader.member as Member;
   await cluster.run(5000, () => (follower.member?.applied ?? 0) > applied);

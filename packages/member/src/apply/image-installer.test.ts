@@ -4,6 +4,7 @@ import { expectMarks } from '@muster/base';
 import { EMPTY_CONF_STATE, type Ready } from '@muster/raft';
 import { standIn } from '../../test/stand-in.ts';
 import { DEFAULT_LIMITS } from '../limits.ts';
+import type { Member } from '../member.ts';
 import type { ImageStore } from '../ports.ts';
 import { PendingWrites } from '../requests/pending.ts';
 import { ImageInstaller } from './image-installer.ts';
@@ -11,7 +12,7 @@ import { ImageInstaller } from './image-installer.ts';
 /** `finish` reports that the log has started over after the installed image. */
 function installing(snapshots: Partial<ImageStore>) {
   const resets: (() => void)[] = [];
-  const member = standIn(
+  const member: Member = standIn(
     { snapshots, limits: { imagesKept: 1 } },
     {
       persister: {
@@ -19,7 +20,7 @@ function installing(snapshots: Partial<ImageStore>) {
         reset: (_ready, _index, _term, done) => resets.push(done),
         acknowledge() {},
       },
-      applyLoop: { restart() {} },
+      applyLoop: { restart: (meta) => void Object.assign(member, { meta }) },
       proposer: { pending: new PendingWrites(DEFAULT_LIMITS) },
       membership: { refresh() {} },
       tokens: { clear() {} },
