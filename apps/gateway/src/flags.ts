@@ -1,4 +1,4 @@
-/** THE table of flags: parsing, environment and `--help` are made from it. */
+/** One table of flags drives parsing, environment variables and `--help`. */
 import { parseArgs } from 'node:util';
 import { parseDurationMs } from '@muster/contract';
 import {
@@ -74,7 +74,7 @@ export type CommandLine =
 
 const variableOf = (name: string): string => `MUSTER_GATEWAY_${name.toUpperCase().replaceAll('-', '_')}`;
 
-/** Flags go before variables (`MUSTER_GATEWAY_LISTEN_URLS`), which go before defaults. Throws `StartRefused`. */
+/** Flags override variables (`MUSTER_GATEWAY_LISTEN_URLS`), which override defaults. Throws `StartRefused`. */
 export function readCommandLine(args: readonly string[], env: NodeJS.ProcessEnv): CommandLine {
   const given = parsed(args);
   if (given.help) return { action: 'help' };
@@ -102,7 +102,7 @@ function parsed(args: readonly string[]): { readonly [name: string]: string | bo
     version: { type: 'boolean' },
   };
   for (const name of Object.keys(FLAGS)) options[name] = { type: 'string' };
-  // A boolean may stand alone, as with etcd's flags.
+  // A boolean flag needs no value, as in etcd.
   const bare = Object.entries<Flag<unknown>>(FLAGS).filter(([, { parse }]) => parse === parseBoolean);
   const whole = args.map((arg) => (bare.some(([name]) => arg === `--${name}`) ? `${arg}=true` : arg));
   try {

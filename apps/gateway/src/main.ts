@@ -1,4 +1,4 @@
-/** The gateway alone: `muster-gateway [flags]`. */
+/** Runs the standalone gateway: `muster-gateway [flags]`. */
 import { failStart, Lifecycle } from '@muster/daemon/lifecycle';
 import { createLogger } from '@muster/daemon/logger';
 import manifest from '../package.json' with { type: 'json' };

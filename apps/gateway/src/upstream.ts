@@ -1,4 +1,4 @@
-/** The cluster behind the gateway: how it is reached, and what it is. */
+/** Connects to the cluster behind the gateway, and tracks its version and reachability. */
 import { readFileSync } from 'node:fs';
 import type { Clock, Timer } from '@muster/base';
 import type { Logger } from '@muster/daemon/logger';
@@ -7,11 +7,11 @@ import { StartRefused } from '@muster/port/start-refused';
 import { type ClientTls, type ConnectOptions, connectEtcd, type RemoteEtcd } from '@muster/wire';
 import { type FlagValues, misused } from './flags.ts';
 
-/** How often the cluster is asked for its version, and whether it is there. */
+/** The interval between status requests to the cluster. */
 const LOOK_MS = 5_000;
 const LOOK_TIMEOUT_MS = 3_000;
 const PROBE_TIMEOUT_MS = 1_000;
-/** Until the cluster has said so itself. */
+/** The version that is reported until the cluster has responded. */
 const UNKNOWN = '0.0.0';
 
 export class Upstream {
@@ -26,7 +26,7 @@ export class Upstream {
   #timer: Timer | undefined;
   #closed = false;
 
-  /** Throws `StartRefused` for flags that fit nothing. */
+  /** Throws `StartRefused` for invalid or contradictory flags. */
   constructor(values: FlagValues, clock: Clock, log: Logger) {
     this.#clock = clock;
     this.#log = log;
@@ -40,17 +40,17 @@ export class Upstream {
     }
   }
 
-  /** What the cluster said last. */
+  /** The version in the cluster's latest response. */
   get version(): VersionInfo {
     return this.#version;
   }
 
-  /** Whether the last look found it. */
+  /** Whether the latest status request reached the cluster. */
   get reachable(): boolean {
     return this.#reachable === true;
   }
 
-  /** Looks now, and again and again; resolves after the first look, whatever it found. */
+  /** Starts polling. Resolves after the first poll, even if that failed. */
   async start(): Promise<void> {
     await this.#look();
   }
@@ -89,13 +89,13 @@ export class Upstream {
     this.#timer = this.#clock.schedule(LOOK_MS, () => void this.#look());
   }
 
-  /** A cluster with users tells its version to those who log in. */
+  /** The version is absent if the cluster requires a login for it. */
   #reached(about: { readonly version?: string }): void {
     if (!this.#reachable) this.#log.info(about, 'the cluster is reached');
     this.#reachable = true;
   }
 
-  /** Certificates that were renewed are used for new connections; what cannot be used is said once. */
+  /** Uses renewed certificates for new connections. Unusable files are logged once. */
   #renewTls(): void {
     try {
       const pems = pemsOf(this.#values);

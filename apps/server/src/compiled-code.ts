@@ -4,19 +4,19 @@ import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 
 /**
- * Where compiled code is kept. Whoever can write there has it run by this user: so it is never in a folder that came from
- * elsewhere, as data directories and projects do. `undefined` where the user has no place of his own.
+ * Returns the directory of the compile cache, or `undefined` if the user owns none. Write access to it allows running
+ * code as this user, so it is never inside a data directory or a project, which may come from elsewhere.
  */
 export function codeCache({ NODE_COMPILE_CACHE: named, ...env } = process.env): string | undefined {
   if (named) return named;
-  // systemd's comes first: services may have no home.
+  // Prefer systemd's directory, because a service may have no home.
   const [ofService = ''] = (env.CACHE_DIRECTORY ?? '').split(':');
   const places = [ofService, join(env.XDG_CACHE_HOME || join(home(), '.cache'), 'muster')];
   const place = places.find((one) => isAbsolute(one) && isOwn(one));
   return place && join(place, 'code');
 }
 
-/** The next start is faster. Node 20 keeps none. */
+/** Enables the compile cache, which speeds up the next start. Node 20 has no such cache. */
 export function keepCompiledCode(): void {
   const { enableCompileCache } = nodeModule as {
     readonly enableCompileCache?: (directory: string) => unknown;
@@ -33,7 +33,7 @@ function home(): string {
   }
 }
 
-/** Or not there yet. */
+/** A path that does not exist yet counts as the user's own. */
 function isOwn(path: string): boolean {
   try {
     return process.getuid === undefined || lstatSync(path).uid === process.getuid();

@@ -1,4 +1,4 @@
-/** One member process: `muster-server [flags]`. */
+/** Runs one member: `muster-server [flags]`. */
 import { runMember } from './run.ts';
 
 await runMember(process.argv.slice(2), { program: 'muster-server' });

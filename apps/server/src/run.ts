@@ -1,4 +1,4 @@
-/** The process of one member, whichever program it is started by. */
+/** Runs a member's process, for `muster-server` and `musterd` alike. */
 
 import nodeModule from 'node:module';
 import { failStart, Lifecycle } from '@muster/daemon/lifecycle';
@@ -14,26 +14,23 @@ import { helpText } from './config/flags.ts';
 import type { Arrival } from './container/place.ts';
 import { versionText } from './version.ts';
 
-/** Node 20 has none. */
+/** Node 20 lacks this function. */
 const { flushCompileCache } = nodeModule as { readonly flushCompileCache?: () => void };
 
 type RunOptions = {
-  /** What its help calls the program. */
+  /** The program's name in help and error messages. */
   readonly program: string;
-  /** Called first. What it throws refuses the start. */
+  /** Runs first. If it throws, the start fails. */
   readonly prepare?: () => void;
   readonly place?: (arrival: Arrival) => Promise<Config>;
   readonly onStarted?: (server: Server, log: Logger) => void;
   /** Called with the addresses for clients once linearizable requests are answered. */
   readonly onServing?: (addresses: readonly string[], server: Server, log: Logger) => void;
-  /** The cluster will never take this member again with what it has on its disk. The process ends after this. */
+  /** Called before the process exits if the cluster will never accept this member's data again. */
   readonly onUseless?: (config: Config) => void;
 };
 
-/**
- * Runs a member by these flags until a signal ends the process. What refuses the start is printed, and is the exit
- * status.
- */
+/** Runs a member until a signal ends the process. If the start fails, it prints the reason and exits. */
 export function runMember(argv: readonly string[], options: RunOptions): Promise<void> {
   return start(argv, options).catch((error: unknown) =>
     failStart(error, (refusal) => refusalText(refusal, options.program)),
@@ -66,12 +63,12 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
     if (error instanceof Error && error.name === 'DataLost') onUseless?.(config);
   });
   keepCompiledCode();
-  // What a refused start, --help and --version do not need is not loaded for them.
+  // Importing these late keeps --help, --version and refused starts fast.
   const [compose, { openStorage }] = await Promise.all([
     import('./compose/server.ts'),
     import('./compose/storage.ts'),
   ]);
-  // Written now, before anything runs that must not wait: a process that is killed would not write it at its end.
+  // Flush before serving: it blocks, and a process that is killed would not flush at exit.
   flushCompileCache?.();
   let leaving: number | undefined;
   const leave = (status: number): void => {
@@ -86,7 +83,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
       openStorage,
       place,
       onFatal: lifecycle.fatal,
-      // As etcd does: status 0, so that no supervisor starts it again.
+      // Exit with status 0, as etcd does, so that no supervisor restarts the member.
       onRemoved: () => leave(0),
       onTwin: (reason) => {
         logger.error({ reason }, 'another process runs as this member, so that this one ends');

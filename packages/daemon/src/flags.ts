@@ -1,7 +1,7 @@
 /** Flag parsers, and the flags that both programs have. Error messages follow etcd and Go's flag package. */
 import { defaultClientBytes, isRedisUrl, listensOnLoopback, normalOrigin } from '@muster/gateway';
 
-/** What is wrong with a value: the part after `invalid value "x" for flag -y: `. */
+/** A flag's value is invalid. The message is the part after `invalid value "x" for flag -y: `. */
 export class BadValue extends Error {
   override readonly name = 'BadValue';
   /** Says more than Go's "parse error", for a program that need not repeat etcd's wording. */
@@ -31,7 +31,7 @@ export function parseBoolean(text: string): boolean {
   throw new BadBoolean('parse error', 'expected true or false');
 }
 
-/** A whole number that JavaScript keeps exactly; etcd's own range is wider. */
+/** Accepts safe integers only, although etcd's range is wider. */
 export function parseInteger(text: string): number {
   if (!INT.test(text)) throw new BadValue('parse error', 'expected a whole number');
   return inRange(Number(text));
@@ -53,7 +53,7 @@ function inRange(value: number): number {
   return value;
 }
 
-/** Comma-separated origins, or `*`, as browsers write them. */
+/** Parses comma-separated origins, or `*`, and normalises them as browsers do. */
 function parseOrigins(text: string): string[] {
   return parseNames(text).map((one) => {
     if (one === '*') return one;
@@ -76,7 +76,7 @@ function parseRedisUrl(text: string): string {
   return text;
 }
 
-/** One of a few words, refused with a list of them. */
+/** Accepts one of `choices`. The error lists them. */
 export function parseOneOf<const T extends string>(choices: readonly T[]): Parser<T> {
   return (text) => {
     const choice = choices.find((one) => one === text);
@@ -85,7 +85,7 @@ export function parseOneOf<const T extends string>(choices: readonly T[]): Parse
   };
 }
 
-/** Comma-separated, without blanks; an empty text is an empty list. */
+/** Splits at commas, trims the items and drops empty ones. */
 export function parseNames(text: string): string[] {
   return text
     .split(',')

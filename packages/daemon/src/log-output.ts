@@ -1,21 +1,19 @@
 import { writeSync } from 'node:fs';
 import { printable } from '@muster/base';
 
-/** After a failure nothing is written for so long: a mount that is gone may take seconds to say so each time. */
+/** Writing pauses after a failure, because each write to a broken mount may block for seconds. */
 const PAUSE_MS = 1000;
-/** A reader of a pipe that is only slow gets so long to make room, for which everybody waits. */
+/** The longest time that the process blocks for the slow reader of a pipe. */
 const PATIENCE_MS = 20;
 
-/** Nobody wakes who waits for it. */
+/** `Atomics.wait` on this array is a synchronous sleep. */
 const SLEEP = new Int32Array(new SharedArrayBuffer(4));
 
-/** Where lines of a log go, one write each. */
 type Write = (fd: number, bytes: Uint8Array) => number;
 
 /**
- * Lines for a descriptor, written at once: what a process says just before it dies is what is looked for. A full disk, a
- * reader that has gone or does not keep up cost lines, and never the process; the next line that gets through is preceded
- * by one that `lost` makes of their number.
+ * Writes log lines synchronously, so that the last lines before a crash are kept. If the disk is full or the reader is
+ * gone or slow, lines are dropped. The next successful write begins with a line from `lost` that counts them.
  */
 export class LogOutput {
   readonly #fd: number;
@@ -24,7 +22,7 @@ export class LogOutput {
   #missing = 0;
   #reason = '';
   #pausedUntilMs = 0;
-  /** The last write ended within its line. */
+  /** The last write stopped in the middle of a line. */
   #torn = false;
 
   constructor(fd: number, lost: (lines: number, reason: string) => string, write: Write = writeSync) {
@@ -33,7 +31,7 @@ export class LogOutput {
     this.#write = write;
   }
 
-  /** What others have sent is among it, and JSON leaves some of what terminals obey as it is. */
+  /** Escapes terminal control characters, which clients can inject and JSON does not fully escape. */
   write(text: string): void {
     const line = `${printable(text.trimEnd())}\n`;
     if (this.#missing > 0 && performance.now() < this.#pausedUntilMs) {

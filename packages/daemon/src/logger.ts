@@ -12,10 +12,7 @@ type LogOptions = {
   readonly outputs: readonly string[];
 };
 
-/**
- * One JSON object a line, or for people a line with tabs. Lines that an output does not take are lost, and counted
- * there. Throws `StartRefused` when a file cannot be opened.
- */
+/** Logs one JSON object per line, or tab-separated text. Throws `StartRefused` if a file cannot be opened. */
 export function createLogger({ level, format, outputs }: LogOptions): Logger {
   const streams = outputs.map((output) => {
     const asWanted = format === 'console' ? forPeople : (line: string) => line;
@@ -34,7 +31,7 @@ export function createLogger({ level, format, outputs }: LogOptions): Logger {
 }
 
 function openOutput(output: string): number {
-  // Node's streams take pipes out of blocking mode: a reader that stops would stop the member.
+  // Accessing Node's stream makes a pipe non-blocking. Otherwise a stalled reader would block the process.
   if (output === 'stderr') return process.stderr.fd;
   if (output === 'stdout') return process.stdout.fd;
   try {
@@ -44,14 +41,14 @@ function openOutput(output: string): number {
   }
 }
 
-/** The line that says so, as the logger would write it. */
+/** Formats the warning about lost lines as the logger would. */
 function lostLines(lines: number, reason: string): string {
   const time = new Date().toISOString();
   const msg = 'lines of this log were lost';
   return `${JSON.stringify({ level: 'warn', time, pid: process.pid, lines, reason, msg })}\n`;
 }
 
-/** Time, level, text, and the rest as JSON, with tabs between them, as etcd's console format. */
+/** Converts a JSON line to etcd's console format: time, level, message and fields, separated by tabs. */
 function forPeople(line: string): string {
   const { level, time, pid: _, msg, ...rest } = JSON.parse(line) as Record<string, unknown>;
   const fields = Object.keys(rest).length === 0 ? '' : `\t${JSON.stringify(rest)}`;

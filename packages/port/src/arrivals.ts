@@ -1,18 +1,17 @@
 /**
- * libuv takes one new connection off a port in each turn of the event loop. Where turns are full of work, hundreds of
- * connections that one client opens keep everybody else's from being taken for seconds. So deferred work lets some turns
- * pass while connections come in.
+ * libuv accepts one connection per port in each turn of the event loop. When turns are long, one client's burst of
+ * connections delays everyone else's for seconds. Deferred work therefore skips some turns while connections arrive.
  */
 
-/** Turns in a row that may pass. Each takes little more than what has come on open connections. */
+/** The most turns in a row that deferred work skips. */
 const PASSED_MAX = 16;
 
 const waiting: (() => void)[] = [];
-/** Work passes this turn and so many more. */
+/** The number of turns still to skip. */
 let passing = 0;
 let passed = 0;
 
-/** A server was handed a new connection: more may wait behind it. */
+/** Call this for every accepted connection, since more may be waiting behind it. */
 export function connectionCame(): void {
   if (passed >= PASSED_MAX) return;
   if (passing === 0) setImmediate(endTurn);
@@ -22,7 +21,7 @@ export function connectionCame(): void {
 function endTurn(): void {
   if (++passed >= PASSED_MAX) {
     passing = 0;
-    // Work has the next turn for itself.
+    // Reserve the next turn for deferred work.
     setImmediate(() => setImmediate(goOn));
   } else if (--passing > 0) setImmediate(endTurn);
   else goOn();
@@ -32,7 +31,7 @@ function goOn(): void {
   passed = 0;
 }
 
-/** Runs `work` in a later turn, in the order of the calls, each with its promises before the next. */
+/** Runs `work` in a later turn, in call order. Each callback's microtasks run before the next callback. */
 export function deferWork(work: () => void): void {
   waiting.push(work);
   setImmediate(runNext);

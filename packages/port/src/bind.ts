@@ -3,13 +3,10 @@ import type { Server } from 'node:net';
 import { deferred } from '@muster/base';
 import { StartRefused } from './start-refused.ts';
 
-/** Where to bind: a port, or a Unix socket. */
+/** A TCP address or the path of a Unix socket. */
 type BindAddress = { readonly host: string; readonly port: number } | { readonly path: string };
 
-/**
- * Where to bind for a URL. `localhost` is the IPv4 loopback, as etcd binds it; the path of a Unix socket is what comes
- * after the slashes.
- */
+/** Converts a listen URL. `localhost` means the IPv4 loopback, as in etcd. */
 export function bindAddress(url: string): BindAddress {
   const socket = /^unixs?:\/\/(.*)$/.exec(url)?.[1];
   return socket === undefined ? tcpAddress(url) : { path: socket };
@@ -28,7 +25,7 @@ const REASONS: Readonly<Record<string, string>> = {
   ENOENT: 'no such file or directory',
 };
 
-/** Why an address cannot be bound, in etcd's words where it has some. */
+/** Turns a known bind error into a `StartRefused` with etcd's message. Other errors are returned unchanged. */
 export function bindRefusal(error: unknown, address: BindAddress): unknown {
   const reason = REASONS[(error as NodeJS.ErrnoException).code ?? ''];
   if (reason === undefined) return error;
@@ -37,13 +34,13 @@ export function bindRefusal(error: unknown, address: BindAddress): unknown {
   return new StartRefused(`listen tcp ${host.includes(':') ? `[${host}]` : host}:${port}: bind: ${reason}`);
 }
 
-/** Connections that wait to be taken, or as many as the system allows: beyond, clients try again after a second. */
+/** The length of the accept queue, which the kernel may cap. When it is full, clients retry after a second. */
 const BACKLOG = 4096;
 
 /** Starts listening. Throws `StartRefused` if the address is not available. */
 export async function bind(server: Server, address: BindAddress, reusePort: boolean): Promise<void> {
   const bound = deferred<void>();
-  // Later ones, too, are heard here: of a connection that could not be taken, as when no descriptors are left.
+  // The listener stays, so that later accept errors such as EMFILE do not end the process.
   server.removeAllListeners('error').on('error', (error) => bound.reject(bindRefusal(error, address)));
   if ('path' in address) {
     removeStaleSocket(address.path);
@@ -54,7 +51,7 @@ export async function bind(server: Server, address: BindAddress, reusePort: bool
   await bound.promise;
 }
 
-/** What a process that was killed left behind would keep its successor from binding; etcd removes it too. */
+/** Removes the socket file of a killed process, as etcd does. It would make the bind fail. */
 function removeStaleSocket(path: string): void {
   if (lstatSync(path, { throwIfNoEntry: false })?.isSocket()) unlinkSync(path);
 }

@@ -1,4 +1,4 @@
-/** The client port: gRPC, HTTP/1.1 and HTTP/2 with WebSocket upgrades on every listen URL, plain or over TLS. */
+/** Serves gRPC, HTTP/1.1, HTTP/2 and WebSocket upgrades on every listen URL, with or without TLS. */
 import {
   createServer as createHttpServer,
   type IncomingMessage,
@@ -27,7 +27,7 @@ import { sniff } from './sniff.ts';
 import { guardTls } from './tls/guard.ts';
 import type { TlsIdentity } from './tls/identity.ts';
 
-/** What answers HTTP on the port. */
+/** Handles the port's HTTP requests, of both HTTP versions. */
 export type HttpHandler = {
   /** The port looks this up for every request, so its owner can replace it. */
   request(req: IncomingMessage, res: ServerResponse): void;
@@ -36,7 +36,7 @@ export type HttpHandler = {
   readonly shouldUpgrade: (req: IncomingMessage) => boolean;
 };
 
-/** What answers gRPC on the port: it takes the streams whose content type is gRPC's, and leaves the others alone. */
+/** Handles the HTTP/2 streams that have gRPC's content type, and ignores the others. */
 export type GrpcHandler = {
   readonly http2Options: ServerOptions;
   attach(server: Http2Server): void;
@@ -46,19 +46,19 @@ export type GrpcHandler = {
 
 type ListenOptions = {
   readonly urls: readonly string[];
-  /** Without one, nothing but gRPC is answered. */
+  /** If absent, the port serves only gRPC. */
   readonly http: HttpHandler | undefined;
-  /** Without one, nothing but HTTP is answered. */
+  /** If absent, the port serves only HTTP. */
   readonly grpc?: GrpcHandler | undefined;
-  /** For the URLs with https and unixs; there must be one when there are such. */
+  /** Required if any URL has the scheme https or unixs. */
   readonly tls?: TlsIdentity | undefined;
   /** Other processes may bind the same addresses; the kernel spreads connections among them. */
   readonly reusePort?: boolean;
   /** Turns HTTP/2 off, and gRPC with it. */
   readonly http1Only?: boolean;
-  /** For its connections; other ports may have theirs there too. */
+  /** Limits the open connections. Several ports can share it. */
   readonly places: Places;
-  /** For what its clients have sent and nobody reads yet. */
+  /** Limits input that has been received but not yet parsed. */
   readonly budget?: ByteBudget | undefined;
   readonly limits: {
     readonly headerBytes: number;
@@ -68,23 +68,23 @@ type ListenOptions = {
 
 /** Idle connections are kept for reuse this long; load balancers close theirs after 60 s. */
 const KEEP_ALIVE_MS = 75_000;
-/** A connection that is silent for this long is probed, as by Go's servers. */
+/** The idle time before a TCP keepalive probe, as in Go's servers. */
 const PROBE_MS = 15_000;
 /** How often Node looks for connections whose headers are late. */
 const CHECK_MS = 1000;
-/** A client that was refused has this long to read it and to close. */
+/** A refused client has this long to read the response and close. */
 const REFUSED_MS = 1000;
 
-/** Servers that share one http. */
+/** A group of listening sockets that share their handlers. */
 export class ClientPort {
   readonly #servers: Server[] = [];
-  /** Those that listen nowhere: they are handed what speaks TLS on a port that serves both. */
+  /** These TLS servers do not listen. They take the TLS connections of addresses that serve both schemes. */
   readonly #behind: Server[] = [];
   readonly #http2: Http2Server;
   /** For each HTTP/2 connection, the function that shuts it down gracefully. */
   readonly #shutdowns = new Set<() => void>();
   readonly #sockets = new Set<Socket>();
-  /** Those of them that have not said yet what they speak. */
+  /** The connections whose protocol is not known yet. */
   readonly #undecided = new Set<Socket>();
   readonly #options: ListenOptions;
   readonly #inputs: InputTurns;
@@ -96,7 +96,7 @@ export class ClientPort {
     this.#http2 = this.#createHttp2();
   }
 
-  /** Binds every URL, or none. Throws `StartRefused` with etcd's sentence for a port in use. */
+  /** Binds every URL, or none. Throws `StartRefused` if an address is not available. */
   static async open(options: ListenOptions): Promise<ClientPort> {
     const port = new ClientPort(options);
     try {
@@ -108,7 +108,7 @@ export class ClientPort {
     return port;
   }
 
-  /** `host:port`, or the path of a Unix socket, of every server, in the order of the URLs. */
+  /** The bound addresses, as `host:port` or a socket path, in the order of the URLs. */
   get addresses(): readonly string[] {
     return this.#servers.map((server) => {
       const address = server.address();
@@ -121,14 +121,14 @@ export class ClientPort {
     return this.#sockets.size;
   }
 
-  /** Before `close`: serves those who are connected and whom Node has not taken yet. */
+  /** Accepts the kernel's backlog, which `close` would reset. Call it immediately before `close`. */
   takeWaiting(): Promise<void> {
     return takeWaiting(this.#servers);
   }
 
   /**
-   * Takes no more connections, closes idle ones after a moment, and waits for the rest for `graceMs`; then cuts them.
-   * Requests are answered with `Connection: close`; over HTTP/2, after a GOAWAY.
+   * Stops listening, closes idle connections after a moment, and cuts off the rest after `graceMs`. Meanwhile HTTP/1.1
+   * responses carry `Connection: close`, and HTTP/2 clients get a GOAWAY.
    */
   async close(graceMs: number): Promise<void> {
     this.#closing = true;
@@ -146,13 +146,13 @@ export class ClientPort {
     this.destroy();
   }
 
-  /** Cuts every connection, upgraded ones too, and takes no more. */
+  /** Stops listening and destroys every connection, including upgraded ones. */
   destroy(): void {
     for (const server of this.#servers) server.close();
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  /** Cuts every connection and refuses new ones. Returns what binds the same addresses again. */
+  /** Like `destroy`, but returns a function that binds the same addresses again. */
   suspend(): () => Promise<void> {
     const { reusePort = false } = this.#options;
     const bound = this.#servers.map((server) => [server, server.address()] as const);
@@ -176,7 +176,7 @@ export class ClientPort {
       secure !== undefined && urls.every(wantsTls) ? secure : this.#answering(this.#plainServer(secure));
     if (secure !== undefined && secure !== server) {
       this.#behind.push(secure);
-      // With this event Node begins to look after a server's connections.
+      // This event makes Node track the server's connections and enforce its timeouts.
       secure.emit('listening');
     }
     await bind(server, bindAddress(urls[0] as string), this.#options.reusePort ?? false);
@@ -213,19 +213,19 @@ export class ClientPort {
     return {
       maxHeaderSize: limits.headerBytes,
       headersTimeout: limits.headersTimeoutMs,
-      // Bodies of watches stay open for as long as the watch: the gateway guards bodies itself.
+      // A watch's request body stays open. The gateway enforces the deadline of other bodies.
       requestTimeout: 0,
       keepAliveTimeout: KEEP_ALIVE_MS,
       connectionsCheckingInterval: Math.min(CHECK_MS, limits.headersTimeoutMs),
       noDelay: true,
-      // HTTP/2 has no idle time: of a client's machine that is gone without a word nobody else would hear.
+      // HTTP/2 has no idle timeout, so only TCP keepalive detects a vanished client.
       keepAlive: true,
       keepAliveInitialDelay: PROBE_MS,
       shouldUpgradeCallback: this.#options.http?.shouldUpgrade ?? (() => false),
     };
   }
 
-  /** HTTP/1.1 as Node serves it, after a look at what comes first. What speaks TLS is for `secure`, if that is there. */
+  /** Dispatches each connection by its first bytes. TLS connections go to `secure`, if it is given. */
   #plainServer(secure: Server | undefined): Server {
     const server = createHttpServer(this.#httpOptions());
     const serveHttp1 = takeListener(server, 'connection');
@@ -235,7 +235,7 @@ export class ClientPort {
       socket.once('close', () => this.#undecided.delete(socket));
       const { headersTimeoutMs } = this.#options.limits;
       sniff(socket, headersTimeoutMs, (what) => {
-        // HTTP/1.1 lets clients close their side first. Node's other servers do not count on that, and would never end it.
+        // Only Node's HTTP/1.1 server handles half-closed connections. The others would leak them.
         if (what !== 'http1') socket.allowHalfOpen = false;
         this.#undecided.delete(socket);
         if (what === 'http2' && !this.#options.http1Only) this.#serveHttp2(socket);
@@ -247,7 +247,7 @@ export class ClientPort {
     return server;
   }
 
-  /** The same with the question left to ALPN; who does not take part in that speaks HTTP/1.1. */
+  /** Dispatches each connection by ALPN. A client without ALPN gets HTTP/1.1. */
   #tlsServer(): Server {
     const { tls, limits } = this.#options;
     assert(tls !== undefined, 'a URL with TLS has an identity');
@@ -279,7 +279,7 @@ export class ClientPort {
     });
   }
 
-  /** Listens nowhere: it is handed the connections that speak HTTP/2. */
+  /** This server does not listen. It is handed the HTTP/2 connections. */
   #createHttp2(): Http2Server {
     const { grpc, http } = this.#options;
     const server = createHttp2Server({ ...grpc?.http2Options });
@@ -293,8 +293,8 @@ export class ClientPort {
   }
 
   /**
-   * A session is idle without streams, and then ended after a GOAWAY: its client calls again on another one. Node would wait
-   * for the client to close.
+   * Marks a session as busy while it has streams. An idle session is evicted with a GOAWAY and then destroyed, because
+   * Node would wait for the client to close.
    */
   #placeStreams(session: ServerHttp2Session): void {
     const place = this.#options.places.of(session.socket);
@@ -316,8 +316,8 @@ export class ClientPort {
       socket.destroy();
       return false;
     }
-    // Whoever serves it listens for himself; but between two of them, and after a refusal, an error that nobody hears
-    // would end the process.
+    // The socket has no other error listener between two owners or after a refusal, and an unhandled error ends the
+    // process.
     socket.on('error', () => {});
     if (!this.#options.places.admit(socket)) {
       socket.destroy();
@@ -336,14 +336,14 @@ function byAddress(urls: readonly string[]): readonly (readonly string[])[] {
   const groups = new Map<string, string[]>();
   for (const url of urls) {
     const address = bindAddress(url);
-    // Any free port is another one each time.
+    // Port 0 binds a different port each time.
     const key = 'port' in address && address.port === 0 ? url : JSON.stringify(address);
     groups.set(key, [...(groups.get(key) ?? []), url]);
   }
   return [...groups.values()];
 }
 
-/** Takes a server's own listener away, for a stand-in that calls it. */
+/** Removes Node's own listener and returns it, so that the caller can decide when it runs. */
 function takeListener(server: Server, event: string): (socket: Socket) => void {
   const [listener] = server.listeners(event);
   assert(listener !== undefined, () => `the server listens to ${event}`);
@@ -359,7 +359,7 @@ const STATUS_OF: Readonly<Record<string, string>> = {
 type ClientError = NodeJS.ErrnoException & { readonly rawPacket?: Buffer };
 
 function refuseBadRequest(error: ClientError, socket: Duplex): void {
-  // What begins neither as HTTP/1.1 nor as HTTP/2 would not understand an answer; etcd closes it too.
+  // A client that does not speak HTTP would not understand a response. etcd just closes too.
   const isForeign = error.code === 'HPE_INVALID_METHOD' && error.rawPacket?.includes(' HTTP/') === false;
   if (error.code === 'ECONNRESET' || isForeign || !socket.writable) {
     socket.destroy();
@@ -369,7 +369,7 @@ function refuseBadRequest(error: ClientError, socket: Duplex): void {
   const text = `${status.slice(4)}\n`;
   const head = `HTTP/1.1 ${status}\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: ${text.length}\r\n`;
   socket.end(`${head}Connection: close\r\n\r\n${text}`);
-  // The connection ends with what the client sends, which must be read for that, and which need not end.
+  // Keep reading to see the client's close, but do not wait for it forever.
   socket.resume();
   setTimeout(() => socket.destroy(), REFUSED_MS).unref();
 }

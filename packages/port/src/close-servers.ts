@@ -2,20 +2,20 @@ import { Server } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { deferred } from '@muster/base';
 
-/** For so long idle connections are kept when no new ones are taken any more. */
+/** How long idle connections stay open after the server has stopped listening. */
 const LINGER_MS = 200;
-/** How often connections that have turned idle are closed then. */
+/** The interval at which idle connections are closed after that. */
 const SWEEP_MS = 10;
 
-/** For so long those are taken that wait to be, at most. */
+/** The time limit for accepting the backlog. */
 const TAKEN_MS = 200;
 /** During a longer turn of the event loop, a client may well have connected unseen. */
 const SHORT_TURN_MS = 0.1;
 
 /**
- * Takes no more connections, and resolves when all are closed. Requests on the others are still answered, and end them. A
- * proxy that sends one just as its idle connection is closed cannot know what became of it, and has to let it fail: so those
- * are closed by `sweep` a moment later, when whoever is busy has been told to leave them.
+ * Stops listening and resolves when all connections are closed. `sweep` closes the idle ones, but only after a delay: a
+ * proxy cannot retry a request that crosses the close, and by then responses have told busy proxies to stop reusing
+ * their connections.
  */
 export async function closeServers(
   servers: readonly Server[],
@@ -24,17 +24,17 @@ export async function closeServers(
 ): Promise<void> {
   const closed = servers.map((server) => {
     const done = deferred<void>();
-    // Node's HTTP servers would close what is idle at once.
+    // The HTTP server's own `close` would close idle connections at once.
     Server.prototype.close.call(server, () => done.resolve());
     return done.promise;
   });
-  // Timers come before what has arrived is read: a request that came in a long turn would find its connection closed.
+  // Timers run before I/O. Wait for the next read, so that a request that has just arrived is served.
   const sweepSoon = () => setImmediate(sweep);
   let sweeping: NodeJS.Timeout | undefined;
   const lingering = setTimeout(
     () => {
       sweepSoon();
-      // A connection whose request was running turns idle when it is answered, and Node then keeps it.
+      // Busy connections become idle later, and Node would keep them open.
       sweeping = setInterval(sweepSoon, SWEEP_MS);
     },
     Math.min(LINGER_MS, graceMs),
@@ -45,8 +45,8 @@ export async function closeServers(
 }
 
 /**
- * Clients whose connections the kernel has taken have often sent a request, and closing the port would reset them. Node takes one
- * in each turn. To be called before the port refuses anybody.
+ * Accepts connections until the kernel's backlog is empty. Closing the port would reset them, although their clients
+ * may already have sent a request.
  */
 export async function takeWaiting(servers: readonly Server[]): Promise<void> {
   let quietTurns = 0;
@@ -54,7 +54,7 @@ export async function takeWaiting(servers: readonly Server[]): Promise<void> {
     quietTurns = 0;
   };
   for (const server of servers) server.on('connection', came);
-  // The first turn may be one that has looked for connections already.
+  // The first turn may already be past its poll for connections, so two quiet turns are needed.
   for (const endMs = performance.now() + TAKEN_MS; quietTurns < 2 && performance.now() < endMs; ) {
     quietTurns++;
     const startMs = performance.now();

@@ -1,7 +1,4 @@
-/**
- * Descriptors for everything but clients' connections: the log, the data and its copies, images, peers, calls to other
- * servers. A quarter of what there is, within these.
- */
+/** A quarter of the descriptors, within these bounds, is reserved for storage, peers and outgoing calls. */
 const RESERVED_MIN = 100;
 const RESERVED_MAX = 512;
 
@@ -9,7 +6,7 @@ type Report = { readonly userLimits?: { readonly open_files?: { readonly soft?: 
 
 let limit: number | undefined;
 
-/** How many files and connections this process may open; Node raises the soft limit to the hard one as it starts. */
+/** Returns the limit on open descriptors. Node raises the soft limit to the hard limit when it starts. */
 export function descriptorLimit(): number {
   if (limit === undefined) {
     const { userLimits } = process.report.getReport() as Report;
@@ -19,10 +16,7 @@ export function descriptorLimit(): number {
   return limit;
 }
 
-/**
- * Connections of clients that leave descriptors for everything else: `wanted`, or what fits. With far fewer than
- * wanted, `warn` gets a sentence that names the remedy.
- */
+/** Returns how many of the `wanted` client connections fit within `limit`, and warns if that is less than half. */
 export function connectionsThatFit(
   wanted: number,
   limit: number,

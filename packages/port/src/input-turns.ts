@@ -1,19 +1,19 @@
 import type { Socket } from 'node:net';
 import { type BudgetShare, type ByteBudget, type Clock, LoopTurns } from '@muster/base';
 
-/** So much of what has come is given to its reader at first. Most requests are shorter. */
+/** The size of the first piece that a reader gets. Most requests fit in it. */
 const FIRST_BYTES = 4096;
-/** A piece that took no longer was a part of something large, of which more can follow at once. */
+/** If a piece was parsed this quickly, the next one follows in the same turn. */
 const CHEAP_MS = 0.2;
-/** Requests on one connection that are read before the first of them is answered. HTTP/1.1 alone counts them. */
+/** Reading pauses while a connection has this many unanswered HTTP/1.1 requests. */
 const OPEN_MAX = 32;
-/** What one of them takes while it waits, about. */
+/** The estimated memory of one waiting request. */
 const REQUEST_BYTES = 8192;
 
 /**
- * Shares the thread among connections by what they send. A client may put thousands of requests, chunks, frames or
- * messages into one packet, and Node hands out two megabytes of them in a single turn of the event loop. Here they are
- * read in pieces, over as many turns as they take time for, and every address has its turn.
+ * Shares parsing time fairly among clients. One packet can hold thousands of requests or frames, and Node delivers up
+ * to two megabytes in one turn of the event loop. This class delivers input in pieces over several turns, alternating
+ * between client addresses.
  */
 export class InputTurns {
   readonly #clock: Clock;
@@ -27,18 +27,18 @@ export class InputTurns {
     this.#turns = new LoopTurns(clock);
   }
 
-  /** Hands the socket to who reads it by its event `data`. */
+  /** Paces the socket's `data` events and passes the socket to `reader`. */
   serve(socket: Socket, reader: (socket: Socket) => void): void {
     const share = this.#budget?.share({ address: socket.remoteAddress ?? '', connection: socket }, () =>
       socket.destroy(),
     );
     this.#known.set(socket, new PacedInput(socket, this.#clock, this.#turns, share));
     reader(socket);
-    // Unless somebody else listens, Node's HTTP/1.1 takes what comes from below the socket.
+    // Without a second listener, Node's HTTP/1.1 parser would bypass the socket's events.
     socket.on('data', () => {});
   }
 
-  /** A request has been read, and is answered when `end` is called. */
+  /** Counts a request as unanswered until `end` is called. */
   begin(socket: Socket): void {
     this.#known.get(socket)?.begin();
   }
@@ -47,17 +47,14 @@ export class InputTurns {
     this.#known.get(socket)?.end();
   }
 
-  /** What has come behind the `head` of an upgrade, for its new reader. */
+  /** Returns an upgrade's `head` together with any input that is buffered behind it. */
   behind(socket: Socket, head: Buffer): Buffer {
     const rest = this.#known.get(socket)?.takeRest() ?? [];
     return rest.length === 0 ? head : Buffer.concat([head, ...rest]);
   }
 }
 
-/**
- * Stands between a socket and its reader: a stream of its own between the two would cost every request more than reading it
- * does.
- */
+/** Paces one socket by patching its methods. A separate stream would cost more per request than parsing does. */
 class PacedInput {
   readonly #clock: Clock;
   readonly #turns: LoopTurns;
@@ -66,13 +63,13 @@ class PacedInput {
   readonly #give: (piece: Buffer) => void;
   readonly #pause: () => void;
   readonly #resume: () => void;
-  /** What has come and is not read. */
+  /** Input that the reader has not been given yet. */
   #rest: Buffer[] = [];
   #restBytes = 0;
-  /** The reader wants nothing now. */
+  /** The reader has paused the socket. */
   #paused = false;
   #waiting = false;
-  /** The client has said that nothing more comes, and the reader has not heard it. */
+  /** The `end` event is held back until the buffered input has been delivered. */
   #ended = false;
   #open = 0;
   #closed = false;
@@ -144,7 +141,7 @@ class PacedInput {
     else this.#goOn();
   }
 
-  /** Reads on in a later turn, or has more come. */
+  /** Schedules the next piece, or resumes the socket if nothing is buffered. */
   #goOn(): void {
     if (this.#closed) return;
     const open = this.#open < OPEN_MAX ? 0 : this.#open;
@@ -156,7 +153,7 @@ class PacedInput {
       return this.#end();
     }
     this.#waiting = true;
-    // Short input does not wait for the long ones of its address: health checks and heartbeats are short.
+    // Long input queues separately, so that it does not delay health checks and heartbeats.
     const address = this.#restBytes > FIRST_BYTES ? `${this.#address} long` : this.#address;
     this.#turns.later({ address, connection: this }, () => {
       this.#waiting = false;
@@ -168,7 +165,7 @@ class PacedInput {
     for (let bytes = FIRST_BYTES; this.#rest.length > 0 && this.#isWanted; bytes *= 2) {
       const beganMs = this.#clock.nowMs();
       this.#give(this.#next(bytes));
-      // What it has set off comes first.
+      // Let the work that this piece started run first.
       if (this.#clock.nowMs() - beganMs > CHEAP_MS) break;
     }
     this.#goOn();

@@ -1,7 +1,7 @@
 import { type Clock, longTimers, type Timer } from '@muster/base';
 import { deferWork } from './arrivals.ts';
 
-/** Not before Node 23.9. */
+/** Node has this function since 23.9. */
 const { threadCpuUsage } = process as { readonly threadCpuUsage?: () => NodeJS.CpuUsage };
 
 const timers = longTimers(
@@ -9,7 +9,7 @@ const timers = longTimers(
   (handle) => clearTimeout(handle),
 );
 
-/** The machine's time. Its timers keep the process alive. */
+/** The real clock. Its timers keep the process alive. */
 export class NodeClock implements Clock {
   nowMs(): number {
     return performance.now();

@@ -2,13 +2,13 @@ import type { Socket } from 'node:net';
 import { networkOf, type Refusals } from '@muster/base';
 import { connectionCame } from './arrivals.ts';
 
-/** The last places, as a share of all, are kept from whoever holds more than half of them. */
+/** This share of the places is withheld from an address that holds more than half of them. */
 const KEPT_SHARE = 0.1;
-/** Of few places more are kept: one client's requests that come at once take that many. */
+/** A small limit reserves a larger share, enough for one client's concurrent requests. */
 const KEPT_MIN = 32;
 const KEPT_SHARE_MAX = 0.25;
 const LARGE_SHARE = 0.5;
-/** So many idle connections are closed at a time: to find them costs a look at every address. */
+/** Idle connections are closed in batches, because finding them scans all addresses. */
 const CLOSED_SHARE = 0.01;
 
 const REMEDY = 'see --max-connections, and ulimit -n (LimitNOFILE), which bounds it';
@@ -16,7 +16,7 @@ const REMEDY = 'see --max-connections, and ulimit -n (LimitNOFILE), which bounds
 /** All connections from one address. */
 type Holder = { size: number; readonly idle: Set<Place> };
 
-/** One open connection: idle until something is asked on it, and again once all of that is answered. */
+/** One open connection. It is idle whenever it has no request in progress. */
 export class Place {
   readonly #holder: Holder;
   readonly #leave: () => void;
@@ -52,16 +52,15 @@ export class Place {
 }
 
 /**
- * The connections that clients may hold open, over all ports. When every place is taken, connections that have been idle
- * for long make room, those of the address that has most of them; what is in use is never cut. The last tenth, or 32, is not
- * for an address that holds most of the others, so that a health check gets in beside it: a proxy, from whose address
- * everybody comes, has the other nine.
+ * Limits the open connections: each takes one place. When none is free, the address with the most idle connections
+ * loses its oldest ones. Busy connections are never closed. The last tenth of the places, or 32, is withheld from an
+ * address that holds more than half, so that a health check still gets in beside a proxy.
  */
 export class Places {
   readonly max: number;
   readonly #refusals: Refusals | undefined;
   readonly #holders = new Map<string, Holder>();
-  /** By what the kernel tells connections apart; a TLS socket or an HTTP/2 session has no other link to what it lies on. */
+  /** The key is the TCP four-tuple, the only link from a TLS socket or an HTTP/2 session to its connection. */
   readonly #places = new Map<unknown, Place>();
   readonly #known = new WeakMap<Socket, Place>();
 
@@ -75,12 +74,12 @@ export class Places {
     return this.#places.size;
   }
 
-  /** Takes a place for a new connection, until it closes. False when there is none: it is to be closed at once. */
+  /** Takes a place until the socket closes. If it returns false, the caller must close the socket. */
   admit(socket: Socket): boolean {
     connectionCame();
     const from = networkOf(socket.remoteAddress ?? 'unix');
     if (!this.#hasRoom(this.#holders.get(from), from)) return false;
-    // Only now: making room may have closed the last connection from there.
+    // Look the holder up again, because making room may have removed it.
     const holder = this.#holders.get(from) ?? { size: 0, idle: new Set() };
     this.#holders.set(from, holder);
     const key = keyOf(socket);
@@ -88,19 +87,19 @@ export class Places {
       holder,
       () => socket.destroy(),
       () => {
-        // The client's port may be another connection's by now.
+        // A newer connection may have reused the client's port.
         if (this.#places.get(key) === place) this.#places.delete(key);
         if (holder.size === 0) this.#holders.delete(from);
       },
     );
-    // On a Unix socket nothing tells what is asked on it from others, and who uses one is at home here.
+    // Requests on Unix sockets cannot be traced to their connection, so these always count as busy.
     if (socket.remotePort === undefined) place.begin();
     this.#places.set(key, place);
     socket.once('close', () => place.leave());
     return true;
   }
 
-  /** The place of a connection, by its socket or by one that lies on it. */
+  /** Finds a connection's place by its TCP socket, or by a TLS or HTTP/2 socket on top of it. */
   of(socket: Socket): Place | undefined {
     const known = this.#known.get(socket);
     if (known !== undefined) return known;

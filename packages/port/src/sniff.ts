@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
 
-/** How every HTTP/2 connection of a client that knows beforehand begins (RFC 9113, section 3.4). No method is PRI. */
+/** The start of HTTP/2's preface (RFC 9113, section 3.4). HTTP/1.1 has no method PRI. */
 const PREFACE = Buffer.from('PRI ');
 
-/** The first byte of TLS: a handshake follows. */
+/** The record type with which every TLS connection begins. */
 const TLS_HANDSHAKE = 0x16;
 
 const EMPTY = Buffer.alloc(0);
@@ -11,8 +11,8 @@ const EMPTY = Buffer.alloc(0);
 type Sniffed = 'http1' | 'http2' | 'tls' | 'late';
 
 /**
- * Looks at a new connection's first bytes and calls `done` once they say what it speaks, with the bytes put back; with
- * `late` when nothing decisive came in time. Not at all when the connection ends before.
+ * Detects a connection's protocol from its first bytes, puts them back, and calls `done`. The result is `late` after
+ * `timeoutMs`. If the connection ends first, `done` is not called.
  */
 export function sniff(socket: Socket, timeoutMs: number, done: (what: Sniffed) => void): void {
   const timer = setTimeout(() => finish('late'), timeoutMs);
@@ -36,7 +36,7 @@ export function sniff(socket: Socket, timeoutMs: number, done: (what: Sniffed) =
     else if (length === PREFACE.length) finish('http2');
   };
   const give = (): void => clearTimeout(timer);
-  // Nothing can be put back behind an end, and nothing more comes.
+  // Bytes cannot be put back once the stream has ended.
   const leave = (): void => void socket.destroy();
   const ignore = (): void => {};
   socket.on('readable', look);

@@ -1,10 +1,10 @@
-/** A start that was refused: what to print, and the exit status. */
+/** The program cannot start, for a reason that the operator can fix. The message is printed without a stack trace. */
 export class StartRefused extends Error {
   override readonly name = 'StartRefused';
   readonly exitCode: number;
-  /** Print the usage too. */
+  /** Whether to print the usage too. */
   readonly usage: boolean;
-  /** A line after the message, or nothing. */
+  /** An extra line to print after the message, if not empty. */
   readonly hint: string;
 
   constructor(

@@ -8,7 +8,7 @@ import { tokenOptions } from './token-options.ts';
 
 const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
 
-/** Authentication on a real machine: bcrypt on the thread pool, letters out of the system's random numbers. */
+/** Provides the member with password hashing, secure randomness and, if configured, JWT. */
 export async function openAuthPorts(
   config: Config['auth'],
   log: MemberLog,
@@ -25,18 +25,18 @@ export async function openAuthPorts(
   return options.type === 'simple' ? common : { ...common, signedTokens: await JwtTokens.open(options) };
 }
 
-/** Loaded by the first who needs it: a member starts sooner without. */
+/** Loading bcrypt on first use shortens the start. */
 const bcrypt = () => import('@node-rs/bcrypt');
 
-/** bcrypt away from the thread that serves, and digests with a key that is new in each process. */
+/** Runs bcrypt on the thread pool. Digests use a random key that lasts as long as the process. */
 export function bcryptHasher(cost: number): PasswordHasher {
   const key = randomBytes(32);
   return {
-    // The pool has four threads, which syncs of the log need, too. One processor is left to whoever serves.
+    // The WAL's syncs share the pool's four threads, and the event loop needs a core.
     atOnce: availableParallelism() > 2 ? 2 : 1,
-    // Text as Go's bcrypt writes it, so that etcd reads it after a restore.
+    // Go's bcrypt writes this version, so etcd can read the hash after a restore.
     hash: async (password) => (await bcrypt()).hash(password, { cost, version: '2a' }),
-    // A text that is no hash is no password's: it came out of a backup, not from here.
+    // A restored backup may contain an invalid hash, which matches no password.
     verify: async (password, hashed) => (await bcrypt()).verify(password, hashed),
     digest: (text) => createHmac('sha256', key).update(text).digest('base64'),
   };

@@ -6,13 +6,13 @@ import { StartRefused } from '@muster/port/start-refused';
 import { errors, jwtVerify, SignJWT } from 'jose';
 import type { SignMethod, TokenOptions } from './token-options.ts';
 
-/** Tokens found good lately, so that a busy client's is not computed again for each call. */
+/** The size of the cache that saves verifying a token's signature on every call. */
 const VERIFIED_MAX = 1024;
 
 type Verified = { readonly claims: TokenClaims; readonly endMs: number };
 type Keys = { readonly verifying: KeyObject; readonly signing: KeyObject | undefined };
 
-/** JWT as etcd issues and reads it: claims `username`, `revision` and `exp`. Without a private key it only reads. */
+/** Issues and verifies JWTs with etcd's claims `username`, `revision` and `exp`. Issuing needs a private key. */
 export class JwtTokens implements SignedTokens {
   readonly #method: SignMethod;
   readonly #keys: Keys;
@@ -25,7 +25,7 @@ export class JwtTokens implements SignedTokens {
     this.#ttlMs = ttlMs;
   }
 
-  /** Reads the keys, and tries them where it can sign. Throws `StartRefused`. */
+  /** Reads the keys and checks that they belong together. Throws `StartRefused`. */
   static async open(options: Extract<TokenOptions, { readonly type: 'jwt' }>): Promise<JwtTokens> {
     const keys = await readKeys(options);
     const tokens = new JwtTokens(options.method, keys, options.ttlMs);
@@ -108,7 +108,7 @@ async function readKeyFile(option: string, path: string): Promise<Buffer> {
   }
 }
 
-/** The message says which file, and nothing of what is in it. */
+/** The error names the file but reveals none of its content. */
 function parsed(option: string, path: string, parse: (pem: Buffer) => KeyObject, pem: Buffer): KeyObject {
   try {
     return parse(pem);

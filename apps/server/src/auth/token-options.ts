@@ -1,7 +1,7 @@
 import { goDurationMs } from '@muster/base';
 import { StartRefused } from '@muster/port/start-refused';
 
-/** What `--auth-token` asks for. */
+/** The parsed value of `--auth-token`. */
 export type TokenOptions =
   | { readonly type: 'simple' }
   | {
@@ -29,7 +29,7 @@ const SIGN_METHODS = [
 ] as const;
 export type SignMethod = (typeof SIGN_METHODS)[number];
 
-/** etcd's. */
+/** This matches etcd. */
 const JWT_TTL_MS = 5 * 60_000;
 const JWT_OPTIONS = ['pub-key', 'priv-key', 'sign-method', 'ttl'];
 

@@ -1,4 +1,4 @@
-/** Who this member is: computed from the flags at the first start as etcd does, read from the data directory later. */
+/** Determines the member's identity: from the flags at the first start, and from the data directory afterwards. */
 
 import { idText } from '@muster/base';
 import { clusterIdOf, memberIdOf } from '@muster/disk/member-ids';
@@ -9,10 +9,10 @@ import type { Config } from '../config/config.ts';
 import { type AskMember, joinedCluster } from './join.ts';
 import { resolved, sameTexts } from './peer-urls.ts';
 
-/** What a data directory says of its member. */
+/** The ids that a data directory records. */
 export type Identity = { readonly memberId: bigint; readonly clusterId: bigint };
 
-/** A cluster as its founders compute it, every one of them alike. */
+/** A new cluster. Every founding member computes the same ids and members. */
 type FoundedCluster = Identity & { readonly members: readonly MemberInfo[] };
 
 /** The cluster that the flags describe. Throws `StartRefused` when they contradict each other. */
@@ -22,7 +22,7 @@ export async function foundedCluster(config: Config): Promise<FoundedCluster> {
     id: memberIdOf(peerUrls, config.initialClusterToken),
     name,
     peerUrls,
-    // Published by each member itself once it runs. What is here must be the same on every founder.
+    // All founders must agree on this record, so each publishes its client URLs later.
     clientUrls: [],
     isLearner: false,
   }));
@@ -31,7 +31,7 @@ export async function foundedCluster(config: Config): Promise<FoundedCluster> {
   return { memberId, clusterId, members };
 }
 
-/** The own peer URLs out of `--initial-cluster`, once the flags agree with one another. Throws `StartRefused`. */
+/** Checks the flags for consistency and returns this member's URLs from `--initial-cluster`. Throws `StartRefused`. */
 async function checkedCluster(config: Config): Promise<readonly string[]> {
   const own = config.initialCluster.get(config.name);
   if (own === undefined) {
@@ -46,7 +46,7 @@ async function checkedCluster(config: Config): Promise<readonly string[]> {
   return own;
 }
 
-/** What to start as. One that joins has neither data nor founders, and knows the members by what they said. */
+/** A founder gets `founding` from the flags. A member that joins gets `joining` from the running cluster. */
 type Start = {
   readonly identity: Identity;
   readonly founding: readonly MemberInfo[];
@@ -54,8 +54,8 @@ type Start = {
 };
 
 /**
- * `stored` is what the data directory says, if it has been used before: then it counts. Flags of the bootstrap that say
- * something else are named in a warning and ignored, as etcd does: members and their URLs change while flags stay.
+ * The data directory's identity, `stored`, overrides the bootstrap flags, as in etcd. A mismatch only causes a warning,
+ * because members and URLs change while flags stay as they were.
  */
 export async function identify(
   config: Config,
@@ -91,8 +91,8 @@ function identityText({ memberId, clusterId }: Identity): string {
 }
 
 /**
- * A member that was added before, with nothing in its data directory yet. `stored` is set when an earlier attempt came as
- * far as writing down who it is.
+ * Joins as a member that has been added but has no data yet. `stored` is set if an earlier attempt already recorded an
+ * identity.
  */
 export async function join(config: Config, ask: AskMember, stored?: Identity): Promise<Start> {
   await checkedCluster(config);

@@ -5,8 +5,8 @@ import type { Config } from '../config/config.ts';
 import { sameUrls } from './peer-urls.ts';
 
 /**
- * Data counts for more than flags, whose members and URLs may be those of long ago. But one that has the name and the peer
- * URLs of another member was given that one's environment: it would tell everybody that clients find it there.
+ * Refuses to start with another member's name and peer URLs, since this member would then advertise that member's
+ * client URLs. Flags that are merely outdated are tolerated.
  */
 export async function checkEnvironment(
   config: Pick<Config, 'name' | 'dataDir' | 'advertisePeerUrls'>,

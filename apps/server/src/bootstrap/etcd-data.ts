@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { StartRefused } from '@muster/port/start-refused';
 
-/** Refuses a data directory in which an etcd has run: its files are not read, and must not be started beside. */
+/** Refuses a data directory that etcd has used. Muster cannot read its files and would start empty beside them. */
 export function refuseEtcdData(dataDir: string): void {
   if (!['wal', 'snap'].some((name) => existsSync(join(dataDir, 'member', name)))) return;
   throw new StartRefused(

@@ -1,4 +1,4 @@
-/** Joining a running cluster: its members say who they are, and which of them this one is to be. */
+/** Asks a running cluster for its members, and finds this member among them. */
 
 import { idText } from '@muster/base';
 import type { MemberInfo } from '@muster/kv';
@@ -18,8 +18,8 @@ type JoinedCluster = {
 export type AskMember = (peerUrl: string) => Promise<ClusterInfo>;
 
 /**
- * Asks the other members of `--initial-cluster` one after the other; the first answer that fits counts. Throws
- * `StartRefused` in etcd's words when nobody answers or the flags do not describe the cluster that there is.
+ * Asks the other members of `--initial-cluster` in turn until a response matches the flags. Throws `StartRefused` with
+ * etcd's message if none does.
  */
 export async function joinedCluster(config: Config, ask: AskMember): Promise<JoinedCluster> {
   const others = [...config.initialCluster].filter(([name]) => name !== config.name);
@@ -32,7 +32,7 @@ export async function joinedCluster(config: Config, ask: AskMember): Promise<Joi
     if (info === undefined) continue;
     const found = await matched(config, info);
     if (!(found instanceof StartRefused)) return found;
-    // One that lags behind may know the members of yesterday: another one is asked.
+    // A lagging member may report an old membership, so try the next one.
     refusal = found;
   }
   throw refusal;
@@ -66,13 +66,13 @@ async function matched(config: Config, info: ClusterInfo): Promise<JoinedCluster
   return { memberId: self.id, clusterId: info.clusterId, members: info.members };
 }
 
-/** Which of the flag's members has these peer URLs. */
+/** Finds the name that `--initial-cluster` gives to these peer URLs. */
 async function nameOf(config: Config, { peerUrls }: MemberInfo): Promise<string | undefined> {
   for (const [name, urls] of config.initialCluster) if (await sameUrls(urls, peerUrls)) return name;
   return undefined;
 }
 
-/** As etcd prints it. */
+/** Formats the cluster as etcd does in this error. */
 function clusterText({ clusterId, members, removed }: ClusterInfo): string {
   const one = (m: MemberInfo) =>
     `&{ID:${idText(m.id)} RaftAttributes:{PeerURLs:[${m.peerUrls.join(' ')}] IsLearner:${m.isLearner}} ` +

@@ -4,7 +4,7 @@ export function sameTexts(a: readonly string[], b: readonly string[]): boolean {
   return a.length === b.length && a.every((text, i) => text === b[i]);
 }
 
-/** Addresses in place of host names; what cannot be resolved stays as it is, and so does localhost. */
+/** Replaces host names with addresses, except for localhost and names that do not resolve. */
 export async function resolved(urls: readonly string[]): Promise<string[]> {
   const one = async (url: string): Promise<string> => {
     const { hostname, port, protocol } = new URL(url);
@@ -19,7 +19,7 @@ export async function resolved(urls: readonly string[]): Promise<string[]> {
   return (await Promise.all(urls.map(one))).sort();
 }
 
-/** Whether two lists name the same places, perhaps by host names on one side and by addresses on the other. */
+/** Compares two lists of URLs, resolving host names if necessary. */
 export async function sameUrls(a: readonly string[], b: readonly string[]): Promise<boolean> {
   if (sameTexts([...a].sort(), [...b].sort())) return true;
   const [one, other] = await Promise.all([resolved(a), resolved(b)]);

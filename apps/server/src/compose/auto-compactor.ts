@@ -10,14 +10,14 @@ type CompactionTarget = {
   isLeader(): boolean;
   /** The newest revision. */
   revision(): number;
-  /** Compacts to a revision; what is already compacted is no error. */
+  /** Compacts to a revision. It is not an error if that is compacted already. */
   compact(revision: number): Promise<void>;
 };
 
 /**
- * etcd's auto compaction, on the leader. Periodic: the revision is sampled ten times an interval of min(retention,
- * 1 h), and every interval the one seen a retention ago is compacted to. Revision: every five minutes all but the
- * newest so many.
+ * Runs etcd's auto compaction on the leader. Periodic mode samples the revision ten times per min(retention, 1 h), and
+ * once per such interval compacts to the sample that is one retention old. Revision mode compacts every five minutes
+ * and keeps the configured number of revisions.
  */
 export class AutoCompactor {
   readonly #clock: Clock;

@@ -1,4 +1,4 @@
-/** Everything a member listens on for clients: the client URLs, and what HTTP and metrics have for themselves. */
+/** Listens on a member's client URLs, HTTP-only URLs and metrics URLs. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ByteBudget } from '@muster/base';
 import { ClientPort, type GrpcHandler, type HttpHandler, Places, type TlsIdentity } from '@muster/port';
@@ -13,10 +13,10 @@ type ClientPortsOptions = {
   readonly budget?: ByteBudget | undefined;
 };
 
-/** Connections to `--listen-metrics-urls`, beside all others: whoever looks after a member gets in when it is full. */
+/** `--listen-metrics-urls` has its own connection limit, so that monitoring works when the client port is full. */
 const METRICS_CONNECTIONS = 32;
 
-/** What is answered on `--listen-metrics-urls`. */
+/** The paths that `--listen-metrics-urls` serves. */
 const METRICS_PATH = /^\/(metrics|health|(livez|readyz)(\/[a-z_]+)?)(\?|$)/;
 
 export class ClientPorts {
@@ -50,12 +50,12 @@ export class ClientPorts {
     return new ClientPorts(ports);
   }
 
-  /** Of every server, the client URLs' first. */
+  /** All bound addresses, beginning with those of the client URLs. */
   get addresses(): readonly string[] {
     return this.#ports.flatMap((port) => port.addresses);
   }
 
-  /** As `ClientPort.suspend`. */
+  /** See `ClientPort.suspend`. */
   suspend(): () => Promise<void> {
     const resumes = this.#ports.map((port) => port.suspend());
     return async () => {
@@ -67,7 +67,7 @@ export class ClientPorts {
     await Promise.all(this.#ports.map((port) => port.takeWaiting()));
   }
 
-  /** As `ClientPort.close`. */
+  /** See `ClientPort.close`. */
   async close(graceMs: number): Promise<void> {
     await Promise.all(this.#ports.map((port) => port.close(graceMs)));
   }

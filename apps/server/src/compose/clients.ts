@@ -70,7 +70,7 @@ export async function serveClients(
   return { gateway, v1, port, failReadiness };
 }
 
-/** Health checks are free. */
+/** Health checks are exempt from the rate limit. */
 function admission(rate: RateLimit): NonNullable<GrpcServerOptions['admit']> {
   return ({ source, token }, path) =>
     path.startsWith('/grpc.health.') || rate.take({ address: source, token }, path).ok;

@@ -29,7 +29,7 @@ export async function openData({ config, logger, runtime, undo, openStorage, pla
   const { identity } = start;
   const parts = await storage.open(identity, config.name);
   await defragmentAtStart(parts, config.bootDefragBytes, logger);
-  // Joining was cut short before the others had sent anything.
+  // An earlier attempt to join ended before any data had arrived.
   if (start.founding.length === 0 && !start.joining && isUnfilled(parts.engine)) {
     start = await join(placed, ask, identity);
   }
@@ -42,7 +42,7 @@ export async function openData({ config, logger, runtime, undo, openStorage, pla
   return { storage, parts, tls, identity, start, logBytes: () => logBytes };
 }
 
-/** etcd's `--bootstrap-defrag-threshold-megabytes`; 0 bytes is never. */
+/** Implements `--bootstrap-defrag-threshold-megabytes`. A threshold of 0 disables it. */
 async function defragmentAtStart(
   { engine, upkeep }: OpenParts,
   bytes: number,

@@ -113,7 +113,7 @@ async function openTransport(
       prng: runtime.prng,
       snapshots: parts.snapshotFiles,
       ...(tls.peer && { tls: tls.peer }),
-      // Whose own data it is goes on, and says so: it may be the other process that is wrong.
+      // If two processes claim one id, only the newcomer exits. The one with the original data keeps running.
       ...(isNewcomer && onTwin && { onTwin }),
       onRoundTrip: (peer, ms) => runtime.metrics.observeRoundTrip(idText(peer), ms / 1000),
       log: logger,
@@ -127,7 +127,7 @@ async function openTransport(
   }
 }
 
-/** Before any client is let in. The others are asked over the member's own connections, so that it has to run. */
+/** Compares hashes before clients are accepted. It starts the member, because it needs the peer connections. */
 async function checkCorruption(
   member: Member,
   corruption: CorruptionMonitor,

@@ -2,18 +2,18 @@ import type { V1Deps } from '@muster/gateway';
 import type { Member } from '@muster/member';
 import type { TcpPeerTransport } from '@muster/wire';
 
-/** For a look at what a member has in memory. Whoever waits for the answer has asked for a second or so. */
+/** The timeout is short: members answer from memory, and the client waits about a second. */
 const ANSWER_MS = 500;
 
-/** Lets the gateway here ask those of the other members, over the members' own connections. */
+/** Lets this member's gateway query the other members' gateways over the peer connections. */
 export function askOthers(member: Member, transport: TcpPeerTransport): NonNullable<V1Deps['askOthers']> {
   return (question) => {
     const others = member.machine.members().filter(({ id }) => id !== member.id);
     return Promise.all(
       others.map(async ({ id, name }) => {
-        // Its clients have gone to others, or will.
-        const isThere = transport.connectedForMs(id) !== undefined;
-        const answer = isThere ? await ask(member, id, question) : undefined;
+        // A disconnected member is skipped, since its clients move to other members.
+        const isConnected = transport.connectedForMs(id) !== undefined;
+        const answer = isConnected ? await ask(member, id, question) : undefined;
         return { member: name || id.toString(16), answer };
       }),
     );

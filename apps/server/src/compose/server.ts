@@ -27,7 +27,7 @@ export class Server {
     this.#parts = parts;
   }
 
-  /** Opens everything and starts; what was opened is closed again when something fails. */
+  /** Starts the server. On failure it closes everything that it has opened. */
   static async start(options: ServerOptions): Promise<Server> {
     const undo: (() => Promise<void>)[] = [];
     try {
@@ -46,19 +46,19 @@ export class Server {
     return this.#parts.port.addresses;
   }
 
-  /** For a program that has the member within itself. */
+  /** Gives access to a program that embeds the member. */
   get inside(): Pick<Parts, 'member' | 'api' | 'port'> {
     return this.#parts;
   }
 
-  /** Resolves once linearizable requests can be answered. Rejects when the server is stopped before. */
+  /** Resolves once linearizable requests can be served. Rejects if the server stops first. */
   serving(): Promise<void> {
     return untilServing(this.#parts.member, () => this.#stopping);
   }
 
   /**
-   * Stops in order: not ready any more, clients told to go elsewhere, leadership handed over, running requests
-   * answered, then peers, log and engine closed.
+   * Fails readiness, sends clients elsewhere, hands over leadership, finishes running requests, and then closes the
+   * peer connections and the storage.
    */
   async stop(): Promise<void> {
     this.#stopping = true;

@@ -8,13 +8,13 @@ export type ServerOptions = {
   readonly config: Config;
   readonly logger: Logger;
   readonly openStorage: OpenStorage;
-  /** What must never happen did: the process is to end with this. */
+  /** Called on an unrecoverable error. It must end the process. */
   readonly onFatal: (error: Error) => void;
-  /** Another process runs as this member, and this one came with a copy of its data, or with none. */
+  /** Called if another process runs as this member, and this process started with copied or no data. */
   readonly onTwin?: (reason: string) => void;
-  /** This member was removed from the cluster: it is to be stopped, and not to be started again. */
+  /** Called when the member is removed from the cluster. It should then be stopped for good. */
   readonly onRemoved: () => void;
-  /** Where the member is to look for its place in the cluster itself; default: where the flags put it. */
+  /** Adjusts the bootstrap configuration to the running cluster. By default the flags apply unchanged. */
   readonly place?: ((arrival: Arrival) => Promise<Config>) | undefined;
 };
 

@@ -1,4 +1,4 @@
-/** The built dashboard, and the SDK for pages, as files in memory: they are few, and never change while the server runs. */
+/** Keeps the built dashboard and the browser SDK in memory. The files are few and do not change at run time. */
 
 import { createHash } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
@@ -29,8 +29,8 @@ const NOT_BUILT = `<!doctype html>
 `;
 
 /**
- * Files of `directory` below `/ui/`, its `index.html` at `/ui/` and, for who types only the address, at `/`. Without a
- * built dashboard those two say how to build it. The SDK is at `/sdk.js`, and asks whoever is beside it.
+ * Serves `directory` under `/ui/`, its `index.html` also at `/`, and the SDK at `/sdk.js`. If the dashboard has not
+ * been built, the start page explains how to build it.
  */
 export async function loadStatic(directory: string): Promise<(path: string) => StaticFile | undefined> {
   const files = new Map<string, StaticFile>();
@@ -53,10 +53,7 @@ export async function loadStatic(directory: string): Promise<(path: string) => S
   return (path) => files.get(path);
 }
 
-/**
- * The start page for a path outside of `/ui/`. Its links are relative, for a proxy may have put the server below a path that
- * nobody here knows.
- */
+/** Adapts the start page to a path outside `/ui/`. Links stay relative, because a proxy may add a path prefix. */
 function withBase(page: Uint8Array): Uint8Array<ArrayBuffer> {
   const text = new TextDecoder().decode(page);
   return new TextEncoder().encode(text.replace(/<meta charset="utf-8"[^>]*>/, '$&<base href="ui/">'));
@@ -75,7 +72,7 @@ async function filesBelow(directory: string): Promise<string[]> {
 }
 
 function fileOf(name: string, body: Uint8Array<ArrayBuffer>): StaticFile {
-  // A bundler's name carries a hash of the content, so what is under it never changes.
+  // A file with a content hash in its name never changes.
   const hashed = /-[\w-]{8,}\.\w+$/.test(name) && !name.endsWith('.html');
   return {
     body,

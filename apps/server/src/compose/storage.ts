@@ -1,4 +1,4 @@
-/** The data directory and what lies in it, opened in order and closed in the reverse one. */
+/** Opens the data directory and its contents, and closes them in reverse order. */
 import { mkdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { AssertionFailed } from '@muster/base';
@@ -20,7 +20,7 @@ import type { Identity } from '../bootstrap/bootstrap.ts';
 import { ETCD_BACKUP_VERSION } from '../version.ts';
 
 export type OpenParts = {
-  /** `openViews`: how many views of the state are read. */
+  /** `openViews` counts the open read transactions. */
   readonly engine: Engine & { readonly openViews: number };
   readonly wal: Wal;
   readonly walContents: WalContents;
@@ -33,12 +33,12 @@ export type OpenParts = {
 export type Storage = {
   /** `undefined` in a directory that has not been used. */
   readonly identity: Identity | undefined;
-  /** Opens log, engine and snapshots for this member, whose name is written down if it is the first time. */
+  /** Opens the WAL, the engine and the images. The first call records the member's identity and name. */
   open(identity: Identity, name: string): Promise<OpenParts>;
   close(): Promise<void>;
 };
 
-/** Told how long writes took, in seconds. */
+/** These callbacks receive the durations of writes, in seconds. */
 type StorageTimings = {
   readonly onLogSync: (seconds: number, bytes: number) => void;
   readonly onEngineCommit: (seconds: number) => void;
@@ -67,7 +67,7 @@ export const openStorage: OpenStorage = async (places, logger, timings) => {
   async function openParts(identity: Identity, name: string): Promise<OpenParts> {
     let failing = false;
     const engine = openEngine(directory.kvPath, {
-      // It tries again each second.
+      // The engine retries every second, so log only the first failure.
       onError: (error) => {
         if (!failing) logger.error({ error: error.message }, 'the engine cannot write');
         failing = true;
@@ -81,7 +81,7 @@ export const openStorage: OpenStorage = async (places, logger, timings) => {
     closers.push(() => engine.close());
     const { wal, contents } = await openWal(walPath, {
       onSync: timings.onLogSync,
-      // The identity is written when the log is there.
+      // The identity is recorded only after the WAL has been created.
       mustExist: directory.identity !== undefined,
     });
     closers.push(() => new Promise((done) => wal.close(done)));
@@ -108,7 +108,7 @@ export const openStorage: OpenStorage = async (places, logger, timings) => {
   }
 };
 
-/** `--wal-dir` is made when it is not there. */
+/** Creates `--wal-dir` if it does not exist. */
 async function walPathOf(inside: string, walDir: string | undefined): Promise<string> {
   if (walDir === undefined) return inside;
   const path = resolve(walDir);
@@ -116,7 +116,7 @@ async function walPathOf(inside: string, walDir: string | undefined): Promise<st
   return path;
 }
 
-/** What the disk package throws is a sentence for the operator, unless it is a mistake in the program. */
+/** Turns errors of the disk package into refusals for the operator. Programming errors pass through. */
 async function refusing<T>(promise: Promise<T>): Promise<T> {
   try {
     return await promise;

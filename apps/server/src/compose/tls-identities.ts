@@ -1,4 +1,4 @@
-/** The certificates that a member shows and trusts, on its two ports. */
+/** Loads the certificates of the client port and the peer port. */
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import type { Config } from '../config/config.ts';
 import type { TlsConfig } from '../config/config-tls.ts';
 
 type TlsIdentities = {
-  /** `undefined` where a port speaks no TLS. */
+  /** `undefined` if the port does not use TLS. */
   readonly client: TlsIdentity | undefined;
   readonly peer: TlsIdentity | undefined;
 };
@@ -39,7 +39,7 @@ function open(
   return new TlsIdentity({ name: `${port} port`, files: { ...tls.files, ...made }, policy, log });
 }
 
-/** A certificate signed by itself, kept for the next start as etcd keeps it, unless it has expired by then. */
+/** Generates a self-signed certificate. As in etcd, later starts reuse it, unless it has expired. */
 function ownFiles(directory: string, urls: readonly string[], years: number) {
   const files = { cert: join(directory, 'cert.pem'), key: join(directory, 'key.pem') };
   if (isUsable(files.cert) && existsSync(files.key)) return files;

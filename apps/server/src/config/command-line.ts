@@ -1,4 +1,4 @@
-/** From arguments and environment to typed values, by the rules of Go's flag package and etcd's environment. */
+/** Parses arguments by the rules of Go's flag package, and environment variables by etcd's. */
 
 import { nearest } from '@muster/base';
 import { BadBoolean, BadValue, withoutPassword } from '@muster/daemon/flags';
@@ -11,18 +11,18 @@ export { StartRefused };
 
 export type CommandLine = {
   readonly values: FlagValues;
-  /** Named by a flag or a variable, not left at the default. */
+  /** The flags that were set explicitly, by an argument or a variable. */
   readonly given: ReadonlySet<FlagName>;
-  /** Worth a line in the log once there is one. */
+  /** The caller logs these once it has a logger. */
   readonly warnings: readonly string[];
 };
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Where the values of flags come from, by their names in the table, and the text that a mistake is blamed on. */
+/** The unparsed value of each flag that was given. */
 type Source = ReadonlyMap<FlagName, string>;
 
-/** `argv` without the program's own name. Throws `StartRefused`. */
+/** `argv` excludes the program's name. Throws `StartRefused`. */
 export function readCommandLine(argv: readonly string[], env: Environment): CommandLine {
   const warnings: string[] = [];
   const texts = readArguments(argv, warnings);
@@ -66,7 +66,7 @@ function finished(
   return { values: values as FlagValues, given, warnings };
 }
 
-/** All other flags, and all variables, are left aside then, as in etcd. */
+/** With a configuration file, all other flags and variables are ignored, as in etcd. */
 function readFile(path: string): CommandLine {
   const warnings = [
     `Loading server configuration from ${JSON.stringify(path)}. Other configuration command line flags and environment variables will be ignored if provided.`,
@@ -92,13 +92,13 @@ function readFile(path: string): CommandLine {
   return finished(values, given, warnings);
 }
 
-/** The name in the table of a name that may be a former one. */
+/** Resolves a current or former flag name to the current one. */
 function tableName(name: string): FlagName | undefined {
   if (Object.hasOwn(FLAGS, name)) return name as FlagName;
   return Object.hasOwn(FORMER_NAMES, name) ? FORMER_NAMES[name] : undefined;
 }
 
-/** Every variable of the table's flags; those of former names come last, so that the present ones win. */
+/** Lists the variable of every flag. Former names come last, so that current names win. */
 function variablesOf(): readonly (readonly [string, FlagName])[] {
   return [
     ...Object.entries<MemberFlag<unknown>>(FLAGS).map(
@@ -155,11 +155,11 @@ function parse(name: FlagName, text: string, refusal: (shown: string, error: Bad
   }
 }
 
-/** Read by others, or by nobody, though they begin like ours. */
+/** These variables have a member's prefix but are not flags, and cause no warning. */
 const FOREIGN_VARIABLES: ReadonlySet<string> = new Set([
   'ETCD_CONFIG_FILE',
   'ETCD_UNSUPPORTED_ARCH',
-  // Those of clients: they may run beside a member.
+  // Clients that run beside a member read these.
   'MUSTER_ENDPOINTS',
   'MUSTER_USER',
   'MUSTER_PASSWORD',
@@ -169,10 +169,10 @@ const FOREIGN_VARIABLES: ReadonlySet<string> = new Set([
   'MUSTER_CERT',
   'MUSTER_KEY',
 ]);
-/** What may be a secret is not put into the log. */
+/** The values of such variables are not logged. */
 const SECRET = /PASSWORD|SECRET|TOKEN|KEY/;
 
-/** Unknown names only warn, as in etcd; those whose meaning would be missed are refused like the flags. */
+/** Warns about unknown variables, as etcd does, and refuses those of unsupported flags. */
 function checkVariables(env: Environment, warnings: string[]): void {
   const known = new Set(variablesOf().map(([variable]) => variable));
   const refused = new Map(Object.entries(REFUSED).map(([name, why]) => [envOf(name, false), why]));
@@ -195,7 +195,7 @@ function suggestion(name: string, dashes: string): string {
   return near === undefined ? '' : `; did you mean ${dashes}${near}?`;
 }
 
-/** A mistake in the arguments' form: exit status 2, with the usage, as Go does. */
+/** A syntax error prints the usage and exits with status 2, as in Go. */
 function misused(message: string, hint = ''): StartRefused {
   return new StartRefused(message, { exitCode: 2, usage: true, hint: hint.replace(/^; d/, 'D') });
 }
@@ -204,10 +204,10 @@ function refused(message: string): StartRefused {
   return new StartRefused(`error verifying flags, ${message}. See '${PROGRAM} --help'.`);
 }
 
-/** What a refused start prints. */
+/** Formats a refusal for standard error. */
 export function refusalText(refusal: StartRefused, program = PROGRAM): string {
   const hint = refusal.hint === '' ? '' : `${refusal.hint}\n`;
-  // Who reads it in a terminal sees the end of it.
+  // Repeat the message after the usage, where it stays visible in a terminal.
   const rest = refusal.usage ? `${helpText(program)}\n${refusal.message}\n${hint}` : '';
   return `${refusal.message}\n${hint}${rest}`.replaceAll(PROGRAM, program);
 }

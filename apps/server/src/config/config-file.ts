@@ -1,11 +1,11 @@
-/** `--config-file`: YAML whose keys are the names of flags, with two maps for TLS as in etcd's sample. */
+/** Reads `--config-file`. Its YAML keys are flag names, except for etcd's two TLS sections. */
 import { readFileSync } from 'node:fs';
 import { StartRefused } from '@muster/port/start-refused';
 import { parseDocument } from 'yaml';
 import { FLAGS, type FlagName } from './flag-table.ts';
 import { parseDuration, parsePositiveDuration } from './flag-values.ts';
 
-/** Keys inside `client-transport-security` and `peer-transport-security`, as the flags that they stand for. */
+/** Maps the keys of `client-transport-security` and `peer-transport-security` to flags. */
 const SECURITY: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'client-transport-security': {
     'cert-file': 'cert-file',
@@ -36,7 +36,7 @@ const SECURITY: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
 };
 
-/** Values as flags would be given them, by key. Keys without a value are left out. Throws `StartRefused`. */
+/** Returns each key's value as flag text, omitting keys without a value. Throws `StartRefused`. */
 export function readConfigFile(path: string): ReadonlyMap<string, string> {
   const texts = new Map<string, string>();
   for (const [key, value] of Object.entries(readMap(path))) {
@@ -87,11 +87,11 @@ function set(texts: Map<string, string>, path: string, key: string, name: string
   }
   const text = scalars.map((one) => textOf(name, one as string | number | boolean)).join(',');
   if (texts.has(name)) throw badFile(path, `${key} is given twice`);
-  // A flag that takes no empty text was left empty in the sample file, which is its default.
+  // etcd's sample file leaves some values empty to mean the default.
   if (text !== '') texts.set(name, text);
 }
 
-/** A bare number of a time is Go's: nanoseconds. */
+/** A duration without a unit is in nanoseconds, as in Go. */
 function textOf(name: string, value: string | number | boolean): string {
   const parse: unknown = Object.hasOwn(FLAGS, name) ? FLAGS[name as FlagName].parse : undefined;
   const isTime = parse === parseDuration || parse === parsePositiveDuration;

@@ -1,4 +1,4 @@
-/** What the flags say about TLS on one of the two ports. */
+/** Derives the TLS settings of the client port or the peer port from the flags. */
 import type { TlsIdentityOptions } from '@muster/port';
 import { StartRefused } from '@muster/port/start-refused';
 import { flagsRefused } from './command-line.ts';
@@ -7,13 +7,13 @@ import type { FlagValues } from './flag-table.ts';
 export type TlsConfig = {
   readonly files: TlsIdentityOptions['files'];
   readonly policy: TlsIdentityOptions['policy'];
-  /** The files are to be made first, for this many years, when they are not there. */
+  /** If set, a missing certificate is generated with this lifetime. */
   readonly selfSignedYears: number | undefined;
 };
 
 type Port = 'client' | 'peer';
 
-/** `undefined` where nothing is spoken over TLS. Throws `StartRefused`. */
+/** Returns `undefined` if the port does not use TLS. Throws `StartRefused`. */
 export function tlsConfigOf(values: FlagValues, port: Port, warnings: string[]): TlsConfig | undefined {
   const versions = versionsOf(values);
   const settings = port === 'client' ? clientSettings(values) : peerSettings(values);
@@ -27,7 +27,7 @@ export function tlsConfigOf(values: FlagValues, port: Port, warnings: string[]):
         `--${prefix}cert-file and --${prefix}key-file must both be present or both be absent`,
       );
     }
-    // What is dialled may speak TLS where nothing is served over it.
+    // A member may dial peers over TLS without serving TLS itself.
     if (urls.length === 0) return undefined;
   }
   if (hasFiles && settings.auto) {
@@ -55,9 +55,9 @@ export function tlsConfigOf(values: FlagValues, port: Port, warnings: string[]):
 }
 
 type Settings = {
-  /** Where TLS may be spoken, in either direction. */
+  /** The URLs that this member listens on or dials. */
   readonly urls: readonly string[];
-  /** What this member serves. */
+  /** The URLs that this member listens on. */
   readonly own: readonly string[];
   readonly files: TlsIdentityOptions['files'];
   readonly auto: boolean;

@@ -9,15 +9,15 @@ import { type TlsConfig, tlsConfigOf } from './config-tls.ts';
 import { FLAGS } from './flag-table.ts';
 import { parseUrls } from './flag-values.ts';
 
-/** How one member runs. Times in milliseconds, sizes in bytes. Every rule between values has been checked. */
+/** A member's validated configuration. Times are in milliseconds and sizes in bytes. */
 export type Config = ClientPolicy & {
   readonly name: string;
   readonly dataDir: string;
-  /** `undefined`: inside the data directory. */
+  /** By default the WAL is inside the data directory. */
   readonly walDir: string | undefined;
   readonly listenPeerUrls: readonly string[];
   readonly listenClientUrls: readonly string[];
-  /** Where there are some, HTTP is served there, and `listenClientUrls` serve gRPC alone. */
+  /** If any are given, they serve HTTP and `listenClientUrls` serve only gRPC. */
   readonly listenClientHttpUrls: readonly string[];
   readonly listenMetricsUrls: readonly string[];
   readonly socketReusePort: boolean;
@@ -26,39 +26,39 @@ export type Config = ClientPolicy & {
   readonly peerTls: TlsConfig | undefined;
   readonly advertiseClientUrls: readonly string[];
   readonly advertisePeerUrls: readonly string[];
-  /** Name to its peer URLs, sorted. */
+  /** Maps each member's name to its sorted peer URLs. */
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
-  /** Where `initialCluster` is to come from instead. */
+  /** If set, DNS records replace `initialCluster`. */
   readonly discoverySrv: { readonly domain: string; readonly name: string } | undefined;
   readonly initialClusterState: 'new' | 'existing';
   readonly initialClusterToken: string;
   readonly membership: {
     readonly strictReconfig: boolean;
     readonly maxLearners: number;
-    /** Found a cluster of this member alone out of its data. */
+    /** Starts a one-member cluster from this member's data. */
     readonly forceNewCluster: boolean;
   };
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly snapshotCount: number;
   readonly snapshotCatchUpEntries: number;
-  /** 0 is none. */
+  /** 0 disables the quota. */
   readonly quotaBytes: number;
-  /** Free bytes of the data file at which it is defragmented at the start; 0 is never. */
+  /** The data file is defragmented at the start if this many bytes are free. 0 disables that. */
   readonly bootDefragBytes: number;
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
   readonly watchProgressMs: number;
   readonly autoCompaction: AutoCompaction;
   readonly grpc: GrpcConfig;
-  /** Between comparisons of the members' data; 0 is never. */
+  /** The interval between comparisons of the members' data. 0 disables them. */
   readonly corruptCheckMs: number;
-  /** Between comparisons of the hashes at compactions; 0 is never. */
+  /** The interval between comparisons of compaction hashes. 0 disables them. */
   readonly compactHashCheckMs: number;
   /** Compare with the other members before serving. */
   readonly initialCorruptCheck: boolean;
   readonly metrics: 'basic' | 'extensive';
-  /** `token` as the flag says it: `simple`, or `jwt,` and its options. */
+  /** `token` is the unparsed value of `--auth-token`. */
   readonly auth: {
     readonly token: string;
     readonly tokenTtlSeconds: number;
@@ -85,11 +85,10 @@ export type AutoCompaction =
   | { readonly mode: 'revision'; readonly retentionRevisions: number };
 
 type GrpcConfig = {
-  /** Announced to every client. */
   readonly maxConcurrentStreams: number;
-  /** Clients that ping more often are sent away. */
+  /** Clients that ping more often are disconnected. */
   readonly keepAliveMinMs: number;
-  /** Silence after which a client is pinged, and how long the answer may take; 0 is never. */
+  /** The idle time before a client is pinged, and the timeout of that ping. 0 disables either. */
   readonly keepAliveIntervalMs: number;
   readonly keepAliveTimeoutMs: number;
 };
@@ -98,14 +97,14 @@ const MIB = 2 ** 20;
 const GIB = 2 ** 30;
 const QUOTA_DEFAULT = 2 * GIB;
 const QUOTA_HIGH = 8 * GIB;
-/** As many as HTTP/2 can say. */
+/** The largest value of an HTTP/2 setting. */
 const STREAMS_MAX = 2 ** 32 - 1;
 const ELECTION_MAX_MS = 50_000;
 const REQUEST_BYTES_HIGH = 10 * 2 ** 20;
-/** The transport's largest frame bounds what a request may be. */
+/** A request must fit into one frame of the peer transport. */
 const REQUEST_BYTES_MAX = 32 * 2 ** 20;
 
-/** Checks how values relate, in etcd's order and words. Throws `StartRefused`; adds to `warnings`. */
+/** Checks the flags against each other, in etcd's order and wording. Throws `StartRefused`; adds to `warnings`. */
 export function configOf(line: CommandLine, warnings: string[] = []): Config {
   const { values } = line;
   checkUrls(line);
@@ -169,7 +168,7 @@ export function configOf(line: CommandLine, warnings: string[] = []): Config {
 }
 
 function gatewayOf({ values, given }: CommandLine): GatewayLimits {
-  // JSON carries keys and values in base64: a third more, and some for the rest.
+  // A JSON body is larger than its request, because base64 adds a third.
   const bodyBytes = given.has('max-body-bytes')
     ? values['max-body-bytes']
     : Math.max(values['max-body-bytes'], 2 * values['max-request-bytes']);
@@ -208,7 +207,7 @@ function grpcOf({ values }: CommandLine): GrpcConfig {
   };
 }
 
-/** Features that this server has under a name of their own; of the others it says that they change nothing. */
+/** Reads the two feature gates that have an effect, and warns about the others. */
 function checksOf({ values, given }: CommandLine, warnings: string[]) {
   const gates = values['feature-gates'];
   const pairs = [
@@ -261,7 +260,7 @@ function checkUrls({ values, given }: CommandLine): void {
   }
 }
 
-/** What only one thing can say. */
+/** Refuses unsupported and conflicting ways to bootstrap. */
 function checkBootstrap({ values, given }: CommandLine): void {
   if (values.proxy !== 'off') {
     throw flagsRefused(
@@ -323,7 +322,7 @@ function checkSizes({ values }: CommandLine, warnings: string[]): void {
   }
 }
 
-/** What is no cost of bcrypt's is taken as its default, as etcd does. */
+/** An invalid cost falls back to the default, as in etcd. */
 function bcryptCostOf(cost: number): number {
   return cost >= 4 && cost <= 31 ? cost : 10;
 }
@@ -336,13 +335,13 @@ function quotaOf(bytes: number, warnings: string[]): number {
   return Math.max(0, bytes);
 }
 
-/** Without `--initial-cluster`, a name that was given takes the default's place, alone. */
+/** Without `--initial-cluster`, the cluster consists of this member alone. */
 function initialClusterOf({ values, given }: CommandLine): ReadonlyMap<string, readonly string[]> {
   const text = given.has('initial-cluster')
     ? values['initial-cluster']
     : FLAGS['initial-cluster'].fallback.replace(/^default=/, `${values.name}=`);
   const cluster = new Map<string, string[]>();
-  // As etcd reads it: a comma too many says nothing, in this list alone.
+  // etcd ignores surplus commas in this list, though not in others.
   for (const pair of text.split(',').filter((one) => one !== '')) {
     const equals = pair.indexOf('=');
     const name = equals < 0 ? pair.trim() : pair.slice(0, equals).trim();
@@ -385,7 +384,7 @@ function wholeNumber(text: string): number | undefined {
   }
 }
 
-/** Where things are inside the data directory that this program, and not the disk package, looks after. */
+/** Defaults to the dashboard that was built with this installation. */
 export function dashboardDirOf(config: Config): string {
   return config.dashboardDir ?? fileURLToPath(new URL('../../../dashboard/dist/', import.meta.url));
 }

@@ -1,9 +1,9 @@
-/** `--discovery-srv`: the members of a new cluster out of DNS. */
+/** Implements `--discovery-srv`, which reads a new cluster's members from DNS. */
 import { lookup, resolveSrv } from 'node:dns/promises';
 import { StartRefused } from '@muster/port/start-refused';
 import type { Config } from './config.ts';
 
-/** What is asked of DNS. */
+/** The DNS queries that discovery needs. */
 export type Resolver = {
   /** Rejects when there are no such records. */
   srv(name: string): Promise<readonly { readonly name: string; readonly port: number }[]>;
@@ -14,9 +14,9 @@ export type Resolver = {
 const DNS: Resolver = { srv: resolveSrv, address: async (host) => (await lookup(host)).address };
 
 /**
- * The config with the initial cluster that the records name: `_etcd-server-ssl._tcp.<domain>` and
- * `_etcd-server._tcp.<domain>`, with `--discovery-srv-name` behind the service. This member is the one whose
- * advertised peer URL leads to the same address and port; the others are numbered, as in etcd.
+ * Fills in the initial cluster from the records `_etcd-server-ssl._tcp.<domain>` and `_etcd-server._tcp.<domain>`, with
+ * `--discovery-srv-name` appended to the service. This member is recognised by the address and port of its advertised
+ * peer URL. The others are numbered, as in etcd.
  */
 export async function discovered(config: Config, dns: Resolver = DNS): Promise<Config> {
   const { discoverySrv } = config;
@@ -47,7 +47,7 @@ export async function discovered(config: Config, dns: Resolver = DNS): Promise<C
   return { ...config, initialCluster };
 }
 
-/** Scheme, address and port that a URL leads to; the host as it stands where DNS knows it not. */
+/** Resolves a URL to scheme, address and port. A host that does not resolve is kept. */
 async function whereOf(url: string, dns: Resolver): Promise<string> {
   const { protocol, hostname, port } = new URL(url);
   const address = await dns.address(hostname.replace(/^\[(.*)\]$/, '$1')).catch(() => hostname);

@@ -1,4 +1,4 @@
-/** THE table of flags: parsing, environment, `--help` and the documentation are all made from it. */
+/** One table of flags drives parsing, environment variables and `--help`. */
 import {
   CLIENT_FLAGS,
   type Flag,
@@ -35,14 +35,11 @@ export const FLAG_GROUPS = [
 ] as const;
 type FlagGroup = (typeof FLAG_GROUPS)[number];
 
-/**
- * One flag. `own` ones are Muster's: their variable begins with `MUSTER_`, etcd's with `ETCD_`. `fallback` is the
- * default as it would be typed.
- */
+/** An `own` flag exists only in Muster, and its variable begins with `MUSTER_` instead of `ETCD_`. */
 export type MemberFlag<T> = Flag<T> & {
   readonly group: FlagGroup;
   readonly own: boolean;
-  /** May stand without a value. */
+  /** A boolean flag needs no value. */
   readonly boolean: boolean;
 };
 

@@ -1,15 +1,15 @@
-/** How the text of a flag or variable becomes a value. The sentences are those of etcd, and of Go's flag package. */
+/** Parses the values of flags that only a member has. Error messages follow etcd and Go's flag package. */
 import { goDurationMs } from '@muster/base';
 import { BadValue, type Parser, parseBoolean, parseNames } from '@muster/daemon/flags';
 
-/** In milliseconds, fractions kept. */
+/** Returns milliseconds, including fractions. */
 export function parseDuration(text: string): number {
   const value = goDurationMs(text);
   if (value === undefined) throw new BadValue('parse error');
   return value;
 }
 
-/** In whole milliseconds, rounded up. */
+/** Returns whole milliseconds, rounded up. */
 export function parsePositiveDuration(text: string): number {
   const value = parseDuration(text);
   if (value <= 0) throw new BadValue('expected a duration above 0, such as 30s');
@@ -17,7 +17,7 @@ export function parsePositiveDuration(text: string): number {
   return Math.ceil(value);
 }
 
-/** Comma-separated URLs that something listens on or is reached at. Sorted, as etcd keeps them. */
+/** Parses comma-separated listen or advertise URLs and sorts them, as etcd does. */
 export function parseUrls(text: string): string[] {
   return text
     .split(',')
@@ -25,7 +25,7 @@ export function parseUrls(text: string): string[] {
     .sort();
 }
 
-/** As `parseUrls`; an empty text is an empty list. */
+/** Like `parseUrls`, but accepts an empty list. */
 export function parseUrlsOrNone(text: string): string[] {
   return text.trim() === '' ? [] : parseUrls(text);
 }
@@ -52,7 +52,7 @@ function checkedUrl(url: string): string {
   return url;
 }
 
-/** One of a few words, refused in etcd's words. */
+/** Like `parseOneOf`, but fails with etcd's message. */
 export function parseChoice<const T extends string>(choices: readonly T[]): Parser<T> {
   return (text) => {
     const choice = choices.find((one) => one === text);
@@ -61,17 +61,14 @@ export function parseChoice<const T extends string>(choices: readonly T[]): Pars
   };
 }
 
-/** TLS as etcd names it, as Node does; empty is no choice. */
+/** Translates etcd's name of a TLS version to Node's. Empty text means no preference. */
 export function parseTlsVersion(text: string): 'TLSv1.2' | 'TLSv1.3' | undefined {
   if (text === '') return undefined;
   if (text !== 'TLS1.2' && text !== 'TLS1.3') throw new BadValue(`unexpected TLS version "${text}"`);
   return `TLSv${text.slice(3) as '1.2' | '1.3'}`;
 }
 
-/**
- * Features that etcd 3.7 knows, and whether a member has them that was told nothing; a name that is none of them is
- * refused as there.
- */
+/** The feature gates of etcd 3.7, with their default state in Muster. Other names are refused. */
 export const FEATURES: ReadonlyMap<string, { readonly stage: 'ALPHA' | 'BETA'; readonly on: boolean }> =
   new Map([
     ['AllAlpha', { stage: 'ALPHA', on: false }],
@@ -87,7 +84,7 @@ export const FEATURES: ReadonlyMap<string, { readonly stage: 'ALPHA' | 'BETA'; r
     ['TxnModeWriteWithSharedBuffer', { stage: 'BETA', on: true }],
   ]);
 
-/** `Name=true,Other=false`. */
+/** Parses `Name=true,Other=false`. */
 export function parseFeatureGates(text: string): ReadonlyMap<string, boolean> {
   const gates = new Map<string, boolean>();
   for (const pair of parseNames(text)) {

@@ -1,10 +1,7 @@
-/** What flags there are besides those of the table, what their variables are called, and the help text. */
+/** Lists the etcd flags that Muster ignores or refuses, and builds the help text. */
 import { FLAG_GROUPS, FLAGS, FORMER_NAMES, type MemberFlag } from './flag-table.ts';
 
-/**
- * Flags of etcd that are taken in so that its command lines and files work, and change nothing here, with the reason;
- * those of `IDLE_BOOLEANS` may stand without a value.
- */
+/** These etcd flags are accepted so that existing configurations work. Each entry says why it has no effect. */
 export const IDLE: Readonly<Record<string, string>> = {
   'initial-election-tick-advance': 'a member that starts waits as long as any other',
   'max-snapshots': 'as many snapshots are kept as are needed',
@@ -89,7 +86,7 @@ export const IDLE_BOOLEANS: ReadonlySet<string> = new Set([
 const NO_DISCOVERY =
   'there is no discovery service; name the members in --initial-cluster, or use --discovery-srv';
 
-/** Flags of etcd whose meaning would be missed: refused with what to do instead. */
+/** Ignoring these etcd flags would do harm, so they are refused with an alternative. */
 export const REFUSED: Readonly<Record<string, string>> = {
   discovery: NO_DISCOVERY,
   'discovery-token': NO_DISCOVERY,
@@ -107,7 +104,7 @@ export const REFUSED: Readonly<Record<string, string>> = {
   'discovery-password': NO_DISCOVERY,
 };
 
-/** Every name that means something. */
+/** Lists all flag names, including former, ignored and refused ones. */
 export function knownNames(): readonly string[] {
   return [FLAGS, FORMER_NAMES, IDLE, REFUSED].flatMap((table) => Object.keys(table));
 }
@@ -117,10 +114,9 @@ export function envOf(name: string, isOwn: boolean): string {
   return `${isOwn ? 'MUSTER' : 'ETCD'}_${name.toUpperCase().replaceAll('-', '_')}`;
 }
 
-/** What this program is called, unless another one has it inside. */
+/** The program's name, unless another program embeds it. */
 export const PROGRAM = 'muster-server';
 
-/** The help text of the program, by the name that it is called. */
 export function helpText(program = PROGRAM): string {
   const lines = [
     'Usage:',

@@ -1,11 +1,11 @@
-/** The variables and the volume of Bitnami's image of etcd: people have them in their files. */
+/** Supports the variables and the volume of Bitnami's etcd image, so that existing deployments work. */
 import { readFileSync } from 'node:fs';
 import { passwordOf } from '@muster/base';
 import { StartRefused } from '@muster/port/start-refused';
 
 type Environment = Record<string, string | undefined>;
 
-/** Their scripts did this around etcd. Left out in silence it would be missed when it is needed. */
+/** Bitnami's scripts implemented these. They are refused, because an operator would otherwise rely on them. */
 const REFUSED: Readonly<Record<string, string>> = {
   ETCD_START_FROM_SNAPSHOT:
     'restore the snapshot into the data directory first, with "musterctl snapshot restore"',
@@ -16,10 +16,7 @@ const REFUSED: Readonly<Record<string, string>> = {
 
 const isYes = (text: string | undefined) => /^(yes|true|1)$/i.test(text ?? '');
 
-/**
- * Takes those out of `env` that a member would not know, and returns the password that root is to have. What else begins
- * with `ETCD_` and is unknown is named in a warning as for every member. Throws `StartRefused`.
- */
+/** Removes Bitnami's own variables from `env` and returns the password for root. Throws `StartRefused`. */
 export function takeBitnamiVariables(env: Environment): string | undefined {
   for (const [name, instead] of Object.entries(REFUSED)) {
     if (isYes(env[name])) throw new StartRefused(`environment variable ${name} is not supported: ${instead}`);
@@ -39,7 +36,7 @@ export function takeBitnamiVariables(env: Environment): string | undefined {
 
 const DATA = '/bitnami/etcd/data';
 
-/** Where the data is to go when a volume is mounted where that image has its data. `mounts` is `/proc/self/mountinfo`. */
+/** Returns Bitnami's data directory if a volume covers it. `mounts` is the content of `/proc/self/mountinfo`. */
 export function bitnamiDataDir(mounts: string): string | undefined {
   const points = mounts.split('\n').map((line) => line.split(' ')[4] ?? '/');
   return points.some((point) => point !== '/' && `${DATA}/`.startsWith(`${point}/`)) ? DATA : undefined;

@@ -1,4 +1,4 @@
-/** Changes of the members, asked of those that serve: as root, where there are users. */
+/** Changes the membership through the running members, as root if authentication is enabled. */
 import { readFileSync } from 'node:fs';
 import type { MemberInfo } from '@muster/kv';
 import { connectEtcd } from '@muster/wire/client';
@@ -12,7 +12,7 @@ export interface ClusterAdmin {
   addLearner(peerUrls: readonly string[]): Promise<readonly MemberInfo[]>;
 }
 
-/** By the variables that clients of the cluster have, too. */
+/** Connects with the same `MUSTER_*` variables that clients use. */
 export function clusterAdmin(
   env: Readonly<Record<string, string | undefined>>,
   rootPassword: string | undefined,

@@ -1,4 +1,4 @@
-/** What an operator would type after the first start, or after a new member has caught up. */
+/** Automates an operator's steps after the first start, and after a new member has caught up. */
 import { KvError } from '@muster/contract';
 import type { Logger } from '@muster/daemon/logger';
 import type { EtcdApi } from '@muster/kv';
@@ -7,11 +7,11 @@ const INTERNAL = { internal: true } as const;
 const ROOT = 'root';
 const LOOK_EVERY_MS = 1_000;
 
-/** Has calls need a user from now on, unless an operator has seen to users already. */
+/** Creates root and enables authentication, unless an operator has already set up users. */
 export async function secure(api: EtcdApi, password: string, log: Logger): Promise<void> {
   const [{ enabled }, { users }] = await Promise.all([api.authStatus(INTERNAL), api.userList(INTERNAL)]);
   if (enabled || users.some((name) => name !== ROOT)) return;
-  // All members that start together do this.
+  // Members that start together race through these steps.
   await unless('USER_EXISTS', api.userAdd({ name: ROOT, password }, INTERNAL));
   await unless('ROLE_EXISTS', api.roleAdd({ name: ROOT }, INTERNAL));
   await api.userGrantRole({ user: ROOT, role: ROOT }, INTERNAL);
@@ -41,7 +41,7 @@ export function promoteLearners(api: EtcdApi, log: Logger): void {
   const timer = setInterval(() => {
     if (isBusy) return;
     isBusy = true;
-    // Not yet, or another member was faster: the next look tells.
+    // The learner still lags, or another member was faster. The next round checks again.
     look()
       .catch(() => {})
       .finally(() => {

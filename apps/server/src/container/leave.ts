@@ -1,4 +1,4 @@
-/** What a pod does before it ends: where its StatefulSet has been made smaller, its member leaves the cluster. */
+/** Removes a terminating pod's member from the cluster if its StatefulSet was scaled down. */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
@@ -9,25 +9,25 @@ import type { ClusterAdmin } from './cluster-admin.ts';
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 const API_TIMEOUT_MS = 5_000;
 const PAUSE_MS = 1_000;
-/** Kubernetes kills the pod some time after this. */
+/** Retries must end before Kubernetes kills the pod. */
 const PATIENCE_MS = 20_000;
 
 type Pod = {
   readonly name: string;
-  /** Of Kubernetes' API, as it tells every pod. */
+  /** The address of the Kubernetes API. */
   readonly host: string;
   readonly port: string;
   /** The folder with the token of the pod's service account. */
   readonly account?: string;
 };
 
-/** Resolves with what was done. Rejects when Kubernetes does not tell, or the others do not answer in time. */
+/** Resolves with a description of the outcome. Rejects if Kubernetes or the cluster does not respond in time. */
 export async function leaveWhenShrunk(pod: Pod, admin: ClusterAdmin): Promise<string> {
   const [, set = '', ordinal = ''] = /^(.+)-(\d+)$/.exec(pod.name) ?? [];
   if (set === '') throw new Error(`${pod.name} is no pod of a StatefulSet`);
   const { spec } = await statefulSet(pod, set);
   const first = spec.ordinals?.start ?? 0;
-  // With none at all the cluster pauses, and is to come back with its data.
+  // Scaling to zero pauses the cluster, which keeps its members and data.
   if (spec.replicas === 0 || Number(ordinal) < first + spec.replicas) return `${pod.name} will be back`;
   for (const deadline = performance.now() + PATIENCE_MS; ; ) {
     try {
@@ -35,7 +35,7 @@ export async function leaveWhenShrunk(pod: Pod, admin: ClusterAdmin): Promise<st
       if (self !== undefined) await admin.remove(self.id);
       return `${pod.name} has left the cluster`;
     } catch (error) {
-      // Others may leave at the same time, and one goes at a time.
+      // Membership changes run one at a time, and other pods may be leaving too.
       if (performance.now() > deadline) throw error;
       await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
     }

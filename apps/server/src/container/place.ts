@@ -1,4 +1,4 @@
-/** A member that finds its place in a cluster by itself, where pods and their disks come and go. */
+/** Lets a member found, join or rejoin a cluster without an operator, as pods and their disks come and go. */
 
 import { idText } from '@muster/base';
 import type { Logger } from '@muster/daemon/logger';
@@ -21,9 +21,9 @@ export type Arrival = {
 };
 
 /**
- * The config with which to start: the founders' as the flags have it, or that of a member of the cluster that there is. One
- * that lost its disk gives up its former membership, and one that is new is added, both as learners. Waits as long as a
- * cluster is there and cannot take it.
+ * Returns the configuration to start with: the flags' for a founder, otherwise one that matches the running cluster. A
+ * new member is added as a learner. So is a member that lost its disk, after its old id has been removed. Retries for
+ * as long as the cluster cannot accept the member.
  */
 export async function placed(arrival: Arrival, admin: ClusterAdmin): Promise<Config> {
   const { config, isKnown, log } = arrival;
@@ -40,7 +40,7 @@ export async function placed(arrival: Arrival, admin: ClusterAdmin): Promise<Con
       tell('waits for the members of --initial-cluster, which does not name this one');
     } else {
       const self = await ownEntry(config, found.members);
-      // Added before, or a founder whose others were faster.
+      // This member was added earlier, or the other founders started without it.
       if (self && self.clientUrls.length === 0) return memberOf(config, found.members);
       try {
         if (self) {
@@ -59,7 +59,7 @@ export async function placed(arrival: Arrival, admin: ClusterAdmin): Promise<Con
   }
 }
 
-/** As the first of the others tells it that belongs to one whose members have begun to serve. */
+/** Returns the first response from a member whose cluster has begun to serve. */
 async function runningCluster({ config, ask }: Arrival): Promise<ClusterInfo | undefined> {
   const others = [...config.initialCluster].filter(([name]) => name !== config.name);
   const asked = others
@@ -79,10 +79,10 @@ async function ownEntry(config: Config, members: readonly MemberInfo[]): Promise
   return undefined;
 }
 
-/** Those that were added and have not started yet have no name. */
+/** Describes the running cluster as flags would. A member that never started has no name, so its id is used. */
 async function memberOf(config: Config, members: readonly MemberInfo[]): Promise<Config> {
   const self = await ownEntry(config, members);
-  // It was removed, which it will hear from the others.
+  // This member was removed, and its peers will tell it so.
   if (self === undefined) return config;
   const named = members.map(
     (member) => [member === self ? config.name : member.name || idText(member.id), member.peerUrls] as const,

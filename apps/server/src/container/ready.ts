@@ -1,4 +1,4 @@
-/** Whether a member serves, as an image's health check asks it: by the flags and variables of the member itself. */
+/** Implements the container's health check, using the member's own configuration. */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
@@ -8,9 +8,9 @@ import type { Config } from '../config/config.ts';
 
 const TIMEOUT_MS = 3_000;
 
-/** Rejects where nobody answers. */
+/** Rejects if the member does not respond. */
 export async function isReady({ listenMetricsUrls, listenClientUrls, clientTls }: Config): Promise<boolean> {
-  // Those for metrics want no certificate, unless they are https.
+  // Prefer a metrics URL, which usually needs no client certificate.
   const url = new URL(
     '/readyz',
     (listenMetricsUrls[0] ?? listenClientUrls[0] ?? '').replace(/^unixs?:.*/, ''),
@@ -22,7 +22,7 @@ export async function isReady({ listenMetricsUrls, listenClientUrls, clientTls }
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   const asked =
     url.protocol === 'https:'
-      ? // It is the neighbour in the same container, called by an address that its certificate need not have.
+      ? // The member is in this container, and its certificate need not cover the loopback address.
         secure(url, { signal, cert: read(cert), key: read(key), rejectUnauthorized: false })
       : plain(url, { signal });
   asked.end();

@@ -1,4 +1,4 @@
-/** What the image runs: a member that also knows the variables of Bitnami's image, and the ways of a StatefulSet. */
+/** The container's entry points run a member with support for Bitnami's variables and for StatefulSets. */
 import { readFileSync } from 'node:fs';
 import { readCommandLine } from '../config/command-line.ts';
 import { configOf } from '../config/config.ts';
@@ -11,7 +11,7 @@ import { setAside } from './set-aside.ts';
 
 const JOIN = '--join';
 
-/** `--join` among the flags has it find its place in the cluster by itself. */
+/** With `--join`, the member manages its own membership (see `place.ts`). */
 export async function runContainer(argv: readonly string[], program: string): Promise<void> {
   const { env } = process;
   const flags = argv.filter((flag) => flag !== JOIN);
@@ -40,11 +40,11 @@ export async function runContainer(argv: readonly string[], program: string): Pr
   });
 }
 
-/** Loaded when it is needed: a start begins with as little as can be. */
+/** Loading the gRPC client on first use shortens the start. */
 const admin = async (rootPassword: string | undefined) =>
   (await import('./cluster-admin.ts')).clusterAdmin(process.env, rootPassword);
 
-/** etcd's defaults would keep a member to the container itself, and its data out of a volume that is there for it. */
+/** Replaces etcd's defaults, which would listen on loopback only and keep the data outside the volume. */
 function openToOthers(flags: readonly string[], env: NodeJS.ProcessEnv): void {
   const { given } = readCommandLine(flags, env);
   if (given.has('config-file')) return;
@@ -67,7 +67,7 @@ export async function checkContainer(): Promise<void> {
   process.exitCode = isFine ? 0 : 1;
 }
 
-/** Before a pod ends. */
+/** Runs as the pod's preStop hook. */
 export async function leaveContainer(): Promise<void> {
   const { env } = process;
   const {

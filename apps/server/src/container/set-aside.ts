@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 const ASIDE = 'removed';
 
-/** The next start finds an empty directory. What was there is kept until this happens again. */
+/** Moves the data into a subdirectory, so that the next start is fresh. It replaces data that was set aside earlier. */
 export function setAside(dataDir: string): void {
   const aside = join(dataDir, ASIDE);
   if (!existsSync(dataDir)) return;

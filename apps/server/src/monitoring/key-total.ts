@@ -1,18 +1,18 @@
 import type { Clock } from '@muster/base';
 import type { EtcdApi } from '@muster/kv';
 
-/** What a scrape waits for a count; later ones are quick. */
+/** The longest time that a scrape waits for the count. */
 const PATIENCE_MS = 200;
 const EVERYTHING = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), countOnly: true, serializable: true };
 
 /**
- * How many keys there are, for the metrics. The first count of very many takes seconds, for which no scrape waits: until
- * then nothing is known.
+ * Counts the keys for the metrics. The first count of a large store takes seconds, and scrapes report NaN until it is
+ * done.
  */
 export class KeyTotal {
   readonly #api: Pick<EtcdApi, 'range'>;
   readonly #clock: Clock;
-  /** The count has a turn of its own beside what is read for clients. */
+  /** The count is scheduled as a client of its own, so it shares time fairly with other reads. */
   readonly #options = { internal: true, caller: { connection: {}, over: false } };
   #known = Number.NaN;
   #counting: Promise<void> | undefined;
@@ -38,7 +38,7 @@ export class KeyTotal {
     try {
       this.#known = (await this.#api.range(EVERYTHING, this.#options)).count;
     } catch {
-      // A member that stops, or has too much to do: the last count stands.
+      // The member is stopping or overloaded, so keep the previous count.
     } finally {
       this.#counting = undefined;
     }

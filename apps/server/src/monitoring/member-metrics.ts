@@ -9,14 +9,14 @@ import { FEATURES } from '../config/flag-values.ts';
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '../version.ts';
 import { KeyTotal } from './key-total.ts';
 
-/** Where a member's observations go. */
+/** Maps a member's observations to histograms. */
 export const OBSERVED = {
   leaseTtlSeconds: 'etcd_debugging_lease_ttl_total',
   compactionMs: 'etcd_debugging_mvcc_db_compaction_total_duration_milliseconds',
   compactionPauseMs: 'etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds',
 } as const satisfies Readonly<Record<Observation, HistogramName>>;
 
-/** etcd's feature gates as they are here: of the others a member says at its start that they change nothing. */
+/** Reports the effective state of etcd's feature gates. */
 function featuresOf({ initialCorruptCheck, compactHashCheckMs }: Config): MetricsIdentity['features'] {
   const own = new Map([
     ['InitialCorruptCheck', initialCorruptCheck],
@@ -54,7 +54,7 @@ function sample(
     peers.reduce((total, peer) => total + pick(peer), 0);
   const watches = member.hub.stats();
   const store = member.machine.counters;
-  const { disconnected, malformed, snapshotsLost } = transport.tallies;
+  const { disconnected, malformed, imagesLost } = transport.counters;
   return {
     etcd_server_has_leader: member.soft.leader === 0n ? 0 : 1,
     etcd_server_is_leader: member.isLeader ? 1 : 0,
@@ -84,7 +84,7 @@ function sample(
     etcd_disk_wal_write_bytes_total: logBytes(),
     etcd_debugging_mvcc_watcher_total: watches.watchers,
     etcd_debugging_mvcc_slow_watcher_total: watches.slowWatchers,
-    // Watches that lag read what they missed again: no event waits for them.
+    // Lagging watches reread the store, so no events are queued for them.
     etcd_debugging_mvcc_pending_events_total: 0,
     etcd_debugging_server_lease_expired_total: counters.leasesExpired,
     etcd_network_active_peers: sum((peer) => (peer.connected ? 1 : 0)),
@@ -94,7 +94,7 @@ function sample(
     etcd_network_snapshot_send_success: counters.imagesSent,
     etcd_network_snapshot_send_failures: counters.imagesFailed,
     etcd_network_snapshot_receive_success: counters.imagesReceived,
-    etcd_network_snapshot_receive_failures: snapshotsLost,
+    etcd_network_snapshot_receive_failures: imagesLost,
     etcd_network_disconnected_peers_total: disconnected,
     etcd_network_peer_received_failures_total: malformed,
     etcd_mvcc_db_open_read_transactions: parts.engine.openViews,

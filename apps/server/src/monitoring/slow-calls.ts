@@ -3,10 +3,10 @@ import { LogThrottle } from '@muster/base';
 import type { Logger } from '@muster/daemon/logger';
 import type { GrpcMethod } from '@muster/gateway';
 
-/** Between lines: where one call is slow, mostly all are. */
+/** Slow calls tend to come in bursts, so at most one is logged per period. */
 const PERIOD_MS = 1000;
 
-/** Logs a call that took too long, and later ones of the same second by their number alone. */
+/** Returns a function that logs slow calls. */
 export function slowCallLog(
   clock: Clock,
   logger: Pick<Logger, 'warn'>,

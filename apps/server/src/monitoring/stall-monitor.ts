@@ -3,7 +3,7 @@ import { Counter, type Registry } from 'prom-client';
 
 const PERIOD_MS = 50;
 
-/** Notices when the event loop stood still: a long computation, a stopped process, a machine out of memory. */
+/** Detects stalls of the event loop, caused for example by a long computation, a paused process or swapping. */
 export class StallMonitor {
   readonly #clock: Clock;
   readonly #warnMs: number;

@@ -5,12 +5,12 @@ const HOST = '127.0.0.1';
 
 export type HeldPort = { readonly port: number; readonly release: () => void };
 
-/** Where the connections lead that hold ports. */
+/** The connections that reserve ports all lead to this server. */
 let anchor: Server | undefined;
 
 /**
- * Keeps the system from giving a port to others while nobody listens on it: a connection that begins there does. Without
- * `wanted` it is a free one.
+ * Reserves a port without listening on it, by using it as a connection's local port. Without `wanted`, it picks a free
+ * port.
  */
 export async function holdPort(wanted?: number): Promise<HeldPort> {
   anchor ??= await listening();

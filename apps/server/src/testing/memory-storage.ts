@@ -1,4 +1,4 @@
-/** In place of a data directory: log and state in memory, gone with the process. For tests. */
+/** Replaces the data directory with memory, for tests. */
 import { KvError } from '@muster/contract';
 import { MemoryEngine } from '@muster/kv';
 import type { ImageStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
@@ -9,7 +9,7 @@ import type { OpenStorage } from '../compose/storage.ts';
 
 const IN_MEMORY = 'this member keeps its data in memory alone: it makes no images and no backups';
 
-/** What one member wrote is there for the next one that is started on it. */
+/** The data survives restarts of the member within this process. */
 export function memoryStorage(): OpenStorage {
   const wal = new MemoryWal();
   let engine = new MemoryEngine();
@@ -18,7 +18,7 @@ export function memoryStorage(): OpenStorage {
     identity,
     async open(opened) {
       identity = opened;
-      // Without what the member before had not finished.
+      // Drop the previous run's uncommitted writes.
       engine = engine.crashCopy();
       return {
         engine: Object.assign(engine, { openViews: 0 }),
@@ -72,7 +72,7 @@ class MemoryWal implements Wal {
 
 const refused = (): Promise<never> => Promise.reject(new KvError('UNIMPLEMENTED', { detail: IN_MEMORY }));
 
-/** Only other members want images. */
+/** A cluster of one member needs no images. */
 const noImages: ImageStore & SnapshotFiles = {
   create: (done) => queueMicrotask(() => done(new Error(IN_MEMORY), undefined as never)),
   install: (_, done) => queueMicrotask(() => done(new Error(IN_MEMORY))),

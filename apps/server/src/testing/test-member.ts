@@ -16,21 +16,21 @@ import { memoryStorage } from './memory-storage.ts';
 
 type Description = Omit<InstancePut, 'ttl' | 'leaseId'> & { readonly ttl?: number | string };
 
-/** Nobody has to log in for this, also where a test has turned authentication on. */
+/** Internal calls need no login, even if a test has enabled authentication. */
 const INTERNAL = { internal: true };
 const REGISTRATIONS = { key: utf8('/muster/'), rangeEnd: utf8('/muster0'), keysOnly: true };
 const SHOWN_MAX = 20;
 
-/** A member with everything in memory, and what tests do to it. `@muster/test` says what each method is for. */
+/** An in-memory member that tests can manipulate. `@muster/test` documents its methods. */
 export class TestMember {
   readonly url: string;
   readonly #storage = memoryStorage();
   #server: Server | undefined;
-  /** Held while nobody listens there. */
+  /** Reserves the port while the member is not listening. */
   #port: HeldPort;
-  /** Takes clients again where they are cut off. */
+  /** Set while clients are cut off. It reopens the port. */
   #resume: (() => Promise<void>) | undefined;
-  /** Instances that count as crashed, whether their programs live or not. */
+  /** These instances count as crashed, even if their programs still run. */
   readonly #crashed = new Set<string>();
 
   private constructor(port: HeldPort) {
@@ -75,7 +75,7 @@ export class TestMember {
   async advance(time: number | string): Promise<void> {
     const { api, member } = this.#running.inside;
     const over = member.lessor.skip(millisecondsOf('advance', time));
-    // The member may have been faster.
+    // The member may have revoked some of them already.
     await Promise.allSettled(over.map((id) => api.leaseRevoke({ id }, INTERNAL)));
   }
 
@@ -121,7 +121,7 @@ export class TestMember {
       config: { ...configOf(readCommandLine(flags, {})), listenPeerUrls: [] },
       logger: createLogger({ level: 'error', format: 'console', outputs: ['stderr'] }),
       openStorage: this.#storage,
-      // It ends the thread, and the test hears of it.
+      // Throwing ends the worker thread, which the test notices.
       onFatal: (error) =>
         void setImmediate(() => {
           throw error;
@@ -133,7 +133,7 @@ export class TestMember {
     await this.#server.serving();
   }
 
-  /** A program that lives would register itself again. */
+  /** Refuses registrations of crashed instances, whose programs would otherwise register again. */
   #keepOut(api: LocalApi): void {
     const txn = api.txn.bind(api);
     api.txn = async (request, options) => {
@@ -148,7 +148,7 @@ export class TestMember {
     };
   }
 
-  /** Without a word to anybody, as in a crash. */
+  /** Cuts clients off without notice, as a crash would. */
   async #stop(): Promise<void> {
     const server = this.#running;
     await this.cut();

@@ -1,19 +1,19 @@
 import { decodeHuffman, encodeHuffman, readInteger, writeString } from './hpack-string.ts';
 
-/** What Go's clients and servers take in the name of a host, and Node's HTTP/2 does not. */
+/** Go accepts these characters in an authority, but Node's HTTP/2 does not. */
 const REFUSED = /[ "#/<>?@\\^`{|}\x80-\xff]/g;
-/** No name of a host on the Web has it, so that a mended one passes for no other; and no code is shorter. */
+/** No web host name has this character, so a mended name cannot pass for another. Its Huffman code is short too. */
 const INSTEAD = '_';
 
-/** Places in HPACK's static table, and their number (RFC 7541, appendix A). */
+/** Indexes into HPACK's static table, and its size (RFC 7541, appendix A). */
 const AUTHORITY = 1;
 const METHODS = [2, 3];
 const HOST = 38;
 const STATIC_ENTRIES = 61;
-/** Of 32 bytes at least each, in a table of 4096: the size that Node's HTTP/2 announces. */
+/** Node announces a table of 4096 bytes, and an entry takes at least 32. */
 const DYNAMIC_ENTRIES_MAX = 128;
 
-/** Longer names are of other fields, Huffman-coded or not. */
+/** A longer field name cannot be an authority's, with or without Huffman coding. */
 const NAME_BYTES_MAX = 16;
 /** Longer authorities are left as they are. Paths of Unix sockets have 108 bytes at most. */
 const VALUE_BYTES_MAX = 1024;
@@ -21,35 +21,34 @@ const VALUE_BYTES_MAX = 1024;
 type Step = { readonly end: number; readonly instead?: Buffer };
 
 const EMPTY = Buffer.alloc(0);
-/** What stands for no name at all, which Node refuses too: fields that no table keeps. */
+/** Node also refuses an empty or missing authority. These replacements do not enter the dynamic table. */
 const NO_AUTHORITY = Buffer.from([AUTHORITY, 1, INSTEAD.charCodeAt(0)]);
 const NO_HOST = Buffer.from([0x0f, HOST - 0x0f, 1, INSTEAD.charCodeAt(0)]);
 
 /**
- * Mends the authorities in the field blocks of one connection, so that Node's HTTP/2 takes what Go's does. The Go client
- * of etcd 3.4 sends the whole endpoint (`http://10.0.0.1:2379`), that of 3.5.0 `#initially=[10.0.0.1:2379]`, others the
- * path of a Unix socket. Node compares nothing with the name, but resets streams for characters that it has not.
+ * Rewrites the authorities in one connection's field blocks, because Node resets streams whose authority Go would
+ * accept. etcd's Go client 3.4 sends the whole endpoint (`http://10.0.0.1:2379`), 3.5.0 sends
+ * `#initially=[10.0.0.1:2379]`, and others send the path of a Unix socket.
  *
- * Every request has to be looked at: a field that was mended once is mended wherever a client refers to it, but HPACK's
- * table forgets it once enough other fields have come, and it is sent again. One character stands for one, because both
- * sides have to agree about the bytes in that table.
+ * Every request is inspected, since the client sends the authority again when HPACK's table has evicted it. Characters
+ * are replaced one for one, because both sides must agree on the size of that table.
  */
 export class AuthorityMender {
-  /** The beginning of what is read at once, from the fragment before. */
+  /** An incomplete item from the previous fragment. */
   #carried: Buffer = EMPTY;
   #next: 'field' | 'name' | 'value' = 'field';
-  /** Bytes of a string that nobody has to look at. */
+  /** The remaining bytes of a string that needs no inspection. */
   #skipped = 0;
   #isAuthority = false;
   #isKept = false;
-  /** Whether the block is of a request, not of trailers, and names an authority. */
+  /** Whether the block is a request rather than trailers, and whether it has an authority. */
   #isRequest = false;
   #isNamed = false;
-  /** Fields that the table took in since the beginning, and which of them were authorities. */
+  /** The number of fields ever added to the dynamic table, and which of them were authorities. */
   #kept = 0;
   #keptAuthorities: number[] = [];
 
-  /** The next fragment of a block as Node is to read it: the same buffer if there is nothing to mend. */
+  /** Returns the fragment to pass to Node, which is the same buffer if nothing had to change. */
   mend(fragment: Buffer, isLast: boolean): Buffer {
     const bytes = this.#carried.length === 0 ? fragment : Buffer.concat([this.#carried, fragment]);
     const parts: Buffer[] = [];
@@ -64,7 +63,7 @@ export class AuthorityMender {
       }
       at = step.end;
     }
-    // A block that ends within a field is for Node to refuse.
+    // Pass a truncated block on, so that Node refuses it.
     const end = isLast ? bytes.length : at;
     parts.push(bytes.subarray(taken, end));
     if (isLast && this.#isRequest && !this.#isNamed) parts.push(NO_HOST);
@@ -82,7 +81,7 @@ export class AuthorityMender {
     this.#isNamed = false;
   }
 
-  /** Reads one item, or as much of a string as is there; nothing if the item is not whole. */
+  /** Reads one item, or skips part of a string. Returns `undefined` if the item is incomplete. */
   #read(bytes: Buffer, at: number): Step | undefined {
     if (this.#skipped > 0) {
       const end = Math.min(bytes.length, at + this.#skipped);
@@ -127,7 +126,7 @@ export class AuthorityMender {
     this.#isNamed ||= this.#isAuthority;
     this.#isRequest ||= METHODS.includes(index.value);
     if (!isIndexed) this.#next = index.value === 0 ? 'name' : 'value';
-    // The static table has it with an empty value.
+    // The static table's authority is empty.
     return isIndexed && index.value === AUTHORITY ? { end: index.end, instead: NO_AUTHORITY } : index;
   }
 
@@ -138,7 +137,7 @@ export class AuthorityMender {
     this.#next = 'value';
   }
 
-  /** An empty one that the table keeps has to stay: there its length counts. */
+  /** An empty value that enters the dynamic table must stay empty, because its length counts there. */
   #mendValue(text: string | undefined): string | undefined {
     return text === '' && !this.#isKept ? INSTEAD : text?.replace(REFUSED, INSTEAD);
   }
@@ -152,7 +151,7 @@ export class AuthorityMender {
       this.#keptAuthorities.shift();
   }
 
-  /** The newest field has the first place after the static table. */
+  /** The newest field has the first index after the static table. */
   #isAuthorityAt(index: number): boolean {
     if (index <= STATIC_ENTRIES) return index === AUTHORITY || index === HOST;
     return this.#keptAuthorities.includes(this.#kept - (index - STATIC_ENTRIES - 1));

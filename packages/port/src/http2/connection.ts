@@ -6,14 +6,14 @@ import type { TLSSocket } from 'node:tls';
 import { Http2Frames } from './frames.ts';
 import { shutDownSession } from './shutdown.ts';
 
-/** Of answers to frames that are none of Node's; who sends more of those and reads nothing is cut off. */
+/** A client that provokes replies from `Http2Frames` while this much output is unread is disconnected. */
 const UNREAD_BYTES_MAX = 1024 * 1024;
 
-/** How long a connection that ends waits for its client to read the last frames and to end it, too. */
+/** How long a closing connection waits for the client to read the last frames and close. */
 const LINGER_MS = 500;
 
-/** What servers ask of the socket below a session. */
-const OF_SOCKET = [
+/** The properties that handlers read from a session's socket. */
+const SOCKET_PROPERTIES = [
   'remoteAddress',
   'remotePort',
   'remoteFamily',
@@ -35,7 +35,7 @@ const OF_SOCKET = [
 export function serveHttp2(server: Http2Server, socket: Socket, timeoutMs: number): () => void {
   const connection = new Http2Connection(socket, timeoutMs);
   const lend = (session: ServerHttp2Session) => connection.bind(session);
-  // Node makes the session, and says so, before `emit` returns.
+  // Node creates the session and emits it before `emit` returns.
   server.prependOnceListener('session', lend);
   server.emit('connection', connection);
   server.off('session', lend);
@@ -43,9 +43,9 @@ export function serveHttp2(server: Http2Server, socket: Socket, timeoutMs: numbe
 }
 
 /**
- * Node puts a socket of its own above a stream that is none. Asked to write after its end, as when an answer is given up
- * while its client leaves, it throws what it takes for a mistake in Node, and that would end the process. A socket of the
- * network says that the pipe is broken, and the session goes by that.
+ * Node wraps a plain stream in a socket of its own. A write after that socket's end, as when a response is aborted
+ * while the client disconnects, throws an internal error that would end the process. This makes it report EPIPE like a
+ * real socket.
  */
 function refuseLateWrites(inner: object): void {
   for (const name of ['doWrite', 'doShutdown']) {
@@ -62,8 +62,8 @@ function refuseLateWrites(inner: object): void {
 }
 
 /**
- * Ends a connection so that its client gets what was written last, which says why it ends. A socket that is destroyed with
- * input unread sends a reset, and a client that receives one forgets what it had not read yet.
+ * Closes a connection so that the client receives the final frames, which give the reason. Destroying a socket with
+ * unread input would send a reset, and the client would discard them.
  */
 function endInOrder(socket: Socket): void {
   if (socket.destroyed) return;
@@ -75,7 +75,7 @@ function endInOrder(socket: Socket): void {
   socket.end();
 }
 
-/** A socket as Node's HTTP/2 is to read it. */
+/** The filtered stream that Node's HTTP/2 reads in place of the socket. */
 class Http2Connection extends Duplex {
   readonly #socket: Socket;
   readonly #frames: Http2Frames;
@@ -93,7 +93,7 @@ class Http2Connection extends Duplex {
         if (socket.writableLength > UNREAD_BYTES_MAX) socket.destroy();
         else if (socket.writable) socket.write(frame);
       },
-      // For `undefined`, Node would put an error of its own in place of both, which is none.
+      // Given `undefined`, Node would replace the code with NO_ERROR.
       refuse: (code) => void this.#session?.destroy(null as unknown as undefined, code),
       bytesSent: () => socket.bytesWritten,
       nowMs: () => performance.now(),
@@ -109,13 +109,13 @@ class Http2Connection extends Duplex {
     socket.on('close', () => this.destroy());
   }
 
-  /** Lends the session's own socket, which knows nothing of the network, what the real one says. */
+  /** Exposes the real socket's addresses and TLS state on the session's wrapper socket. */
   bind(session: ServerHttp2Session): void {
     this.#session = session;
     const socket = this.#socket as TLSSocket;
-    // Listeners are added to the socket itself, which is returned; `session.socket` only stands for it.
+    // `session.socket` is a proxy, but `on` returns the socket behind it.
     const inner = session.socket.on('error', () => {});
-    for (const name of OF_SOCKET) {
+    for (const name of SOCKET_PROPERTIES) {
       const get = () => {
         const value: unknown = socket[name];
         return typeof value === 'function' ? value.bind(socket) : value;
@@ -161,10 +161,7 @@ class Http2Connection extends Duplex {
     this.#socket.end(done);
   }
 
-  /**
-   * Always without an error: told of one while a write is under way, Node's HTTP/2 begins another and ends the process with
-   * a failed assertion. A connection that is gone is all that the session has to know.
-   */
+  /** Never passes an error on. An error during a write makes Node's HTTP/2 start another write and abort the process. */
   override destroy(): this {
     return super.destroy();
   }

@@ -1,18 +1,18 @@
-/** So many at once need no reason. */
+/** A burst of fewer frames than this is always allowed. */
 const FRAMES_MAX = 1000;
-/** Time is one reason: what comes more slowly costs little. */
+/** More frames are allowed if each burst takes at least this long. */
 const WITHIN_MS = 1000;
 /**
- * What the client received is the other. Some widen two windows for each DATA frame and send a ping beside it, and the
- * shortest event of a watch takes some 40 bytes.
+ * A client also earns one frame for this many bytes that it receives. Some clients answer each DATA frame with two
+ * window updates and a ping, and the shortest watch event has about 40 bytes.
  */
 const RECEIVED_BYTES = 8;
-/** Of what it received before, so much still counts: its frames may lag, and it may leave thousands of streams at once. */
+/** This much credit carries over, because a client's frames may lag or cancel thousands of streams at once. */
 const CREDIT_BYTES_MAX = 128 * 1024;
 
 /**
- * Counts the frames by which a client only manages its connection: settings, pings, priorities, windows, resets. They cost
- * the server as much as short requests, and no limit on requests holds them.
+ * Limits the rate of a client's settings, pings, priorities, window updates and resets. They cost as much as small
+ * requests, but the request limits do not cover them.
  */
 export class ControlFrames {
   readonly #connection: { bytesSent(): number; nowMs(): number };
@@ -27,7 +27,7 @@ export class ControlFrames {
     this.#sinceMs = connection.nowMs();
   }
 
-  /** Whether the connection may go on after a frame that costs as much as `frames`, and is answered by `answerBytes`. */
+  /** Counts a frame with the weight `frames` and an acknowledgement of `answerBytes`. False means: disconnect. */
   admit(frames: number, answerBytes: number): boolean {
     this.#frames += frames;
     this.#answerBytes += answerBytes;

@@ -4,14 +4,14 @@ import { ControlFrames } from './control-frames.ts';
 
 const PREFACE_BYTES = 24;
 const HEAD_BYTES = 9;
-/** Of a frame's payload, unless the server allows more, which Node's does not (RFC 9113, section 4.2). */
+/** The default maximum frame size, which Node's server keeps (RFC 9113, section 4.2). */
 const PAYLOAD_BYTES_MAX = 16_384;
 const PRIORITY_BYTES = 5;
 const WINDOW_MAX = 2 ** 31 - 1;
-/** What a client may have waiting on each stream until its settings say otherwise. */
+/** A stream's flow-control window until the client's settings change it. */
 const WINDOW_DEFAULT = 65_535;
 const SETTING_BYTES = 6;
-/** Streams that a client leaves open although they are answered would be kept for ever. */
+/** Bounds the tracked streams, since a client may never end its side of them. */
 const OPEN_STREAMS_MAX = 10_000;
 /** DATA frames shorter than the head of a gRPC message count as control frames, unless they end their stream. */
 const DATA_BYTES_MIN = 5;
@@ -37,17 +37,17 @@ const INITIAL_WINDOW_SIZE = 4;
 
 const EMPTY = Buffer.alloc(0);
 
-/** Where what the client sent goes. */
+/** The filter's view of its connection. */
 type Outlet = {
-  /** On to Node's HTTP/2. */
+  /** Forwards bytes to Node's HTTP/2. */
   pass(bytes: Buffer): void;
-  /** Back to the client, between the frames of Node's HTTP/2. */
+  /** Sends a frame to the client, between Node's frames. */
   reply(frame: Buffer): void;
-  /** The connection has to end with this error. Nothing is passed on after it. */
+  /** Ends the connection with this error code. Nothing is forwarded afterwards. */
   refuse(code: number): void;
   /** Bytes that were sent to the client since the beginning. */
   bytesSent(): number;
-  /** Of a clock that never goes back. */
+  /** Reads a monotonic clock. */
   nowMs(): number;
 };
 
@@ -59,28 +59,27 @@ type Head = {
 };
 
 /**
- * Reads the frames of one client on their way to Node's HTTP/2. It mends authorities, and minds the few rules of
- * RFC 9113 by which Node does not go and Go's servers do. What needs neither passes as the chunk that it came in; no
- * more than one frame is held.
+ * Filters one client's frames on their way to Node's HTTP/2. It mends authorities and enforces the few rules of RFC
+ * 9113 that Go's servers follow and Node does not. Other data passes without a copy, and at most one frame is buffered.
  */
 export class Http2Frames {
-  /** Of the server that the client has not acknowledged. */
+  /** The server's pings that the client has not acknowledged yet. */
   pingsSent = 0;
   readonly #outlet: Outlet;
   readonly #mender = new AuthorityMender();
   readonly #control: ControlFrames;
-  /** What is to pass unseen: the preface, then payloads. */
+  /** The number of bytes to forward without inspection: first the preface, later payloads. */
   #unseen = PREFACE_BYTES;
-  /** The beginning of a frame that has to be whole. */
+  /** The start of a frame that can be inspected only when it is complete. */
   #held: Buffer = EMPTY;
   #heldBytes = 0;
   #begun = false;
   #refused = false;
   #lastStream = 0;
-  /** Those on which the client may still send. Of streams up to `#forgotten` nobody knows. */
+  /** The streams on which the client may still send. Streams up to `#forgotten` are no longer tracked. */
   readonly #open = new Set<number>();
   #forgotten = 0;
-  /** Of each stream, as the client's settings have it. */
+  /** The initial stream window from the client's settings. */
   #window = WINDOW_DEFAULT;
   #widened = { stream: 0, bytes: 0 };
 
@@ -124,13 +123,13 @@ export class Http2Frames {
     if (bytes.length > 0 && !this.#refused) this.#outlet.pass(bytes);
   }
 
-  /** Copies, because a small piece may keep the large buffer that it was read into. */
+  /** Copies the bytes, because a small view would keep a large read buffer alive. */
   #hold(bytes: Buffer): void {
     this.#held = Buffer.allocUnsafeSlow(Math.max(wholeBytes(bytes, 0), HEAD_BYTES));
     this.#heldBytes = bytes.copy(this.#held);
   }
 
-  /** Adds to the frame that is held until it is whole; how much of the chunk that took. */
+  /** Appends to the buffered frame until it is complete. Returns the number of bytes consumed. */
   #collect(chunk: Buffer): number {
     let at = 0;
     for (;;) {
@@ -138,7 +137,7 @@ export class Http2Frames {
       this.#heldBytes += bytes;
       at += bytes;
       if (this.#heldBytes < this.#held.length) return at;
-      // The head says how much belongs to it.
+      // Once the frame header is complete, it gives the full length.
       if (wholeBytes(this.#held, 0) === this.#held.length) break;
       this.#hold(this.#held);
     }
@@ -149,7 +148,7 @@ export class Http2Frames {
     return at;
   }
 
-  /** A frame as Node is to see it, perhaps not at all. Of those that nobody looks into there is only the head. */
+  /** Returns what to forward in place of `frame`. If the payload needs no inspection, `frame` is only the header. */
   #judge(frame: Buffer): Buffer {
     const head = readHead(frame, 0);
     this.#begun = true;
@@ -195,7 +194,7 @@ export class Http2Frames {
     return stream <= this.#lastStream && stream > this.#forgotten && !this.#open.has(stream);
   }
 
-  /** Node drops data of closed streams without a word, and counts them for the connection's window. */
+  /** Resets a closed stream that gets data. Node would drop the data silently, but must count it for flow control. */
   #judgeData({ stream, flags }: Head): void {
     if (stream !== 0 && this.#isEnded(stream)) this.#outlet.reply(resetFrame(stream, NGHTTP2_STREAM_CLOSED));
     if ((flags & FLAG.endStream) !== 0) this.#open.delete(stream);
@@ -233,7 +232,7 @@ export class Http2Frames {
     return true;
   }
 
-  /** A window that is certain to be too large costs its stream; Node would end the connection, and the calls beside it. */
+  /** Resets a stream whose window certainly overflows. Node would end the whole connection. */
   #judgeWindow(frame: Buffer, { stream, length }: Head): Buffer {
     if (stream === 0 || length !== 4) return frame;
     const bytes = frame.readUInt32BE(HEAD_BYTES) & WINDOW_MAX;
@@ -243,14 +242,14 @@ export class Http2Frames {
     if (this.#window + before + bytes - this.#outlet.bytesSent() <= WINDOW_MAX) return frame;
     const reset = resetFrame(stream, NGHTTP2_FLOW_CONTROL_ERROR);
     this.#open.delete(stream);
-    // Once is enough. What follows is of a closed stream, which Node passes over.
+    // Reset only once. Node ignores further frames of the closed stream.
     this.#widened.bytes = Number.NEGATIVE_INFINITY;
     this.#outlet.reply(reset);
     return reset;
   }
 
   #mend(frame: Buffer, { type, flags, length }: Head): Buffer {
-    // Too long: Node refuses it by its head.
+    // Node refuses an oversized frame by its header.
     if (frame.length < HEAD_BYTES + length) return frame;
     const isPadded = type === TYPE.headers && (flags & FLAG.padded) !== 0;
     const start = HEAD_BYTES + (isPadded ? 1 : 0);
@@ -264,7 +263,7 @@ export class Http2Frames {
   }
 }
 
-/** How much of the frame at `at` has to be there before it is judged: the head, and what is looked into. */
+/** Returns how many bytes of the frame at `at` are needed to inspect it. */
 function wholeBytes(bytes: Buffer, at: number): number {
   if (bytes.length - at < HEAD_BYTES) return HEAD_BYTES;
   const length = bytes.readUIntBE(at, 3);
@@ -286,16 +285,16 @@ const readHead = (bytes: Buffer, at: number): Head => ({
   stream: bytes.readUInt32BE(at + 5) & WINDOW_MAX,
 });
 
-/** Whether a frame neither begins a request nor carries something of one. */
+/** A control frame neither starts a request nor carries its data. */
 function isControl({ type, flags, length }: Head): boolean {
   if (type === TYPE.data) return length < DATA_BYTES_MIN && (flags & FLAG.endStream) === 0;
   return type !== TYPE.headers;
 }
 
-/** In control frames. Node makes objects of settings, of which a client sends one or two in all. */
+/** Settings weigh more, because Node allocates objects for them and a normal client sends only one or two. */
 const costOf = ({ type }: Head): number => (type === TYPE.settings ? 20 : 1);
 
-/** What the server has to send for a frame of this kind alone: its acknowledgement. */
+/** Returns the size of the acknowledgement that a frame requires. */
 function answerBytes({ type, flags, length }: Head): number {
   if ((flags & FLAG.ack) !== 0) return 0;
   if (type === TYPE.ping) return HEAD_BYTES + length;
@@ -311,7 +310,7 @@ function resetFrame(stream: number, code: number): Buffer {
   return frame;
 }
 
-/** A HEADERS or CONTINUATION frame with another payload and no padding; two of them if it is too long for one. */
+/** Replaces the payload of a HEADERS or CONTINUATION frame. It drops padding, and splits the frame if necessary. */
 function withPayload(frame: Buffer, payload: Buffer): Buffer {
   const head = Buffer.from(frame.subarray(0, HEAD_BYTES));
   const flags = head[4] as number;

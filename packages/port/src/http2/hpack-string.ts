@@ -1,6 +1,6 @@
-/** Strings of printable characters in the Huffman code of HPACK (RFC 7541, appendix B). */
+/** Implements HPACK's Huffman code for printable ASCII (RFC 7541, appendix B). */
 
-/** Codes of each length follow each other: their length in bits, the first of them, and whose they are, in order. */
+/** Codes of one length are consecutive. Each row has the length in bits, the first code, and the characters. */
 const CODES = [
   [5, 0x0, '012aceiost'],
   [6, 0x14, ' %-./3456789=A_bdfghlmnpru'],
@@ -18,7 +18,7 @@ const CODE_BITS_MAX = 19;
 
 type Code = { readonly bits: number; readonly code: number };
 const CODE_OF = new Map<string, Code>();
-/** By the code with a one before it, which keeps codes of different lengths apart. */
+/** The key is the code with a leading 1 bit, which distinguishes codes of different lengths. */
 const CHARACTER_OF = new Map<number, string>();
 for (const [bits, first, characters] of CODES) {
   for (const [i, character] of [...characters].entries()) {
@@ -27,7 +27,7 @@ for (const [bits, first, characters] of CODES) {
   }
 }
 
-/** The text, or `undefined` if there is anything but printable ASCII, or no string at all. */
+/** Returns `undefined` if the input is invalid or is not printable ASCII. */
 export function decodeHuffman(bytes: Uint8Array): string | undefined {
   let text = '';
   let code = 1;
@@ -45,11 +45,11 @@ export function decodeHuffman(bytes: Uint8Array): string | undefined {
       }
     }
   }
-  // What is left over pads the last byte with ones.
+  // The remaining bits must be padding, which consists of ones.
   return length < 8 && code === (2 << length) - 1 ? text : undefined;
 }
 
-/** The opposite, of text that `decodeHuffman` gives. */
+/** The inverse of `decodeHuffman`. */
 export function encodeHuffman(text: string): Buffer {
   const bytes: number[] = [];
   let held = 0;
@@ -68,7 +68,7 @@ export function encodeHuffman(text: string): Buffer {
   return Buffer.from(bytes);
 }
 
-/** An integer with a prefix of so many bits, or `undefined` while it is not whole (RFC 7541, section 5.1). */
+/** Reads a prefixed integer (RFC 7541, section 5.1). Returns `undefined` if it is incomplete. */
 export function readInteger(
   bytes: Uint8Array,
   at: number,
@@ -90,7 +90,7 @@ export function readInteger(
 /** Node refuses longer ones. */
 const INTEGER_BYTES_MAX = 5;
 
-/** A string of up to 126 bytes or more, with its length before it. */
+/** Prefixes a string with its length. */
 export function writeString(bytes: Uint8Array, huffman: boolean): Buffer {
   const flag = huffman ? 0x80 : 0;
   if (bytes.length < 0x7f) return Buffer.concat([Buffer.from([flag | bytes.length]), bytes]);

@@ -1,8 +1,8 @@
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { type Http2Server, Http2ServerRequest, Http2ServerResponse } from 'node:http2';
 
-/** Headers of HTTP/1.1's connections, which HTTP/2 knows none of (RFC 9113, section 8.2.2). */
-const OF_CONNECTIONS = new Set([
+/** HTTP/2 forbids these connection-specific headers (RFC 9113, section 8.2.2). */
+const CONNECTION_HEADERS = new Set([
   'connection',
   'keep-alive',
   'proxy-connection',
@@ -12,13 +12,13 @@ const OF_CONNECTIONS = new Set([
 
 type HeaderList = OutgoingHttpHeaders | readonly (string | string[])[];
 
-/** A response that drops what HTTP/2 has no place for, where Node would warn. */
+/** Silently drops what HTTP/2 does not support. Node would print a warning. */
 class Response extends Http2ServerResponse {
   override setHeader(name: string, value: number | string | readonly string[]): void {
-    if (!OF_CONNECTIONS.has(name.toLowerCase())) super.setHeader(name, value);
+    if (!CONNECTION_HEADERS.has(name.toLowerCase())) super.setHeader(name, value);
   }
 
-  /** The forms of HTTP/1.1's: a reason, which is dropped too, and headers as an object or name, value, name, value. */
+  /** Accepts HTTP/1.1's arguments: a reason phrase, which is dropped, and headers as an object or a flat list. */
   override writeHead(status: number, ...rest: readonly (HeaderList | string | undefined)[]): this {
     const headers = rest.find((one) => typeof one === 'object') as HeaderList | undefined;
     if (Array.isArray(headers)) {
@@ -33,8 +33,8 @@ class Response extends Http2ServerResponse {
 }
 
 /**
- * Answers HTTP/2 requests with a listener made for HTTP/1.1, through Node's own look-alikes. With `grpcBeside`, those
- * of gRPC are left for another listener of the server. Without a listener, only that one is there.
+ * Serves HTTP/2 requests with an HTTP/1.1 listener, through Node's compatibility API. With `grpcBeside`, gRPC streams
+ * are left to another listener. Without `listener`, all other requests get 415.
  */
 export function serveHttp2Requests(
   server: Http2Server,
@@ -43,9 +43,9 @@ export function serveHttp2Requests(
 ): void {
   server.on('stream', (stream, headers, _flags, rawHeaders) => {
     if (grpcBeside && headers['content-type']?.startsWith('application/grpc')) return;
-    // A client that goes away takes nobody with it.
+    // An unhandled stream error would end the process.
     stream.on('error', () => {});
-    // It may be gone already: its reset came in the same piece. An answer would throw.
+    // The stream's reset may have arrived in the same chunk, and responding would then throw.
     if (stream.destroyed || stream.closed) {
       stream.destroy();
       return;

@@ -1,4 +1,4 @@
-/** What the other side says before it ends a handshake, by the number of the alert: its name changes with OpenSSL. */
+/** Explains TLS alerts. The key is the alert's number, because its name varies between versions of OpenSSL. */
 const ALERTS: Readonly<Record<string, string>> = {
   40: 'the other side accepts none of the TLS settings that were offered',
   42: 'the other side refuses our certificate: bad certificate',
@@ -15,7 +15,7 @@ const ALERTS: Readonly<Record<string, string>> = {
   120: 'the other side speaks none of the protocols that were offered (ALPN)',
 };
 
-/** Why a TLS connection ended, in words where it was an alert. */
+/** Returns the explanation of a TLS alert, or else the error's own message. */
 export function tlsReason({ message }: Error): string {
   const number = /SSL alert number (\d+)/.exec(message)?.[1];
   if (number === undefined) return message;

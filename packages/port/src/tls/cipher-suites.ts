@@ -1,4 +1,4 @@
-/** Names of TLS versions and cipher suites as etcd's flags have them, which are Go's and the IANA's, for OpenSSL. */
+/** Translates the IANA names of cipher suites, which etcd's flags use, to OpenSSL's. */
 
 /** Suites of TLS 1.2 by their IANA name. Those of TLS 1.3 have one name everywhere and are always on. */
 const SUITES: Readonly<Record<string, string>> = {
@@ -25,12 +25,12 @@ const SUITES: Readonly<Record<string, string>> = {
 
 const SUITES_1_3 = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'];
 
-/** OpenSSL's name of a suite, or `undefined` for one that nobody knows or that this TLS does not have. */
+/** Returns OpenSSL's name of a suite, or `undefined` if it is unknown or unsupported. */
 export function opensslCipher(name: string): string | undefined {
   return SUITES_1_3.includes(name) ? name : SUITES[name];
 }
 
-/** Node's `ciphers` option for suites by their IANA names. The ones of TLS 1.3 stay on, as in Go. */
+/** Builds Node's `ciphers` option from IANA names. The TLS 1.3 suites stay enabled, as in Go. */
 export function cipherList(names: readonly string[]): string {
   const suites = names.map((name) => opensslCipher(name)).filter((name) => name !== undefined);
   return [...new Set([...SUITES_1_3, ...suites])].join(':');

@@ -2,15 +2,14 @@ import type { Server, TLSSocket } from 'node:tls';
 import type { TlsIdentity } from './identity.ts';
 
 /**
- * Makes a TLS server follow the identity's files and hand on only callers that it admits: `admitted` takes the place
- * of the server's own listener. For `tls.createServer` and `https.createServer` alike, made with the identity's
- * `serverOptions`.
+ * Makes a TLS or HTTPS server reload renewed certificates and verify clients. `admitted` replaces the server's own
+ * `secureConnection` listener. The server must have been created with the identity's `serverOptions`.
  */
 export function guardTls(server: Server, identity: TlsIdentity, admitted: (socket: TLSSocket) => void): void {
   let edition = identity.edition;
   server.prependListener('connection', () => {
     identity.refresh();
-    // Others use the identity too, and may have been the ones who saw that the files are new.
+    // Another user of the identity may have triggered the reload, so compare editions.
     if (identity.edition === edition) return;
     edition = identity.edition;
     server.setSecureContext(identity.serverOptions);

@@ -1,4 +1,4 @@
-/** A certificate with its key and the authorities it trusts, out of files that may be renewed while we run. */
+/** Loads a certificate, its key and the trusted authorities, and reloads them when the files change. */
 
 import { constants } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
@@ -22,41 +22,41 @@ type TlsFiles = {
   /** PEM, the leaf first. */
   readonly cert?: string;
   readonly key?: string;
-  /** What is shown to servers, where that differs. */
+  /** The certificate for outgoing connections, if it differs from `cert`. */
   readonly clientCert?: string;
   readonly clientKey?: string;
-  /** PEM bundle. Without it, the authorities that this Node trusts. */
+  /** A PEM bundle. The default is Node's trusted authorities. */
   readonly ca?: string;
   /** PEM or DER. */
   readonly crl?: string;
 };
 
 type TlsPolicy = {
-  /** Callers without a certificate of `ca` are refused. Otherwise none is asked for. */
+  /** Refuses clients without a certificate signed by `ca`. If false, no certificate is requested. */
   readonly requireCertificate: boolean;
-  /** Common names of which a caller's certificate must have one. Empty: any. */
+  /** A client's certificate must have one of these common names, unless the list is empty. */
   readonly allowedNames: readonly string[];
-  /** Host names of which a caller's certificate must cover one. Empty: any. */
+  /** A client's certificate must cover one of these hosts, unless the list is empty. */
   readonly allowedHosts: readonly string[];
-  /** IANA names. Empty: OpenSSL's choice. */
+  /** IANA names. An empty list selects OpenSSL's defaults. */
   readonly cipherSuites: readonly string[];
   readonly minVersion: SecureVersion;
   readonly maxVersion: SecureVersion | undefined;
-  /** Servers are dialled without a look at their certificate: they signed it themselves. */
+  /** Skips verifying servers, for peers with self-signed certificates. */
   readonly trustAnyServer: boolean;
-  /** The common name of a verified caller is its user: otherwise sockets are not marked as `authorized`. */
+  /** Treats a verified client's common name as its user. If false, sockets are not marked `authorized`. */
   readonly certificateNames: boolean;
 };
 
 export type TlsIdentityOptions = {
-  /** For the log: `client port`, `peer port`. */
+  /** Names the port in the log: `client port` or `peer port`. */
   readonly name: string;
   readonly files: TlsFiles;
   readonly policy: TlsPolicy;
   readonly log: Log;
 };
 
-/** Contexts for both directions, made of one reading of the files. */
+/** The server and client contexts, built from the same version of the files. */
 type Loaded = {
   readonly print: string;
   readonly server: SecureContextOptions;
@@ -64,9 +64,9 @@ type Loaded = {
   readonly validity: Validity;
 };
 
-/** The files are looked at for a change at most this often, when somebody connects. */
+/** New connections trigger a check for changed files, at most this often. */
 const LOOK_MS = 200;
-/** Log lines on refused callers: so many in so long. */
+/** At most this many refused clients are logged per window. */
 const REFUSALS_LOGGED = 20;
 const REFUSALS_WINDOW_MS = 10_000;
 
@@ -78,7 +78,7 @@ export class TlsIdentity {
   #loaded: Loaded;
   #edition = 0;
   #lookedMs = -Infinity;
-  /** The state of the files that was found broken, so that it is said once. */
+  /** The fingerprint of files that failed to load, so that the failure is logged once. */
   #broken = '';
   readonly #refusals = new LogThrottle(REFUSALS_LOGGED, REFUSALS_WINDOW_MS);
 
@@ -92,7 +92,7 @@ export class TlsIdentity {
     this.#loaded.validity.look(Date.now());
   }
 
-  /** For `tls.createServer` and what is made of it. Callers are verified by `admits`, which can say who they are. */
+  /** Options for `tls.createServer`. `admits` verifies clients after the handshake, when it can log who they are. */
   get serverOptions(): SecureContextOptions & {
     readonly requestCert: boolean;
     readonly rejectUnauthorized: false;
@@ -101,7 +101,7 @@ export class TlsIdentity {
     return { ...this.#loaded.server, requestCert: requireCertificate, rejectUnauthorized: false };
   }
 
-  /** For `tls.connect`, besides the address. */
+  /** Options for `tls.connect`, without the address. */
   get clientOptions(): {
     readonly secureContext: SecureContext;
     readonly rejectUnauthorized: boolean;
@@ -116,8 +116,8 @@ export class TlsIdentity {
   }
 
   /**
-   * Looks whether the files have changed, and takes the new ones. What cannot be used (half written, a key that does not
-   * fit) is logged once, and the former ones stay.
+   * Reloads the files if they have changed. Unusable files, such as half-written ones, are logged once and the previous
+   * ones stay in use.
    */
   refresh(): void {
     const nowMs = performance.now();
@@ -133,7 +133,7 @@ export class TlsIdentity {
     try {
       this.#loaded = this.#load(print);
     } catch (error) {
-      // The files may be good: they are looked at again.
+      // The files may be valid, so try again at the next check.
       if (lacksDescriptors((error as Error).cause)) return;
       this.#broken = print;
       const reason = error instanceof Error ? error.message : String(error);
@@ -145,19 +145,19 @@ export class TlsIdentity {
     this.#log.info({ at: this.#name, certificate: this.#files.cert }, 'renewed TLS files are in use');
   }
 
-  /** Grows each time that new files are in use. */
+  /** Increases with every successful reload. */
   get edition(): number {
     return this.#edition;
   }
 
-  /** Whether a caller whose handshake is done may stay. Says in the log whose certificate is refused, and why. */
+  /** Verifies a client after the handshake. Logs the certificate and the reason if it is refused. */
   admits(socket: TLSSocket): boolean {
     const { requireCertificate, allowedNames, allowedHosts } = this.policy;
     if (!requireCertificate) return true;
     const certificate = socket.getPeerCertificate();
     const reason = refusalOf(socket, certificate, allowedNames, allowedHosts);
     if (reason === undefined) {
-      // What reads the name later looks at this mark alone.
+      // Handlers use the common name as a user only if this flag is set.
       if (!this.policy.certificateNames) socket.authorized = false;
       return true;
     }
@@ -165,9 +165,9 @@ export class TlsIdentity {
     return false;
   }
 
-  /** A handshake that failed before there was a certificate to look at. */
+  /** Logs a failed handshake. */
   handshakeFailed(error: NodeJS.ErrnoException, socket: TLSSocket): void {
-    // Those who only look whether the port is open are no news.
+    // TCP health checks connect and disconnect, which is not worth logging.
     if (error.code === 'ECONNRESET') return;
     this.#refuse({ ...remoteOf(socket), reason: HANDSHAKE_REASONS[error.code ?? ''] ?? tlsReason(error) });
   }
@@ -207,7 +207,7 @@ export class TlsIdentity {
     const server: SecureContextOptions = {
       ...common,
       ...own,
-      // A ticket would bring back a caller without another look at the certificate.
+      // A resumed session would skip the verification of the certificate.
       ...(requireCertificate ? { secureOptions: constants.SSL_OP_NO_TICKET } : {}),
     };
     try {
@@ -237,13 +237,13 @@ function refusalOf(
     return `the common name is none of ${allowedNames.join(', ')}`;
   }
   if (allowedHosts.length === 0) return undefined;
-  // Without names for hosts Node would take the common name for one, which Go does not.
+  // Without alternative names, Node falls back to the common name. Go does not.
   const named = certificate.subjectaltname !== undefined;
   const covered = named && allowedHosts.some((host) => checkServerIdentity(host, certificate) === undefined);
   return covered ? undefined : `the certificate is valid for none of ${allowedHosts.join(', ')}`;
 }
 
-/** OpenSSL's names for what is wrong with a certificate, in words. */
+/** Explains OpenSSL's verification errors. */
 const VERIFY_REASONS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'the certificate has expired',
   CERT_NOT_YET_VALID: 'the certificate is not valid yet',
@@ -269,7 +269,7 @@ const HANDSHAKE_REASONS: Readonly<Record<string, string>> = {
 };
 
 function hasSubject(certificate: PeerCertificate): boolean {
-  // Node gives an empty object where there is none.
+  // Node returns an empty object if the client sent no certificate.
   return (certificate as Partial<PeerCertificate>).raw !== undefined;
 }
 
@@ -292,7 +292,7 @@ function remoteOf(socket: TLSSocket): Readonly<Record<string, unknown>> {
   return { remote: `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}` };
 }
 
-/** What a change of any file changes. Through links: Kubernetes renews a secret by pointing a link elsewhere. */
+/** Changes whenever a file does. It follows symbolic links, because Kubernetes renews a secret by replacing one. */
 function fingerprint(files: TlsFiles): string {
   return Object.values(files)
     .map((file) => {
@@ -317,7 +317,7 @@ function lacksDescriptors(cause: unknown): boolean {
   return code === 'EMFILE' || code === 'ENFILE';
 }
 
-/** One PEM text a list: Node takes one out of each. */
+/** Returns one PEM string per list, because Node reads only the first list of each string. */
 function revocationLists(bytes: Buffer): string[] {
   const text = bytes.toString('latin1');
   const lists = text.match(/-----BEGIN X509 CRL-----[\s\S]*?-----END X509 CRL-----/g);

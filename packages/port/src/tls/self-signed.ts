@@ -4,7 +4,7 @@ import { isIP } from 'node:net';
 import { assert, concatBytes } from '@muster/base';
 
 type SelfSigned = {
-  /** Both PEM. */
+  /** The certificate and the key are both PEM. */
   readonly cert: string;
   readonly key: string;
 };
@@ -43,7 +43,7 @@ const DAY_MS = 86_400_000;
 /** From this year on, times are written with four digits of the year. */
 const GENERALIZED_FROM_YEAR = 2050;
 
-/** A certificate for `hosts` (names and addresses), good for both ends of a connection from now on. */
+/** Generates a server and client certificate for `hosts`, which are names or IP addresses. */
 export function selfSigned(hosts: readonly string[], years: number, nowMs: number): SelfSigned {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const algorithm = der(TAG.sequence, oid(OID.ecdsaWithSha256));
@@ -52,7 +52,7 @@ export function selfSigned(hosts: readonly string[], years: number, nowMs: numbe
     der(TAG.set, der(TAG.sequence, oid(OID.organization), der(TAG.utf8, ascii('muster')))),
   );
   const serial = randomBytes(16);
-  // Positive, and with no byte that could be left out.
+  // DER requires a positive serial number without a leading zero byte.
   serial[0] = ((serial[0] as number) & 0x3f) | 0x40;
   const toBeSigned = der(
     TAG.sequence,
@@ -121,7 +121,7 @@ function time(ms: number): Uint8Array {
 /** The 4 or 16 bytes of an IP address. */
 function addressBytes(ip: string): Uint8Array {
   if (isIP(ip) === 4) return Uint8Array.from(ip.split('.'), Number);
-  // The address as URLs write it has at most one gap, and no dotted tail.
+  // `URL` normalises the address to at most one `::` and no dotted suffix.
   const [head = '', tail] = new URL(`http://[${ip}]`).hostname.slice(1, -1).split('::');
   const groups = (text: string): string[] => (text === '' ? [] : text.split(':'));
   const [before, after] = [groups(head), groups(tail ?? '')];

@@ -1,16 +1,16 @@
-/** Says in the log when certificates in files of our own have expired, are not valid yet, or soon will not be. */
+/** Warns when this server's certificates have expired, will expire soon, or are not valid yet. */
 
 import { X509Certificate } from 'node:crypto';
 import type { Log } from '@muster/base';
 
 const DAY_MS = 86_400_000;
-/** Time to renew by hand. Of certificates that live shorter a tenth of their life: who renews them does so earlier. */
+/** Warn four weeks ahead. Short-lived certificates are renewed automatically, so warn only in their last tenth. */
 const SOON_MS = 28 * DAY_MS;
 const SOON_SHARE = 0.1;
 
 type State = 'valid' | 'expires soon' | 'has expired' | 'is not valid yet';
 
-/** PEM; `own` are shown to others, with what is above them, and `authority` is what others are checked by. */
+/** A PEM file. `own` is a chain that this server presents, and `authority` verifies the other side. */
 export type CertificateFile = {
   readonly file: string;
   readonly kind: 'own' | 'authority';
@@ -47,7 +47,7 @@ export class Validity {
     this.#watched = [...own, ...thatMatter(authorities, own)];
   }
 
-  /** Cheap: called whenever somebody connects. Says what is new, and once a day what lasts. */
+  /** Logs new problems at once and repeats lasting ones daily. It is cheap enough to call on new connections. */
   look(nowMs: number): void {
     for (const watched of this.#watched) {
       const state = stateOf(watched.certificate, nowMs);
@@ -83,7 +83,7 @@ function certificatesOf({ file, kind, bytes }: CertificateFile): Watched[] {
   });
 }
 
-/** OpenSSL passes over what it cannot read in a bundle. */
+/** Skips an unreadable certificate in a bundle, as OpenSSL does. */
 function parsed(pem: string): X509Certificate | undefined {
   try {
     return new X509Certificate(pem);
@@ -95,8 +95,8 @@ function parsed(pem: string): X509Certificate | undefined {
 const PEM = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
 
 /**
- * A bundle may hold old authorities beside new ones, or all that a system trusts: those count that signed our own
- * certificates, and where none did the one that ends last.
+ * A bundle may contain old or unrelated authorities. This selects those that signed our certificates, or else the one
+ * that expires last.
  */
 function thatMatter(authorities: readonly Watched[], own: readonly Watched[]): readonly Watched[] {
   const signers = authorities.filter((a) => own.some((o) => o.certificate.checkIssued(a.certificate)));

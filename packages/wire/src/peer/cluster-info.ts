@@ -1,6 +1,6 @@
 /**
- * What one that is to join asks before it has an id: who the members are. A connection of its own carries one question
- * and one answer; with TLS it takes the same certificates as any other.
+ * Lets a joining member ask for the membership before it has an id. The query uses a connection of its own, with the
+ * usual peer certificates.
  */
 
 import type { MemberInfo } from '@muster/kv';
@@ -20,7 +20,7 @@ export type ClusterInfo = {
   readonly versionMax: number;
   readonly serverVersion: string;
   readonly members: readonly MemberInfo[];
-  /** Ids that were members once. */
+  /** The ids of removed members. */
   readonly removed: readonly bigint[];
 };
 
@@ -30,7 +30,7 @@ function encodeQuery(): Uint8Array {
   return frameOf(FRAME.query, (writer) => writer.u32le(MAGIC));
 }
 
-/** Throws `MalformedFrame` when it is none. */
+/** Throws `MalformedFrame` if the frame is not a valid query. */
 export function checkQuery(frame: Frame): void {
   if (readerOf(frame).u32le() !== MAGIC) throw new MalformedFrame('a query without magic number');
 }
@@ -84,7 +84,7 @@ export function speaksWith(info: Pick<ClusterInfo, 'versionMin' | 'versionMax'>)
   return info.versionMin <= PROTOCOL_VERSION && info.versionMax >= PROTOCOL_VERSION_MIN;
 }
 
-/** Asks whoever listens at a peer URL. Rejects with a sentence when there is no answer within a few seconds. */
+/** Queries the member at a peer URL. Rejects if it does not respond within `PEER_LIMITS.queryMs`. */
 export function fetchClusterInfo(url: string, env: Pick<PeerEnv, 'clock' | 'tls'>): Promise<ClusterInfo> {
   return new Promise((resolve, reject) => {
     const { clock } = env;

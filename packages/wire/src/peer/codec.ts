@@ -1,6 +1,6 @@
 /**
- * Messages between members as bytes. The layout is version 1 of the peer protocol: a kind byte, then fields in the
- * order written here. Versions are negotiated in the handshake; within a version the layout never changes.
+ * Encodes the messages between members: a kind byte, then the fields in the order written here. The handshake
+ * negotiates the protocol version, and a version's layout never changes.
  */
 import { assert, assertNever, ByteReader, type ByteWriter } from '@muster/base';
 import type { PeerMessage } from '@muster/member';
@@ -11,7 +11,7 @@ import { PEER_LIMITS } from './limits.ts';
 type MessageOf<T extends MessageType> = Extract<Message, { readonly type: T }>;
 type Addressed = Pick<Message, 'from' | 'to' | 'term'>;
 
-/** Numbers on the wire; never reused, new ones go to the end. */
+/** The index is the code on the wire. Append new types, and never reuse a code. */
 const CODES = [
   'append',
   'appendResponse',
@@ -271,13 +271,13 @@ function refusalOf(code: number): ProposalRefusal {
   return reason;
 }
 
-/** The lowest bit of the length says `config`. */
+/** The lowest bit of the length marks a `config` entry. */
 function encodeData(writer: ByteWriter, entry: Pick<Entry, 'type' | 'data'>): void {
   writer.varint(entry.data.length * 2 + (entry.type === 'config' ? 1 : 0));
   writer.raw(entry.data);
 }
 
-/** A count is believed only as far as the bytes that are there could carry it. */
+/** Reads a list's length, and refuses one that the remaining bytes cannot hold. */
 function countOf(reader: ByteReader, bytesEach: number): number {
   const count = reader.varint();
   if (count * bytesEach > reader.remaining) {

@@ -6,14 +6,14 @@ import type { Self } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
 import type { SnapshotFiles } from './snapshot-files.ts';
 
-/** What went wrong so far. */
-export type PeerTallies = {
-  /** Connections that were up and are not any more. */
+/** Counts failures since the start. */
+export type PeerCounters = {
+  /** Established connections that were lost. */
   disconnected: number;
-  /** Connections closed because what came in made no sense. */
+  /** Connections that were closed for a malformed frame. */
   malformed: number;
-  /** Snapshots that did not come in whole. */
-  snapshotsLost: number;
+  /** Images that were not received completely. */
+  imagesLost: number;
 };
 
 /** What every part of one transport shares. */
@@ -24,13 +24,13 @@ export type PeerEnv = {
   readonly log: Log;
   readonly limits: PeerLimits;
   readonly snapshots: SnapshotFiles;
-  /** There must be one where an address says `tls`. */
+  /** Required if any address uses TLS. */
   readonly tls: TlsIdentity | undefined;
   readonly emit: (event: PeerEvent) => void;
-  /** Where the others can dial this member, as far as it knows. */
+  /** Returns this member's own peer URLs, if they are known yet. */
   readonly urls: () => readonly string[];
-  readonly tallies: PeerTallies;
-  /** A peer has been talking to another process with this member's id for too long for that to be its former life. */
+  readonly counters: PeerCounters;
+  /** Called when a peer has been connected to another process with this id for longer than a restart explains. */
   readonly onTwin: (reason: string) => void;
   readonly onRoundTrip: (peer: NodeId, ms: number) => void;
 };

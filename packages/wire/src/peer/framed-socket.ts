@@ -7,18 +7,18 @@ import type { PeerLimits } from './limits.ts';
 
 /** How a connection ended, when the other side or the network ended it. */
 export type SocketEnd =
-  /** It said so, and why. */
+  /** The peer closed it deliberately and gave a reason. */
   | { readonly kind: 'goodbye'; readonly why: Goodbye }
-  /** Refused, reset or closed without a word: the process at the other end is gone. */
+  /** It was refused, reset or closed without a goodbye, so the peer's process is gone. */
   | { readonly kind: 'gone'; readonly detail: string }
-  /** Unreachable or timed out: nothing is known of the process. */
+  /** The peer is unreachable or timed out, and may still be running. */
   | { readonly kind: 'lost'; readonly detail: string }
   | { readonly kind: 'malformed'; readonly detail: string };
 
 type FramedSocketHandlers = {
   /** Not called for goodbyes. May throw `MalformedFrame`. */
   readonly onFrame: (frame: Frame) => void;
-  /** Once at most, and never after `goodbye` or `destroy`. */
+  /** Called at most once, and never after `goodbye` or `destroy`. */
   readonly onEnd: (end: SocketEnd) => void;
 };
 
@@ -33,7 +33,7 @@ export class FramedSocket {
   readonly #reader: FrameReader;
   #lingering: Timer | undefined;
   #over = false;
-  /** When the other side was heard last (the clock's milliseconds). */
+  /** The clock's time when data last arrived. */
   lastHeardMs: number;
   bytesRead = 0;
   bytesWritten = 0;
@@ -56,7 +56,7 @@ export class FramedSocket {
     });
   }
 
-  /** No more frames are handed out and no end is reported. */
+  /** Once this is true, no handler is called any more. */
   get over(): boolean {
     return this.#over;
   }
@@ -65,22 +65,22 @@ export class FramedSocket {
     return `${this.#socket.remoteAddress ?? 'unknown'}:${this.#socket.remotePort ?? 0}`;
   }
 
-  /** Bytes that wait on this side of the kernel. */
+  /** Bytes that have been written but not yet passed to the kernel. */
   get backlog(): number {
     return this.#socket.writableLength;
   }
 
-  /** The handshake is done: full-size frames from here on. */
+  /** Allows full-size frames. Call it after the handshake. */
   trust(): void {
     this.#reader.maxBytes = this.#limits.frameBytes;
   }
 
-  /** Who takes frames from the next one on. */
+  /** Replaces the handlers, starting with the next frame. */
   handleWith(handlers: FramedSocketHandlers): void {
     this.#handlers = handlers;
   }
 
-  /** False asks to wait for `onceDrained`. */
+  /** Returns false on backpressure. Wait for `onceDrained` then. */
   write(bytes: Uint8Array, written?: () => void): boolean {
     this.bytesWritten += bytes.length;
     return this.#socket.write(bytes, written === undefined ? undefined : () => written());
@@ -98,7 +98,7 @@ export class FramedSocket {
     this.#socket.resume();
   }
 
-  /** Says why, and closes. What was written before still goes out, within `closeMs`. */
+  /** Sends the reason and closes. Earlier writes have `closeMs` to go out. */
   goodbye(why: Goodbye): void {
     this.endWith(encodeGoodbye(why));
   }
@@ -117,7 +117,7 @@ export class FramedSocket {
     this.#socket.destroy();
   }
 
-  /** Calls `run` once the socket is closed for good, at once when it is. */
+  /** Calls `run` when the socket has closed, or at once if it already has. */
   onceClosed(run: () => void): void {
     if (this.#socket.closed) run();
     else this.#socket.once('close', run);

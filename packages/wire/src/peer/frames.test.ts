@@ -105,7 +105,7 @@ describe('frames', () => {
 
 describe('the handshake', () => {
   const one = (bytes: Uint8Array): Frame => read(bytes, [])[0] as Frame;
-  const self = { clusterId: 5n, id: 2n, serverVersion: '0.1.0', epochs: () => [10n, 9n], life: 1n };
+  const self = { clusterId: 5n, id: 2n, serverVersion: '0.1.0', epochs: () => [10n, 9n], processId: 1n };
   const refusal = (change: Partial<Hello>, knows = true) =>
     refusalOf({ ...hello, ...change }, self, () => (knows ? 'member' : 'unknown'));
 

@@ -1,14 +1,13 @@
 /**
- * Frames of a peer connection: u32 length of what follows the checksum, u32 CRC-32 of it, a type byte, the payload.
- * Little-endian. The checksum is the one that the runtime computes natively: it guards memory and middleboxes, not
- * the disk.
+ * A peer frame consists of the body's length and CRC-32, both u32 little-endian, and the body: a type byte and the
+ * payload. It uses CRC-32 rather than the disk's CRC-32C because Node computes that natively.
  */
 
 import { crc32 } from 'node:zlib';
 import { ByteReader, ByteWriter, utf8TextOrUndefined } from '@muster/base';
 import { PEER_LIMITS } from './limits.ts';
 
-/** Numbers on the wire; never reused. */
+/** These codes go over the wire. Never reuse one. */
 export const FRAME = {
   hello: 1,
   welcome: 2,
@@ -43,7 +42,7 @@ export function readText(reader: ByteReader): string {
   return text;
 }
 
-/** A writer with room for the header and the type already in it. */
+/** Starts a frame, leaving room for its header. */
 export function beginFrame(type: number, capacity = 256): ByteWriter {
   const writer = new ByteWriter({ capacity });
   writer.u32le(0);
@@ -81,7 +80,7 @@ export class FrameReader {
     this.#maxBytes = maxBytes;
   }
 
-  /** Raised once the other side has said who it is. */
+  /** The limit is raised after the handshake. */
   set maxBytes(value: number) {
     this.#maxBytes = value;
   }
@@ -146,7 +145,7 @@ export function* batchMessages(frame: Frame): Generator<Uint8Array> {
   while (reader.remaining > 0) yield reader.raw(reader.u32le());
 }
 
-/** Header and type of a frame whose payload is written right after it, without copying the payload. */
+/** Encodes only the header and type, so that the caller can write the payload without copying it. */
 export function frameHead(type: number, payload: Uint8Array): Uint8Array {
   const writer = beginFrame(type);
   writer.setU32le(0, payload.length + 1);

@@ -1,4 +1,4 @@
-/** Who is calling whom, in which cluster and with which versions of the protocol: the first frames of a connection. */
+/** The first frames of a connection establish the sender, the receiver, the cluster and the protocol version. */
 
 import { idText } from '@muster/base';
 import type { NodeId } from '@muster/raft';
@@ -6,15 +6,15 @@ import { FRAME, type Frame, frameOf, MalformedFrame, readerOf, readText } from '
 import { PEER_LIMITS } from './limits.ts';
 
 /**
- * The newest version of the peer protocol spoken here, and the oldest still understood. Since 2 members know the log's
- * command `storeEpoch`, since 3 `leaseRevokeUnused`.
+ * The newest and oldest supported versions of the peer protocol. Version 2 added the log command `storeEpoch`, and
+ * version 3 added `leaseRevokeUnused`.
  */
 export const PROTOCOL_VERSION = 3;
 export const PROTOCOL_VERSION_MIN = 1;
 
 export const MAGIC = 0x5253_554d; // "MUSR"
 
-/** Of the caller's own URLs; a handshake frame is small. */
+/** These limits keep a hello within the small handshake frame. */
 const HELLO_URLS_MAX = 2;
 const HELLO_EPOCHS_MAX = 16;
 
@@ -28,12 +28,12 @@ export type Hello = {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly serverVersion: string;
-  /** Where the caller can be dialled, for who does not know it yet. */
+  /** The sender's peer URLs, for a receiver that does not know them yet. */
   readonly urls: readonly string[];
-  /** The names of the caller's store (`StateMachine.epochs`). */
+  /** Identifies the sender's store (`StateMachine.epochs`). */
   readonly epochs: readonly bigint[];
-  /** Names the caller's process: two that live at the same time are not one member. Older versions say none. */
-  readonly life?: bigint;
+  /** Identifies the sender's process, to detect two that run as one member. Older versions omit it. */
+  readonly processId?: bigint;
 };
 
 export type Welcome = { readonly version: number; readonly id: NodeId; readonly serverVersion: string };
@@ -52,7 +52,7 @@ const REFUSALS = [
 type RefusalCode = (typeof REFUSALS)[number];
 export type Refusal = { readonly code: RefusalCode; readonly reason: string };
 
-/** Why a side that goes on living closes a connection. Without one, its process is taken for dead. */
+/** The reasons for closing a connection deliberately. A peer that closes without one is presumed dead. */
 const GOODBYES = ['stopping', 'replaced', 'reconnect', 'silent', 'malformed', 'removed'] as const;
 export type Goodbye = (typeof GOODBYES)[number];
 
@@ -70,7 +70,7 @@ export function encodeHello(hello: Hello): Uint8Array {
     writer.list(urls, (url) => writer.text(url));
     const epochs = hello.epochs.slice(0, HELLO_EPOCHS_MAX);
     writer.list(epochs, (epoch) => writer.u64le(epoch));
-    if (hello.life !== undefined) writer.u64le(hello.life);
+    if (hello.processId !== undefined) writer.u64le(hello.processId);
   });
 }
 
@@ -94,7 +94,7 @@ export function decodeHello(frame: Frame): Hello {
     urls: reader.list(() => readText(reader), HELLO_URLS_MAX),
     // Version 1 sends no epochs.
     epochs: reader.hasMore ? reader.list(() => reader.u64le(), HELLO_EPOCHS_MAX) : [],
-    ...(reader.remaining === 0 ? {} : { life: reader.u64le() }),
+    ...(reader.remaining === 0 ? {} : { processId: reader.u64le() }),
   };
 }
 
@@ -142,15 +142,15 @@ export type Self = {
   readonly clusterId: bigint;
   readonly id: NodeId;
   readonly serverVersion: string;
-  /** The names of this member's store; none while it has nothing yet. */
+  /** Identifies this member's store. The list is empty until the member has data. */
   readonly epochs: () => readonly bigint[];
-  /** Random, for each process. */
-  readonly life: bigint;
+  /** A random number that identifies this process. */
+  readonly processId: bigint;
 };
 
 /**
- * Whether a caller has the data of another store. Who had none when it called may have been given some since, and the caller
- * as well: this is asked again while a connection lasts.
+ * Refuses a sender whose data belongs to another store. Open connections are checked again periodically, because a
+ * member may receive its first data after the handshake.
  */
 export function otherStore(
   { from, epochs: theirs }: Pick<Hello, 'from' | 'epochs'>,
@@ -166,7 +166,7 @@ export function otherStore(
   return { code: 'other-store', reason };
 }
 
-/** Whether a caller may come in: `undefined` is yes. */
+/** Returns why a hello is refused, or `undefined` to accept it. */
 export function refusalOf(
   hello: Hello,
   self: Self,

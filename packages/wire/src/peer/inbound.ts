@@ -26,15 +26,15 @@ import { SnapshotReceiver } from './snapshot-receiver.ts';
 type InboundHost = {
   readonly env: PeerEnv;
   standing(sender: NodeId): 'member' | 'removed' | 'unknown';
-  /** A caller of the same cluster that is not known yet; false refuses it. */
+  /** Registers an unknown sender from the same cluster. Returns false to refuse it. */
   acquaint(stranger: NodeId, urls: readonly string[]): boolean;
-  /** The connection on which a sender's messages came is over. */
+  /** Called when a sender's message connection has ended. */
   onSenderGone(sender: NodeId): void;
-  /** The answer to a query. */
+  /** Encodes the response to a membership query. */
   clusterInfo(): Uint8Array;
-  /** The peer's own connection to us ended without a goodbye, or with one that says it stops. */
+  /** Called when the peer's connection ends without a goodbye, or because the peer is stopping. */
   onPeerGone(peer: NodeId, detail: string): void;
-  /** It has turned out that the peer has the data of another store. */
+  /** Called when the peer turns out to have another store's data. */
   onOtherStore(peer: NodeId, reason: string): void;
 };
 
@@ -44,7 +44,7 @@ const PONG_BACKLOG_BYTES = 64 * 1024;
 const TWIN_PINGS = 2;
 /** Senders whose last refusal is remembered, so that it is logged once. */
 const REFUSALS_REMEMBERED = 64;
-/** Lines about refusals in a period, whoever calls. What is more is counted. */
+/** At most this many refusals are logged per period, over all senders. */
 const REFUSALS_LOGGED = 10;
 const REFUSALS_PERIOD_MS = 10_000;
 
@@ -52,16 +52,15 @@ const REFUSALS_PERIOD_MS = 10_000;
 export class Inbound {
   readonly #host: InboundHost;
   readonly #pending = new Map<FramedSocket, { readonly timer: Timer; readonly settle: () => void }>();
-  /** Of those. */
+  /** Limits the pending handshakes. */
   readonly #places: Places;
   readonly #bySender = new Map<NodeId, FramedSocket>();
-  /** As each of them introduced itself. */
   readonly #hellos = new WeakMap<FramedSocket, Hello>();
   readonly #receivers = new Map<NodeId, SnapshotReceiver>();
   readonly #refused = new Map<string, string>();
   readonly #refusals = new LogThrottle(REFUSALS_LOGGED, REFUSALS_PERIOD_MS);
   #received = 0;
-  /** Callers from before it was known who the members are: answered by the first `retain`. */
+  /** Handshakes that arrive before the membership is known wait here for the first `retain`. */
   #early: (() => void)[] | undefined = [];
   #closed = false;
 
@@ -79,7 +78,7 @@ export class Inbound {
 
   accept(socket: Socket): void {
     const { env } = this.#host;
-    // A connection over TLS whose handshake was under way comes after `close`, and would keep the listener from closing.
+    // A TLS handshake can finish after `close`, and its connection would keep the listener open.
     if (this.#closed || !this.#places.admit(socket)) {
       socket.on('error', () => socket.destroy());
       socket.destroy();
@@ -101,7 +100,7 @@ export class Inbound {
     this.#pending.set(link, { timer, settle: () => place?.leave() });
   }
 
-  /** Called at `pingMs` intervals: closes what has been silent for too long, and what would not be let in any more. */
+  /** Runs every `pingMs`. Closes connections that have been silent for too long or belong to another store. */
   tick(nowMs: number): void {
     const { limits, self } = this.#host.env;
     for (const [sender, link] of this.#bySender) {
@@ -119,7 +118,7 @@ export class Inbound {
     for (const link of this.#bySender.values()) link.lastHeardMs = nowMs;
   }
 
-  /** It is known who the members are now: closes the connections of senders that are none. */
+  /** Applies a new membership by closing the connections of senders that are not in it. */
   retain(knows: (sender: NodeId) => boolean): void {
     const early = this.#early ?? [];
     this.#early = undefined;
@@ -182,7 +181,7 @@ export class Inbound {
     else answer();
   }
 
-  /** A member that lags may not know who was added since, and needs to hear exactly those. */
+  /** Accepts unknown senders, because a lagging member may have to catch up from one that was added since. */
   #standing({ from, urls }: Hello): 'member' | 'removed' | 'unknown' {
     const standing = this.#host.standing(from);
     if (standing !== 'unknown' || urls.length === 0) return standing;
@@ -190,14 +189,15 @@ export class Inbound {
   }
 
   /**
-   * Another process may have been started with the data or the flags of a member that runs: it must not take that one's
-   * place. A former process of the same member has said nothing for a while.
+   * Refuses a second process that was started with a running member's data or flags. A restart is different: the old
+   * process's connection has then been silent for a while.
    */
-  #twin({ from, life }: Hello): Refusal | undefined {
+  #twin({ from, processId }: Hello): Refusal | undefined {
     const { clock, limits } = this.#host.env;
     const first = this.#bySender.get(from);
-    const known = first && this.#hellos.get(first)?.life;
-    if (first === undefined || known === undefined || life === undefined || known === life) return undefined;
+    const known = first && this.#hellos.get(first)?.processId;
+    if (first === undefined || known === undefined || processId === undefined || known === processId)
+      return undefined;
     if (clock.nowMs() - first.lastHeardMs >= TWIN_PINGS * limits.pingMs) return undefined;
     const reason =
       `member ${idText(from)} is connected already, by another process at ${first.remoteText}: one of the two runs with ` +
@@ -259,7 +259,7 @@ export class Inbound {
     if (end.kind === 'gone') this.#host.onPeerGone(from, end.detail);
     else if (end.kind === 'goodbye' && end.why === 'stopping') this.#host.onPeerGone(from, 'it is stopping');
     else if (end.kind === 'malformed') {
-      this.#host.env.tallies.malformed++;
+      this.#host.env.counters.malformed++;
       this.#host.env.log.warn({ peer: idText(from), reason: end.detail }, 'malformed frame from peer');
     }
   }

@@ -2,24 +2,23 @@ import { assert } from '@muster/base';
 
 /** Every bound of the peer transport. Times in milliseconds, sizes in bytes. */
 export const PEER_LIMITS = {
-  /** A frame before the handshake is done: nobody has said who they are yet. */
+  /** The largest frame before the handshake has identified the peer. */
   handshakeFrameBytes: 4 * 1024,
-  /** Any later frame. A message never spans frames, so this bounds the largest message too. */
+  /** The largest frame afterwards. A message never spans frames, so this bounds messages too. */
   frameBytes: 64 * 1024 * 1024,
   /** A batch is closed and a new frame begun once it is this long. */
   batchBytes: 256 * 1024,
-  /** What may wait for one peer, encoded or handed to the kernel's side of the socket. */
+  /** The size of one peer's send queue, including the socket's write buffer. */
   queueBytes: 32 * 1024 * 1024,
   queueMessages: 8192,
-  /** Connections that have not shaken hands yet; the oldest make room for more, for a peer is done within a round trip. */
+  /** Beyond this, the oldest pending handshake is dropped. A real peer needs only one round trip. */
   pendingHandshakes: 64,
   handshakeMs: 2000,
   dialMs: 1000,
-  /** For the answer to one that is to join. */
+  /** The timeout of a joining member's query. */
   queryMs: 3000,
-  /** Between pings. */
   pingMs: 1000,
-  /** A peer that says nothing at all for so long is given up as silent. */
+  /** A connection that is silent for this long is closed. */
   silenceMs: 5000,
   /** Redial delays while a peer is expected; the very first retry is immediate. */
   redialFirstMs: 10,
@@ -27,15 +26,15 @@ export const PEER_LIMITS = {
   /** Redial delay after a refusal that names a reason: it will not change within milliseconds. */
   refusedRedialMs: 1000,
   snapshotChunkBytes: 256 * 1024,
-  /** Without a byte of progress for so long a snapshot transfer is given up. */
+  /** An image transfer is aborted after this long without progress. */
   snapshotStallMs: 30_000,
-  /** Members that are newer than what this one has applied; more are refused. */
+  /** The most connected senders that are not yet in the applied membership. */
   strangers: 16,
-  /** Snapshots being received at once. */
+  /** The most images that are received concurrently. */
   snapshotReceives: 2,
-  /** Urls, versions and reasons in control frames. */
+  /** The longest URL, version or reason in a control frame. */
   textBytes: 1024,
-  /** Members in a configuration list. */
+  /** The most members in one list of a configuration. */
   confStateIds: 1024,
   /** How long `close` waits for goodbyes to be written. */
   closeMs: 200,

@@ -3,7 +3,7 @@ import { connect as connectTls } from 'node:tls';
 import type { PeerEnv } from './env.ts';
 import type { PeerAddress } from './peer-url.ts';
 
-/** Never throws: what is wrong with the address (or the sentence in its place) comes as the socket's error. */
+/** Never throws. A string in place of the address describes an invalid URL, and becomes the socket's error. */
 export function openSocket(address: PeerAddress | string, env: Pick<PeerEnv, 'tls'>): Socket {
   if (typeof address === 'string') return failed(address);
   const { host, port, tls } = address;

@@ -16,11 +16,11 @@ import {
 import { openSocket } from './open-socket.ts';
 import { type PeerAddress, peerAddressOf } from './peer-url.ts';
 
-/** What can be read off one peer's outgoing connection. */
+/** Statistics of the outgoing connection to one peer. */
 export type PeerStats = {
   readonly peer: NodeId;
   readonly connected: boolean;
-  /** Since the start, over all connections. */
+  /** The counters are totals over all reconnects. */
   readonly sentBytes: number;
   readonly sentMessages: number;
   readonly droppedMessages: number;
@@ -29,7 +29,7 @@ export type PeerStats = {
   readonly roundTripMs: number | undefined;
 };
 
-/** Wait for a moment to dial; shake hands; carry messages. `closed` is for good. */
+/** The connection cycles through `waiting`, `dialing` and `up`. `closed` is final. */
 type State =
   | { readonly at: 'waiting'; readonly timer: Timer }
   | { readonly at: 'dialing'; readonly link: FramedSocket; readonly timer: Timer }
@@ -38,12 +38,12 @@ type State =
       readonly link: FramedSocket;
       readonly sinceMs: number;
       readonly queue: Queue;
-      /** Of the peer protocol, the newest version that both sides speak. */
+      /** The newest protocol version that both sides support. */
       readonly protocol: number;
     }
   | { readonly at: 'closed' };
 
-/** What waits on one connection: being batched, or written and not yet taken by the kernel. */
+/** Accounts for the messages that are being batched or have not reached the kernel yet. */
 type Queue = {
   bytes: number;
   messages: number;
@@ -52,23 +52,22 @@ type Queue = {
   flushing: boolean;
 };
 
-/** The last thing that was said about a peer, so that it is said once. */
+/** The peer's last reported state, kept to avoid duplicate events. */
 type Reported = 'nothing' | 'connected' | 'silent' | 'gone';
 
-/** The connection that this member dials to one peer, and keeps dialling: everything sent to the peer goes here. */
+/** Carries all messages to one peer, and redials whenever the connection is lost. */
 export class Outbound {
   readonly peer: NodeId;
   readonly #env: PeerEnv;
   #addresses: readonly (PeerAddress | string)[];
   #urls: readonly string[];
-  /** Where the last dial went. */
   #dialledUrl = '';
   #state: State;
   #reported: Reported = 'nothing';
   #attempt = 0;
   #dials = 0;
   #problem = '';
-  /** Since when the peer has refused this process for another one with the same id. */
+  /** When the peer began to refuse this process because another one has the same id. */
   #twinSinceMs: number | undefined;
   #ping = { number: 0, sentMs: 0 };
   #roundTripMs: number | undefined;
@@ -82,7 +81,7 @@ export class Outbound {
     this.#state = { at: 'waiting', timer: env.clock.schedule(0, () => this.#dial()) };
   }
 
-  /** A connection to where the peer is said to be no longer is given up. */
+  /** Reconnects if the connected URL is no longer among the peer's. */
   setUrls(urls: readonly string[]): void {
     if (urls.join() === this.#urls.join()) return;
     this.#addresses = addressesOf(urls);
@@ -90,7 +89,7 @@ export class Outbound {
     if (!urls.includes(this.#dialledUrl)) this.reconnect('its peer URLs changed');
   }
 
-  /** Introduces this member to the peer again. */
+  /** Closes the connection and dials again, which repeats the handshake. */
   reconnect(detail: string): void {
     if (this.#state.at !== 'up') return;
     this.#state.link.goodbye('reconnect');
@@ -105,7 +104,7 @@ export class Outbound {
     return this.#state.at === 'up' ? this.#env.clock.nowMs() - this.#state.sinceMs : undefined;
   }
 
-  /** `undefined` while it is down. */
+  /** `undefined` while disconnected. */
   get protocol(): number | undefined {
     return this.#state.at === 'up' ? this.#state.protocol : undefined;
   }
@@ -123,7 +122,7 @@ export class Outbound {
     };
   }
 
-  /** Encodes at once; the batch leaves when the running turn ends, in one write. */
+  /** Adds the message to a batch that is written in a microtask. Returns false if the message was dropped. */
   send(message: PeerMessage): boolean {
     const { limits } = this.#env;
     if (this.#state.at !== 'up') return this.#drop();
@@ -152,7 +151,7 @@ export class Outbound {
     return true;
   }
 
-  /** Called at `pingMs` intervals: gives up a peer that has been silent, asks the others for a sign. */
+  /** Runs every `pingMs`. Pings the peer, or disconnects if it has been silent for too long. */
   tick(nowMs: number): void {
     if (this.#state.at !== 'up') return;
     const { link } = this.#state;
@@ -167,12 +166,12 @@ export class Outbound {
     link.write(frameOf(FRAME.ping, (writer) => writer.varint(number)));
   }
 
-  /** This process itself stood still: silence meanwhile says nothing about the peer. */
+  /** Restarts the silence timeout after this process itself has stalled. */
   forgiveSilence(nowMs: number): void {
     if (this.#state.at === 'up') this.#state.link.lastHeardMs = nowMs;
   }
 
-  /** The connection that the peer had dialled to us broke, so its process is gone: say so, and find out. */
+  /** The peer's connection to us broke. Reports the peer as gone, and redials to verify that. */
   suspect(detail: string): void {
     if (this.#state.at === 'up') {
       this.#state.link.goodbye('reconnect');
@@ -207,7 +206,7 @@ export class Outbound {
     if (queue.batch === undefined) return;
     const frame = endFrame(queue.batch);
     const messages = queue.batchMessages;
-    // The frame's header and the batch's own bytes: what was added to the queue is taken off again.
+    // `send` did not count the frame's header, so it is not subtracted either.
     const bytes = frame.length - BATCH_OVERHEAD;
     queue.batch = undefined;
     queue.batchMessages = 0;
@@ -254,7 +253,7 @@ export class Outbound {
       state.link.destroy();
       if (code === 'removed-sender') this.#env.emit({ type: 'removed', by: this.peer });
       if (code === 'twin') this.#onTwin(reason);
-      // Who is a member changes while a cluster runs; what else is refused will be refused again.
+      // An unknown sender may become known at any moment. Other refusals will last.
       const delayMs = code === 'unknown-sender' ? undefined : this.#env.limits.refusedRedialMs;
       this.#down({ kind: 'lost', detail: `refused: ${reason}` }, delayMs);
       return;
@@ -270,14 +269,14 @@ export class Outbound {
     this.#report('connected');
   }
 
-  /** The peer may only not have noticed yet that this member's former process is gone. */
+  /** Waits before reporting a twin, because the peer may still be connected to this member's previous process. */
   #onTwin(reason: string): void {
     const { clock, limits, onTwin } = this.#env;
     this.#twinSinceMs ??= clock.nowMs();
     if (clock.nowMs() - this.#twinSinceMs >= limits.silenceMs) onTwin(reason);
   }
 
-  /** The connection is over, or there was none; the next dial follows after `delayMs` or the backoff's delay. */
+  /** Handles a lost connection or a failed dial. Redials after `delayMs`, or with backoff. */
   #down(end: SocketEnd, delayMs?: number): void {
     const state = this.#state;
     if (state.at === 'closed' || state.at === 'waiting') return;
@@ -293,7 +292,7 @@ export class Outbound {
     this.#attempt++;
     this.#state = { at: 'waiting', timer: clock.schedule(wait, () => this.#dial()) };
     const detail = end.kind === 'goodbye' ? `goodbye: ${end.why}` : end.detail;
-    // Once when it goes down, and once for every refusal, which says more; not for each dial that fails meanwhile.
+    // Log the first failure and each new refusal, but not every failed dial.
     const isNews = this.#problem === '' || (detail.startsWith('refused: ') && detail !== this.#problem);
     if (isNews) log.warn({ peer: idText(this.peer), reason: detail }, 'no connection to peer');
     if (isNews) this.#problem = detail;
@@ -304,7 +303,7 @@ export class Outbound {
   #report(what: 'connected' | 'silent' | 'gone'): void {
     const before = this.#reported;
     if (before === what) return;
-    if (before === 'connected') this.#env.tallies.disconnected++;
+    if (before === 'connected') this.#env.counters.disconnected++;
     if (what === 'connected') {
       this.#reported = what;
       this.#env.emit({ type: 'connected', peer: this.peer });
@@ -318,13 +317,13 @@ export class Outbound {
 const BATCH_OVERHEAD = beginFrame(FRAME.batch).length;
 
 export function helloTo(to: NodeId, kind: ConnectionKind, env: PeerEnv): Uint8Array {
-  const { clusterId, id, serverVersion, epochs, life } = env.self;
+  const { clusterId, id, serverVersion, epochs, processId } = env.self;
   const versions = { versionMin: PROTOCOL_VERSION_MIN, versionMax: PROTOCOL_VERSION };
-  const caller = { clusterId, from: id, serverVersion, urls: env.urls(), epochs: epochs(), life };
+  const caller = { clusterId, from: id, serverVersion, urls: env.urls(), epochs: epochs(), processId };
   return encodeHello({ ...versions, ...caller, kind, to });
 }
 
-/** What is wrong with a URL comes when it is dialled. */
+/** An invalid URL becomes an error message, which is reported when it is dialled. */
 function addressesOf(urls: readonly string[]): (PeerAddress | string)[] {
   return urls.length > 0 ? urls.map(peerAddressOf) : ['the peer has no URL'];
 }

@@ -2,11 +2,10 @@
 export type PeerAddress = {
   readonly host: string;
   readonly port: number;
-  /** Spoken over TLS. */
   readonly tls?: boolean;
 };
 
-/** The address in a peer URL (`http://host:port`, or `https`), or a sentence that says what is wrong with it. */
+/** Parses `http://host:port` or `https://host:port`. Returns an error message if the URL is invalid. */
 export function peerAddressOf(url: string): PeerAddress | string {
   let parsed: URL;
   try {

@@ -10,14 +10,14 @@ import type { SnapshotSink } from './snapshot-files.ts';
 
 export type SnapshotMessage = Message & { readonly type: 'snapshot' };
 
-/** What comes first on a snapshot's connection. */
+/** The first frame of an image transfer. */
 type SnapshotHead = {
   readonly name: string;
   readonly size: number;
   readonly message: SnapshotMessage;
 };
 
-/** A name becomes a file name at the receiver, so it may not be anything that walks out of a directory. */
+/** The receiver uses the name as a file name, so it must not escape the directory. */
 const SAFE_NAME = /^[0-9A-Za-z_][0-9A-Za-z_.-]{0,199}$/;
 
 export function encodeSnapshotHead(head: SnapshotHead): Uint8Array {
@@ -42,7 +42,7 @@ function decodeSnapshotHead(frame: Frame): SnapshotHead {
   return { name, size, message };
 }
 
-/** An empty text says that the snapshot arrived whole; anything else says what was wrong. */
+/** An empty `problem` means success. */
 function encodeSnapshotResult(problem: string): Uint8Array {
   return frameOf(FRAME.snapshotResult, (writer) => writer.text(problem.slice(0, PEER_LIMITS.textBytes / 4)));
 }
@@ -54,8 +54,8 @@ export function decodeSnapshotResult(frame: Frame): string {
 }
 
 /**
- * Takes one snapshot in. Frames are worked off one after the other; the socket is paused while any waits, so that a
- * fast sender cannot fill this process's memory.
+ * Receives one image. It processes frames in order and pauses the socket meanwhile, so that a fast sender cannot
+ * exhaust the memory.
  */
 export class SnapshotReceiver {
   readonly #env: PeerEnv;
@@ -82,7 +82,7 @@ export class SnapshotReceiver {
     });
   }
 
-  /** Gives the transfer up and tells the sender why. */
+  /** Aborts the transfer and sends the reason to the sender. */
   abort(reason: string): void {
     if (this.#over) return;
     this.#link.endWith(encodeSnapshotResult(reason));
@@ -139,7 +139,7 @@ export class SnapshotReceiver {
     if (this.#received !== head.size) {
       throw new MalformedFrame(`${this.#received} bytes came in, ${head.size} were announced`);
     }
-    // However it ends, nothing is left to abort.
+    // `finish` cleans up even if it fails, so there is nothing left to abort.
     const sink = this.#sink;
     this.#sink = undefined;
     await sink?.finish();
@@ -169,7 +169,7 @@ export class SnapshotReceiver {
     this.#env.clock.cancel(this.#stall);
     this.#frames.length = 0;
     if (problem !== undefined) {
-      this.#env.tallies.snapshotsLost++;
+      this.#env.counters.imagesLost++;
       const fields = { from: idText(this.#from), name: this.#head?.name, reason: problem };
       this.#env.log.warn(fields, 'snapshot transfer failed');
     }

@@ -10,7 +10,7 @@ import type { PeerAddress } from './peer-url.ts';
 import type { SnapshotSource } from './snapshot-files.ts';
 import { decodeSnapshotResult, encodeSnapshotHead, type SnapshotMessage } from './snapshot-receiver.ts';
 
-/** Streams one image over a connection of its own. `send` settles once the receiver has said how it went. */
+/** Streams one image over a connection of its own. `send` settles when the receiver reports the result. */
 export class SnapshotSender {
   readonly #env: PeerEnv;
   readonly #to: NodeId;
@@ -18,7 +18,7 @@ export class SnapshotSender {
   readonly #message: SnapshotMessage;
   #link: FramedSocket | undefined;
   #stall: Timer | undefined;
-  /** What the running step waits for; settled by a frame, by the connection's end or by silence. */
+  /** The current step's promise, which a frame, the connection's end or a timeout settles. */
   #waiting:
     | { readonly resolve: (frame: Frame | undefined) => void; readonly reject: (error: Error) => void }
     | undefined;
@@ -82,7 +82,7 @@ export class SnapshotSender {
     this.#progress();
   }
 
-  /** The receiver speaks twice: its answer to the handshake, and the result, which may come at any time. */
+  /** The receiver sends two frames: the handshake response, and the result, which may come at any time. */
   async #nextFrame(): Promise<Frame> {
     for (;;) {
       const frame = this.#early ?? (await this.#wait());

@@ -7,7 +7,7 @@ import type { TlsIdentity } from '@muster/port';
 import { guardTls, Places } from '@muster/port';
 import type { NodeId } from '@muster/raft';
 import { encodeClusterInfo } from './cluster-info.ts';
-import type { PeerEnv, PeerTallies } from './env.ts';
+import type { PeerCounters, PeerEnv } from './env.ts';
 import { PROTOCOL_VERSION } from './handshake.ts';
 import { Inbound } from './inbound.ts';
 import { PEER_LIMITS, type PeerLimits } from './limits.ts';
@@ -21,22 +21,22 @@ export type TcpPeerTransportOptions = {
   readonly clusterId: bigint;
   /** This member's id. */
   readonly id: NodeId;
-  /** Told to peers in the handshake, for their logs. */
+  /** Peers receive this in the handshake and log it. */
   readonly serverVersion: string;
-  /** The names of this member's store: one whose members have no common one with it is another, whatever its ids. */
+  /** Identifies this member's store. A peer that shares no epoch with it is refused, even if its ids match. */
   readonly epochs?: () => readonly bigint[];
   /** Port 0 takes any free one; see `addresses`. */
   readonly listen: readonly PeerAddress[];
   readonly clock: Clock;
   readonly prng: Prng;
   readonly snapshots: SnapshotFiles;
-  /** This member's certificate and whom it trusts; for addresses that speak TLS. */
+  /** Required if any address uses TLS. */
   readonly tls?: TlsIdentity;
   readonly log: Log;
   readonly limits?: Partial<PeerLimits>;
-  /** Told when a peer refuses this process because another one runs as the same member. */
+  /** Called when a peer refuses this process because another one runs as the same member. */
   readonly onTwin?: (reason: string) => void;
-  /** Told of each ping that was answered. */
+  /** Called for every answered ping. */
   readonly onRoundTrip?: (peer: NodeId, ms: number) => void;
 };
 
@@ -44,15 +44,15 @@ type Cluster = Parameters<PeerTransport['setPeers']>[1];
 const NO_CLUSTER: Cluster = { members: [], removed: new Set() };
 
 /**
- * Peer transport over TCP: one connection each way, dialled by the sender. `connected` says that the connection this
- * member dialled is up. `disconnected` comes when either direction breaks: with `reset` when the other process closed
- * it without a word, refused the dial or said that it stops, since then it is gone; without when it only fell silent.
+ * Connects members over TCP, with one connection per direction that the sender dials. `connected` means that the
+ * outgoing connection is up. `disconnected` follows when either direction breaks. It has `reset` set if the peer's
+ * process is gone (it closed without a goodbye, refused the dial or is stopping), but not if the peer only fell silent.
  */
 export class TcpPeerTransport implements PeerTransport {
   readonly #env: PeerEnv;
   readonly #inbound: Inbound;
   readonly #outbound = new Map<NodeId, Outbound>();
-  /** Callers of this cluster that `setPeers` has not named. */
+  /** Senders from this cluster that `setPeers` has not named yet. */
   readonly #strangers = new Set<NodeId>();
   readonly #senders = new Map<NodeId, SnapshotSender>();
   readonly #servers: Server[] = [];
@@ -64,7 +64,7 @@ export class TcpPeerTransport implements PeerTransport {
   private constructor(options: TcpPeerTransportOptions) {
     const { clusterId, id, serverVersion, clock, prng, log, snapshots } = options;
     this.#env = {
-      self: { clusterId, id, serverVersion, epochs: options.epochs ?? (() => []), life: prng.uint64() },
+      self: { clusterId, id, serverVersion, epochs: options.epochs ?? (() => []), processId: prng.uint64() },
       clock,
       prng,
       log,
@@ -73,7 +73,7 @@ export class TcpPeerTransport implements PeerTransport {
       limits: { ...PEER_LIMITS, ...options.limits },
       emit: (event) => this.#emit(event),
       urls: () => this.#cluster.members.find((member) => member.id === id)?.peerUrls ?? [],
-      tallies: { disconnected: 0, malformed: 0, snapshotsLost: 0 },
+      counters: { disconnected: 0, malformed: 0, imagesLost: 0 },
       onRoundTrip: options.onRoundTrip ?? (() => {}),
       onTwin: options.onTwin ?? (() => {}),
     };
@@ -106,7 +106,7 @@ export class TcpPeerTransport implements PeerTransport {
     return transport;
   }
 
-  /** Where it listens, in the order of the option. */
+  /** The bound addresses, in the order of `listen`. */
   get addresses(): readonly PeerAddress[] {
     return this.#servers.map((server) => {
       const address = server.address();
@@ -120,9 +120,8 @@ export class TcpPeerTransport implements PeerTransport {
     return this.#inbound.receivedBytes;
   }
 
-  /** What went wrong since the start. */
-  get tallies(): Readonly<PeerTallies> {
-    return this.#env.tallies;
+  get counters(): Readonly<PeerCounters> {
+    return this.#env.counters;
   }
 
   peerStats(): readonly PeerStats[] {
@@ -168,7 +167,7 @@ export class TcpPeerTransport implements PeerTransport {
     }
     const sender = new SnapshotSender(this.#env, to, message, name);
     this.#senders.set(to, sender);
-    // `done` runs from the clock, so that what it throws reaches the process and not this promise.
+    // Defer `done`, so that an exception in it is not swallowed by this promise.
     const settle = (error?: Error): void => {
       this.#senders.delete(to);
       this.#env.clock.defer(() => done(error));
@@ -190,7 +189,7 @@ export class TcpPeerTransport implements PeerTransport {
     );
   }
 
-  /** Says goodbye to everyone. No event comes afterwards. */
+  /** Sends a goodbye to every peer. No events are emitted afterwards. */
   close(done: () => void): void {
     assert(!this.#closed, 'closed twice');
     this.#closed = true;
@@ -231,7 +230,7 @@ export class TcpPeerTransport implements PeerTransport {
       noDelay: true,
       handshakeTimeout: limits.handshakeMs,
     });
-    // Until TLS is agreed on; from then on `Inbound` counts.
+    // This limits pending TLS handshakes. `Inbound` has its own limit for the peer handshake.
     const places = new Places(limits.pendingHandshakes);
     server.prependListener('connection', (socket: Socket) => {
       socket.on('error', () => {});
@@ -271,7 +270,7 @@ export class TcpPeerTransport implements PeerTransport {
     const dueMs = clock.nowMs() + limits.pingMs;
     this.#ticker = clock.schedule(limits.pingMs, () => {
       const nowMs = clock.nowMs();
-      // Standing still ourselves, we heard nobody: what waits in the sockets is read after this.
+      // This process stalled, so the peers' data may still be unread in the sockets.
       if (nowMs - dueMs > limits.silenceMs / 2) {
         this.#inbound.forgiveSilence(nowMs);
         for (const outbound of this.#outbound.values()) outbound.forgiveSilence(nowMs);
