@@ -65,7 +65,7 @@ test(
         assert.equal(response.status, 201, await response.text());
       }
       assert.equal((await fetch(`${member.clientUrl}/health`)).status, 200);
-      assert.match(member.log(), /few files may be open.*ulimit -n, LimitNOFILE/);
+      assert.match(member.log(), /open files allows few connections.*ulimit -n, LimitNOFILE/);
       const metrics = await (await fetch(`${member.clientUrl}/metrics`)).text();
       assert.match(metrics, /muster_refused_total\{reason="connections"\} [1-9]/);
       for (const socket of sockets) socket.destroy();

@@ -144,10 +144,10 @@ test('over TLS on its own port; flags that do not fit are refused', options, asy
     await assert.rejects(tlsFetch(`${url}/health`, { dispatcher: without }));
     const bare = new Child(process.execPath, [GATEWAY, ...flags]);
     assert.equal(await bare.exited, 'exit code 2');
-    assert.match(bare.output, /https URLs take --cert-file and --key-file/);
+    assert.match(bare.output, /https URLs require --cert-file and --key-file/);
     const half = new Child(process.execPath, [GATEWAY, ...flags, `--cert=${client.cert}`]);
     assert.equal(await half.exited, 'exit code 2');
-    assert.match(half.output, /--cert and --key are given together/);
+    assert.match(half.output, /--cert and --key must be given together/);
   } finally {
     await Promise.all([withCertificate.close(), without.close()]);
     await gateway.stop();

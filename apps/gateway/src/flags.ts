@@ -42,18 +42,18 @@ const level = parseOneOf(['debug', 'info', 'warn', 'error']);
 const FLAGS = {
   endpoints: flag(parseNames, '127.0.0.1:2379', 'Members of the cluster, comma-separated.'),
   'listen-urls': flag(listenUrls, 'http://127.0.0.1:2390', 'Where to serve, comma-separated.'),
-  user: flag(parseText, '', 'User name, or name:password, of calls that bring no token of their own.'),
+  user: flag(parseText, '', 'User name, or name:password, for requests without a token.'),
   password: flag(parseText, '', "The user's password."),
   cacert: flag(parseText, '', 'PEM file of the authorities that sign the members.'),
   cert: flag(parseText, '', 'PEM file of the certificate shown to the members.'),
   key: flag(parseText, '', 'PEM file of its key.'),
   'server-name': flag(parseText, '', "Name expected in the members' certificates instead of their address."),
   'insecure-skip-tls-verify': flag(parseBoolean, 'false', 'Do not verify the members. For tests.'),
-  balance: flag(balance, 'sticky', 'Stay with one member while it is well, or use all in turn: round-robin.'),
+  balance: flag(balance, 'sticky', 'sticky stays with one healthy member; round-robin uses all in turn.'),
   'dial-timeout': flag(duration, '5s', 'How long a call waits for a connection to a member.'),
-  'keepalive-time': flag(duration, '10s', 'Ping members after so much silence; 0 never.'),
-  'keepalive-timeout': flag(duration, '6s', 'Give a connection up that answers no ping for so long.'),
-  'auto-sync-interval': flag(duration, '0', 'Read the endpoints from the member list so often; 0 never.'),
+  'keepalive-time': flag(duration, '10s', 'Idle time before a member is pinged. 0 never pings.'),
+  'keepalive-timeout': flag(duration, '6s', 'Time a member has to answer a ping.'),
+  'auto-sync-interval': flag(duration, '0', 'Interval for refreshing the endpoints. 0 is never.'),
   'cert-file': flag(parseText, '', 'PEM file of the certificate for https URLs.'),
   'key-file': flag(parseText, '', 'PEM file of its key.'),
   'trusted-ca-file': flag(parseText, '', "PEM file of the authorities of callers' certificates."),
@@ -118,7 +118,7 @@ export function helpText(): string {
   );
   return `Usage: muster-gateway [flags]
 
-Serves Muster's REST, WebSocket and JSON interfaces before any etcd v3 cluster.
+Serves Muster's REST, WebSocket and JSON interfaces in front of any etcd v3 cluster.
 Every flag is also read from the environment, such as ${variableOf('listen-urls')}.
 
 ${lines.join('')}  --help, --version

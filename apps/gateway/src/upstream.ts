@@ -82,7 +82,7 @@ export class Upstream {
       if (this.#closed) return;
       if (asksForRights(error)) this.#reached({});
       else if (this.#reachable !== false)
-        this.#log.warn({ error: (error as Error).message }, 'the cluster is not reached');
+        this.#log.warn({ error: (error as Error).message }, 'the cluster is unreachable');
       this.#reachable = asksForRights(error);
     }
     if (this.#closed) return;
@@ -91,7 +91,7 @@ export class Upstream {
 
   /** The version is absent if the cluster requires a login for it. */
   #reached(about: { readonly version?: string }): void {
-    if (!this.#reachable) this.#log.info(about, 'the cluster is reached');
+    if (!this.#reachable) this.#log.info(about, 'the cluster is reachable');
     this.#reachable = true;
   }
 
@@ -142,7 +142,7 @@ function connectOptions(values: FlagValues, pems: Pems): ConnectOptions {
 
 function credentialsOf({ user, password }: FlagValues): ConnectOptions['credentials'] {
   if (user === '') {
-    if (password !== '') throw misused('--password is of no use without --user');
+    if (password !== '') throw misused('--password requires --user');
     return undefined;
   }
   const colon = user.indexOf(':');
@@ -152,7 +152,7 @@ function credentialsOf({ user, password }: FlagValues): ConnectOptions['credenti
 
 function tlsOf(values: FlagValues, pems: Pems): ClientTls {
   if ((values.cert === '') !== (values.key === '')) {
-    throw misused('--cert and --key are given together or not at all');
+    throw misused('--cert and --key must be given together');
   }
   const serverName = values['server-name'];
   return {

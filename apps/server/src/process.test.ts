@@ -158,7 +158,10 @@ describe('the server process', () => {
 
     const foreign = start([...flags, '--initial-cluster-token=another']);
     await foreign.ready();
-    assert.match(foreign.stderr, /the data directory is that of member \w+ of cluster \w+ and counts/);
+    assert.match(
+      foreign.stderr,
+      /the data directory belongs to member \w+ of cluster \w+, which overrides the flags/,
+    );
     assert.equal(await get(client, 'stopped'), 'here too');
     assert.deepEqual(await foreign.end('SIGTERM'), { code: 0, signal: null });
   });

@@ -86,7 +86,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
       // Exit with status 0, as etcd does, so that no supervisor restarts the member.
       onRemoved: () => leave(0),
       onTwin: (reason) => {
-        logger.error({ reason }, 'another process runs as this member, so that this one ends');
+        logger.error({ reason }, 'another process runs as this member, so this one exits');
         leave(1);
       },
     });

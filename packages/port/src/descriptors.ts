@@ -27,7 +27,7 @@ export function connectionsThatFit(
   if (fitting < wanted / 2) {
     warn(
       { openFiles: limit, connections: fitting, maxConnections: wanted },
-      'few files may be open, and so few connections: raise the limit (ulimit -n, LimitNOFILE of the unit)',
+      'the limit on open files allows few connections: raise the limit (ulimit -n, LimitNOFILE of the unit)',
     );
   }
   return fitting;

@@ -120,13 +120,13 @@ export class Places {
     if (isLarge && free > 0) {
       this.#refusals?.add(
         'address',
-        `the last places are not for the address that has most: ${REMEDY}`,
+        `a connection was refused, its address holds most of the connections: ${REMEDY}`,
         fields,
       );
     } else {
       this.#refusals?.add(
         'connections',
-        `a connection was refused, all places are in use: ${REMEDY}`,
+        `a connection was refused, the connection limit is reached: ${REMEDY}`,
         fields,
       );
     }

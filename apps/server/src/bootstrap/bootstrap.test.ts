@@ -106,7 +106,10 @@ describe('bootstrap', () => {
     const told = (config: Config) => identify(config, identity, nobody, (text) => warnings.push(text));
     const other = await told(three('n2', 21422));
     assert.deepEqual(other, { identity, founding: [] });
-    assert.match(warnings[0] as string, /and counts: the flags describe member \w+ of cluster \w+$/);
+    assert.match(
+      warnings[0] as string,
+      /which overrides the flags: the flags describe member \w+ of cluster \w+$/,
+    );
     const unnamed = await told({ ...three('n1', 21421), name: 'nobody' });
     assert.deepEqual(unnamed, { identity, founding: [] });
     assert.match(warnings[1] as string, /couldn't find local name "nobody" in the initial cluster/);

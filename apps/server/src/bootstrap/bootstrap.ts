@@ -78,7 +78,7 @@ export async function identify(
     return { identity: stored, founding: founded.members };
   }
   const flags = typeof founded === 'string' ? founded : `the flags describe ${identityText(founded)}`;
-  warn(`the data directory is that of ${identityText(stored)} and counts: ${flags}`);
+  warn(`the data directory belongs to ${identityText(stored)}, which overrides the flags: ${flags}`);
   return { identity: stored, founding: [] };
 }
 

@@ -35,7 +35,7 @@ export function tlsConfigOf(values: FlagValues, port: Port, warnings: string[]):
   }
   const loose = settings.own.filter((url) => /^(http|unix):/.test(url));
   if (loose.length > 0) {
-    const auth = settings.requireCertificate ? `, and --${prefix}client-cert-auth does not count there` : '';
+    const auth = settings.requireCertificate ? `, and --${prefix}client-cert-auth does not apply there` : '';
     warnings.push(
       `the scheme of ${loose.join(',')} is plain while there are certificates: it is served without TLS${auth}`,
     );

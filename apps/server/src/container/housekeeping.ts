@@ -16,7 +16,7 @@ export async function secure(api: EtcdApi, password: string, log: Logger): Promi
   await unless('ROLE_EXISTS', api.roleAdd({ name: ROOT }, INTERNAL));
   await api.userGrantRole({ user: ROOT, role: ROOT }, INTERNAL);
   await api.authEnable(INTERNAL);
-  log.info({}, 'calls need a user from now on: root has the password of ETCD_ROOT_PASSWORD');
+  log.info({}, 'authentication is now enabled: root has the password from ETCD_ROOT_PASSWORD');
 }
 
 async function unless(code: string, call: Promise<unknown>): Promise<void> {

@@ -24,7 +24,7 @@ type Pod = {
 /** Resolves with a description of the outcome. Rejects if Kubernetes or the cluster does not respond in time. */
 export async function leaveWhenShrunk(pod: Pod, admin: ClusterAdmin): Promise<string> {
   const [, set = '', ordinal = ''] = /^(.+)-(\d+)$/.exec(pod.name) ?? [];
-  if (set === '') throw new Error(`${pod.name} is no pod of a StatefulSet`);
+  if (set === '') throw new Error(`${pod.name} is not a pod of a StatefulSet`);
   const { spec } = await statefulSet(pod, set);
   const first = spec.ordinals?.start ?? 0;
   // Scaling to zero pauses the cluster, which keeps its members and data.

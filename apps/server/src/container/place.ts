@@ -37,7 +37,7 @@ export async function placed(arrival: Arrival, admin: ClusterAdmin): Promise<Con
     if (isKnown) return found ? memberOf(config, found.members) : config;
     if (found === undefined) {
       if (config.initialCluster.has(config.name)) return config;
-      tell('waits for the members of --initial-cluster, which does not name this one');
+      tell('waiting for a running cluster to join, because --initial-cluster does not name this member');
     } else {
       const self = await ownEntry(config, found.members);
       // This member was added earlier, or the other founders started without it.

@@ -80,7 +80,9 @@ export async function leaveContainer(): Promise<void> {
     process.stdout.write(`${await leaveWhenShrunk({ name, host, port }, others)}\n`);
   } catch (error) {
     // Kubernetes shows it among the events of the pod.
-    process.stderr.write(`${name} does not know whether it goes for good: ${(error as Error).message}\n`);
+    process.stderr.write(
+      `${name} could not determine whether to leave the cluster, or failed to leave it: ${(error as Error).message}\n`,
+    );
     process.exitCode = 1;
   }
 }

@@ -263,7 +263,7 @@ const HANDSHAKE_REASONS: Readonly<Record<string, string>> = {
   ERR_SSL_UNSUPPORTED_PROTOCOL: 'the TLS version that was offered is not served',
   ERR_SSL_VERSION_TOO_LOW: 'the TLS version that was offered is not served',
   ERR_SSL_HTTP_REQUEST: 'plain HTTP on a TLS port',
-  ERR_SSL_WRONG_VERSION_NUMBER: 'the first record is not one of TLS',
+  ERR_SSL_WRONG_VERSION_NUMBER: 'the client did not start a TLS handshake',
   ERR_SSL_NO_SHARED_CIPHER: 'no cipher suite in common',
   ERR_TLS_HANDSHAKE_TIMEOUT: 'the handshake took too long',
 };

@@ -27,8 +27,8 @@ type Watched = {
 
 const WHAT = { own: 'our certificate', authority: 'the certificate of an authority' } as const;
 const REMEDY = {
-  'expires soon': 'renew it, the new file is taken without a restart',
-  'has expired': 'connections are refused until it is renewed, the new file is taken without a restart',
+  'expires soon': 'renew it, the new file is loaded without a restart',
+  'has expired': 'connections are refused until it is renewed, the new file is loaded without a restart',
   'is not valid yet':
     'connections are refused until then: check the clocks of this machine and of the one that signed it',
 } as const;

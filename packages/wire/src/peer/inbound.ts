@@ -208,10 +208,10 @@ export class Inbound {
   #busy(hello: Hello): Refusal | undefined {
     if (hello.kind !== 'snapshot') return undefined;
     if (this.#receivers.has(hello.from))
-      return { code: 'busy', reason: 'a snapshot from this sender is coming in' };
+      return { code: 'busy', reason: 'an image from this sender is already being received' };
     const { snapshotReceives } = this.#host.env.limits;
     if (this.#receivers.size < snapshotReceives) return undefined;
-    return { code: 'busy', reason: `${snapshotReceives} snapshots are being received` };
+    return { code: 'busy', reason: `${snapshotReceives} images are being received` };
   }
 
   #receiveSnapshot(link: FramedSocket, from: NodeId): void {

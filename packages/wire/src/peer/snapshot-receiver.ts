@@ -147,7 +147,7 @@ export class SnapshotReceiver {
     this.#link.endWith(encodeSnapshotResult(''));
     this.#end(undefined);
     const fields = { from: idText(this.#from), name: head.name, bytes: head.size };
-    this.#env.log.info(fields, 'snapshot received');
+    this.#env.log.info(fields, 'image received');
     const event = {
       type: 'imageReceived',
       from: this.#from,
@@ -171,7 +171,7 @@ export class SnapshotReceiver {
     if (problem !== undefined) {
       this.#env.counters.imagesLost++;
       const fields = { from: idText(this.#from), name: this.#head?.name, reason: problem };
-      this.#env.log.warn(fields, 'snapshot transfer failed');
+      this.#env.log.warn(fields, 'image transfer failed');
     }
     this.#finished();
   }
@@ -183,7 +183,7 @@ export class SnapshotReceiver {
       await sink?.abort();
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      this.#env.log.warn({ name: this.#head?.name, reason }, 'leftover of a snapshot transfer');
+      this.#env.log.warn({ name: this.#head?.name, reason }, 'could not remove a partly received image');
     }
   }
 }

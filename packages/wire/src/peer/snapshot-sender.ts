@@ -67,18 +67,17 @@ export class SnapshotSender {
     }
     this.#link.write(frameOf(FRAME.snapshotEnd));
     const problem = decodeSnapshotResult(await this.#nextFrame());
-    if (problem !== '') throw new Error(`the receiver refused the snapshot: ${problem}`);
+    if (problem !== '') throw new Error(`the receiver refused the image: ${problem}`);
   }
 
   async #write(link: FramedSocket, chunk: Uint8Array): Promise<void> {
     if (this.#failure) throw this.#failure;
-    if (this.#early)
-      throw new Error(`the receiver refused the snapshot: ${decodeSnapshotResult(this.#early)}`);
+    if (this.#early) throw new Error(`the receiver refused the image: ${decodeSnapshotResult(this.#early)}`);
     link.write(frameHead(FRAME.snapshotChunk, chunk));
     if (link.write(chunk)) return;
     link.onceDrained(() => this.#wake(undefined));
     const frame = await this.#wait();
-    if (frame) throw new Error(`the receiver refused the snapshot: ${decodeSnapshotResult(frame)}`);
+    if (frame) throw new Error(`the receiver refused the image: ${decodeSnapshotResult(frame)}`);
     this.#progress();
   }
 

@@ -53,7 +53,7 @@ async function logged(station: Station, line: string): Promise<void> {
   while (!station.snapshots.log.includes(line)) await new Promise((resolve) => setImmediate(resolve));
 }
 
-describe('snapshot transfer', () => {
+describe('image transfer', () => {
   it('brings the image over whole, and then the message', async () => {
     await pair(async (a, b) => {
       assert.equal(await send(a), undefined);
@@ -73,7 +73,7 @@ describe('snapshot transfer', () => {
         open = resolve;
       });
       const first = send(a);
-      assert.match(String(await send(a)), /a snapshot is already on its way to member 2/);
+      assert.match(String(await send(a)), /an image is already on its way to member 2/);
       open();
       assert.equal(await first, undefined);
       const stranger = new Promise((resolve) => a.transport.sendImage(9n, message, 's-1.snap', resolve));
@@ -84,7 +84,7 @@ describe('snapshot transfer', () => {
   it('reports what the receiver finds wrong with the image', async () => {
     await pair(async (a, b) => {
       b.snapshots.rejectFinish = 'checksum differs';
-      assert.match(String(await send(a)), /the receiver refused the snapshot: checksum differs/);
+      assert.match(String(await send(a)), /the receiver refused the image: checksum differs/);
       assert.deepEqual(b.snapshots.log, ['receiving s-1.snap 3000000']);
       assert.equal(b.count('imageReceived'), 0);
     });

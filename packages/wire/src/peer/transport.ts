@@ -159,7 +159,7 @@ export class TcpPeerTransport implements PeerTransport {
       address === undefined || this.#closed
         ? `member ${idText(to)} is not a peer`
         : this.#senders.has(to)
-          ? `a snapshot is already on its way to member ${idText(to)}`
+          ? `an image is already on its way to member ${idText(to)}`
           : undefined;
     if (address === undefined || refusal !== undefined) {
       this.#env.clock.defer(() => done(new Error(refusal)));
@@ -211,7 +211,9 @@ export class TcpPeerTransport implements PeerTransport {
       server.once('error', reject);
       server.listen({ host: address.host, port: address.port }, () => {
         server.off('error', reject);
-        server.on('error', (error) => this.#env.log.warn({ error: error.message }, 'peer listener'));
+        server.on('error', (error) =>
+          this.#env.log.warn({ error: error.message }, 'the peer port could not accept a connection'),
+        );
         this.#servers.push(server);
         resolve();
       });
@@ -245,7 +247,10 @@ export class TcpPeerTransport implements PeerTransport {
 
   #acquaint(stranger: NodeId, urls: readonly string[]): boolean {
     if (this.#closed || this.#strangers.size >= this.#env.limits.strangers) return false;
-    this.#env.log.info({ peer: idText(stranger), urls }, 'a member that is not known here yet');
+    this.#env.log.info(
+      { peer: idText(stranger), urls },
+      'accepted a peer that is not in the applied membership yet',
+    );
     this.#strangers.add(stranger);
     this.#outbound.set(stranger, new Outbound(stranger, urls, this.#env));
     return true;
