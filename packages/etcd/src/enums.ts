@@ -1,3 +1,4 @@
+/** The API's names of the enums that hand-written codecs use, indexed by their numbers. */
 import type { SortOrder, SortTarget, WatchFilter } from '@muster/kv';
 
 export const SORT_ORDERS: readonly SortOrder[] = ['none', 'ascend', 'descend'];
@@ -11,7 +12,7 @@ export function filtersOf(numbers: readonly number[]): WatchFilter[] {
   return numbers.map((number) => WATCH_FILTERS[number]).filter((name) => name !== undefined);
 }
 
-/** The number of a name, or the number that was kept because it has none. */
+/** Returns the number of an enum's name. An unknown value was kept as a number and passes through. */
 export function numberOfName(names: readonly (string | number)[], name: string | number): number {
   return typeof name === 'number' ? name : names.indexOf(name);
 }

@@ -1,13 +1,13 @@
 import type { GrpcMethod } from './methods.ts';
 
-/** Told what the server does, for metrics. Must not throw. */
+/** Receives the server's calls and messages, for metrics. Its methods must not throw. */
 export interface GrpcObserver {
-  /** `clientVersion` is what the client says of itself, such as `3.6`. */
+  /** `clientVersion` is the API version that the client reports, such as `3.6`. */
   grpcStarted(method: GrpcMethod, clientVersion?: string): void;
-  /** `code` is gRPC's number. */
+  /** `code` is the gRPC status code. */
   grpcHandled(method: GrpcMethod, code: number, seconds: number): void;
-  /** A message of a client; `bytes` with its prefix. */
+  /** A client sent a message. `bytes` includes the gRPC prefix, and is 0 for JSON. */
   grpcReceived?(method: GrpcMethod, bytes: number): void;
-  /** A message to a client. */
+  /** The server sent a message. */
   grpcSent?(method: GrpcMethod, bytes: number): void;
 }

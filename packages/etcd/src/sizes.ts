@@ -15,7 +15,7 @@ export const sum = <T>(items: readonly T[], of: (item: T) => number): number => 
   return all;
 };
 
-/** As they are held in memory. */
+/** Estimates the memory that the pairs occupy. */
 export const bytesOf = (kvs: readonly KeyValue[]): number => sum(kvs, (kv) => ITEM_BYTES + payloadBytes(kv));
 
 export const txnBytes = ({ responses }: TxnResult): number =>
@@ -25,7 +25,7 @@ export const txnBytes = ({ responses }: TxnResult): number =>
     return op.type === 'deleteRange' ? bytesOf(op.deleteRange.prevKvs) : ITEM_BYTES;
   });
 
-/** Transactions have few operations; a few with a short answer each may be a little more together. */
+/** Checks the bytes per operation only. Transactions have few operations, so the total stays moderate. */
 export function isShortTxn(
   { responses }: TxnResult,
   isShort: (kvs: readonly KeyValue[]) => boolean,

@@ -1,10 +1,10 @@
 import { ERRORS, GrpcCode, KvError } from '@muster/contract';
 
-/** How a call ended, as the wire says it. */
+/** The gRPC code and text of a failed call. JSON clients get the same two in the error body. */
 export class GrpcStatus extends Error {
   override readonly name = 'GrpcStatus';
   readonly code: number;
-  /** What the operator has to know of. */
+  /** Set if the server itself failed, which the operator must learn from the log. */
   readonly fault: KvError | undefined;
 
   constructor(code: number, text: string, fault?: KvError) {
@@ -14,7 +14,7 @@ export class GrpcStatus extends Error {
   }
 }
 
-/** Any thrown value as the status a client sees. */
+/** Converts any thrown value to the status that the client sees. */
 export function statusOf(thrown: unknown): GrpcStatus {
   if (thrown instanceof GrpcStatus) return thrown;
   const error = KvError.from(thrown);
@@ -23,17 +23,16 @@ export function statusOf(thrown: unknown): GrpcStatus {
   return new GrpcStatus(row.grpc, text, error.isFault ? error : undefined);
 }
 
-/** A request that cannot be read: code 3, with Go's words. */
 export function invalidArgument(text: string): GrpcStatus {
   return new GrpcStatus(GrpcCode.INVALID_ARGUMENT, text);
 }
 
-/** For now: clients of etcd repeat what is refused with it. */
+/** A temporary refusal: the client can retry later. */
 export function tooManyRequests(): GrpcStatus {
   return new GrpcStatus(GrpcCode.RESOURCE_EXHAUSTED, ERRORS.TOO_MANY_REQUESTS.text);
 }
 
-/** What a call hears that the server's stop cuts short. */
+/** The status of a call that the server's shutdown interrupts. */
 export function transportClosing(): GrpcStatus {
   return new GrpcStatus(GrpcCode.UNAVAILABLE, 'transport is closing');
 }

@@ -1,4 +1,4 @@
-/** The HTTP side of a server on one client port: etcd's JSON, Muster's REST, sockets, health and metrics. */
+/** Assembles the HTTP side of a client port: etcd's JSON API, Muster's REST API, WebSockets, health and metrics. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { getRequestListener } from '@hono/node-server';
@@ -40,7 +40,7 @@ export type StaticFile = {
   readonly body: Uint8Array<ArrayBuffer>;
   readonly contentType: string;
   readonly cacheControl?: string;
-  /** Strong, with its quotes. */
+  /** A strong ETag, including its quotes. */
   readonly etag?: string;
 };
 
@@ -48,36 +48,36 @@ export type GatewayOptions = {
   readonly api: EtcdApi;
   /** Locks and elections. */
   readonly concurrency: ConcurrencyApi;
-  /** Whether users have to say who they are now. Default: never. */
+  /** Returns whether authentication is currently on. Default: off. */
   readonly authEnabled?: () => boolean;
   readonly clock: Clock;
   readonly prng: Prng;
   readonly limits: GatewayLimits;
-  /** What is held for clients; `createV1` and other servers of the process get the same. Default: one of its own. */
+  /** Accounts for the memory held for clients. Share it with `createV1` and the gRPC server. Default: a new budget. */
   readonly budget?: ByteBudget;
-  /** Which web pages may call, and under which host names. Default: the server's own, under every name. */
+  /** Decides which origins and host names are accepted. Default: the server's own pages, under any host name. */
   readonly pages?: PageGuard;
-  /** How much one client may ask. Default: there is no limit. */
+  /** The rate limit per client. Default: none. */
   readonly rate?: RateLimit | undefined;
-  /** Whether etcd's JSON is served, etcd's `--enable-grpc-gateway`. Default true. */
+  /** Whether etcd's JSON API is served (`--enable-grpc-gateway`). Default true. */
   readonly etcdJson?: boolean;
   readonly metrics: Metrics;
   readonly version: () => VersionInfo;
-  /** The web page's files by path (`/` for its start); `undefined` for what there is not. */
+  /** Looks up a file of the dashboard by path, where `/` is the start page. Returns `undefined` if there is none. */
   readonly staticFiles?: (path: string) => StaticFile | undefined;
   readonly log: GatewayLog;
-  /** Muster's own API, out of `createV1`. */
+  /** Muster's own API, as `createV1` returns it. */
   readonly v1: Pick<V1, 'app' | 'sockets' | 'drain'>;
 };
 
 export type Gateway = {
-  /** Everything but sockets, on fetch's types. */
+  /** Serves everything except WebSockets and etcd's JSON API. */
   readonly app: Hono;
-  /** For node's `request` event; the fast way for etcd's paths. */
+  /** Handles Node's `request` event. It serves etcd's JSON API itself and passes the rest to `app`. */
   readonly listener: (req: IncomingMessage, res: ServerResponse) => void;
-  /** For node's `upgrade` event. */
+  /** Handles Node's `upgrade` event. */
   readonly upgrade: (req: IncomingMessage, socket: Duplex, head: Buffer) => void;
-  /** Options for `http.createServer` that belong to the limits. */
+  /** The options that make `http.createServer` enforce the gateway's limits. */
   readonly serverOptions: {
     readonly maxHeaderSize: number;
     readonly headersTimeout: number;
@@ -85,11 +85,11 @@ export type Gateway = {
     readonly shouldUpgradeCallback: (req: IncomingMessage) => boolean;
   };
   /**
-   * Tells clients to go elsewhere and ends their streams; resolves when all of them are closed. Calls in progress are
-   * answered. They come to the others spread over `withinMs`, some seconds by default; 0 where there are no others.
+   * Ends all streams and resolves when they are closed; calls in progress still get their responses. Clients are told
+   * to reconnect to other servers, spread over `withinMs` (a few seconds by default). Pass 0 if there are no others.
    */
   drain(withinMs?: number): Promise<void>;
-  /** Drops what is still open. */
+  /** Terminates the remaining WebSockets and closes the rate limiter. */
   close(): void;
 };
 
@@ -132,7 +132,7 @@ export function createGateway(given: GatewayOptions): Gateway {
     serverOptions: {
       maxHeaderSize: limits.headerBytes,
       headersTimeout: limits.headersTimeoutMs,
-      // The body of a watch stays open; the gateway itself watches over the others.
+      // A watch's request body stays open. `BodyDeadline` limits all other bodies.
       requestTimeout: 0,
       shouldUpgradeCallback: asksForSocket,
     },
@@ -161,7 +161,7 @@ function composeApp(options: GatewayOptions, cors: Cors, pages: PageGuard): Hono
       return turnedAway(refusal);
     }
     await next();
-    // Under etcd's paths nothing is there to be embedded.
+    // etcd's paths serve nothing that a page could embed.
     const isShown = !isEtcdPath(c.req.path) && !pages.isEmbedderKnown(headers, socketOf(c));
     if (isShown) withHeaders(c.res, NOT_EMBEDDED);
     return undefined;
@@ -197,7 +197,7 @@ function composeApp(options: GatewayOptions, cors: Cors, pages: PageGuard): Hono
   return app;
 }
 
-/** The path as it came: keys in paths are decoded by their own handlers. */
+/** Returns the path undecoded, because the handlers decode the keys in it themselves. */
 function getPath(request: Request): string {
   const { url } = request;
   const start = url.indexOf('/', url.indexOf('//') + 2);
@@ -205,7 +205,7 @@ function getPath(request: Request): string {
   return start < 0 ? '/' : url.slice(start, query < 0 ? undefined : query);
 }
 
-/** Where a path without its doubled slashes is: Go's servers send clients there whose base URL ends in a slash. */
+/** Redirects a path with doubled slashes, as Go's servers do. Clients whose base URL ends in a slash rely on that. */
 function singleSlashes(request: Request): Response | undefined {
   const path = getPath(request);
   const single = path.replace(/\/{2,}/g, '/');
@@ -217,7 +217,7 @@ function singleSlashes(request: Request): Response | undefined {
 function fileResponse(file: StaticFile, ifNoneMatch: string | undefined): Response {
   const { etag, body, contentType, cacheControl = 'no-cache' } = file;
   const headers = { 'Cache-Control': cacheControl, ...(etag !== undefined && { ETag: etag }) };
-  // Without its quotes, for a proxy that compresses makes the tag a weak one, or puts the coding behind it.
+  // The tag is matched without quotes, because a compressing proxy makes it weak or appends the encoding.
   if (etag !== undefined && ifNoneMatch?.includes(etag.slice(1, -1)))
     return new Response(null, { status: 304, headers });
   return new Response(body, {
@@ -267,7 +267,7 @@ function makeListener(
   return oneAtATime((req, res) => {
     const target = plainTarget(req.url as string);
     if (target !== req.url) req.url = target;
-    // The server as a whole: HAProxy asks so where it is told nothing else.
+    // `OPTIONS *` addresses the whole server. HAProxy uses it as a health check.
     if (target === '*') {
       res.writeHead(req.method === 'OPTIONS' ? 200 : 400, { 'Content-Length': 0 });
       return void res.end();
@@ -275,7 +275,7 @@ function makeListener(
     const etcdUrl = etcdJson && req.method !== 'OPTIONS' ? etcdTarget(target) : undefined;
     if (etcdUrl !== undefined) {
       req.url = etcdUrl;
-      // What is refused goes the other way, which says so.
+      // A refused page falls through to the app, which sends and reports the refusal.
       if (pages.judge(req.headers, req.socket) === undefined) {
         const ignored = checkName(req.socket);
         if (ignored !== undefined) return refuse(res, 400, ignored);
@@ -300,5 +300,5 @@ function makeListener(
   }, budget);
 }
 
-/** What load balancers ask, who take a server that answers late for a dead one. */
+/** Health checks skip the queue, because load balancers treat a slow server as a dead one. */
 const URGENT = /^\/(health|livez|readyz|version)\b/;

@@ -1,16 +1,15 @@
 import { invalidArgument } from '../status.ts';
 
 /**
- * Bytes out of base64. What etcd of any version takes is taken: the standard alphabet with padding, where line breaks
- * are skipped, and since 3.6 the URL's, and no padding. Anything else throws the text of etcd up to 3.5, which has the
- * offset of the fault.
+ * Decodes every base64 form that some etcd version accepts: the standard alphabet with padding and optional line breaks
+ * and, since 3.6, the URL alphabet and missing padding. Other text throws etcd 3.5's error, which gives the offset.
  */
 export function decodeBase64(text: string): Uint8Array {
   const length = text.length;
   if (length === 0) return EMPTY;
   if ((length & 3) === 0) {
     const bytes = Buffer.from(text, 'base64');
-    // Node skips what it does not know, so only faultless text gives every byte it promises.
+    // Node skips invalid characters, so only valid text yields the expected length.
     if (bytes.length === promisedLength(text) && isPlain(text)) return bytes;
   }
   const pads = BARE_OR_URL.exec(text)?.[1]?.length;
@@ -25,7 +24,7 @@ const SCRATCH = Buffer.alloc(64);
 const PAD = 0x3d;
 const FOREIGN = /[-_\u0080-\uffff]/;
 
-/** Node also takes the URL alphabet, and the low byte of wide characters. */
+/** Rules out what Node accepts silently: the URL alphabet, and the low byte of a wide character. */
 function isPlain(text: string): boolean {
   if (text.length < 256) return !FOREIGN.test(text);
   // These three scans are vectorised, which the regular expression is not.
@@ -91,7 +90,7 @@ function readQuantum(source: Buffer, from: number): Quantum {
   return { values, digits: 4, next: at };
 }
 
-/** `at` stands after the first padding character, which follows `digits` digits. */
+/** Returns the offset after the padding. `after` points past its first character, which follows `digits` digits. */
 function endPadding(source: Buffer, after: number, digits: number): number {
   let at = after;
   if (digits < 2) throw corrupt(at - 1);

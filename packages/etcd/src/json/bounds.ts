@@ -1,24 +1,24 @@
 /**
- * A look at JSON text before it is parsed. The parser's time goes into what it builds, not into bytes: three megabytes
- * of brackets take it 1.5 s, of short strings half of that, and nobody else is served meanwhile.
+ * Checks JSON text before it is parsed. Parse time depends on the number of values, not bytes: three megabytes of
+ * brackets block the event loop for 1.5 s, and short strings for half of that.
  */
 
 type JsonBounds = {
-  /** Levels of arrays and objects. */
+  /** The deepest nesting of arrays and objects. */
   readonly depth: number;
-  /** Arrays, objects and strings together, names of members too. */
+  /** The total number of arrays, objects and strings, including member names. */
   readonly parts: number;
 };
 
-/** What one request may be made of: a transaction of 10,000 puts has 70,000 parts. */
+/** The most parts that one request can have. A transaction of 10,000 puts has 70,000. */
 export const JSON_PARTS_MAX = 100_000;
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 
-/** Which of the bounds is passed by JSON text in UTF-8, if any. The text need not be JSON. */
+/** Returns the bound that the UTF-8 text exceeds, if any. The text need not be valid JSON. */
 export function passedBound(bytes: Uint8Array, { depth, parts }: JsonBounds): keyof JsonBounds | undefined {
-  // Each part is a character at least.
+  // Each part takes at least one byte.
   if (bytes.length <= depth && bytes.length <= parts) return undefined;
   let level = 0;
   let count = 0;
@@ -38,7 +38,7 @@ export function passedBound(bytes: Uint8Array, { depth, parts }: JsonBounds): ke
   return undefined;
 }
 
-/** So much of a string is looked through byte by byte, then the runtime finds the next quote. */
+/** This much of a string is scanned byte by byte; beyond it, `indexOf` finds the next quote faster. */
 const NEAR_BYTES = 64;
 
 /** The offset of the quote that ends a string, or the end of the text. */

@@ -1,9 +1,7 @@
 import { httpStatusOfGrpc } from '@muster/contract';
 import type { GrpcStatus } from '../status.ts';
 
-/**
- * A JSON string as Go writes one: `<`, `>`, `&` and the two line separators are escaped too.
- */
+/** Quotes a string as Go does, which also escapes `<`, `>`, `&`, U+2028 and U+2029. */
 export function goString(text: string): string {
   const json = JSON.stringify(text);
   return NEEDS_ESCAPE.test(json) ? json.replace(EVERY_ESCAPE, escapeCharacter) : json;
@@ -12,13 +10,13 @@ const NEEDS_ESCAPE = /[<>&\u2028\u2029]/;
 const EVERY_ESCAPE = /[<>&\u2028\u2029]/g;
 const escapeCharacter = (c: string): string => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
-/** The error body of a unary call. All three keys: `error` is read by clients of 3.5, the others by those of 3.6. */
+/** The error body of a unary call. Clients of etcd 3.5 read `error`; clients of 3.6 read `message` and `code`. */
 export function errorBody(error: GrpcStatus): string {
   const text = goString(error.message);
   return `{"error":${text},"message":${text},"code":${error.code}}`;
 }
 
-/** The last line of a stream that failed: the keys of 3.5 and, with `code`, those of 3.6. No newline follows. */
+/** The last line of a failed stream, without a newline. It has the keys of etcd 3.5, plus `code` for clients of 3.6. */
 export function streamErrorBody(error: GrpcStatus): string {
   const { code, message } = error;
   const http = httpStatusOfGrpc(code);

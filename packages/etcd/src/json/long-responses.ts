@@ -1,4 +1,4 @@
-/** Answers that take more than an instant to put into words: the text of responses.ts, in parts. */
+/** Produces the same text as responses.ts, but in parts, so that a large response does not block the event loop. */
 import type { Steps } from '@muster/base';
 import type { DeleteRangeResult, KeyValue, RangeResult, ResponseOp, TxnResult, WithHeader } from '@muster/kv';
 import { bytesOf, ITEM_BYTES, isShortTxn, SHORT_BYTES, SHORT_ITEMS, sum, txnBytes } from '../sizes.ts';
@@ -12,11 +12,11 @@ import {
   rangeTail,
 } from './responses.ts';
 
-/** Text that is made while it goes out. */
+/** Text that is encoded while it is being sent. */
 export type TextParts = {
-  /** Each takes a fraction of a millisecond. */
+  /** Each part takes a fraction of a millisecond to produce. */
   readonly texts: Generator<string, void>;
-  /** What is held until the last text is made. */
+  /** The memory that the result occupies until the last part is produced. */
   readonly heldBytes: number;
 };
 
@@ -48,7 +48,7 @@ export function longKeysJson<T extends { readonly keys: readonly Uint8Array[] }>
   return inParts(enclose(toJson({ ...result, keys: [] }).slice(0, -1), keys), heldBytes);
 }
 
-/** All of it, where it has to be one text. */
+/** Joins the parts for a transport that needs the response in one piece. */
 export function* wholeText(parts: TextParts): Steps<string> {
   const texts: string[] = [];
   for (const part of parts.texts) {
@@ -66,7 +66,7 @@ function inParts(texts: Iterable<string>, heldBytes: number): TextParts {
   return { texts: joined(texts), heldBytes };
 }
 
-/** Joins small texts to parts of a good size. */
+/** Joins small texts into parts of about `PART_CHARS`. */
 function* joined(texts: Iterable<string>): Generator<string, void> {
   let part = '';
   for (const text of texts) {

@@ -1,4 +1,4 @@
-/** Every text here was recorded from etcd 3.4.23; 3.6 takes more. */
+/** The error texts here were recorded from etcd 3.4.23; 3.6 accepts more inputs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { httpStatusOfGrpc } from '@muster/contract';
@@ -237,7 +237,7 @@ test('base64 survives a round trip, and is as strict as etcd whatever is changed
       assert.deepEqual(new Uint8Array(decodeBase64(encodeBase64(bytes))), bytes);
     }),
   );
-  // A dumb twin: the grammar as one expression, once line breaks are out of the way.
+  // The oracle is the base64 grammar as one expression, applied after line breaks are removed.
   const strict = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
   const alphabet = fc.constantFrom(...'AZaz09+/==\n\r-_ *\u0141é'.split(''));
   fc.assert(

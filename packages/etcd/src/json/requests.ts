@@ -49,13 +49,15 @@ export type JsonValue =
   | readonly JsonValue[]
   | { readonly [name: string]: JsonValue };
 
-/** A number that `JSON.parse` would change: 16 digits or more, a fraction or an exponent. Strings may match, in vain. */
+/**
+ * Matches numbers that `JSON.parse` would alter: 16 digits or more, a fraction or an exponent. A false match inside a
+ * string only costs time.
+ */
 const INEXACT = /[:[,\s]-?(?:\d{16}|\d+[.eE])|^-?\d/;
 
-/** Go's own bound on nesting, and one on what the parser has to build. */
 const BOUNDS = { depth: MAX_JSON_DEPTH, parts: JSON_PARTS_MAX };
 
-/** Throws code 3 for JSON that would keep the parser busy for long. */
+/** Throws INVALID_ARGUMENT for JSON that would take too long to parse. */
 function checkBounds(bytes: Uint8Array): void {
   const passed = passedBound(bytes, BOUNDS);
   if (passed === 'depth') throw invalidArgument('exceeded max depth');
@@ -65,8 +67,8 @@ function checkBounds(bytes: Uint8Array): void {
 }
 
 /**
- * The first JSON value of a body, whatever follows it; `undefined` when there is none. Numbers come as whole doubles
- * that are exact, or as `RawNumber`. Throws code 3 with Go's text.
+ * Parses the first JSON value of a body and ignores the rest; returns `undefined` if there is none. Numbers are exact
+ * integers or `RawNumber`s. Throws INVALID_ARGUMENT with Go's error text.
  */
 export function parseFirst(body: Buffer): JsonValue | undefined {
   checkBounds(body);
@@ -75,7 +77,7 @@ export function parseFirst(body: Buffer): JsonValue | undefined {
     try {
       return JSON.parse(text) as JsonValue;
     } catch {
-      // Below: either something follows the first value, or the fault gets Go's words.
+      // Either text follows the first value, or the error needs Go's wording. The scanner handles both.
     }
   }
   const scanner = new JsonScanner();
@@ -92,7 +94,7 @@ export function parseFirst(body: Buffer): JsonValue | undefined {
   }
 }
 
-/** One message of a stream: a whole value, and blanks around it. */
+/** Parses one message of a stream, which the scanner has found to be a complete value. */
 export function parseMessage(bytes: Uint8Array): JsonValue {
   checkBounds(bytes);
   return parseExact(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString());
@@ -104,7 +106,7 @@ function parseExact(text: string): JsonValue {
   try {
     return JSON.parse(text, reviveNumber) as JsonValue;
   } catch (error) {
-    // A reviver recurses: only nesting that no request has can get here.
+    // A reviver recurses, so extreme nesting overflows the stack.
     if (error instanceof RangeError) throw invalidArgument('exceeded max depth');
     throw error;
   }
@@ -114,7 +116,7 @@ function reviveNumber(_key: string, value: unknown, context?: { readonly source:
   return typeof value === 'number' && context !== undefined ? new RawNumber(context.source) : value;
 }
 
-/** Go's `json.Unmarshal` of a whole text: one value and nothing but blanks around it. */
+/** Parses like Go's `json.Unmarshal`, which allows only whitespace around the value. */
 function parseWhole(text: string): JsonValue {
   const scanner = new JsonScanner();
   const bytes = Buffer.from(text);
@@ -129,7 +131,7 @@ function parseWhole(text: string): JsonValue {
   return parseExact(text);
 }
 
-/** What Go's messages call a value. */
+/** Returns the name that Go's error messages use for a value's type. */
 function kindOf(value: JsonValue): string {
   if (value === null) return 'null';
   if (typeof value === 'boolean') return 'bool';
@@ -143,10 +145,10 @@ function kindOf(value: JsonValue): string {
 /** Fields by their camel-case names. Those that the request left out are absent. */
 type Decoded = { [camel: string]: unknown };
 
-/** Nesting of messages (txns within txns); etcd's own limit on operations is met long before. */
+/** Limits nested transactions. A real request reaches etcd's limit on operations long before this one. */
 const MAX_MESSAGE_DEPTH = 1000;
 
-/** Throws code 3 with Go's text. `undefined` and null are an empty message. */
+/** Throws INVALID_ARGUMENT with Go's error text. `undefined` and null count as an empty message. */
 export function decodeMessage(layout: Layout, value: JsonValue | undefined, depth = 0): Decoded {
   const out: Decoded = {};
   if (value === undefined || value === null) return out;
@@ -167,7 +169,7 @@ export function decodeMessage(layout: Layout, value: JsonValue | undefined, dept
 function decodeList({ name, type }: Field, value: JsonValue, depth: number): unknown[] {
   if (!Array.isArray(value)) throw cannot(value, '[]json.RawMessage');
   return value.map((item: JsonValue) => {
-    // etcd drops the connection here.
+    // Muster words this error itself, because etcd sends none here.
     if (item === null && type.kind === 'message') {
       throw invalidArgument(`proto: repeated field ${name} has nil element`);
     }
@@ -216,11 +218,11 @@ const INTEGER = /^-?(?:0|[1-9]\d*)$/;
 /** Lua and others write whole numbers like this; etcd takes them since 3.6. */
 const WHOLE = /^-?\d{1,16}(?:\.\d{1,16})?(?:[eE][+-]?\d{1,2})?$/;
 
-/** A number, or a string that holds one; Go reads what is in the string as JSON again. */
+/** Accepts a number, or a string that holds one. Go parses the string's content as JSON again. */
 function decodeInteger(value: JsonValue, integer: IntegerType): bigint {
   if (typeof value !== 'string') return decodePlainInteger(value, integer);
   if (INTEGER.test(value)) return inRange(value, integer);
-  // It reads the string as it stood in the request, with its escapes.
+  // Go parses the string as it appeared in the request, including its escapes.
   return decodePlainInteger(parseWhole(JSON.stringify(value).slice(1, -1)), integer);
 }
 
@@ -232,7 +234,7 @@ function decodePlainInteger(value: JsonValue, integer: IntegerType): bigint {
 }
 
 function wholeNumber(source: string): bigint | undefined {
-  // Longer than any 64-bit number: not worth converting.
+  // No 64-bit number has more than 20 characters, so longer text is not converted.
   if (INTEGER.test(source)) return source.length <= 20 ? BigInt(source) : undefined;
   const number = WHOLE.test(source) ? Number(source) : undefined;
   return Number.isSafeInteger(number) ? BigInt(number as number) : undefined;
@@ -325,7 +327,7 @@ function toTxn(decoded: Decoded): TxnRequest {
   };
 }
 
-/** Of several members of the oneof the last in the proto counts; etcd itself takes either. */
+/** If several members of the oneof are set, the last one in the proto file wins. etcd picks any of them. */
 function toOp(decoded: Decoded): RequestOp {
   const { requestRange, requestPut, requestDeleteRange, requestTxn } = decoded;
   if (requestTxn !== undefined) return { type: 'txn', txn: toTxn(requestTxn as Decoded) };

@@ -1,6 +1,6 @@
 /**
- * etcd's answers as JSON text: proto field names in the proto's order, 64-bit integers as strings, base64 bytes, zero
- * values left out, an empty message that is set kept as `{}`.
+ * Writes the frequent responses as etcd's JSON. Fields have their proto names and order, 64-bit integers are strings,
+ * bytes are base64, and zero values are left out. A message that is set but empty becomes `{}`.
  */
 import type {
   DeleteRangeResult,
@@ -18,14 +18,14 @@ import { sameHeader, splitBatch, type WatchMessage } from '../protobuf/watch.ts'
 import { encodeBase64 } from './base64.ts';
 import { goString } from './errors.ts';
 
-/** `{"header":{...}` without the closing brace, so that members may follow. */
+/** Returns `{"header":{...}` without the closing brace, so that more members can follow. */
 export function openWithHeader(header: ResponseHeader): string {
   return `{"header":${headerJson(header)}`;
 }
 
 let lastIds: { readonly clusterId: bigint; readonly memberId: bigint; readonly text: string } | undefined;
 
-/** Ids change hardly ever, while printing a bigint costs as much as the rest of a small answer. */
+/** Caches the ids: they hardly ever change, and printing a bigint costs as much as the rest of a small response. */
 function idsJson(header: ResponseHeader): string {
   if (lastIds?.clusterId === header.clusterId && lastIds.memberId === header.memberId) return lastIds.text;
   let text = '';
@@ -63,7 +63,7 @@ function rangeMembers(result: RangeResult): string {
   return keyValuesJson('kvs', result.kvs) + rangeTail(result);
 }
 
-/** What follows the keys and values. */
+/** Returns the members that follow `kvs`. */
 export function rangeTail({ more, count }: RangeResult): string {
   const members = count === 0 ? '' : `,"count":"${count}"`;
   return more ? `,"more":true${members}` : members;
@@ -104,7 +104,7 @@ function responseMembers(op: ResponseOp): string {
   }
 }
 
-/** Inside a txn a header has the revision alone, and that of a nested txn is set and empty. Two braces stay open. */
+/** Leaves two braces open. Inside a transaction a header has only the revision, and a nested transaction's is empty. */
 export function openResponseOp(op: ResponseOp): string {
   const header = (revision: number): string => `{"header":${revision ? `{"revision":"${revision}"}` : '{}'}`;
   switch (op.type) {
@@ -162,8 +162,8 @@ function eventJson(event: Event): string {
 }
 
 /**
- * What one batch looks like encoded: its events once, and the line for a first watch, which nearly all of them are. Long
- * events are bytes, which the lines of all watches share.
+ * The cached encoding of a batch: its events, and the complete line for watch id 0, which nearly all watches have.
+ * Large events are kept as bytes that the lines of all watches share.
  */
 type Encoded = { readonly events: string | Buffer; header: ResponseHeader; line: JsonLine | undefined };
 
@@ -171,7 +171,7 @@ type Encoded = { readonly events: string | Buffer; header: ResponseHeader; line:
 const SHARED_EVENTS_BYTES = 64 * 1024;
 const encodedByBatch = new WeakMap<WatchBatch, Encoded>();
 
-/** The line for a batch: the same object for every stream whose watch has the id 0 and whose header is equal. */
+/** Encodes a batch. All streams with watch id 0 and an equal header get the same object. */
 export function watchBatchLine(batch: WatchBatch, header: ResponseHeader, watchId: bigint): JsonLine {
   let encoded = encodedByBatch.get(batch);
   if (encoded === undefined) {

@@ -1,13 +1,13 @@
 /**
- * A JSON scanner over UTF-8, fed in pieces. It finds where values end, so that a request body can be a sequence of values, and it
- * names the first fault in the words of Go's decoder, which etcd passes on to its clients.
+ * An incremental JSON scanner over UTF-8. It finds where values end, so that a request body can be a sequence of
+ * values. It reports the first syntax error in the words of Go's decoder, which etcd passes on to its clients.
  */
 
-/** Go's own bound on nesting. */
+/** Go's JSON decoder has the same limit. */
 export const MAX_JSON_DEPTH = 10_000;
 
 type ScanResult =
-  /** Everything was taken in and no value ended. */
+  /** All bytes were consumed and no value ended. */
   | { readonly type: 'more' }
   /** A value ended; `end` is the offset after its last byte. Scanning may go on from there. */
   | { readonly type: 'value'; readonly end: number }
@@ -25,7 +25,7 @@ const isSpace = (c: number): boolean => c === 0x20 || c === 0x0a || c === 0x0d |
 const isDigit = (c: number): boolean => c >= 0x30 && c <= 0x39;
 const isHex = (c: number): boolean => isDigit(c) || (c >= 0x61 && c <= 0x66) || (c >= 0x41 && c <= 0x46);
 
-/** What the enclosing value expects after the one that just ended. */
+/** These states say where in its parent the current value is. */
 const IN_KEY = 0;
 const IN_VALUE = 1;
 const IN_ARRAY = 2;
@@ -37,7 +37,7 @@ export class JsonScanner {
   /** True between the first character of a value and its end. */
   inside = false;
 
-  /** Scans `bytes` from `at` until a value ends, a fault is met or the bytes are used up. */
+  /** Scans `bytes` from `at` until a value ends, a syntax error occurs or the bytes run out. */
   scan(bytes: Uint8Array, at: number): ScanResult {
     for (let i = at; i < bytes.length; i++) {
       if (this.step === inString) {
@@ -56,7 +56,7 @@ export class JsonScanner {
     return MORE;
   }
 
-  /** Tells that nothing more comes. A number at the end is complete only now. */
+  /** Signals the end of the input. Only then is a trailing number known to be complete. */
   finish(): 'value' | 'nothing' | 'truncated' {
     if (!this.inside) return 'nothing';
     const ended = this.step(this, 0x20) === 'endBefore';
@@ -101,14 +101,14 @@ function skipPlain(bytes: Uint8Array, from: number): number {
   return i;
 }
 
-/** Go's quoting of one character in an error text. */
+/** Quotes one character as Go's error messages do. */
 function quoteCharacter(c: number): string {
   if (c === 0x27) return "'\\''";
   if (c === QUOTE) return "'\"'";
   const named = { 7: 'a', 8: 'b', 9: 't', 10: 'n', 11: 'v', 12: 'f', 13: 'r', 92: '\\' }[c];
   if (named !== undefined) return `'\\${named}'`;
   if (c < 0x20 || c === 0x7f) return `'\\x${c.toString(16).padStart(2, '0')}'`;
-  // Of a wide character Go, too, quotes the first byte.
+  // Go also quotes only the first byte of a multi-byte character.
   return `'${String.fromCharCode(c)}'`;
 }
 
@@ -164,7 +164,7 @@ function beginKey(s: JsonScanner, c: number): StepResult {
   return 'go';
 }
 
-/** After any value: what may follow depends on what it stands in. */
+/** Handles the byte after a value. The enclosing array or object decides which bytes are valid. */
 function afterValue(s: JsonScanner, c: number): StepResult {
   const top = s.parents.length - 1;
   if (top < 0) return 'endBefore';

@@ -2,10 +2,10 @@ import { create, type DescMessage, type MessageShape, toBinary } from '@bufbuild
 import { type ReflectMessage, reflect } from '@bufbuild/protobuf/reflect';
 import * as rpc from '../gen/rpc_pb.js';
 
-/** A message's fields under their proto names; a oneof as Go shows it: its name, then the choice in camel case. */
+/** A message's fields by their proto names. A oneof appears as in Go: its name holds the choice in camel case. */
 type MessageFields = { readonly [name: string]: unknown };
 
-/** The bytes of one of etcd's own messages, such as `RangeResponse`. For tools that print them. */
+/** Encodes the etcd message with this name, such as `RangeResponse`, for tools that print protobuf. */
 export function encodeMessage(name: string, fields: MessageFields): Uint8Array {
   const schema = (rpc as Readonly<Record<string, unknown>>)[`${name}Schema`] as DescMessage | undefined;
   if (!schema) throw new TypeError(`${name}: expected the name of a message of etcd's`);

@@ -2,35 +2,35 @@ import type { Steps } from '@muster/base';
 import { ProtoReader } from './reader.ts';
 import { FRAME_BYTES, ProtoWriter } from './writer.ts';
 
-/** One message of the protocol and the value of the seam that it stands for. */
+/** Converts between a protobuf message and the value that `EtcdApi` uses for it. */
 export type Codec<T> = {
   write(writer: ProtoWriter, value: T): void;
-  /** Throws `ProtoError` for bytes that are no such message, `KvError` for one that says what cannot be. */
+  /** Throws `ProtoError` for malformed bytes, and `KvError` for a well-formed message with invalid content. */
   read(bytes: Uint8Array): T;
-  /** The same bytes as `write`, in buffers, for a value that takes more than an instant; `undefined` for others. */
+  /** Produces the bytes of `write` in several buffers if the value is too large to encode at once, else `undefined`. */
   inSteps?(value: T): Steps<Buffer[]> | undefined;
 };
 
 const scratch = new ProtoWriter();
 
-/** The message alone. */
+/** Encodes a message without the gRPC prefix. */
 export function encode<T>(codec: Codec<T>, value: T): Buffer {
   write(codec, value);
   return scratch.take();
 }
 
-/** What `write` writes. */
+/** Returns the bytes that `write` produces. */
 export function encodeWith(write: (writer: ProtoWriter) => void): Buffer {
   return encode({ write, read: () => undefined }, undefined);
 }
 
-/** The message behind the five bytes that gRPC puts before each. */
+/** Encodes a message with gRPC's five-byte prefix. */
 export function encodeFramed<T>(codec: Codec<T>, value: T): Buffer {
   write(codec, value);
   return scratch.takeFramed();
 }
 
-/** The same of a message in several buffers. */
+/** Adds the gRPC prefix to a message that consists of several buffers. */
 export function* framed(parts: Steps<Buffer[]>): Steps<Buffer[]> {
   const message = yield* parts;
   const prefix = Buffer.alloc(FRAME_BYTES);
@@ -41,7 +41,7 @@ export function* framed(parts: Steps<Buffer[]>): Steps<Buffer[]> {
   return [prefix, ...message];
 }
 
-/** What a codec had written before it threw must not stand before the next message. */
+/** Clears the shared writer if the codec throws, so that partial output does not leak into the next message. */
 function write<T>(codec: Codec<T>, value: T): void {
   try {
     codec.write(scratch, value);
@@ -51,7 +51,7 @@ function write<T>(codec: Codec<T>, value: T): void {
   }
 }
 
-/** A codec written by hand: for what is sent often. */
+/** Builds a codec from hand-written functions. The frequent messages use it for speed. */
 export function handCodec<T>(
   write: (writer: ProtoWriter, value: T) => void,
   read: (reader: ProtoReader, end: number) => T,

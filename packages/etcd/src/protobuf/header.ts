@@ -1,4 +1,4 @@
-/** The header that every answer has, and the numbers that generated messages hold as bigint. */
+/** Reads and writes the response header. */
 import type { ResponseHeader } from '@muster/kv';
 import type { ProtoReader } from './reader.ts';
 import { ProtoWriter } from './writer.ts';
@@ -6,7 +6,7 @@ import { ProtoWriter } from './writer.ts';
 let lastIds: { readonly clusterId: bigint; readonly memberId: bigint; readonly bytes: Buffer } | undefined;
 const scratch = new ProtoWriter();
 
-/** Ids hardly ever change, while encoding a bigint costs as much as the rest of a small answer. */
+/** Caches the ids: they hardly ever change, and encoding a bigint costs as much as the rest of a small response. */
 function idBytes(header: ResponseHeader): Buffer {
   if (lastIds?.clusterId === header.clusterId && lastIds.memberId === header.memberId) return lastIds.bytes;
   scratch.id(2, header.memberId);
@@ -15,7 +15,7 @@ function idBytes(header: ResponseHeader): Buffer {
   return lastIds.bytes;
 }
 
-/** As field 1, where every answer has it. */
+/** Writes the header, which is field 1 of every response. */
 export function writeHeader(writer: ProtoWriter, header: ResponseHeader): void {
   const mark = writer.size;
   writer.integer(4, header.raftTerm);
@@ -24,7 +24,7 @@ export function writeHeader(writer: ProtoWriter, header: ResponseHeader): void {
   writer.message(1, mark);
 }
 
-/** The header of an answer inside a transaction's: the revision alone. */
+/** Writes the header of a response inside a transaction, which has only the revision. */
 export function writeRevisionHeader(writer: ProtoWriter, revision: number): void {
   const mark = writer.size;
   writer.integer(3, revision);

@@ -1,4 +1,4 @@
-/** The codecs written by hand against the generated ones: the same bytes out, the same values in. */
+/** Checks that the hand-written codecs write the same bytes and read the same values as the generated ones. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';

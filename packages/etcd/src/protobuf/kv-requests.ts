@@ -25,7 +25,7 @@ export function writeRange(writer: ProtoWriter, request: RangeRequest): void {
   writer.bytes(1, request.key);
 }
 
-/** Throws `INVALID_SORT_OPTION` for an order or target without a name. */
+/** Throws `INVALID_SORT_OPTION` for an unknown sort order or target. */
 export function readRange(reader: ProtoReader, end: number): RangeRequest {
   const request: Mutable<RangeRequest> = { key: EMPTY_BYTES };
   let sorted = true;

@@ -1,4 +1,4 @@
-/** Answers of the key-value service. */
+/** Responses of the key-value service. */
 import type {
   DeleteRangeResult,
   KeyValue,
@@ -13,7 +13,7 @@ import { readKeyValue, writeKeyValue, writeKeyValues } from './key-value.ts';
 import type { ProtoReader } from './reader.ts';
 import type { ProtoWriter } from './writer.ts';
 
-/** Everything behind the header. */
+/** Writes all fields except the header. */
 export function writeRangeResult(writer: ProtoWriter, result: RangeResult): void {
   writer.integer(4, result.count);
   writer.flag(3, result.more);
@@ -72,7 +72,7 @@ export function readDeleteRangeResult(reader: ProtoReader, end: number): WithHea
   return { header, revision: header.revision ?? 0, deleted, prevKvs };
 }
 
-/** A codec for an answer: what `writeResult` writes, behind the header. */
+/** Builds a response codec that writes the header in front of the fields of `writeResult`. */
 export function responseCodec<T extends { readonly header: ResponseHeader }>(
   writeResult: (writer: ProtoWriter, result: T) => void,
   read: (reader: ProtoReader, end: number) => T,
@@ -87,7 +87,7 @@ export const rangeResponse = responseCodec(writeRangeResult, readRangeResult);
 export const putResponse = responseCodec(writePutResult, readPutResult);
 export const deleteRangeResponse = responseCodec(writeDeleteRangeResult, readDeleteRangeResult);
 
-/** A part of a range's answer; the last has all but the keys and values that went before it. */
+/** One message of a streamed range. Only the last one has the header, `count` and `more`. */
 export type RangePart = Pick<WithHeader<RangeResult>, 'kvs'> & Partial<WithHeader<RangeResult>>;
 
 export const rangePart = handCodec<RangePart>(

@@ -1,4 +1,4 @@
-/** Answers that take more than an instant to encode: the bytes of their codecs, in buffers that follow one another. */
+/** Produces the same bytes as the codecs, but in steps, so that a large response does not block the event loop. */
 import type { Steps } from '@muster/base';
 import type { DeleteRangeResult, KeyValue, RangeResult, ResponseOp, TxnResult, WithHeader } from '@muster/kv';
 import { isShortTxn, payloadBytes, SHORT_BYTES, SHORT_ITEMS, sum } from '../sizes.ts';
@@ -7,11 +7,11 @@ import { writeHeader, writeRevisionHeader } from './header.ts';
 import { writeKeyValues } from './key-value.ts';
 import { writeDeleteRangeResult, writePutResult, writeRangeResult } from './kv-responses.ts';
 
-/** Keys and values in one buffer, unless they are more bytes. */
+/** A buffer is closed when it reaches this many pairs or bytes. */
 const GROUP_ITEMS = 256;
 const GROUP_BYTES = 64 * 1024;
 
-/** `undefined` for an answer that is short. */
+/** Returns `undefined` for a response that is short enough to encode at once. */
 export function longRange(result: WithHeader<RangeResult>): Steps<Buffer[]> | undefined {
   return isShort(result.kvs) ? undefined : behindHeader(result, rangeParts(result));
 }
@@ -90,7 +90,7 @@ function* responseParts(op: ResponseOp): Steps<Response> {
   }
 }
 
-/** The parts as the content of a field. */
+/** Wraps the parts as an embedded message. */
 function message(field: number, parts: readonly Buffer[]): Buffer[] {
   const length = parts.reduce((sum, part) => sum + part.length, 0);
   return [encodeWith((writer) => writer.openMessage(field, length)), ...parts];

@@ -2,22 +2,22 @@ import { EMPTY_BYTES } from '@muster/base';
 import { Wire } from './writer.ts';
 
 const TWO_32 = 0x1_0000_0000;
-/** Highest upper half of a safe integer. */
+/** The largest value that the upper 32 bits of a safe integer can have. */
 const SAFE_HIGH = 0x1f_ffff;
 const FIELD_MAX = 0x1fff_ffff;
 const GROUP_START = 3;
 const GROUP_END = 4;
 
-/** Bytes that are no message of the kind expected. */
+/** The bytes are not a valid message of the expected type. */
 export class ProtoError extends Error {
   override readonly name = 'ProtoError';
 }
 
-/** Protocol Buffers' wire format, read forwards. Every read throws `ProtoError` for what is cut short or malformed. */
+/** Reads the protobuf wire format. Every method throws `ProtoError` for truncated or malformed input. */
 export class ProtoReader {
   readonly #bytes: Uint8Array;
   #at = 0;
-  /** Halves of the number read last, each as an unsigned 32-bit integer. */
+  /** The two halves of the last varint, each as an unsigned 32-bit integer. */
   #low = 0;
   #high = 0;
 
@@ -33,7 +33,7 @@ export class ProtoReader {
     return this.#at < end;
   }
 
-  /** A field's number and wire type, as they are on the wire: number * 8 + type. */
+  /** Reads a tag, which is the field number * 8 + the wire type. */
   tag(): number {
     const tag = this.#uint32();
     const field = tag >>> 3;
@@ -41,7 +41,7 @@ export class ProtoReader {
     return tag;
   }
 
-  /** An int64 as a number; one outside the safe integers is taken as the nearest of these. */
+  /** Reads an int64 as a number, clamped to the safe integers. */
   integer(): number {
     this.#varint();
     const low = this.#low;
@@ -52,19 +52,18 @@ export class ProtoReader {
       : Math.max(Number.MIN_SAFE_INTEGER, high * TWO_32 + low);
   }
 
-  /** An int64. */
+  /** Reads an int64. */
   signed(): bigint {
     return BigInt.asIntN(64, this.unsigned());
   }
 
-  /** A uint64. */
+  /** Reads a uint64. */
   unsigned(): bigint {
     this.#varint();
     if (this.#high === 0) return BigInt(this.#low);
     return (BigInt(this.#high) << 32n) | BigInt(this.#low);
   }
 
-  /** An enum's number. */
   enum(): number {
     this.#varint();
     return this.#low | 0;
@@ -75,7 +74,7 @@ export class ProtoReader {
     return this.#low !== 0 || this.#high !== 0;
   }
 
-  /** A part of the bytes that are read, not a copy. */
+  /** Returns a view of the input, not a copy. */
   bytes(): Uint8Array {
     const end = this.message();
     if (end === this.#at) return EMPTY_BYTES;
@@ -93,7 +92,7 @@ export class ProtoReader {
     return text;
   }
 
-  /** Enters an embedded message and says where it ends. */
+  /** Enters an embedded message and returns the offset of its end. */
   message(): number {
     const length = this.#uint32();
     const end = this.#at + length;
@@ -101,7 +100,7 @@ export class ProtoReader {
     return end;
   }
 
-  /** Enum numbers in either form, packed or one a field. `tag` is the field's. */
+  /** Reads a repeated enum field, packed or not, whose tag was just read. */
   enums(tag: number, into: number[]): void {
     if ((tag & 7) === Wire.VARINT) {
       into.push(this.enum());
@@ -112,12 +111,14 @@ export class ProtoReader {
     this.leave(end);
   }
 
-  /** Makes sure that an embedded message ended where it said. */
+  /** Checks that an embedded message ended at its declared length. */
   leave(end: number): void {
     if (this.#at !== end) throw new ProtoError('unexpected EOF');
   }
 
-  /** A field that the reader of a message did not take. One it knows by number has come with another type. */
+  /**
+   * Skips an unknown field. A field number up to `lastKnown` is known, so its wire type must be wrong and this throws.
+   */
   unknown(tag: number, lastKnown: number): void {
     if (tag >>> 3 <= lastKnown) throw new ProtoError(`wrong wireType = ${tag & 7} for field ${tag >>> 3}`);
     this.#skip(tag, 0);

@@ -31,7 +31,7 @@ import {
 import { ProtoError, type ProtoReader } from './reader.ts';
 import type { ProtoWriter } from './writer.ts';
 
-/** As deep as transactions may nest; what the operations' budget allows is far less. */
+/** Limits the nesting of transactions, and with it the depth of recursion. */
 const DEPTH_MAX = 64;
 
 function writeCompare(writer: ProtoWriter, field: number, compare: Compare): void {
@@ -173,7 +173,7 @@ function readTxn(reader: ProtoReader, end: number, depth: number): TxnRequest {
 
 export const txnRequest = handCodec(writeTxn, (reader, end) => readTxn(reader, end, 0));
 
-/** Inside a transaction a header has the revision alone, and that of a nested transaction is set and empty. */
+/** Inside a transaction a header has only the revision, and a nested transaction's is empty. */
 function writeResponseOp(writer: ProtoWriter, op: ResponseOp): void {
   const mark = writer.size;
   switch (op.type) {

@@ -109,7 +109,7 @@ function readProgress(reader: ProtoReader, end: number): WatchStreamRequest {
 
 export const watchRequest = handCodec(writeRequest, readRequest);
 
-/** One answer on a watch stream. Fields that are absent, false, 0 or empty are not sent. */
+/** One response on a watch stream. Fields that are absent, false, 0 or empty are not sent. */
 export type WatchMessage = {
   readonly header: ResponseHeader;
   readonly watchId: bigint;
@@ -117,7 +117,7 @@ export type WatchMessage = {
   readonly canceled?: boolean;
   readonly compactRevision?: number;
   readonly cancelReason?: string;
-  /** More parts of the same answer follow. */
+  /** More fragments of the same response follow. */
   readonly fragment?: boolean;
   readonly events?: readonly Event[];
 };
@@ -162,7 +162,7 @@ function readMessage(reader: ProtoReader, end: number): WatchMessage {
 
 export const watchResponse = handCodec(writeMessage, readMessage);
 
-/** A batch, encoded: its events once, and the frame that was sent last, for the next watch is likely to be like it. */
+/** The cached encoding of a batch: its events, and the last frame, which the next watch can probably reuse. */
 type Encoded = {
   readonly events: Buffer;
   header: ResponseHeader;
@@ -183,7 +183,7 @@ function encodedOf(batch: WatchBatch): Encoded {
   return encoded;
 }
 
-/** A batch as a framed message: the same buffer for every stream whose watch has the same id and header. */
+/** Encodes a batch. Consecutive streams with the same watch id and header get the same buffer. */
 export function batchFrame(batch: WatchBatch, header: ResponseHeader, watchId: bigint): Buffer {
   const encoded = encodedOf(batch);
   if (encoded.frame === undefined || encoded.watchId !== watchId || !sameHeader(encoded.header, header)) {
@@ -207,10 +207,7 @@ export function sameHeader(a: ResponseHeader, b: ResponseHeader): boolean {
   );
 }
 
-/**
- * The frames of a batch whose watch allowed fragments: cut between events where the message would reach `maxBytes`;
- * all but the last say `fragment`.
- */
+/** Encodes a batch for a watch that allows fragments. */
 export function fragmentFrames(
   batch: WatchBatch,
   header: ResponseHeader,

@@ -6,7 +6,7 @@ import { ProtoWriter } from './writer.ts';
 const fieldOf = (tag: number): number => Math.floor(tag / 8);
 
 test('wherever the room ends within a message, nothing of it is lost', () => {
-  // The scratch memory begins with 4096 bytes: every byte of what follows is once the one that needs more.
+  // The writer starts with 4096 bytes. These lengths make each following byte in turn the one that forces it to grow.
   for (let length = 4000; length <= 4096; length++) {
     const writer = new ProtoWriter();
     const filler = new Uint8Array(length).fill(7);

@@ -1,45 +1,44 @@
 const FIRST_BYTES = 4096;
-/** A scratch buffer that a large answer made is not kept beyond this. */
+/** The buffer is released after use if a large response has grown it beyond this size. */
 const KEPT_BYTES = 1024 * 1024;
 const TWO_32 = 0x1_0000_0000;
-/** A message over gRPC: a flag byte and the length in four. */
+/** The length of gRPC's message prefix: one flag byte and a four-byte length. */
 export const FRAME_BYTES = 5;
 
 export const Wire = { VARINT: 0, FIXED64: 1, BYTES: 2, FIXED32: 5 } as const;
 
 /**
- * Protocol Buffers' wire format, written backwards: the last field first, and a message's length once its content is
- * there, so that nothing is measured before it is written. Fields with their default value are left out unless the
- * name of the method says otherwise.
+ * Writes the protobuf wire format backwards, last field first. A message's length is then known when it is needed, and
+ * nothing has to be measured in advance. Zero values are left out, except by the `set…` methods. Measurements are in
+ * docs/decisions/0027-own-protobuf-reader-and-writer.md.
  */
 export class ProtoWriter {
   #bytes: Buffer = Buffer.allocUnsafeSlow(FIRST_BYTES);
-  /** Where the first byte written so far is. */
+  /** The offset at which the output currently starts. */
   #at = FIRST_BYTES;
 
-  /** Bytes written so far: the mark that `message` closes. */
+  /** The number of bytes written so far. Pass it to `message` later as the `mark`. */
   get size(): number {
     return this.#bytes.length - this.#at;
   }
 
-  /** A safe integer as int64 or uint64. */
+  /** Writes a safe integer as an int64 or uint64. */
   integer(field: number, value: number): void {
     if (value !== 0) this.setInteger(field, value);
   }
 
-  /** As `integer`, 0 too: for members of a oneof. */
+  /** Also writes 0, which the members of a oneof need. */
   setInteger(field: number, value: number): void {
     if (value < 0) this.#varint64(Math.floor(value / TWO_32) >>> 0, value >>> 0);
     else this.#varint(value);
     this.tag(field, Wire.VARINT);
   }
 
-  /** An int64 or uint64. */
+  /** Writes a bigint as an int64 or uint64. */
   id(field: number, value: bigint): void {
     if (value !== 0n) this.setId(field, value);
   }
 
-  /** As `id`, 0 too. */
   setId(field: number, value: bigint): void {
     const unsigned = BigInt.asUintN(64, value);
     this.#varint64(Number(unsigned >> 32n), Number(unsigned & 0xffff_ffffn));
@@ -56,7 +55,6 @@ export class ProtoWriter {
     if (value !== undefined && value.length > 0) this.setBytes(field, value);
   }
 
-  /** As `bytes`, empty ones too. */
   setBytes(field: number, value: Uint8Array): void {
     this.raw(value);
     this.#varint(value.length);
@@ -67,18 +65,18 @@ export class ProtoWriter {
     if (value !== '') this.setBytes(field, Buffer.from(value, 'utf8'));
   }
 
-  /** Closes the message that everything since `mark` is the content of. Empty ones are written too. */
+  /** Wraps everything written since `mark` as an embedded message, even if that is nothing. */
   message(field: number, mark: number): void {
     this.openMessage(field, this.size - mark);
   }
 
-  /** What stands before a message of so many bytes that is written elsewhere. */
+  /** Writes the tag and length of an embedded message whose content is in another buffer. */
   openMessage(field: number, length: number): void {
     this.#varint(length);
     this.tag(field, Wire.BYTES);
   }
 
-  /** Bytes as they are: encoded fields. */
+  /** Copies fields that are already encoded. */
   raw(value: Uint8Array): void {
     const at = this.#reserve(value.length);
     if (value.length > 32) this.#bytes.set(value, at);
@@ -89,7 +87,7 @@ export class ProtoWriter {
     this.#varint(field * 8 + wire);
   }
 
-  /** What was written, copied out; the writer is empty again. */
+  /** Returns a copy of the output and empties the writer. */
   take(): Buffer {
     const taken = Buffer.allocUnsafe(this.size);
     this.#bytes.copy(taken, 0, this.#at);
@@ -97,7 +95,7 @@ export class ProtoWriter {
     return taken;
   }
 
-  /** As `take`, before it the five bytes that a message has over gRPC. */
+  /** Works like `take`, and adds the gRPC prefix. */
   takeFramed(): Buffer {
     const { size } = this;
     const taken = Buffer.allocUnsafe(FRAME_BYTES + size);
@@ -116,7 +114,7 @@ export class ProtoWriter {
 
   #varint(value: number): void {
     if (value < 128) {
-      // Room first: to make it may put other bytes in place of these.
+      // Reserve first, because that can replace `#bytes`.
       const only = this.#reserve(1);
       this.#bytes[only] = value;
       return;

@@ -4,7 +4,7 @@ import { METHODS } from '../methods.ts';
 import { statusOf } from '../status.ts';
 import type { CallStream, StreamSession } from './session.ts';
 
-/** Lease keepalive: one answer a request, in order; ends when the requests do. */
+/** Renews leases. Each request gets one response, in order, and the stream ends when the requests do. */
 export class KeepAliveSession<In, Out> implements StreamSession<In> {
   readonly #api: EtcdApi;
   readonly #encoding: Encoding<In, Out>;

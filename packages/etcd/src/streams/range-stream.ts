@@ -2,10 +2,10 @@ import type { EtcdApi } from '@muster/kv';
 import type { RangePart } from '../protobuf/kv-responses.ts';
 import { payloadBytes } from '../sizes.ts';
 
-/** A message is closed once its keys and values are this long, so that clients with gRPC's default limit take it. */
+/** A part ends once its keys and values reach this size, so that it fits gRPC's default message limit. */
 const PART_BYTES = 512 * 1024;
 
-/** The answer to a range in parts that, put together, are the answer; only the last says more than keys and values. */
+/** Runs a range and yields its result in parts. All parts but the last have only keys and values. */
 export async function* rangeInParts(
   api: Pick<EtcdApi, 'range'>,
   ...call: Parameters<EtcdApi['range']>

@@ -14,17 +14,17 @@ type Watcher = {
   readonly progressNotify: boolean;
   handle: WatchHandle | undefined;
   created: boolean;
-  /** Progress asked for by a progress request and not yet delivered. */
+  /** True while a progress request waits for this watch. */
   progressAwaited: boolean;
 };
 
 type CreateRequest = WatchStreamRequest & { readonly type: 'create' };
 
-/** In answers that belong to no watch: a refused creation, progress of the whole stream. */
+/** The id in responses that belong to no watch: a refused creation, or the progress of the whole stream. */
 const NO_WATCH_ID = -1n;
 
 /**
- * Many watches over one stream, created, cancelled and asked for progress by requests
+ * Serves the watches of one stream. Requests create them, cancel them and ask for their progress
  * (docs/etcd-behaviour.md#28-watch).
  */
 export class WatchStreamSession<In, Out> implements StreamSession<In> {
@@ -33,13 +33,13 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   readonly #stream: CallStream<Out>;
   readonly #options: CallOptions;
   readonly #watchers = new Map<bigint, Watcher>();
-  /** Watches that wait for room. */
+  /** The watches that are paused by backpressure. */
   readonly #stalled: WaitingLine<Watcher>;
   #nextId = 0n;
   #busy = false;
   #full = false;
   #closed = false;
-  /** Lowest revision that the watches asked for progress have answered with so far; undefined when none is asked. */
+  /** The lowest revision reported so far for the pending progress request; `undefined` if none is pending. */
   #progressRevision: number | undefined;
   #lastHeader: ResponseHeader | undefined;
 
@@ -47,7 +47,8 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     this.#backend = backend;
     this.#encoding = encoding;
     this.#stream = stream;
-    // The end of the stream ends its watches by `close`: each that listened to the signal would be kept until then.
+    // `close` cancels the watches. A listener on the signal would keep each cancelled watch alive until the stream
+    // ends.
     const { signal: _, ...lasting } = stream.options;
     this.#options = lasting;
     this.#stalled = new WaitingLine<Watcher>(
@@ -136,7 +137,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     if (watcher.id === this.#nextId - 1n) this.#nextId = watcher.id;
   }
 
-  /** Answers a creation that came to nothing. */
+  /** Tells the client that its watch was not created. */
   #refuse(cancelReason: string): void {
     this.#withHeader((header) =>
       this.#send({ header, watchId: NO_WATCH_ID, created: true, canceled: true, cancelReason }),
@@ -151,7 +152,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     this.#withHeader((header) => this.#send({ header, watchId, canceled: true }));
   }
 
-  /** Answered once every watch has said that it is up to date, hence never before one that lags. */
+  /** The response waits until every watch is up to date, so it never overtakes the events of one that lags. */
   #requestProgress(): void {
     if (this.#watchers.size === 0) return;
     this.#progressRevision = Number.MAX_SAFE_INTEGER;
@@ -166,7 +167,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     if (this.#closed) return true;
     this.#lastHeader = response.header;
     if (this.#full && response.type === 'events') {
-      // Every watch of a crowd would put one more on the pile.
+      // The events are declined, or else each of the stream's watches would add a batch to the full buffer.
       this.#stalled.add(watcher);
       return 'later';
     }
@@ -217,7 +218,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   #canceled(watcher: Watcher, response: WatchResponse & { readonly type: 'canceled' }): void {
     const { compactRevision, reason, header } = response;
     if (reason === ERRORS.LEARNER_UNSUPPORTED.text) {
-      // No watch is ever taken here: the stream itself is refused, and clients look elsewhere.
+      // A learner serves no watches. Failing the whole stream makes the client try another member.
       return this.#stream.end(statusOf(new KvError('LEARNER_UNSUPPORTED')));
     }
     if (!watcher.created) {
@@ -255,7 +256,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     if (this.ready) this.#stream.resumeInput();
   }
 
-  /** For answers that no watch gives, the header comes from the member's status; requests wait meanwhile. */
+  /** Fetches a header from the store's status for a response that no watch produces. Requests wait meanwhile. */
   #withHeader(answer: (header: ResponseHeader) => void): void {
     this.#busy = true;
     const { asksAsClient } = this.#encoding;

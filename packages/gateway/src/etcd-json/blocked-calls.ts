@@ -3,20 +3,20 @@ import { KvError } from '@muster/contract';
 import { tooManyRequests, transportClosing } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 
-/** Calls that wait for others: each ends with its answer, its client, its deadline or the server. */
+/** Tracks lock and campaign calls. They are aborted when the client leaves, the deadline passes or the server stops. */
 export class BlockedCalls {
   readonly #clock: Clock;
   readonly #shares: Shares;
   readonly #running = new Set<AbortController>();
   #draining = false;
 
-  /** `max` calls at a time. */
+  /** `max` limits the number of concurrent calls. */
   constructor(clock: Clock, max: number) {
     this.#clock = clock;
     this.#shares = new Shares(max);
   }
 
-  /** Runs a call whose options' signal fires for each of these reasons. */
+  /** Runs `call` with a signal that fires in each of those cases. */
   async run<T>(options: CallOptions, call: (options: CallOptions) => Promise<T>): Promise<T> {
     if (this.#draining) throw transportClosing();
     const { source } = options;

@@ -1,4 +1,4 @@
-/** Bodies that come in small pieces, that never come whole, or that are made to keep a parser busy. */
+/** Tests bodies that arrive in small pieces, never complete, or are designed to keep the parser busy. */
 import assert from 'node:assert/strict';
 import { afterEach, mock, test } from 'node:test';
 import { ByteBudget, ManualClock } from '@muster/base';
@@ -92,7 +92,7 @@ test('bodies that never come whole hold a bounded amount, and whoever sent them 
   const [refused] = unfinished.filter(({ status }) => status === 429);
   await refused?.until(({ lines }) => lines.join('') !== '');
   assert.match((refused as RawStream).lines.join(''), /etcdserver: too many requests/);
-  // Somebody else's body is taken, in pieces too.
+  // Another client's body is still accepted, even in pieces.
   const put = open('/v3/kv/put');
   for (const piece of ['{"key":"', 'YQ==","value":"', 'x'.repeat(50_000), '"}']) put.send(piece);
   put.endInput();
@@ -107,7 +107,7 @@ test('so do the messages of a socket that never make a whole body', async () => 
   ws.on('error', () => {});
   await new Promise((resolve) => ws.once('open', resolve));
   const answer = new Promise<string>((resolve) => ws.once('message', (data) => resolve(String(data))));
-  // A newline follows each message, so that none may end within a string.
+  // The server appends a newline to each message, so a message must not end inside a string.
   for (let i = 0; i < 8; i++) ws.send(`${i === 0 ? '[' : ','}"${'x'.repeat(100_000)}"`);
   assert.equal(JSON.parse(await answer).code, GrpcCode.RESOURCE_EXHAUSTED);
   assert.equal(budget.used, 0);

@@ -1,4 +1,4 @@
-/** Clients that parse chunk by chunk take one message out of each, and lose what stands behind it. */
+/** Some clients read one message per HTTP chunk and lose anything after it. */
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { afterEach, test } from 'node:test';

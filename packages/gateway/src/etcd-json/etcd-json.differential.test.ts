@@ -1,6 +1,6 @@
 /**
- * The same requests to the real etcd and to this gateway over the state machine in memory: the answers must be the same but
- * for ids, terms and docs/compatibility.md#differences. Needs Debian's etcd-server; fails without it in CI.
+ * Sends the same requests to a real etcd and to this gateway over an in-memory store. The responses must be equal
+ * except for ids, terms and docs/compatibility.md#differences. Needs Debian's etcd-server, and fails without it in CI.
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
@@ -30,7 +30,9 @@ const b64 = (text: string): string => Buffer.from(text).toString('base64');
 
 const compare = (path: string, request: Ask): Promise<Answer> => both.compare(path, request);
 
-/** Perhaps: base64 without padding or in the URL's alphabet, and whole numbers with a fraction or an exponent. */
+/**
+ * Detects input that only etcd 3.6 accepts: unpadded or URL-safe base64, and integers with a fraction or an exponent.
+ */
 function isTakenSince36(body: string): boolean {
   const texts = [...body.matchAll(/"(?:key|range_end)":"([\w+/-]*)"/g)].map(([, text = '']) => text);
   return (
@@ -164,7 +166,7 @@ describe('etcd and this gateway', { skip: etcdBinary === undefined }, () => {
   });
 
   test('paths, methods and headers', async () => {
-    // What there is not under `/v3` newer releases refuse in another way: test/conformance/newest.test.ts.
+    // Newer releases refuse unknown paths under `/v3` differently; test/conformance/newest.test.ts covers that.
     const steps: readonly (readonly [string, string, Ask?])[] = [
       ['POST', '/v3alpha/kv/range'],
       ['POST', '/v3x'],
@@ -272,7 +274,7 @@ async function talk(port: number, path: string, frames: readonly string[], count
   return { code, received };
 }
 
-/** Between watches of one stream there is no order. */
+/** Groups the lines by watch, because the watches of one stream are not ordered relative to each other. */
 function byWatch(lines: readonly unknown[]): Record<string, unknown[]> {
   const out: Record<string, unknown[]> = {};
   for (const line of lines) {

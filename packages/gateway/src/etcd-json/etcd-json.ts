@@ -127,7 +127,7 @@ export class EtcdJson {
 
 const NO_OPTIONS: CallOptions = {};
 
-/** Credential, deadline and what else of gRPC's metadata counts. Throws code 3 for a timeout that cannot be read. */
+/** Reads the token, the deadline and `hasleader` from HTTP headers. Throws INVALID_ARGUMENT for a malformed timeout. */
 export function callOptions(header: (name: string) => string | undefined): CallOptions {
   const timeout = header('grpc-timeout');
   const token =
@@ -141,7 +141,9 @@ export function callOptions(header: (name: string) => string | undefined): CallO
   };
 }
 
-/** With the client's address, where the route wants it or waits for others, and there is one. */
+/**
+ * Adds the client's address where it is needed: logins and blocking calls are limited by it, and auth changes log it.
+ */
 export function withSource(
   { method }: UnaryRoute,
   options: CallOptions,

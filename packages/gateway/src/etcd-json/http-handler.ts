@@ -1,4 +1,4 @@
-/** etcd's JSON straight on node's HTTP: the fast way, with no framework between the socket and the call. */
+/** Serves etcd's JSON API directly on Node's HTTP objects. A framework in between would cost throughput. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ByteBudget, Clock } from '@muster/base';
 import { GrpcCode, httpStatusOfGrpc } from '@muster/contract';
@@ -42,7 +42,7 @@ type HandlerOptions = {
   readonly clock: Clock;
   readonly bodyDeadline: BodyDeadline;
   readonly requests: OpenRequests;
-  /** Bytes that may wait in one stream's socket. */
+  /** The number of unsent bytes per stream at which backpressure starts. */
   readonly bufferedBytes: number;
 };
 
@@ -58,7 +58,7 @@ export class EtcdHttpHandler {
     this.#outboxes = { chunks: new Outboxes(clock, httpChunks), lines: new Outboxes(clock, apart) };
   }
 
-  /** Answers one request whose path `isEtcdPath`. `cors` are headers for every answer. */
+  /** Serves one request whose path satisfies `isEtcdPath`. The `cors` headers go into every response. */
   handle(req: IncomingMessage, res: ServerResponse, cors: RawHeaders): void {
     const { routes } = this.#json;
     const target = req.url as string;
@@ -161,7 +161,7 @@ function bufferOf(bytes: Uint8Array): Buffer {
 function untilGone({ socket }: IncomingMessage, res: ServerResponse, options: CallOptions): CallOptions {
   const gone = new AbortController();
   const leave = (): void => gone.abort();
-  // Node answers nobody who has closed his side, but says so some turns later.
+  // Node cannot respond to a client that has half-closed, but emits `close` only later.
   socket.once('end', leave);
   res.once('close', () => {
     socket.removeListener('end', leave);
@@ -180,20 +180,20 @@ function send(res: ServerResponse, status: number, headers: RawHeaders, body: st
   if (res.destroyed || res.headersSent) return;
   const length = Buffer.byteLength(body);
   res.writeHead(status, [...headers, 'Content-Length', String(length)]);
-  // Nearly every body is ASCII, which goes out as it stands.
+  // Nearly every body is ASCII, and latin1 writes that without transcoding.
   res.end(body, length === body.length ? 'latin1' : 'utf8');
 }
 
-/** Says why a body was not taken. */
+/** Builds the response to a body that was refused. */
 function bodyError(failure: BodyFailure, maxBytes: number): Reply {
   if (failure.why === 'crowded') return { status: 429, body: errorBody(tooManyRequests()) };
   return { status: 413, body: errorBody(messageTooLarge(failure.length, maxBytes)) };
 }
 
 type StreamOutboxes = {
-  /** For sockets to which chunks may be written as they are. */
+  /** These write ready-made HTTP chunks directly to the socket. */
   readonly chunks: Outboxes;
-  /** For responses that only node can write. */
+  /** These write through Node's response object. */
   readonly lines: Outboxes;
 };
 
@@ -206,7 +206,7 @@ class HttpOutput implements LineOutput {
   readonly #cors: RawHeaders;
   readonly #outboxes: StreamOutboxes;
   readonly #options: HttpOutputOptions;
-  /** There is one as soon as the head is sent. */
+  /** Set once the response headers are sent. */
   #outbox: Outbox | undefined;
   onRoom: () => void = () => {};
 
@@ -257,14 +257,14 @@ class HttpOutput implements LineOutput {
     const { budget, bufferedBytes } = this.#options;
     const client = { budget, holder: holderOf(this.#req) };
     const options = { limitBytes: bufferedBytes, onRoom: () => this.onRoom(), client };
-    // HTTP/1.0 has no chunks: its answers go through node, as those whose client has gone.
+    // HTTP/1.0 and HTTP/2 have no chunks, and a departed client has no socket. Those cases go through Node.
     const socket = res.chunkedEncoding ? res.socket : null;
     return socket === null
       ? new Outbox(this.#outboxes.lines, res, options)
       : new Outbox(this.#outboxes.chunks, socket, options);
   }
 
-  /** The answer is complete; what the client still sends is read and dropped, for a while. */
+  /** Discards the rest of the request body after the response has ended, until the body deadline. */
   #release(): void {
     if (this.#req.complete) return;
     this.#options.bodyDeadline.add(this.#req);

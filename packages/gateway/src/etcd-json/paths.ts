@@ -1,12 +1,11 @@
-/** What a request under `/v3` is, before its body is read. */
+/** Recognises the paths of etcd's JSON API. */
 import { GrpcCode } from '@muster/contract';
 import { GrpcStatus } from '@muster/etcd';
 import { ROUTE_PREFIXES } from './etcd-json.ts';
 
-/** For paths that name no call. */
 export const NO_SUCH_CALL = new GrpcStatus(GrpcCode.NOT_FOUND, 'Not Found');
 
-/** True for what belongs to etcd's JSON: `/v3`, `/v3beta` and everything below. */
+/** Returns true for `/v3`, `/v3beta` and everything below them. */
 export function isEtcdPath(url: string): boolean {
   if (!url.startsWith('/v3')) return false;
   const rest = url.startsWith('/v3beta') ? url.charAt(7) : url.charAt(3);

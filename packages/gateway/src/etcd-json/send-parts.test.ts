@@ -21,7 +21,7 @@ function filled(): StoreApi {
   return api;
 }
 
-/** The answer to a request for all keys, of which nothing is read yet. */
+/** Requests all keys and returns the response without reading it. */
 function unread(port: number): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const options = { port, host: '127.0.0.1', path: '/v3/kv/range', method: 'POST', agent: false };

@@ -5,8 +5,8 @@ import { cutAnswer } from '../middleware/open-requests.ts';
 import { holderOf } from '../middleware/request-body.ts';
 
 /**
- * Writes a long answer behind a head that is written, as fast as its client takes it and others leave time for it. One
- * part of its text is held at a time, and what it is made of counts for the client until all is written.
+ * Writes the body of a long response in time slices, no faster than the client reads. Only one part of the text exists
+ * at a time. The result is charged to the client's memory budget until everything is written.
  */
 export async function sendParts(
   req: IncomingMessage,
@@ -29,7 +29,7 @@ export async function sendParts(
   share.hold(0);
 }
 
-/** True when everything is written. */
+/** Returns true when everything is written. */
 function* writeUntilFull(res: ServerResponse, texts: TextParts['texts']): Steps<boolean> {
   while (!res.destroyed) {
     const text = texts.next();

@@ -1,4 +1,4 @@
-/** Locks, elections and what can be asked of one member's cluster, at the real etcd and here. */
+/** Compares locks, elections and the cluster calls of a single member between a real etcd and this gateway. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { debianProgram } from '../../../../test/support/debian.ts';
@@ -62,7 +62,7 @@ describe('etcd and this gateway', { skip: etcdBinary === undefined }, () => {
     await both.compare('/v3/lock/lock', { body: json({ name, lease: 11 }) });
     await both.compare('/v3/lock/lock', {
       body: json({ name, lease: 12 }),
-      // Long enough for its place in the queue to be written, on a busy machine too.
+      // The timeout leaves enough time to write the waiter's key, even on a busy machine.
       headers: { 'Grpc-Timeout': '1500m' },
     });
     await both.settled(async (port) => {

@@ -1,4 +1,4 @@
-/** Locks that wait, lists that stream, and who is told that a certificate's name does not count. */
+/** Tests blocking locks, server streams, and the refusal of client certificates that have a common name. */
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { afterEach, test } from 'node:test';

@@ -1,9 +1,9 @@
 import type { SnapshotChunk } from '@muster/kv';
 
-/** Bytes of the file in one message, as etcd sends it. */
+/** etcd sends this many bytes of the file per message. */
 const PIECE_BYTES = 32 * 1024;
 
-/** A snapshot in etcd's pieces, whatever the size of the chunks that it comes in. */
+/** Splits the store's chunks into pieces of etcd's size. */
 export async function* snapshotPieces(chunks: AsyncIterable<SnapshotChunk>): AsyncGenerator<SnapshotChunk> {
   for await (const chunk of chunks) {
     const { blob, remainingBytes } = chunk;

@@ -1,5 +1,6 @@
 /**
- * The shape of a streaming call, whatever carries it: requests come as a sequence of JSON values, answers go as lines.
+ * Carries streaming calls over HTTP and WebSocket. Requests arrive as a sequence of JSON values; responses leave as
+ * lines.
  */
 import { Collector, type Holder, Shares } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
@@ -71,8 +72,8 @@ export class JsonStreams {
 }
 
 /**
- * Cuts the request body into messages and hands them to the session one by one. The first message must be readable;
- * a later one that is not ends the input only, as in etcd.
+ * Splits the request body into messages and passes them to the session one at a time. A malformed first message fails
+ * the call; a later one only ends the input, as in etcd.
  */
 export class JsonStream implements CallStream<JsonLine> {
   readonly options: CallOptions;
@@ -83,7 +84,7 @@ export class JsonStream implements CallStream<JsonLine> {
   readonly #onClose: () => void;
   readonly #startedMs: number;
   readonly #scanner = new JsonScanner();
-  /** What has come of the next messages. */
+  /** The received bytes that the session has not been given yet. */
   readonly #input: Collector;
   #scanned = 0;
   #messages = 0;
@@ -105,7 +106,7 @@ export class JsonStream implements CallStream<JsonLine> {
     this.#session = route.open(this);
   }
 
-  /** Takes a piece of the body. False: no more until `resume` is called. */
+  /** Takes a piece of the body. After false, the caller must pause until `resume` is called. */
   push(bytes: Uint8Array, resume: () => void): boolean {
     if (this.#closed || this.#inputOver) return true;
     this.#input.push(bytes);

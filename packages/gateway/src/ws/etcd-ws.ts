@@ -1,6 +1,6 @@
 /**
- * WebSocket on every path of etcd's JSON: each message is a piece of the request body followed by a newline, each line
- * of the answer a text frame. The call is always a POST, unary ones included.
+ * Serves etcd's JSON API over WebSocket, including the unary calls. Each incoming message, plus a newline, is a piece
+ * of the request body. Each line of the response is a text frame.
  */
 
 import type { IncomingMessage } from 'node:http';
@@ -28,7 +28,7 @@ const NEWLINE = Buffer.from('\n');
 /** The protocol that carries a credential: `Bearer, <token>`. */
 export const BEARER_PROTOCOL = 'Bearer';
 
-/** Where the handshake carries the credential. The cookie wins, as in etcd. */
+/** The handshake headers that can carry a token. The cookie wins, as in etcd. */
 type SocketCredential = { readonly protocol: string | undefined; readonly cookie: string | undefined };
 
 export function socketOptions({ protocol, cookie }: SocketCredential): CallOptions {
@@ -39,12 +39,12 @@ export function socketOptions({ protocol, cookie }: SocketCredential): CallOptio
   return { token: scheme === BEARER_PROTOCOL ? withoutScheme(token ?? '') : '' };
 }
 
-/** What the sockets of a gateway have in common. */
+/** The state that all etcd sockets of a gateway share. */
 export type EtcdSocketDeps = {
   readonly json: EtcdJson;
-  /** With `lineFrames`. */
+  /** These must use the `lineFrames` framing. */
   readonly outboxes: Outboxes;
-  /** Bytes that may wait in one stream's socket. */
+  /** The number of unsent bytes per stream at which backpressure starts. */
   readonly bufferedBytes: number;
 };
 
@@ -60,7 +60,7 @@ export function serveEtcdSocket(
     protocol: request.headers['sec-websocket-protocol'],
     cookie: request.headers.cookie,
   });
-  // Faults of the protocol (bad frames, too large ones) close this socket and nothing else.
+  // A protocol error, such as a malformed or oversized frame, closes only this socket.
   ws.on('error', () => ws.terminate());
   const route = json.routes.get(path);
   if (route === undefined) return sendLast(ws, Buffer.from(errorBody(NO_SUCH_CALL)));
@@ -87,7 +87,7 @@ function toBuffer(data: RawData): Buffer {
   return Buffer.isBuffer(data) ? data : Buffer.from(data);
 }
 
-/** Answers the first value that arrives, then hangs up. */
+/** Responds to the first JSON value that arrives, then closes the socket. */
 function serveUnary(
   json: EtcdJson,
   ws: WebSocket,

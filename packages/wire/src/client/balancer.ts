@@ -6,8 +6,8 @@ import { CallFailure } from './failure.ts';
 type Waiter = { readonly wake: () => void };
 
 /**
- * In turn over the endpoints that are connected and have not just failed, or always the same one of them for as long as
- * that holds; one that has failed, when there is no other; and waits while none is connected.
+ * Picks the endpoint for each call. It rotates over the healthy endpoints or, if sticky, keeps one while it is healthy.
+ * An endpoint that failed recently is used only if no other is connected.
  */
 export class Balancer {
   readonly #clock: Clock;
@@ -32,14 +32,14 @@ export class Balancer {
     return this.#channels;
   }
 
-  /** From now on these are picked; `turn` sets the one to begin with. */
+  /** Replaces the endpoints. `turn` is the index of the one to try first. */
   use(channels: readonly EndpointChannel[], turn = this.#turn): void {
     this.#channels = channels;
     this.#turn = turn;
     this.wake();
   }
 
-  /** A connection came or went. */
+  /** Wakes the waiting calls after a connection has opened or closed. */
   wake(): void {
     for (const { wake } of [...this.#waiters]) wake();
   }
@@ -49,7 +49,7 @@ export class Balancer {
     this.wake();
   }
 
-  /** The one to use now, or `undefined` when none is connected. */
+  /** Returns the endpoint to use now, or `undefined` if none is connected. */
   pick(): EndpointChannel | undefined {
     const { length } = this.#channels;
     let second: EndpointChannel | undefined;
@@ -66,8 +66,8 @@ export class Balancer {
   }
 
   /**
-   * The one to use as soon as one is connected. Rejects with a `CallFailure` when `timeoutMs` or the dial timeout
-   * is over, whichever is first, or by the signal.
+   * Waits for a connected endpoint. Rejects with a `CallFailure` when the signal fires, or when `timeoutMs` or the dial
+   * timeout passes.
    */
   async ready(timeoutMs: number | undefined, signal: AbortSignal | undefined): Promise<EndpointChannel> {
     const endMs = this.#clock.nowMs() + Math.min(timeoutMs ?? this.#dialTimeoutMs, this.#dialTimeoutMs);

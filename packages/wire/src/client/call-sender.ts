@@ -8,7 +8,7 @@ import { CallFailure } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { Tokens } from './tokens.ts';
 
-/** Sends calls to whichever member is there, again where that is safe. */
+/** Sends calls to an available member, and retries them where that is safe. */
 export class CallSender {
   readonly balancer: Balancer;
   readonly tokens: Tokens;
@@ -29,7 +29,10 @@ export class CallSender {
     );
   }
 
-  /** Runs `call` on one endpoint after the other for as long as trying again is safe and of use. */
+  /**
+   * Runs `call` on one endpoint after another while a retry is safe and can help. A call that is not `repeatable` is
+   * retried only if it cannot have been received (docs/etcd-behaviour.md#63-balancing-and-retries).
+   */
   async attempt<T>(
     repeatable: boolean,
     options: CallOptions | undefined,
@@ -48,7 +51,7 @@ export class CallSender {
         token = await this.tokens.of(options);
         const answer = await call(channel, {
           token,
-          // A member that is about to have a leader again would refuse, and it knows itself how long to wait.
+          // `lasting` is not passed on, because the member would refuse the call during a mere election.
           requireLeader: options?.requireLeader === true,
           epoch: options?.epoch,
           timeoutMs: leftMs(),
@@ -90,7 +93,7 @@ export class CallSender {
     });
   }
 
-  /** Once per round over a quorum of the endpoints, 25 ms and up to a tenth more or less. */
+  /** Pauses, with 10 % jitter, each time that a quorum of the endpoints has been tried. */
   async #pauseAfter(tries: number, signal: AbortSignal | undefined): Promise<void> {
     const quorum = Math.floor(this.balancer.size / 2) + 1;
     if (tries % quorum !== 0) return;
@@ -100,7 +103,7 @@ export class CallSender {
 
 const deadline = () => new CallFailure(GrpcCode.DEADLINE_EXCEEDED, 'context deadline exceeded', true);
 
-/** A member that cannot serve, or that does not answer in time, is passed over for a while. */
+/** Updates an endpoint's health. A member that cannot serve or misses the deadline is avoided for a while. */
 export function judge(channel: EndpointChannel, failure: CallFailure, signal: AbortSignal | undefined): void {
   if (signal?.aborted) return;
   const late = failure.code === GrpcCode.DEADLINE_EXCEEDED && !failure.notSent;

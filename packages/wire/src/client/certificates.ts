@@ -6,7 +6,7 @@ import type { ClientTls } from './options.ts';
 type CaListener = Parameters<experimental.CertificateProvider['addCaCertificateListener']>[0];
 type IdentityListener = Parameters<experimental.CertificateProvider['addIdentityCertificateListener']>[0];
 
-/** Certificates as grpc-js asks for them: each new connection is made with the newest. */
+/** Provides certificates to grpc-js, so that each new connection uses the latest ones. */
 export class Certificates implements experimental.CertificateProvider {
   readonly #caListeners = new Set<CaListener>();
   readonly #identityListeners = new Set<IdentityListener>();
@@ -17,7 +17,7 @@ export class Certificates implements experimental.CertificateProvider {
     this.#tls = tls;
   }
 
-  /** From now on these. Throws when they do not fit together, and keeps the former ones. */
+  /** Replaces the certificates. Throws and keeps the old ones if the new ones are invalid. */
   renew(tls: ClientTls): void {
     check(tls);
     this.#tls = tls;
@@ -63,7 +63,7 @@ export class Certificates implements experimental.CertificateProvider {
   }
 }
 
-/** Those that Node trusts by itself. Node 20 cannot be asked for them. */
+/** Returns the authorities that Node trusts by default. Node 20 has no function for that. */
 function defaultAuthorities(): string {
   const { getCACertificates } = tls as { readonly getCACertificates?: (type: 'default') => string[] };
   if (getCACertificates !== undefined) return getCACertificates('default').join('\n');
@@ -71,7 +71,7 @@ function defaultAuthorities(): string {
   return [...rootCertificates, ...(extra ? [readFileSync(extra, 'utf8')] : [])].join('\n');
 }
 
-/** OpenSSL says what does not fit. */
+/** Throws OpenSSL's error if the PEM data is invalid or the key does not match the certificate. */
 function check({ ca, cert, key }: ClientTls): void {
   const pem = (text: string | Uint8Array) => Buffer.from(text);
   createSecureContext({

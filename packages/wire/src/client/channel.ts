@@ -18,13 +18,13 @@ import type { Endpoint } from './endpoint.ts';
 import { CallFailure, failureOf } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 
-/** What goes along with a call. */
+/** The metadata, deadline and signal of one attempt at a call. */
 export type Sending = {
   readonly token: string | undefined;
   readonly requireLeader: boolean;
-  /** The store that the call is for, where that matters. */
+  /** If set, only the store with this epoch accepts the call. */
   readonly epoch?: string | undefined;
-  /** Milliseconds from now, when there is a limit. */
+  /** The deadline in milliseconds from now, if there is one. */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 };
@@ -38,12 +38,12 @@ export type ChannelSettings = {
   readonly keepaliveTimeoutMs: number;
 };
 
-/** The metadata of etcd's own clients; some servers count them by it. */
+/** etcd's own clients send this metadata, and servers count requests by it. */
 const CLIENT_API_VERSION = '3.5';
-/** grpc-js wants a number where there is to be no ping. */
+/** grpc-js needs an interval even when pings are off. */
 const NEVER_MS = 2 ** 31 - 1;
 
-/** One connection to one member, made again whenever it is lost, and how well it does. */
+/** The connection to one member. It reconnects by itself and tracks the member's health. */
 export class EndpointChannel {
   readonly endpoint: Endpoint;
   readonly #client: Client;
@@ -66,23 +66,23 @@ export class EndpointChannel {
     this.#follow();
   }
 
-  /** Connected, as far as is known. */
+  /** True while the connection is known to be open. */
   get ready(): boolean {
     return this.#ready;
   }
 
-  /** Connected, and no call failed on it a moment ago. */
+  /** True while the connection is open and no call has failed on it recently. */
   get healthy(): boolean {
     return this.#ready && this.#clock.nowMs() >= this.#coolUntilMs;
   }
 
-  /** A call was answered, be it with a refusal. */
+  /** Records that the member responded, even if with an error. */
   succeeded(): void {
     this.#failures = 0;
     this.#coolUntilMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** A call failed in a way that another member may not. */
+  /** Records a failure that another member might not have. */
   failed(): void {
     const { coolDownFirstMs, coolDownMaxMs } = CLIENT_LIMITS;
     const coolMs = Math.min(coolDownMaxMs, coolDownFirstMs * 2 ** Math.min(this.#failures++, 16));
@@ -95,7 +95,7 @@ export class EndpointChannel {
     this.#client.close();
   }
 
-  /** One request, one answer. Rejects with a `CallFailure`. */
+  /** Rejects with a `CallFailure`. */
   unary<Q, A>(method: Method<Q, A>, request: Q, sending: Sending): Promise<A> {
     return new Promise((resolve, reject) => {
       const { signal } = sending;
@@ -120,7 +120,6 @@ export class EndpointChannel {
     });
   }
 
-  /** One request, many answers. */
   serverStream<Q, A>(method: Method<Q, A>, request: Q, sending: Sending): ClientReadableStream<A> {
     const answers = new ResponseDecoder(method.response);
     const call = this.#client.makeServerStreamRequest(
@@ -134,7 +133,6 @@ export class EndpointChannel {
     return answers.of(call);
   }
 
-  /** Many of both. */
   duplex<Q, A>(method: Method<Q, A>, sending: Sending): ClientDuplexStream<Q, A> {
     const answers = new ResponseDecoder(method.response);
     const call = this.#client.makeBidiStreamRequest(
@@ -147,7 +145,7 @@ export class EndpointChannel {
     return answers.of(call);
   }
 
-  /** Keeps the connection wanted, and `ready` true to what it is. */
+  /** Keeps grpc-js connecting, and updates `ready` at each change of state. */
   #follow(): void {
     if (this.#closed) return;
     const channel = this.#client.getChannel();
@@ -163,7 +161,9 @@ export class EndpointChannel {
 
 const canceled = () => new CallFailure(GrpcCode.CANCELLED, 'context canceled');
 
-/** Decodes what one call answers, as it would come from the store itself: a server of Muster's names the store first. */
+/**
+ * Decodes one call's responses. A Muster server sends its epoch as metadata, which is copied into each response header.
+ */
 class ResponseDecoder<A> {
   readonly #codec: Codec<A>;
   #epoch: string | undefined;
@@ -172,7 +172,7 @@ class ResponseDecoder<A> {
     this.#codec = codec;
   }
 
-  /** Listens to the call's first headers. */
+  /** Listens for the call's response metadata. */
   of<C extends { on(event: 'metadata', listener: (metadata: Metadata) => void): unknown }>(call: C): C {
     call.on('metadata', (metadata) => {
       this.#epoch = metadata.get(EPOCH_METADATA)[0]?.toString();

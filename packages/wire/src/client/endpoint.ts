@@ -1,8 +1,8 @@
-/** Where a member is reached. */
+/** The address of a member. */
 export type Endpoint = {
-  /** As it was given; the identity of a connection. */
+  /** The URL as it was given. It identifies the connection. */
   readonly url: string;
-  /** In the form that grpc-js dials. */
+  /** The address in the form that grpc-js dials. */
   readonly target: string;
   readonly secure: boolean;
 };
@@ -10,8 +10,8 @@ export type Endpoint = {
 const DEFAULT_PORT = '2379';
 
 /**
- * `http://host:port` or a bare `host:port` is plain, `https://host:port` is TLS; `unix:path` and `unixs:path` are
- * sockets of the file system. Throws a `TypeError` that names what it cannot read.
+ * Parses `http://host:port` or `host:port` (plain), `https://host:port` (TLS), and `unix:path` or `unixs:path` (Unix
+ * sockets). Throws a `TypeError` for anything else.
  */
 export function parseEndpoint(url: string): Endpoint {
   const unix = /^unix(s?):(?:\/\/)?(.+)$/.exec(url);

@@ -1,14 +1,14 @@
 import type { ServiceError } from '@grpc/grpc-js';
 import { DISK_FULL_PREFIX, ERRORS, type ErrorCode, GrpcCode, KvError } from '@muster/contract';
 
-/** How a call ended that did not answer: the server's status, or what befell the connection. */
+/** The reason a call failed: the server's status, or an error of the connection. */
 export class CallFailure extends Error {
   override readonly name = 'CallFailure';
-  /** gRPC's number. */
+  /** The gRPC status code. */
   readonly code: number;
   /** True when the request cannot have reached a server's handler. */
   readonly notSent: boolean;
-  /** True when it is the connection that failed, not a server that answered. */
+  /** True if the connection failed, false if a server responded with an error. */
   readonly broken: boolean;
 
   constructor(code: number, text: string, notSent = false, broken = notSent) {
@@ -22,25 +22,24 @@ export class CallFailure extends Error {
     return this.code === GrpcCode.UNAVAILABLE;
   }
 
-  /** Refused by a member without a vote, before anything was done: another member answers. */
+  /** True if a learner refused the call without executing it, so another member can take it. */
   get byLearner(): boolean {
     return this.message === ERRORS.LEARNER_UNSUPPORTED.text;
   }
 
-  /** What a caller gets to see. */
   toKvError(): KvError {
     return kvErrorOf(this.code, this.message, this);
   }
 }
 
-/** Texts of grpc-js for calls that were never put on a connection, or that the server refused unseen. */
+/** grpc-js uses these texts for calls that were never sent, or that the server refused without reading. */
 const NOT_SENT =
   /^(No connection established|Name resolution failed|Stream refused by server|Channel closed before)/;
-/** Texts of grpc-js for a connection that ended under a call. */
+/** grpc-js uses these texts when the connection ends during a call. */
 const BROKEN =
   /^(Connection dropped|Received RST_STREAM|read E|write E|Call ended without|GOAWAY|No message received)/;
 
-/** The failure of a call on grpc-js. */
+/** Classifies an error of grpc-js. */
 export function failureOf(error: ServiceError): CallFailure {
   const text = error.details ?? error.message;
   const notSent = error.code === GrpcCode.UNAVAILABLE && NOT_SENT.test(text);
@@ -50,7 +49,7 @@ export function failureOf(error: ServiceError): CallFailure {
   return new CallFailure(code, text, notSent, broken);
 }
 
-/** Rows for texts that are not in the table, by gRPC code: what stands in for them is only the kind. */
+/** The closest error for each gRPC code, used when a text is not in the error table. */
 const BY_CODE: readonly ErrorCode[] = [
   'INTERNAL',
   'CANCELED',
@@ -71,11 +70,11 @@ const BY_CODE: readonly ErrorCode[] = [
   'INVALID_AUTH_TOKEN',
 ];
 
-/** The table's row with this text; else an error that keeps code and text as they came. */
+/** Returns the known error with this text, or else an error that preserves the server's code and text. */
 export function kvErrorOf(code: number, text: string, cause?: unknown): KvError {
   const known = KvError.fromText(text);
   if (known && ERRORS[known.code].grpc === code) return known;
-  // grpc-js has words of its own for what etcd says as Go does.
+  // grpc-js words a missed deadline differently from Go, and callers expect etcd's text.
   if (code === GrpcCode.DEADLINE_EXCEEDED) return new KvError('DEADLINE', { detail: text });
   const row = text.startsWith(DISK_FULL_PREFIX) ? 'DISK_FULL' : (known?.code ?? BY_CODE[code] ?? 'INTERNAL');
   return new KvError(row, { remote: { code, text }, ...(cause === undefined ? {} : { cause }) });

@@ -11,7 +11,7 @@ import { CLIENT_LIMITS } from './limits.ts';
 type Renewal = WithHeader<{ readonly id: bigint; readonly ttlSeconds: number }>;
 type Call = ClientDuplexStream<{ readonly id: bigint }, Renewal>;
 
-/** Keepalives of all leases, over one stream per endpoint and credential. */
+/** Sends the keepalives of all leases over one stream per endpoint and credential. */
 export class KeepAlives {
   readonly #sender: CallSender;
   readonly #streams = new Map<string, KeepAliveStream>();
@@ -20,7 +20,7 @@ export class KeepAlives {
     this.#sender = sender;
   }
 
-  /** Renews once. A lease that is not there answers 0 s. */
+  /** Renews a lease once. The response for an unknown lease has `ttlSeconds` 0. */
   renew(id: bigint, options: CallOptions | undefined): Promise<Renewal> {
     return this.#sender.attempt(METHODS.leaseKeepAlive.repeatable({ id }), options, (channel, sending) =>
       this.#stream(channel, sending).renew(id, sending),
@@ -45,7 +45,7 @@ export class KeepAlives {
   }
 }
 
-/** ResponseDecoder carry the lease's id, and those of one lease come in the order of its requests. */
+/** Matches responses to requests by lease id, and within one lease by their order. */
 class KeepAliveStream {
   readonly #stream: Call;
   readonly #clock: Clock;
@@ -85,7 +85,7 @@ class KeepAliveStream {
     this.#end(new CallFailure(GrpcCode.CANCELLED, 'context canceled'));
   }
 
-  /** Who gives up keeps the place in the queue: the answer that comes for it is not a later request's. */
+  /** An abandoned request stays in the queue, so that its response is not mistaken for that of a later request. */
   #within(answer: Deferred<Renewal>, timeoutMs: number | undefined, signal: AbortSignal | undefined) {
     const late = () =>
       answer.reject(new CallFailure(GrpcCode.DEADLINE_EXCEEDED, 'context deadline exceeded'));

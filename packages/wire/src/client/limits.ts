@@ -1,43 +1,43 @@
-/** Every bound of the client of a remote cluster. */
+/** The limits and timeouts of the remote client. */
 export const CLIENT_LIMITS = {
   /** How long a call without a nearer deadline waits for a connection. */
   dialTimeoutMs: 5_000,
-  /** Pings on connections with calls in progress; servers refuse more than one in 5 s. */
+  /** The ping interval while calls are open. Servers refuse more than one ping in 5 s. */
   keepaliveTimeMs: 10_000,
   keepaliveTimeoutMs: 6_000,
   reconnectFirstMs: 100,
   reconnectMaxMs: 3_000,
-  /** An endpoint that failed a call is passed over, while there are others, for this long and growing. */
+  /** After a failed call an endpoint is avoided for this long. The time doubles with each further failure. */
   coolDownFirstMs: 200,
   coolDownMaxMs: 5_000,
-  /** etcd's own client: up to 100 tries, a pause once per round over a quorum of the endpoints. */
+  /** etcd's own client retries as often, and pauses as long. */
   triesMax: 100,
   retryPauseMs: 25,
-  /** A fresh token may not have reached the member that is asked next: a few new ones are tried. */
+  /** A new token might not have reached the next member yet, so the client logs in several times. */
   authTriesMax: 5,
-  /** After credentials were refused, nobody asks again for so long: every call would cost the servers a password check. */
+  /** After a refused login the client waits this long, or else every call would cost the servers a password check. */
   loginPauseMs: 1_000,
-  /** Watches that share one stream, and creations on it that wait for their answers. */
+  /** These limit the watches on one stream, and the create requests on it that await a response. */
   watchesPerStream: 512,
   watchCreatesInFlight: 64,
-  /** Held for a sink that is full; beyond it the watch is taken off its stream and comes back by revision. */
+  /** These limit the buffer for a full sink. Beyond them the watch leaves its stream and later resumes by revision. */
   heldResponses: 64,
   heldBytes: 1024 * 1024,
   watchReopenFirstMs: 50,
   watchReopenMaxMs: 2_000,
-  /** A watch that is to end without a leader ends when no member could take it for so long. */
+  /** A watch with `requireLeader: 'lasting'` ends when no member has accepted it for this long. */
   watchLostMs: 5_000,
-  /** Servers drop requests for progress while a watcher lags: asked again after this. */
+  /** Servers drop progress requests while a watch lags, so the request is repeated at this interval. */
   progressRetryMs: 200,
-  /** Where one answer about progress cannot be trusted, so many with nothing in between can. */
+  /** An old server's progress is believed after this many consecutive responses without an event in between. */
   progressAnswers: 16,
-  /** Between two looks whether a member has caught up. */
+  /** The pause between attempts to read the store's current revision. */
   catchUpPauseMs: 1_000,
-  /** A keepalive stream without requests is closed. */
+  /** A keepalive stream is closed after this long without a request. */
   keepAliveIdleMs: 60_000,
   keepAliveReopenMs: 100,
-  /** Keepalives that wait for their answers, over one stream. */
+  /** The most keepalives that can await a response on one stream. */
   keepAlivesInFlight: 50_000,
-  /** Credentials of callers that have streams of their own at the same time. */
+  /** The most credentials that can have streams open at the same time. */
   streamGroups: 10_000,
 } as const;

@@ -1,19 +1,19 @@
 import type { Clock, Prng } from '@muster/base';
 
-/** PEM texts. */
+/** Certificates and keys are in PEM format. */
 export type ClientTls = {
-  /** Who is trusted as a server; the system's own authorities when absent. */
+  /** The authorities that server certificates must come from. Default: those that Node trusts. */
   readonly ca?: string | Uint8Array;
-  /** Our own certificate, for servers that ask for one. Only together with `key`. */
+  /** The client certificate, for servers that ask for one. It requires `key`. */
   readonly cert?: string | Uint8Array;
   readonly key?: string | Uint8Array;
-  /** Takes any certificate. For tests and for repair. */
+  /** Accepts any server certificate. Use it only for tests and repairs. */
   readonly insecureSkipVerify?: boolean;
   /** The name that the servers' certificates are checked against, instead of each endpoint's own. */
   readonly serverName?: string;
 };
 
-/** A user who logs in, or the bearer of a token that cannot be renewed. */
+/** Either a user name and password to log in with, or a fixed token that cannot be renewed. */
 export type ClientCredentials =
   | { readonly name: string; readonly password: string }
   | { readonly token: string };
@@ -25,24 +25,24 @@ export type ClientLog = {
 };
 
 export type ConnectOptions = {
-  /** At least one; `http://`, `https://` or bare `host:port`. */
+  /** At least one address, as `http://host:port`, `https://host:port` or `host:port`. */
   readonly endpoints: readonly string[];
   /** Used for `https` endpoints. */
   readonly tls?: ClientTls;
-  /** Whom calls are made as that bring no token of their own. */
+  /** The identity for calls that have no token of their own. */
   readonly credentials?: ClientCredentials;
   /**
-   * `round-robin`, the default, spreads calls over all members, as etcd's own clients do. `sticky` stays with one while
-   * it is well: what was written is then also seen by a watch that begins, and by reads that are not linearizable.
+   * `round-robin`, the default, spreads calls over all members, as etcd's own clients do. `sticky` keeps one member
+   * while it is healthy, so that new watches and serializable reads see the client's earlier writes.
    */
   readonly balance?: 'round-robin' | 'sticky';
   /** How long a call without a nearer deadline waits for a connection. Default 5 s. */
   readonly dialTimeoutMs?: number;
-  /** Ping after so much silence while calls are open, 0 never. Default 10 s; servers refuse less than 5 s. */
+  /** The ping interval while calls are open; 0 turns pings off. Default 10 s; servers refuse less than 5 s. */
   readonly keepaliveTimeMs?: number;
-  /** A ping without an answer for so long ends the connection. Default 6 s. */
+  /** The connection is closed if a ping is not answered within this time. Default 6 s. */
   readonly keepaliveTimeoutMs?: number;
-  /** How often the endpoints are read from the cluster's member list; 0, the default, never. */
+  /** How often the endpoints are refreshed from the cluster's member list. The default, 0, turns that off. */
   readonly autoSyncMs?: number;
   readonly clock?: Clock;
   readonly prng?: Prng;

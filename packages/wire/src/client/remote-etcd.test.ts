@@ -44,7 +44,7 @@ test('statuses become rows of the table, or keep their code and text', () => {
     [unknown.message, unknown.row.grpc, unknown.row.text],
     ['something new', 13, 'something new'],
   );
-  // Known words under another code, as servers before 3.6 send them.
+  // Servers before 3.6 send a known text with a different code.
   const older = kvErrorOf(14, 'etcdserver: rpc not supported for learner');
   assert.deepEqual([older.code, older.row.grpc], ['LEARNER_UNSUPPORTED', 14]);
   assert.equal(kvErrorOf(4, 'Deadline exceeded after 0.1s').code, 'DEADLINE');

@@ -15,23 +15,26 @@ import { streamed } from './server-stream.ts';
 import { Tokens } from './tokens.ts';
 import { WatchClient } from './watch-client.ts';
 
-/** A remote cluster behind the seam. */
+/** A client of a remote cluster. */
 export type RemoteEtcd = {
   readonly api: EtcdApi;
   readonly concurrency: ConcurrencyApi;
-  /** A range whose answer comes in parts, none of them long; only the last has a header. Of etcd since 3.7. */
+  /** Streams a range's result in parts; only the last has a header. etcd has this call since 3.7. */
   rangeStream(request: RangeRequest, options?: CallOptions): AsyncIterable<RangePart>;
-  /** What is dialed now, as given or as `sync` found it. */
+  /** The endpoints in use, as given or as `sync` found them. */
   readonly endpoints: readonly string[];
   /** Whether a connection to any of them is open. */
   readonly connected: boolean;
-  /** One member alone: for status, hashKv, defragment, snapshot and alarms. Lives until `close`. */
+  /**
+   * Returns an API that calls only this member, for status, hashKv, defragment, snapshot and alarms. It lives until
+   * `close`.
+   */
   direct(endpoint: string): EtcdApi;
   /** Takes the endpoints from the cluster's member list: the client URLs of started voters. */
   sync(): Promise<readonly string[]>;
   /**
-   * New connections are made with these authorities, certificate and key; open ones stay as they are. Throws when they
-   * do not fit together, and goes on with the former ones.
+   * Sets the certificates for new connections; open ones are unaffected. Throws and keeps the old ones if these are
+   * invalid.
    */
   renewTls(tls: Pick<ClientTls, 'ca' | 'cert' | 'key'>): void;
   /** Ends calls and watches with `context canceled`. Idempotent. */
@@ -47,8 +50,8 @@ type Access = {
 };
 
 /**
- * A client of any etcd v3 cluster over gRPC. Connects in the background: the first calls wait for it. Throws a
- * `TypeError` for endpoints that cannot be read, and OpenSSL's error for certificates that do not fit.
+ * Creates a gRPC client of any etcd v3 cluster. It connects in the background, and the first calls wait for that.
+ * Throws a `TypeError` for a malformed endpoint, and OpenSSL's error for invalid certificates.
  */
 export function connectEtcd(options: ConnectOptions): RemoteEtcd {
   return new RemoteCluster(options);

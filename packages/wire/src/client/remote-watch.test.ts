@@ -51,7 +51,7 @@ test('it goes on after the last event, never after the revision of a header', ()
   assert.equal(watch.startRevision, 11);
   watch.events(header(99), [event(12), event(14)], false);
   assert.equal(watch.startRevision, 15);
-  // On another stream: told once that it was created, and nothing that came before.
+  // After a move to another stream the sink gets neither a second `created` nor earlier events.
   watch.created(header(99));
   watch.events(header(99), [event(14), event(15)], false);
   assert.deepEqual(told, ['created 10', '12 14', '15']);

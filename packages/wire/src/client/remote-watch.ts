@@ -11,24 +11,24 @@ import type {
 } from '@muster/kv';
 import { CLIENT_LIMITS } from './limits.ts';
 
-/** What a watch asks of whoever keeps it on a stream. */
+/** The object that assigns a watch to a stream. */
 export type WatchOwner = {
-  /** Put the watch on a stream, from `startRevision` on. */
+  /** Puts the watch on a stream, starting at its `startRevision`. */
   attach(watch: RemoteWatch): void;
-  /** Take it off its stream, for good or until it is attached again. */
+  /** Takes the watch off its stream, permanently or until it is attached again. */
   detach(watch: RemoteWatch): void;
-  /** It would like to be told progress; ask again until it got it. */
+  /** Requests progress repeatedly until the watch has received it. */
   wantProgress(watch: RemoteWatch): void;
-  /** It goes on in another store, whose revisions have nothing to do with those that it has had: it has to end. */
+  /** Ends the watch because it has reached another store, whose revisions are unrelated to those it has seen. */
   replaced(watch: RemoteWatch): void;
   /**
-   * A server without an epoch stands before `revision`, which the watch has seen: it is behind the others, or the store
-   * began anew.
+   * Finds out why a server without an epoch is behind `revision`, which the watch has seen. Either the member lags or
+   * the store was replaced.
    */
   doubt(watch: RemoteWatch, revision: number): void;
 };
 
-/** About what a response holds on to. */
+/** Estimates the memory that a response occupies. */
 function bytesOf(response: WatchResponse): number {
   if (response.type !== 'events') return 0;
   let bytes = 0;
@@ -39,9 +39,9 @@ function bytesOf(response: WatchResponse): number {
 }
 
 /**
- * One watch, whatever becomes of the streams that carry it: knows what has come, puts fragments together, drops what
- * comes twice, and holds a bounded amount for a sink that is full. Beyond that it leaves its stream, so that it never
- * holds up others, and comes back by revision.
+ * A watch that survives the loss of its streams. It tracks its position, joins fragments, drops duplicates, and buffers
+ * a bounded amount for a full sink. Beyond that bound it leaves its stream, so that it never delays other watches, and
+ * later resumes by revision.
  */
 export class RemoteWatch implements WatchHandle {
   readonly request: WatchRequest;
@@ -53,24 +53,24 @@ export class RemoteWatch implements WatchHandle {
   #heldBytes = 0;
   #full = false;
   #done = false;
-  /** Off its stream because the sink is full. */
+  /** True while the watch is off its stream because the sink is full. */
   #parked = false;
   #createdTold = false;
-  /** First revision that has not come yet; 0 or less: as the request says. */
+  /** The first revision not yet received. A value of 0 or less is still the request's own. */
   #expected: number;
-  /** Where it starts, if that was in the future: it is told no progress below. */
+  /** The start revision, if it was in the future. Progress below it is not reported. */
   #futureStart = 0;
-  /** First revision that the sink has not been given. */
+  /** The first revision not yet delivered to the sink. */
   #next: number;
-  /** Events of the last revision of a fragmented answer: more of it may follow. */
+  /** The events of a fragment's last revision, which the next fragment can continue. */
   #partial: Event[] = [];
   #newestSeen = 0;
-  /** What its revisions count in. */
+  /** The epoch of the store that the watch's revisions belong to. */
   #store: string | undefined;
   #wantsProgress = false;
   /** False while the server may still be reading history for this watch. */
   #caughtUp = false;
-  /** ResponseDecoder about progress since something else came, and what the first of them said. */
+  /** The number of consecutive progress responses, and the revision of the first. */
   #calm = { answers: 0, revision: 0 };
 
   constructor(
@@ -89,7 +89,7 @@ export class RemoteWatch implements WatchHandle {
     this.#next = this.#expected;
   }
 
-  /** Where the server is to begin. */
+  /** The revision at which the server must start. */
   get startRevision(): number {
     return this.#expected;
   }
@@ -118,7 +118,7 @@ export class RemoteWatch implements WatchHandle {
     this.#owner.detach(this);
   }
 
-  /** Goes on in a later turn: a sink is never called from inside a call on its handle. */
+  /** Defers the delivery, because a sink must never be called from inside a call on its handle. */
   resume(): void {
     if (this.#done || !this.#full) return;
     this.#clock.defer(() => this.#refill());
@@ -130,7 +130,7 @@ export class RemoteWatch implements WatchHandle {
     this.#owner.wantProgress(this);
   }
 
-  // ---- what its stream tells it ----
+  // ---- Input from the stream ----
 
   created(header: ResponseHeader): void {
     if (this.#parked) return;
@@ -148,7 +148,7 @@ export class RemoteWatch implements WatchHandle {
     this.#take({ type: 'created', header });
   }
 
-  /** `more`: the last of these events' revision may be continued in the next answer. */
+  /** `more` means that the next response can continue the last revision of these events. */
   events(header: ResponseHeader, events: readonly Event[], more: boolean): void {
     if (this.#parked) return;
     this.#seen(header);
@@ -158,15 +158,15 @@ export class RemoteWatch implements WatchHandle {
     const headerRevision = header.revision ?? 0;
     const lastRevision = last.kv.modRevision;
     this.#expected = lastRevision + 1;
-    // History is answered with the store's revision: having got that one, there is no history left.
+    // Historical events come with the store's current revision, so reaching it means that the watch has caught up.
     if (lastRevision >= headerRevision) this.#caughtUp = true;
     this.#take({ type: 'events', header, batch: { headerRevision, lastRevision, events: whole } });
   }
 
   /**
-   * `trusted`: the server says so only when everything up to there has been sent to this watch. Others say which revision
-   * they have, past events that wait: they send either at random while both wait, so a row of answers with nothing in
-   * between says that nothing did when the first was given.
+   * A `trusted` server reports progress only after it has sent all earlier events. Older servers choose at random
+   * between pending events and pending progress. A long run of progress responses without an event therefore shows that
+   * no event was pending when the first one was sent.
    */
   progress(said: ResponseHeader, requested: boolean, trusted: boolean): void {
     if (this.#parked || (requested && !this.#wantsProgress)) return;
@@ -174,7 +174,7 @@ export class RemoteWatch implements WatchHandle {
     if (!trusted && this.#calm.answers < CLIENT_LIMITS.progressAnswers) return;
     const revision = trusted ? (said.revision ?? 0) : this.#calm.revision;
     const header = { ...said, revision };
-    // Of a watch that starts in the future nothing is due yet.
+    // Progress before the watch's position, or before a start in the future, is not reported.
     if (revision < Math.max(this.#expected - 1, this.#futureStart)) {
       this.#calm.answers = 0;
       return;
@@ -187,19 +187,19 @@ export class RemoteWatch implements WatchHandle {
     if (asked) this.#take({ type: 'progress', header });
   }
 
-  /** The server's last word, or what stands for it. The watch is on no stream any more. */
+  /** Delivers the final response. The watch is no longer on any stream. */
   canceled(header: ResponseHeader, compactRevision: number, reason: string): void {
     this.#take({ type: 'canceled', header, compactRevision, reason });
   }
 
-  // ---- to the sink ----
+  // ---- Output to the sink ----
 
   #seen(header: ResponseHeader): void {
     this.#newestSeen = Math.max(this.#newestSeen, header.revision ?? 0);
     this.#calm.answers = 0;
   }
 
-  /** Events of whole revisions that have not come before. */
+  /** Returns the new events whose revisions are complete. */
   #whole(events: readonly Event[], more: boolean): readonly Event[] {
     let all = this.#partial.length > 0 ? [...this.#partial, ...events] : events;
     this.#partial = [];

@@ -5,8 +5,8 @@ import type { CallSender } from './call-sender.ts';
 import { failureOf } from './failure.ts';
 
 /**
- * The answers of one server stream. It is opened when the first is asked for, on another endpoint if need be until one
- * has come, and read no faster than it is consumed. `return()` cancels it. Throws `KvError`s.
+ * Yields the responses of a server stream, reading no faster than they are consumed. The stream opens on the first
+ * `next()` and is retried on other endpoints until a response arrives. `return()` cancels it. Throws `KvError`s.
  */
 export async function* streamed<Q, T>(
   sender: CallSender,
@@ -35,7 +35,7 @@ export async function* streamed<Q, T>(
 async function opened<M>(stream: ClientReadableStream<M>, signal: AbortSignal | undefined) {
   const abort = () => stream.cancel();
   signal?.addEventListener('abort', abort, { once: true });
-  // An error after the last read, as of a cancel, has no reader.
+  // An error after the last read, such as that of a cancellation, would otherwise be unhandled.
   stream.on('error', () => {});
   const iterator = stream[Symbol.asyncIterator]() as AsyncIterator<M, undefined>;
   try {

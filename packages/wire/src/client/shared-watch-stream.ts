@@ -5,7 +5,7 @@ import { type CallFailure, failureOf } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { RemoteWatch } from './remote-watch.ts';
 
-/** One watch's place on a stream; the watch has left it when `watch` is gone. */
+/** A watch's slot on a stream. `watch` is cleared when the watch leaves. */
 type Place = { watch: RemoteWatch | undefined; id: bigint | undefined };
 
 type WatchStreamHooks = {
@@ -13,16 +13,16 @@ type WatchStreamHooks = {
   onCreated(): void;
   /** The server refused or ended one watch; it is off the stream. */
   onCanceled(watch: RemoteWatch, answer: WatchMessage): void;
-  /** The stream is over, with those that were on it. Not after `close`. */
+  /** The stream has ended with these watches on it. This is not called after `close`. */
   onEnd(failure: CallFailure, watches: readonly RemoteWatch[]): void;
   /** The last watch has left. */
   onEmpty(): void;
 };
 
-/** One stream with many watches. Servers answer creations in their order, which is how they are told apart. */
+/** A gRPC stream that carries many watches. Responses to create requests are matched by their order. */
 export class SharedWatchStream {
   readonly token: string | undefined;
-  /** No more watches: what it was opened with is out of date. */
+  /** True if the stream takes no new watches, because its token has expired or its member has no leader. */
   stale = false;
   /** Whether the server answers requests for progress only when everything has been sent. */
   progressTrusted = false;
@@ -75,7 +75,7 @@ export class SharedWatchStream {
     if (this.#places.size === 0) this.#hooks.onEmpty();
   }
 
-  /** Asks, and again until no watch on the stream wants to know any more. */
+  /** Requests progress, and repeats the request while any watch on the stream still waits for it. */
   requestProgress(): void {
     if (this.#closed || this.#progressTimer) return;
     const wanting = [...this.#byId.values()].some(({ watch }) => watch?.wantsProgress);

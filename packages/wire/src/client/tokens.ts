@@ -7,16 +7,16 @@ import { CallFailure } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { ClientCredentials } from './options.ts';
 
-/** What a server says when a token has to be got anew. */
+/** These errors mean that the client needs a new token. */
 const RENEW = new Set<string>([
   ERRORS.INVALID_AUTH_TOKEN.text,
   ERRORS.AUTH_OLD_REVISION.text,
   ERRORS.USER_EMPTY.text,
-  // 3.4's maintenance calls say it in these words.
+  // The maintenance calls of etcd 3.4 use this wording.
   'auth: user name is empty',
 ]);
 
-/** ResponseDecoder to a login that will be the same in a moment. */
+/** An immediate retry of a login would fail with these errors again. */
 const REFUSED = new Set<string>([
   ERRORS.AUTH_FAILED.text,
   ERRORS.AUTH_NO_PASSWORD_USER.text,
@@ -26,13 +26,13 @@ const REFUSED = new Set<string>([
 
 type UserCredentials = Extract<ClientCredentials, { readonly password: string }>;
 
-/** Tokens of calls: what the caller brought, else our own user's, got once and again when it is refused. */
+/** Chooses each call's token: the caller's own, or else that of the configured user, who logs in when needed. */
 export class Tokens {
   readonly #balancer: Balancer;
   readonly #credentials: ClientCredentials | undefined;
   readonly #clock: Clock;
   #token: string | undefined;
-  /** The last login's, and until when it stands for another. */
+  /** The last refused login. Until `untilMs` its error is rethrown instead of trying again. */
   #refusal: { readonly failure: CallFailure; readonly untilMs: number } | undefined;
   #getting: Promise<string> | undefined;
 
@@ -42,7 +42,7 @@ export class Tokens {
     this.#credentials = credentials;
   }
 
-  /** The token to send; `undefined` for none. Rejects with a `CallFailure`. */
+  /** Returns the token to send, if any. Rejects with a `CallFailure`. */
   async of(options: CallOptions | undefined): Promise<string | undefined> {
     if (options?.token !== undefined && options.token !== '') return options.token;
     if (this.#credentials === undefined) return undefined;
@@ -56,18 +56,18 @@ export class Tokens {
     return this.#getting;
   }
 
-  /** Whether another token may help; never where the caller brought one. */
+  /** Returns whether a new login could help. It cannot if the caller supplied the token. */
   renewable(options: CallOptions | undefined, failure: { readonly message: string }): boolean {
     const canLogIn = this.#credentials !== undefined && 'password' in this.#credentials;
     return canLogIn && (options?.token ?? '') === '' && RENEW.has(failure.message);
   }
 
-  /** `token` was refused. */
+  /** Drops a token that a server has refused. */
   forget(token: string | undefined): void {
     if (this.#token === token) this.#token = undefined;
   }
 
-  /** Authenticating is repeated while no member can serve it. With authentication off the token is empty. */
+  /** Logs in, trying other members while one is unavailable. The token is empty if authentication is off. */
   async #get(credentials: UserCredentials): Promise<string> {
     for (let tries = 1; ; tries++) {
       const channel = await this.#balancer.ready(undefined, undefined);

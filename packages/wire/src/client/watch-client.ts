@@ -13,7 +13,7 @@ import { SharedWatchStream } from './shared-watch-stream.ts';
 const NO_LEADER = new CallFailure(GrpcCode.UNAVAILABLE, ERRORS.NO_LEADER.text);
 const REOPEN = { firstMs: CLIENT_LIMITS.watchReopenFirstMs, maxMs: CLIENT_LIMITS.watchReopenMaxMs };
 
-/** All watches on a remote cluster: those with the same metadata share streams. */
+/** Manages all watches on a remote cluster. Watches with the same metadata share streams. */
 export class WatchClient {
   readonly #sender: CallSender;
   readonly #log: ClientLog | undefined;
@@ -31,7 +31,7 @@ export class WatchClient {
       return this.#refuse(request, sink, options);
     if (!group) {
       const made: WatchGroup = new WatchGroup(this.#sender, options, this.#log, () => {
-        // Another may have taken its place since it ran empty.
+        // A new group can have replaced this one since it became empty.
         if (this.#groups.get(key) === made) this.#groups.delete(key);
       });
       this.#groups.set(key, made);
@@ -52,7 +52,7 @@ export class WatchClient {
   }
 }
 
-/** The watches of one credential, on as many streams as their number takes, and again when a stream is lost. */
+/** Spreads the watches of one credential over as many streams as they need, and reopens lost streams. */
 class WatchGroup implements WatchOwner {
   readonly #sender: CallSender;
   readonly #options: CallOptions;
@@ -65,9 +65,9 @@ class WatchGroup implements WatchOwner {
   #opening = false;
   #failures = 0;
   #authTries = 0;
-  /** Under way: the store's revision. */
+  /** The pending read of the store's revision. */
   #newest: Promise<number | undefined> | undefined;
-  /** Since when no watch could be begun. */
+  /** The time of the first failure since a watch was last created. */
   #lostMs: number | undefined;
   #timer: Timer | undefined;
 
@@ -133,7 +133,10 @@ class WatchGroup implements WatchOwner {
     void this.#settleDoubt(watch, revision);
   }
 
-  /** One linearizable read tells for all that ask meanwhile; again until one succeeds, for the watch would be silent. */
+  /**
+   * Concurrent doubts share one linearizable read. It is retried until it succeeds, or else the watch could stay silent
+   * forever.
+   */
   async #settleDoubt(watch: RemoteWatch, revision: number): Promise<void> {
     const { key } = watch.request;
     while (this.#all.has(watch)) {
@@ -162,7 +165,7 @@ class WatchGroup implements WatchOwner {
     }
   }
 
-  /** Opens a stream for those that wait, as soon as an endpoint is connected. */
+  /** Opens a stream for the waiting watches as soon as an endpoint is connected. */
   async #open(): Promise<void> {
     if (this.#opening) return;
     this.#opening = true;
@@ -195,7 +198,7 @@ class WatchGroup implements WatchOwner {
         },
         onCanceled: (watch, answer) => {
           if (this.#movesOn(answer)) {
-            // The member has lost the others, and the next that is asked may be one of these.
+            // This member is cut off from the cluster, and another one might still have a leader.
             stream.stale = true;
             channel.failed();
             this.#failed(NO_LEADER, [watch], sending.token);
@@ -223,7 +226,10 @@ class WatchGroup implements WatchOwner {
     });
   }
 
-  /** A stream was lost, or not to be had: its watches wait for another, unless there can be none. */
+  /**
+   * Handles a stream that was lost or could not be opened. Its watches wait for a new one unless the failure is
+   * permanent.
+   */
   #failed(failure: CallFailure, watches: readonly RemoteWatch[], token: string | undefined): void {
     if (this.#renews(failure, token)) {
       for (const watch of watches) this.attach(watch);
@@ -268,14 +274,14 @@ class WatchGroup implements WatchOwner {
     return true;
   }
 
-  /** Another member may have a leader. */
+  /** Returns true if the watch should try another member, which might have a leader. */
   #movesOn({ cancelReason = '' }: WatchMessage): boolean {
     return this.#options.requireLeader === 'lasting' && cancelReason.endsWith(ERRORS.NO_LEADER.text);
   }
 
   #canceled(watch: RemoteWatch, answer: WatchMessage, stream: SharedWatchStream): void {
     const reason = answer.cancelReason ?? '';
-    // A refusal comes as gRPC's status in one line.
+    // The reason for a refusal is a gRPC status formatted as one line.
     const message = reason.replace(/^rpc error: code = \w+ desc = /, '');
     if (answer.created && this.#renews({ message }, stream.token)) {
       stream.stale = true;

@@ -3,15 +3,19 @@ import type { TLSSocket } from 'node:tls';
 import type { Clock, Timer } from '@muster/base';
 import type { GrpcLimits } from './grpc-limits.ts';
 
-/** Pings that came too early and are forgiven, as gRPC does it. */
+/** This many early pings are tolerated, as in other gRPC servers. */
 const STRIKES_MAX = 2;
-/** Acknowledgements and window updates that go out between two pings; what is more is answers. */
+/**
+ * Acknowledgements and window updates between two pings stay below this size. More bytes mean that responses were sent.
+ */
 const HOUSEKEEPING_BYTES = 128;
 const TOO_MANY_PINGS = Buffer.from('too_many_pings');
 
-/** One client connection: who it is, and the rules of keepalive (gRPC's A8 and etcd's figures). */
+/**
+ * One client connection. It knows the client's identity and enforces keepalive (gRPC proposal A8, with etcd's values).
+ */
 export class GrpcConnection {
-  /** The client's address; of a Unix socket there is none. */
+  /** The client's address, or `undefined` on a Unix socket. */
   readonly source: string | undefined;
   readonly session: ServerHttp2Session;
   readonly #clock: Clock;
@@ -21,9 +25,9 @@ export class GrpcConnection {
   #calls = 0;
   #lastPingMs = Number.NEGATIVE_INFINITY;
   #strikes = 0;
-  /** Something was sent since the last ping: a client may probe then, for instance to measure the delay. */
+  /** True if data was sent since the last ping. A client is then allowed to ping, for instance to measure latency. */
   #sent = true;
-  /** Of the socket at the last ping. A large answer leaves in pieces, and a client probes for each of them. */
+  /** The socket's `bytesWritten` at the last ping. A large response leaves in pieces, and clients ping after each. */
   #bytesAtPing = 0;
   #lastHeardMs: number;
   #timer: Timer | undefined;
@@ -41,7 +45,7 @@ export class GrpcConnection {
     if (limits.keepAlivePingMs > 0) this.#askAfter(limits.keepAlivePingMs);
   }
 
-  /** Common name of the client's certificate; only of one that was verified. */
+  /** The common name of the client's certificate, if the certificate was verified. */
   get certificateName(): string | undefined {
     if (!this.#certificateRead) {
       this.#certificateRead = true;
@@ -90,11 +94,11 @@ export class GrpcConnection {
     const session = this.session;
     if (session.destroyed) return;
     session.goaway(constants.NGHTTP2_ENHANCE_YOUR_CALM, session.state.lastProcStreamID ?? 0, TOO_MANY_PINGS);
-    // The frame goes out in this turn's write; the connection is cut in a later one.
+    // Deferring lets Node write the GOAWAY frame before the connection is destroyed.
     this.#clock.defer(() => session.destroy());
   }
 
-  /** Asks whether the client is there once it has been silent for long. */
+  /** Pings the client once it has been silent for `keepAlivePingMs`. */
   #askAfter(delayMs: number): void {
     this.#timer = this.#clock.schedule(delayMs, () => {
       const silentMs = this.#clock.nowMs() - this.#lastHeardMs;
@@ -121,7 +125,10 @@ export class GrpcConnection {
   }
 }
 
-/** Empty of a certificate without one: a user that nobody is, as in etcd. Of several the last, as Go has it. */
+/**
+ * A certificate without a common name gives '', which matches no user, as in etcd. With several names the last wins, as
+ * in Go.
+ */
 function commonName(socket: TLSSocket): string {
   const name: unknown = socket.getPeerCertificate().subject?.CN;
   const last: unknown = Array.isArray(name) ? name.at(-1) : name;

@@ -1,23 +1,26 @@
-/** Every limit of the gRPC server. Bytes and milliseconds. */
+/** The limits of the gRPC server. */
 export type GrpcLimits = {
-  /** Largest message that is taken: etcd's `--max-request-bytes` and 512 KiB. A watch that allows fragments is cut here. */
+  /**
+   * The largest request: etcd's `--max-request-bytes` plus 512 KiB. A watch that allows fragments is split at this
+   * size.
+   */
   readonly messageBytes: number;
-  /** Calls at a time on one connection; etcd's default is no limit. */
+  /** The most concurrent calls on one connection. etcd has no limit by default. */
   readonly concurrentStreams: number;
-  /** Calls at a time over all connections; more are refused. */
+  /** The most concurrent calls over all connections. */
   readonly calls: number;
-  /** Bytes that may wait in one stream before who fills it is told "full". */
+  /** The number of unsent bytes per stream at which backpressure starts. */
   readonly streamBufferBytes: number;
-  /** What a client may send on one stream before it is told that there is room for more. */
+  /** The HTTP/2 flow-control window of each stream. */
   readonly streamWindowBytes: number;
   readonly connectionWindowBytes: number;
-  /** Pings that come faster than this, with calls open, are too many. */
+  /** The shortest permitted interval between a client's pings while it has calls open. */
   readonly keepAliveMinMs: number;
-  /** The same with no call open. */
+  /** The shortest permitted interval while it has none open. */
   readonly keepAliveIdleMinMs: number;
-  /** A connection silent for this long is asked whether it is there; 0 asks never. */
+  /** The server pings a connection that has been silent for this long; 0 turns that off. */
   readonly keepAlivePingMs: number;
-  /** How long it may take to answer. */
+  /** The time that the client has to answer the ping. */
   readonly keepAliveTimeoutMs: number;
 };
 
@@ -26,10 +29,10 @@ const MIB = 1024 * KIB;
 const SECOND_MS = 1000;
 const HOUR_MS = 3600 * SECOND_MS;
 
-/** What gRPC adds to `--max-request-bytes` for the envelope. */
+/** etcd adds this to `--max-request-bytes` to allow for gRPC's overhead. */
 export const ENVELOPE_BYTES = 512 * KIB;
 
-/** etcd's defaults, where it has some. */
+/** The defaults are etcd's wherever etcd has the same limit. */
 export const GRPC_LIMITS: GrpcLimits = {
   messageBytes: 1.5 * MIB + ENVELOPE_BYTES,
   concurrentStreams: 0xffff_ffff,

@@ -1,4 +1,4 @@
-/** What every call of etcd's has on the wire (docs/etcd-behaviour.md#11-transport-facts), frame by frame. */
+/** Checks the HTTP/2 frames that all calls have in common (docs/etcd-behaviour.md#11-transport-facts). */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { constants } from 'node:http2';
@@ -19,7 +19,7 @@ const PUT = METHODS.put.path;
 const put = (key: string, size = 1): Buffer =>
   encodeFramed(putRequest, { key: utf8(key), value: new Uint8Array(size) });
 
-/** The same message with its flag set. */
+/** Compresses a message and sets its flag. */
 function compressed(frame: Buffer): Buffer {
   const packed = gzipSync(frame.subarray(5));
   const prefix = Buffer.from([1, 0, 0, 0, 0]);
@@ -251,7 +251,7 @@ describe('what a call says of itself', () => {
   }
 });
 
-/** Locks that nobody gets: calls that last. */
+/** Provides locks that are never granted, so that calls stay open. */
 function blocked(): {
   readonly concurrency: (api: StoreApi) => ConcurrencyApi;
   readonly aborted: Promise<KvError>;

@@ -33,33 +33,35 @@ export type GrpcServerOptions = {
   readonly api: EtcdApi;
   readonly concurrency: ConcurrencyApi;
   readonly clock: Clock;
-  /** What gRPC's health service says; throws what it is refused with. Default: serving. */
+  /** Supplies the status for gRPC's health service. Default: serving. */
   readonly health?: HealthSource;
-  /** Says why a call that a browser may have sent is not taken. Default: all are. */
+  /** Returns the reason to refuse a call that might come from a web page. Default: none is refused. */
   readonly refuse?: (headers: IncomingHttpHeaders, socket: Socket) => string | undefined;
-  /** Whether a call may be made now, or its client has asked for too much lately. Default: all may. */
+  /** Returns false if the client has exceeded its rate limit. Default: there is no limit. */
   readonly admit?: (caller: CallOptions, path: string) => boolean;
   readonly limits?: Partial<GrpcLimits>;
-  /** What is held for clients; other servers of the process get the same. Default: one of its own. */
+  /** Accounts for the memory held for clients. Share it between the servers of a process. Default: a new budget. */
   readonly budget?: ByteBudget;
   readonly observer?: GrpcObserver;
-  /** Names the store, for gateways: see `EPOCH_METADATA`. */
+  /** Returns the store's epoch, which gateways ask for; see `EPOCH_METADATA`. */
   readonly epoch?: () => string | undefined;
   readonly log?: { warn(fields: Readonly<Record<string, unknown>>, message: string): void };
 };
 
-/** Megabytes of headers and unsent answers that one connection may hold before Node refuses new calls on it. */
+/** Node refuses new calls on a connection that holds this many megabytes of headers and unsent responses. */
 const SESSION_MEMORY_MB = 1024;
-/** Watches are given up in bursts, and each is a reset; beyond this the connection is taken for an attack. */
+/** Clients cancel watches in bursts, each with a stream reset. More resets than this count as an attack. */
 const RESETS_BURST = 10_000;
 const RESETS_PER_SECOND = 1000;
-/** Proxies and tracers add to a call's metadata; Node refuses more than 128. Their bytes are limited by HTTP/2 itself. */
+/**
+ * Proxies and tracers add metadata, and Node's default allows only 128 headers. HTTP/2 still limits their total size.
+ */
 const HEADERS_MAX = 1000;
 /** Further watches on one stream are refused. */
 const WATCHES_MAX = 100_000;
 const GRPC_TYPE = 'application/grpc';
 
-/** etcd's services over HTTP/2. It listens nowhere: it takes its calls from HTTP/2 servers that it is attached to. */
+/** Serves etcd's gRPC services. It opens no port, but takes calls from the HTTP/2 servers that it is attached to. */
 export class GrpcServer {
   readonly http2Options: ServerOptions;
   readonly #host: CallHost;
@@ -108,7 +110,7 @@ export class GrpcServer {
     };
   }
 
-  /** Those whose stream is open. */
+  /** The number of open calls. */
   get calls(): number {
     return this.#host.calls.size;
   }
@@ -142,8 +144,8 @@ export class GrpcServer {
   }
 
   #open(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
-    // A stream fails with its connection, perhaps before it is seen here, and by a reset of our own: unheard, that would
-    // end the process.
+    // A stream emits an error when its connection fails or the server resets it. Without a listener that ends the
+    // process.
     stream.on('error', () => {});
     const { session } = stream;
     if (session === undefined || stream.destroyed) return;

@@ -1,4 +1,4 @@
-/** gRPC's health service: the empty name is the server, and no other is known. */
+/** Implements gRPC's health service. It knows only the empty service name, which means the whole server. */
 import { GrpcCode } from '@muster/contract';
 import {
   type CallStream,
@@ -9,7 +9,7 @@ import {
   type StreamSession,
 } from '@muster/etcd';
 
-/** How the server is now; throws what a check is refused with. */
+/** Returns the server's current health. If it throws, the check fails with that error. */
 export type HealthSource = () => 'serving' | 'notServing';
 
 export function healthRoutes(health: HealthSource): Route<Uint8Array, Buffer>[] {
@@ -26,7 +26,7 @@ export function healthRoutes(health: HealthSource): Route<Uint8Array, Buffer>[] 
   ];
 }
 
-/** Says how it is and then nothing: when the server stops, the stream ends. */
+/** Sends the current status once, then stays open until the server stops. */
 class HealthWatch implements StreamSession<Uint8Array> {
   readonly ready = true;
   readonly #stream: CallStream<Buffer>;

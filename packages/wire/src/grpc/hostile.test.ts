@@ -1,4 +1,4 @@
-/** Clients that mean harm, or stop in the worst moment. */
+/** Tests clients that are malicious or stop at the worst moment. */
 import assert from 'node:assert/strict';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
@@ -29,7 +29,7 @@ const callOf = (path: string): Buffer =>
 const reset = (stream: number, code = CANCEL): Buffer =>
   http2Frame(TYPE.reset, 0, stream, Buffer.from([0, 0, 0, code]));
 
-/** A connection on which every byte is ours. */
+/** Opens a connection on which the test writes every byte itself. */
 async function raw(rig: Rig): Promise<Socket> {
   const socket = connect(rig.port, '127.0.0.1');
   socket.on('error', () => {});
@@ -198,7 +198,7 @@ against(
     await until(() => statuses.length > 0 && rig.server.calls < 40);
     assert.deepEqual(new Set(statuses), new Set([GrpcCode.RESOURCE_EXHAUSTED]));
     assert.ok(rig.budget.used <= 1e6, `${rig.budget.used}`);
-    // What comes in one piece is served all the same.
+    // A request that arrives in one piece is still served.
     assert.equal((await unary(rig.session, METHODS.put, { key: utf8('a') })).status, 0);
     rig.session.destroy();
     await until(() => rig.budget.used < 0.8e6);
@@ -229,7 +229,7 @@ against(
       call.stream.end(encodeFramed(METHODS.range.request, { key: utf8('a') }));
       return call;
     });
-    // Who asked and does not read is cut; who asks and reads is served, however late he comes.
+    // A client that does not read is cut off. One that reads is served, however late it arrives.
     await Promise.race(paused.map(({ answer }) => answer.catch(() => {})));
     assert.ok(rig.budget.used <= 1e6, `${rig.budget.used}`);
     assert.equal((await unary(rig.session, METHODS.range, { key: utf8('a') })).status, 0);
@@ -318,12 +318,12 @@ for (const how of ['fails', 'is given up'] as const) {
     if (how === 'fails') {
       api.gate.resolve();
     } else {
-      // Of all codes this one alone leaves it to the reader when the stream is closed.
+      // This is the only reset code after which the stream stays open until it has been read.
       socket.write(http2Frame(TYPE.reset, 0, 1, Buffer.alloc(4)));
       await api.left.promise;
     }
     await pinged(socket);
-    // As clients leave that have nothing open: streams that are left would keep the connection.
+    // The client leaves as if it had no open calls. Leaked streams would keep the connection alive.
     socket.end(http2Frame(TYPE.goaway, 0, 0, Buffer.alloc(8)));
     await closed.promise;
   });

@@ -4,10 +4,10 @@ import { GrpcCode } from '@muster/contract';
 import { FRAME_BYTES, GrpcStatus, messageTooLarge, ProtoError, statusOf } from '@muster/etcd';
 
 const COMPRESSED = 1;
-/** Room is made for this much of a message at first, whatever length it claims. */
+/** The first allocation for a message, regardless of the length that it declares. */
 const FIRST_BYTES = 16 * 1024;
 
-/** The message that `chunk` begins with, not copied; undefined unless it is whole and nothing about it is to refuse. */
+/** Returns a view of the first message of `chunk` if it is complete, uncompressed and within the limit. */
 export function wholeMessage(chunk: Uint8Array, messageBytes: number): Uint8Array | undefined {
   if (chunk.length < FRAME_BYTES || chunk[0] !== 0) return undefined;
   const at = (i: number): number => chunk[i] as number;
@@ -17,38 +17,38 @@ export function wholeMessage(chunk: Uint8Array, messageBytes: number): Uint8Arra
 }
 
 /**
- * Cuts the bytes of a stream into gRPC's messages, each of which has a flag and its length before it. Messages come in
- * memory of their own, so that a value kept out of one keeps nothing else.
+ * Splits a byte stream into length-prefixed gRPC messages. Each message gets its own memory, so that a value kept from
+ * it does not pin other data.
  */
 export class MessageReader {
   readonly #messageBytes: number;
   readonly #prefix = new Uint8Array(FRAME_BYTES);
   #prefixFilled = 0;
-  /** Of the message that is coming in; undefined while its prefix is. */
+  /** The length of the current message; `undefined` until its prefix is complete. */
   #length: number | undefined;
   #message: Uint8Array = EMPTY_BYTES;
   #filled = 0;
-  /** What came last, read up to `#at`. */
+  /** The latest chunk, which has been read up to `#at`. */
   #chunk: Uint8Array = EMPTY_BYTES;
   #at = 0;
   readonly #share: BudgetShare;
   readonly #gzip: boolean;
 
-  /** `share` is told of the message of which a part has come; `gzip` says that they may be compressed with it. */
+  /** An incomplete message is charged to `share`. `gzip` permits compressed messages. */
   constructor(messageBytes: number, share: BudgetShare, gzip: boolean) {
     this.#messageBytes = messageBytes;
     this.#gzip = gzip;
     this.#share = share;
   }
 
-  /** What has come of a message is dropped. Nothing may be pushed afterwards. */
+  /** Drops any incomplete message. Do not call `push` afterwards. */
   release(): void {
     this.#message = EMPTY_BYTES;
     this.#chunk = EMPTY_BYTES;
     this.#share.hold(0);
   }
 
-  /** True between two messages: nothing of another has come. */
+  /** True if no message is partly received. */
   get whole(): boolean {
     return this.#prefixFilled === 0;
   }
@@ -64,8 +64,8 @@ export class MessageReader {
   }
 
   /**
-   * The next message that is here whole. Throws `GrpcStatus` for one that is refused. One at a time, for what was
-   * compressed may be a thousand times as long as what came.
+   * Returns the next complete message, or throws `GrpcStatus` if it is refused. Messages come one at a time because a
+   * compressed one can expand a thousandfold.
    */
   next(): Uint8Array | undefined {
     const chunk = this.#chunk;
@@ -116,7 +116,7 @@ export class MessageReader {
     return part.length;
   }
 
-  /** The message as it was before it was compressed. No more is unpacked than may come. */
+  /** Decompresses the message, and stops at the size limit. */
   #unpacked(): Uint8Array {
     try {
       return new Uint8Array(gunzipSync(this.#message, { maxOutputLength: this.#messageBytes }));
@@ -131,7 +131,7 @@ export class MessageReader {
     }
   }
 
-  /** The length that the prefix says. */
+  /** Validates the prefix and returns the length that it declares. */
   #announced(): number {
     const [flag = 0, a = 0, b = 0, c = 0, d = 0] = this.#prefix;
     if (flag === COMPRESSED && !this.#gzip) {

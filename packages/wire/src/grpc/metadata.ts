@@ -1,10 +1,10 @@
-/** What the headers of a call say besides its method. */
+/** Reads a call's gRPC metadata from its HTTP/2 headers. */
 import type { IncomingHttpHeaders } from 'node:http2';
 import { GrpcCode } from '@muster/contract';
 import { GrpcStatus, TIMEOUT_UNIT_MS } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 
-/** Whether messages may come compressed. As etcd since 3.5, gzip is known and nothing else. */
+/** Returns whether requests can be compressed. Only gzip is supported, as in etcd since 3.5. */
 export function takesGzip(headers: IncomingHttpHeaders): boolean {
   const encoding = headers['grpc-encoding'];
   if (encoding === undefined || encoding === 'identity') return false;
@@ -14,13 +14,13 @@ export function takesGzip(headers: IncomingHttpHeaders): boolean {
 }
 
 /**
- * Muster's own metadata, which etcd's clients do not send and other servers ignore: who sends it is told the store's epoch
- * (`epochOf`) under the same name, and with an epoch as its value the call is for that store alone.
+ * Muster's own metadata, which etcd's clients do not send and other servers ignore. A client that sends it gets the
+ * store's epoch (`epochOf`) back under the same name. If its value is an epoch, only that store accepts the call.
  */
 export const EPOCH_METADATA = 'muster-epoch';
 export const ANY_EPOCH = '?';
 
-/** Throws `GrpcStatus` for headers that no call can have. */
+/** Throws `GrpcStatus` for malformed metadata. */
 export function callOptionsOf(
   headers: IncomingHttpHeaders,
   certificateName: string | undefined,

@@ -1,4 +1,4 @@
-/** The answering side of one HTTP/2 stream. */
+/** Writes gRPC responses to an HTTP/2 stream. */
 import { constants, type ServerHttp2Stream, type ServerStreamResponseOptions } from 'node:http2';
 import type { GrpcStatus } from '@muster/etcd';
 import { EPOCH_METADATA } from './metadata.ts';
@@ -13,12 +13,12 @@ const statusFields = (status: GrpcStatus) => ({
   'grpc-message': percentEncoded(status.message),
 });
 
-/** Begins an answer that `finish` or a last `end` of the stream concludes. `epoch` is for who asked for it. */
+/** Sends the response headers; `finish` must follow. `epoch` is set only if the client asked for it. */
 export function begin(stream: ServerHttp2Stream, epoch: string | undefined): void {
   stream.respond(epoch === undefined ? HEADERS : { ...HEADERS, [EPOCH_METADATA]: epoch }, WITH_TRAILERS);
 }
 
-/** Answers with one message, whose later buffers go out as the client takes the ones before. */
+/** Sends one message and the trailers, writing its buffers no faster than the client reads them. */
 export function answer(
   stream: ServerHttp2Stream,
   [first, ...others]: readonly Buffer[],
@@ -40,7 +40,7 @@ export function answer(
   writeOn();
 }
 
-/** Ends an answer that has begun. */
+/** Ends a response whose headers have been sent. */
 export function finish(stream: ServerHttp2Stream, status?: GrpcStatus, last?: Buffer): void {
   stream.on('wantTrailers', () => {
     if (stream.destroyed) return;
@@ -51,7 +51,7 @@ export function finish(stream: ServerHttp2Stream, status?: GrpcStatus, last?: Bu
   else stream.end(last);
 }
 
-/** Answers with an error and nothing else: one HEADERS frame. */
+/** Sends an error as a single HEADERS frame. */
 export function refuse(stream: ServerHttp2Stream, status: GrpcStatus): void {
   if (stream.destroyed || stream.closed) return;
   stream.respond({ ...HEADERS, ...statusFields(status) }, WITHOUT_BODY);
@@ -59,8 +59,8 @@ export function refuse(stream: ServerHttp2Stream, status: GrpcStatus): void {
 }
 
 /**
- * Tells a client that is still sending that nothing of it is wanted any more. Not in this turn: the end of what it
- * sent may lie unread beside the message that is being answered, and the reset would go out instead of the trailers.
+ * Tells a client that is still sending to stop. This is deferred because the end of its input might already have
+ * arrived unread, and an immediate reset would replace the trailers.
  */
 function stopInput(stream: ServerHttp2Stream): void {
   if (stream.readableEnded) return;
@@ -69,7 +69,7 @@ function stopInput(stream: ServerHttp2Stream): void {
   });
 }
 
-/** A status text as a header: UTF-8 with everything but printable ASCII, and the percent sign, escaped. */
+/** Encodes a status text for `grpc-message`. The percent sign and all bytes outside printable ASCII are escaped. */
 export function percentEncoded(text: string): string {
   if (PLAIN.test(text)) return text;
   let encoded = '';

@@ -13,20 +13,20 @@ import type { Caller, CallOptions } from '@muster/kv';
 import type { GrpcConnection } from './connection.ts';
 import type { GrpcLimits } from './grpc-limits.ts';
 
-/** What every call needs of its server. */
+/** The state that a server shares with its calls. */
 export type CallHost = {
   readonly clock: Clock;
   readonly limits: GrpcLimits;
-  /** Of messages of which a part has come, and answers that have not gone out. */
+  /** Accounts for partly received requests and unsent responses. */
   readonly budget: ByteBudget;
   readonly observer: GrpcObserver | undefined;
-  /** Of the store that answers, where it has one. */
+  /** Returns the store's epoch, if it has one. */
   readonly epoch: () => string | undefined;
   /** Every call whose stream is open. */
   readonly calls: Set<ServerCall>;
-  /** How many of them each address has. */
+  /** Counts the open calls per client address. */
   readonly shares: Shares;
-  /** Of what is not the request's fault: a bug, a failure of the store, a full disk. */
+  /** Receives failures of the server itself: a bug, a storage error, a full disk. */
   readonly onFault: (error: KvError, path: string) => void;
 };
 
@@ -34,10 +34,10 @@ export type CallStart = {
   readonly stream: ServerHttp2Stream;
   readonly connection: GrpcConnection;
   readonly options: CallOptions;
-  /** As the client's metadata has it. */
+  /** The API version from the client's metadata. */
   readonly clientVersion: string | undefined;
   readonly wantsEpoch: boolean;
-  /** Messages may be compressed with it. Answers never are: that is each side's own choice. */
+  /** True if requests can be compressed. Responses never are, which gRPC permits. */
   readonly gzip: boolean;
 };
 
@@ -45,8 +45,8 @@ const TOO_MUCH = tooManyRequests();
 const DEADLINE = new GrpcStatus(GrpcCode.DEADLINE_EXCEEDED, 'context deadline exceeded');
 
 /**
- * What calls of either kind have in common: they end once, by an answer, by their deadline, or because the client is
- * gone; and they are counted.
+ * The base of unary and streaming calls. It reports to the metrics, and ends the call exactly once: with a response, at
+ * the deadline, or when the client is gone.
  */
 export abstract class ServerCall implements Caller {
   protected readonly stream: ServerHttp2Stream;
@@ -79,37 +79,37 @@ export abstract class ServerCall implements Caller {
     }
     host.calls.add(this);
     host.shares.take(connection.source);
-    // A stream that is reset is closed only after what came before has been read, for which the call may never be ready.
+    // A reset stream emits `close` only after its input has been read, which a paused call might never do.
     stream.on('aborted', () => this.#gone());
     stream.on('close', () => this.#gone());
-    // Of a reset without an error that comes while the answer goes out, Node says only that the input has ended.
+    // Node reports a NO_ERROR reset during the response only as the end of the input.
     stream.on('end', () => {
       if (stream.closed) stream.destroy();
     });
   }
 
-  /** Counts bytes that are held for this call, until it is cut. */
+  /** Opens an account in the memory budget. The call fails if the budget evicts it. */
   protected share(): BudgetShare {
     const { source, session } = this.connection;
     return this.host.budget.share({ address: source ?? '', connection: session }, () => this.#cut());
   }
 
-  /** Notes a message from the client, which is so long without its prefix. */
+  /** Counts a request; `bytes` excludes the prefix. */
   protected noteReceived(bytes: number): void {
     this.host.observer?.grpcReceived?.(this.#method, bytes + FRAME_BYTES);
   }
 
-  /** Notes a message to the client, which is so long with its prefix. */
+  /** Counts a response; `bytes` includes the prefix. */
   protected noteSent(bytes: number): void {
     this.host.observer?.grpcSent?.(this.#method, bytes);
   }
 
-  /** What is read for an answer counts like one that waits, until that is sent. */
+  /** Charges the data that the store has read for this call as if it were an unsent response. */
   hold(bytes: number): void {
     if (!this.#over) this.holdUnsent(bytes);
   }
 
-  /** So many bytes of answers wait for the client. */
+  /** Sets the number of response bytes that are charged to the client. */
   protected holdUnsent(bytes: number): void {
     if (bytes > 0) this.#unsent ??= this.share();
     this.#unsent?.hold(bytes);
@@ -123,17 +123,17 @@ export abstract class ServerCall implements Caller {
     return this.#over;
   }
 
-  /** What the client is told with the first headers; `undefined` for etcd's clients. */
+  /** The epoch for the response headers; `undefined` unless the client asked for it. */
   protected get epoch(): string | undefined {
     return this.#wantsEpoch ? this.host.epoch() : undefined;
   }
 
-  /** The server stops: streams end, calls with one answer may finish. */
+  /** Called at shutdown. Streams end, while unary calls are allowed to finish. */
   abstract stop(): void;
 
   /** Sends the end of a call that failed. */
   protected abstract sendError(status: GrpcStatus): void;
-  /** Everything held is released; nothing is sent any more. */
+  /** Releases everything that the call holds, without sending anything. */
   protected abstract release(): void;
 
   fail(thrown: unknown): void {
@@ -145,7 +145,7 @@ export abstract class ServerCall implements Caller {
     this.connection.sent();
   }
 
-  /** Notes that the call is over; what is sent for its end is sent right after. */
+  /** Marks the call as ended. The caller sends the final frames right afterwards. */
   protected conclude(code: number): void {
     if (this.#over) return;
     this.#over = true;
@@ -159,7 +159,7 @@ export abstract class ServerCall implements Caller {
 
   #cut(): void {
     this.fail(TOO_MUCH);
-    // What waits goes with its stream alone.
+    // Only closing the stream frees its unsent data.
     const { stream } = this;
     if (!stream.destroyed && stream.writableLength > 0) stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
   }

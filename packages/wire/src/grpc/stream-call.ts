@@ -5,14 +5,14 @@ import { decodeFailure, MessageReader } from './message-reader.ts';
 import { begin, finish, refuse } from './reply.ts';
 import { type CallHost, type CallStart, ServerCall } from './server-call.ts';
 
-/** A call with a stream of answers. Requests go to its session one by one, no faster than it takes them. */
+/** A streaming call. It passes requests to its session one at a time, no faster than the session accepts them. */
 export class StreamCall extends ServerCall implements CallStream<Buffer> {
   readonly #session: StreamSession<Uint8Array>;
   readonly #reader: MessageReader;
   #inputEnded = false;
   #begun = false;
   #full = false;
-  /** Of what HTTP/2 goes on taking in while nobody reads it: as much as the stream's window. */
+  /** Accounts for the input that HTTP/2 buffers while the stream is paused, up to the stream's window. */
   readonly #unread: BudgetShare;
   #pausedLook: Timer | undefined;
 
@@ -35,7 +35,7 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
     this.#begun = true;
     this.connection.sent();
     this.noteSent(frame.length);
-    // Only a write that was told to wait is followed by `drain`.
+    // Node emits `drain` only after a write has returned false.
     if (this.stream.write(frame)) return !this.#full;
     const { limits, budget } = this.host;
     const waiting = this.stream.writableLength;
@@ -68,7 +68,7 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
     this.#unread.hold(0);
     if (this.#pausedLook !== undefined) this.host.clock.cancel(this.#pausedLook);
     this.#session.close();
-    // What still lies unread would keep the stream, and with it the connection.
+    // Unread input would keep the stream open, and with it the connection.
     this.stream.resume();
   }
 
@@ -91,7 +91,7 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
       return this.fail(decodeFailure(thrown, this.#session.single === true));
     }
     if (this.over) return;
-    // What waits for the session stays unread, and no more is taken meanwhile.
+    // The stream is paused while requests wait for the session.
     if (this.#reader.unread) this.#pause();
     else if (this.#inputEnded) this.#session.inputEnded();
     else if (this.stream.isPaused()) this.stream.resume();
@@ -115,5 +115,5 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
   }
 }
 
-/** How often a stream that is not read is looked at. */
+/** How often the buffered input of a paused stream is measured. */
 const PAUSED_LOOK_MS = 250;

@@ -1,4 +1,4 @@
-/** Keepalives, and calls whose answers are streams. */
+/** Tests keepalives and server streams. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { deferred, utf8, utf8Text } from '@muster/base';
@@ -67,7 +67,7 @@ test('keepalive: a failure ends the stream with its status', async () => {
   await rig.close();
 });
 
-/** A store whose snapshot is made while it is read, and which counts what was. */
+/** A store that produces its snapshot on demand and counts the chunks. */
 class Snapshotting extends StoreApi {
   made = 0;
   readonly ended = deferred<void>();

@@ -5,10 +5,10 @@ import { decodeFailure, MessageReader, wholeMessage } from './message-reader.ts'
 import { answer, refuse } from './reply.ts';
 import { type CallHost, type CallStart, ServerCall } from './server-call.ts';
 
-/** A call with one request and one answer. */
+/** A call with one request and one response. */
 export class UnaryCall extends ServerCall {
   readonly #unary: UnaryRoute;
-  /** For a message that comes in pieces. */
+  /** Created only if the request arrives in pieces or compressed. */
   #reader: MessageReader | undefined;
   #asked = false;
   readonly #gzip: boolean;
@@ -31,7 +31,7 @@ export class UnaryCall extends ServerCall {
     this.#reader?.release();
   }
 
-  /** One message is taken; gRPC has no more for such a call, and what comes is not looked at. */
+  /** Reads the one request of the call and ignores any input after it. */
   #take(chunk: Buffer): void {
     if (this.#asked || this.over) return;
     this.connection.heard();
@@ -46,7 +46,7 @@ export class UnaryCall extends ServerCall {
     }
   }
 
-  /** The message that `chunk` completes. Nearly every one comes in a single piece. */
+  /** Returns the message that `chunk` completes, if any. Nearly all arrive in a single chunk. */
   #message(chunk: Buffer): Uint8Array | undefined {
     if (this.#reader === undefined) {
       const whole = wholeMessage(chunk, this.host.limits.messageBytes);
@@ -88,7 +88,7 @@ export class UnaryCall extends ServerCall {
     }
   }
 
-  /** The message with its frame, in buffers. */
+  /** `parts` are the response's buffers, including its prefix. */
   #send(parts: readonly Buffer[]): void {
     if (this.over) return;
     const length = parts.reduce((sum, part) => sum + part.length, 0);
@@ -107,5 +107,5 @@ export class UnaryCall extends ServerCall {
   }
 }
 
-/** Answers up to this length are not counted: the open call itself takes more. */
+/** Responses up to this length are not charged to the budget, because the open call itself takes more memory. */
 const SHORT_ANSWER_BYTES = 1024;

@@ -25,7 +25,7 @@ class Watching {
     this.call.send(watchRequest, { type: 'create', watch: request, watchId, fragment });
   }
 
-  /** Creates, and returns what answers it. */
+  /** Creates a watch and returns the response. */
   created(watch: Partial<WatchRequest> = {}, watchId = 0n, fragment = false): Promise<WatchMessage> {
     this.create(watch, watchId, fragment);
     return this.next();
@@ -231,7 +231,7 @@ rule(
   { limits: { messageBytes: 1000 } },
 );
 
-/** Says of a client that it is refused, as a member with authentication on does. */
+/** Refuses the client as a member with authentication does. */
 class Denying extends StoreApi {
   override watch(_request: WatchRequest, sink: WatchSink) {
     const reason = 'rpc error: code = PermissionDenied desc = etcdserver: permission denied';
@@ -282,7 +282,7 @@ test('watches that come and go on a stream leave nothing behind while it lasts',
     override watch(request: WatchRequest, sink: WatchSink, options: CallOptions = {}) {
       const { signal } = options;
       if (signal) signals.add(signal);
-      // As a member does.
+      // A member does the same.
       const handle = super.watch(request, sink);
       signal?.addEventListener('abort', () => handle.cancel(), { once: true });
       return handle;
