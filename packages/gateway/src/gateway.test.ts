@@ -12,6 +12,7 @@ import { ask, startServer, type TestServer, testGateway } from '../test/gateway-
 import { StoreApi } from '../test/store-api.ts';
 import { gatewayLimits } from './limits.ts';
 import { PageGuard } from './middleware/page-guard.ts';
+import type { RateLimit } from './rate/rate-limit.ts';
 
 let server: TestServer | undefined;
 
@@ -90,6 +91,14 @@ test('each kind of request gets its status, and the same response when its path 
     );
   }
   assert.deepEqual(server.errors, []);
+});
+
+test('a path with dot segments counts against the rate limit', async () => {
+  const rate = { take: () => ({ ok: false, resetMs: 1000 }), close() {} };
+  server = await startServer({ rate: rate as unknown as RateLimit });
+  for (const path of ['/v3/kv/range', '/./v3/kv/range', '/x/%2e%2e/v3/kv/range']) {
+    assert.equal((await ask(server.port, path, { body: '{"key":"YQ=="}' })).status, 429, path);
+  }
 });
 
 test('a watch over fetch: lines as they come, and an end when its reader goes', async () => {
