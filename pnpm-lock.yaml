@@ -420,6 +420,9 @@ importers:
       '@muster/disk':
         specifier: workspace:*
         version: link:../packages/disk
+      '@muster/etcd':
+        specifier: workspace:*
+        version: link:../packages/etcd
       '@muster/gateway':
         specifier: workspace:*
         version: link:../packages/gateway

@@ -1,4 +1,4 @@
-/** The two encodings of a stream, and every point at which gRPC clients and JSON clients are treated differently. */
+/** The two encodings of a stream, and the points at which the shared code treats their clients differently. */
 
 import { grpcCodeOfRecipe, type KvError } from '@muster/contract';
 import type { ResponseHeader, WatchBatch } from '@muster/kv';
