@@ -15,8 +15,9 @@ export function isEtcdPath(url: string): boolean {
 /** Returns the target with its dot segments resolved if that leads to one of etcd's paths, else `undefined`. */
 export function etcdTarget(target: string): string | undefined {
   if (isEtcdPath(target)) return target;
-  const url = target.includes('v3') ? URL.parse(`http://localhost${target}`) : null;
-  return url !== null && isEtcdPath(url.pathname) ? url.pathname + url.search : undefined;
+  if (!target.startsWith('/') || !target.includes('v3')) return undefined;
+  const { pathname, search } = new URL(`http://localhost${target}`);
+  return isEtcdPath(pathname) ? pathname + search : undefined;
 }
 
 /** Drops the query and resolves percent escapes. Returns `undefined` for a malformed escape. */
