@@ -9,7 +9,7 @@ import { RealClock } from '../../../../test/support/real-clock.ts';
 import { ask, startServer } from '../../test/gateway-harness.ts';
 import { StoreApi } from '../../test/store-api.ts';
 
-test('a login says where it comes from, whichever door it takes, and believes no header', async () => {
+test('a login says where it comes from, whichever handler takes it, and believes no header', async () => {
   const sources: (string | undefined)[] = [];
   const api = Object.assign(new StoreApi(new RealClock()), {
     authenticate(_: unknown, options: CallOptions = {}): Promise<never> {
