@@ -7,7 +7,7 @@ import type { PeerMessage } from '@muster/member';
 import { encodePeerMessage } from '../../packages/wire/src/peer/codec.ts';
 import { FRAME, FrameReader, frameOf } from '../../packages/wire/src/peer/frames.ts';
 import { encodeHello } from '../../packages/wire/src/peer/handshake.ts';
-import { encodeSnapshotHead } from '../../packages/wire/src/peer/snapshot-receiver.ts';
+import { encodeImageHead } from '../../packages/wire/src/peer/image-receiver.ts';
 import { Station } from '../../packages/wire/src/peer/test-support.ts';
 import { joined, mutateBytes, randomBytes } from './mutate.ts';
 import { peerMessage } from './peer-messages.ts';
@@ -33,7 +33,7 @@ export class KnownPeer {
   }
 
   static async open(): Promise<KnownPeer> {
-    return new KnownPeer(await Station.open(SELF, { limits: { handshakeMs: 500, snapshotStallMs: 300 } }));
+    return new KnownPeer(await Station.open(SELF, { limits: { handshakeMs: 500, imageStallMs: 300 } }));
   }
 
   run(prng: Prng): Promise<string> {
@@ -86,9 +86,9 @@ export class KnownPeer {
     };
     const said = message.type === 'raft' && prng.chance(0.3) ? message.message : snapshot;
     const size = prng.chance(0.8) ? image.length : prng.pick([0, 1, 2 ** 40, image.length + 1]);
-    const head = encodeSnapshotHead({ name, size, message: said as never });
-    const chunk = frameOf(FRAME.snapshotChunk, (writer) => writer.raw(image));
-    const frames = [head, chunk, frameOf(FRAME.snapshotEnd)];
+    const head = encodeImageHead({ name, size, message: said as never });
+    const chunk = frameOf(FRAME.imageChunk, (writer) => writer.raw(image));
+    const frames = [head, chunk, frameOf(FRAME.imageEnd)];
     let broken = false;
     for (const frame of frames) {
       const odd = prng.chance(0.15);

@@ -111,7 +111,7 @@ async function openTransport(
       listen,
       clock: runtime.clock,
       prng: runtime.prng,
-      snapshots: parts.snapshotFiles,
+      snapshots: parts.imageFiles,
       ...(tls.peer && { tls: tls.peer }),
       // If two processes claim one id, only the newcomer exits. The one with the original data keeps running.
       ...(isNewcomer && onTwin && { onTwin }),

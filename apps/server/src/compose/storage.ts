@@ -15,7 +15,7 @@ import {
 import type { Engine } from '@muster/kv';
 import type { ImageStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
 import { StartRefused } from '@muster/port/start-refused';
-import type { SnapshotFiles } from '@muster/wire';
+import type { ImageFiles } from '@muster/wire';
 import type { Identity } from '../bootstrap/bootstrap.ts';
 import { ETCD_BACKUP_VERSION } from '../version.ts';
 
@@ -25,7 +25,7 @@ export type OpenParts = {
   readonly wal: Wal;
   readonly walContents: WalContents;
   readonly snapshots: ImageStore;
-  readonly snapshotFiles: SnapshotFiles;
+  readonly imageFiles: ImageFiles;
   readonly upkeep: StorageUpkeep;
   readonly place: Place;
 };
@@ -104,7 +104,7 @@ export const openStorage: OpenStorage = async (places, logger, timings) => {
     }
     const place = await placeOf(directory.path);
     if (!place.isCopy) await place.settle();
-    return { engine, wal, walContents: contents, snapshots, snapshotFiles: snapshots, upkeep, place };
+    return { engine, wal, walContents: contents, snapshots, imageFiles: snapshots, upkeep, place };
   }
 };
 

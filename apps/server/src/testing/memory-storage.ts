@@ -3,7 +3,7 @@ import { KvError } from '@muster/contract';
 import { MemoryEngine } from '@muster/kv';
 import type { ImageStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
 import { type HardState, MemoryLog } from '@muster/raft';
-import type { SnapshotFiles } from '@muster/wire';
+import type { ImageFiles } from '@muster/wire';
 import type { Identity } from '../bootstrap/bootstrap.ts';
 import type { OpenStorage } from '../compose/storage.ts';
 
@@ -25,7 +25,7 @@ export function memoryStorage(): OpenStorage {
         wal,
         walContents: wal.contents(),
         snapshots: noImages,
-        snapshotFiles: noImages,
+        imageFiles: noImages,
         upkeep,
         place: { isCopy: false, settle: async () => {} },
       };
@@ -73,7 +73,7 @@ class MemoryWal implements Wal {
 const refused = (): Promise<never> => Promise.reject(new KvError('UNIMPLEMENTED', { detail: IN_MEMORY }));
 
 /** A cluster of one member needs no images. */
-const noImages: ImageStore & SnapshotFiles = {
+const noImages: ImageStore & ImageFiles = {
   create: (done) => queueMicrotask(() => done(new Error(IN_MEMORY), undefined as never)),
   install: (_, done) => queueMicrotask(() => done(new Error(IN_MEMORY))),
   prune: () => {},

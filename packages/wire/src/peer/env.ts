@@ -3,8 +3,8 @@ import type { PeerEvent } from '@muster/member';
 import type { TlsIdentity } from '@muster/port';
 import type { NodeId } from '@muster/raft';
 import type { Self } from './handshake.ts';
+import type { ImageFiles } from './image-files.ts';
 import type { PeerLimits } from './limits.ts';
-import type { SnapshotFiles } from './snapshot-files.ts';
 
 /** Counts failures since the start. */
 export type PeerCounters = {
@@ -23,7 +23,7 @@ export type PeerEnv = {
   readonly prng: Prng;
   readonly log: Log;
   readonly limits: PeerLimits;
-  readonly snapshots: SnapshotFiles;
+  readonly snapshots: ImageFiles;
   /** Required if any address uses TLS. */
   readonly tls: TlsIdentity | undefined;
   readonly emit: (event: PeerEvent) => void;

@@ -20,7 +20,7 @@ import {
   refusalOf,
   versionSpokenWith,
 } from './handshake.ts';
-import { SnapshotReceiver } from './snapshot-receiver.ts';
+import { ImageReceiver } from './image-receiver.ts';
 
 /** What the acceptor asks of the transport. */
 type InboundHost = {
@@ -56,7 +56,7 @@ export class Inbound {
   readonly #places: Places;
   readonly #bySender = new Map<NodeId, FramedSocket>();
   readonly #hellos = new WeakMap<FramedSocket, Hello>();
-  readonly #receivers = new Map<NodeId, SnapshotReceiver>();
+  readonly #receivers = new Map<NodeId, ImageReceiver>();
   readonly #refused = new Map<string, string>();
   readonly #refusals = new LogThrottle(REFUSALS_LOGGED, REFUSALS_PERIOD_MS);
   #received = 0;
@@ -167,7 +167,7 @@ export class Inbound {
     link.write(encodeWelcome({ version: versionSpokenWith(hello), id, serverVersion }));
     link.trust();
     this.#hellos.set(link, hello);
-    if (hello.kind === 'snapshot') this.#receiveSnapshot(link, hello.from);
+    if (hello.kind === 'snapshot') this.#receiveImage(link, hello.from);
     else this.#receiveMessages(link, hello.from);
   }
 
@@ -209,13 +209,13 @@ export class Inbound {
     if (hello.kind !== 'snapshot') return undefined;
     if (this.#receivers.has(hello.from))
       return { code: 'busy', reason: 'an image from this sender is already being received' };
-    const { snapshotReceives } = this.#host.env.limits;
-    if (this.#receivers.size < snapshotReceives) return undefined;
-    return { code: 'busy', reason: `${snapshotReceives} images are being received` };
+    const { imageReceives } = this.#host.env.limits;
+    if (this.#receivers.size < imageReceives) return undefined;
+    return { code: 'busy', reason: `${imageReceives} images are being received` };
   }
 
-  #receiveSnapshot(link: FramedSocket, from: NodeId): void {
-    const receiver = new SnapshotReceiver(this.#host.env, from, link, () => this.#receivers.delete(from));
+  #receiveImage(link: FramedSocket, from: NodeId): void {
+    const receiver = new ImageReceiver(this.#host.env, from, link, () => this.#receivers.delete(from));
     this.#receivers.set(from, receiver);
   }
 

@@ -6,8 +6,8 @@ import type { Log } from '@muster/base';
 import { type Clock, concatBytes, Prng, type Timer } from '@muster/base';
 import type { PeerEvent } from '@muster/member';
 import { TlsIdentity, type TlsIdentityOptions } from '@muster/port';
+import type { ImageFiles, ImageSink, ImageSource } from './image-files.ts';
 import type { PeerLimits } from './limits.ts';
-import type { SnapshotFiles, SnapshotSink, SnapshotSource } from './snapshot-files.ts';
 import { TcpPeerTransport } from './transport.ts';
 
 /** What has not come by then never will. */
@@ -30,7 +30,7 @@ export const realClock: Clock = {
 };
 
 /** Images in memory, with the rule that matters: what is not finished is not there. */
-class MemorySnapshots implements SnapshotFiles {
+class MemorySnapshots implements ImageFiles {
   readonly images = new Map<string, Uint8Array>();
   readonly log: string[] = [];
   /** Set to hold up every write of incoming images until it resolves. */
@@ -38,7 +38,7 @@ class MemorySnapshots implements SnapshotFiles {
   /** Set to make `finish` fail, as a bad checksum would. */
   rejectFinish: string | undefined;
 
-  async openRead(name: string): Promise<SnapshotSource> {
+  async openRead(name: string): Promise<ImageSource> {
     const image = this.images.get(name);
     if (image === undefined) throw new Error(`no snapshot ${name}`);
     let at = 0;
@@ -52,7 +52,7 @@ class MemorySnapshots implements SnapshotFiles {
     };
   }
 
-  async receive(name: string, size: number): Promise<SnapshotSink> {
+  async receive(name: string, size: number): Promise<ImageSink> {
     const chunks: Uint8Array[] = [];
     this.log.push(`receiving ${name} ${size}`);
     return {

@@ -9,8 +9,8 @@ import type { TlsIdentityOptions } from '@muster/port';
 import { temporaryDirectory } from '../../../../test/support/at-exit.ts';
 import { CertificateAuthority, type KeyPair } from '../../../../test/support/certificates.ts';
 import { encodeHello, PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from './handshake.ts';
+import type { SnapshotMessage } from './image-receiver.ts';
 import { PEER_LIMITS } from './limits.ts';
-import type { SnapshotMessage } from './snapshot-receiver.ts';
 import { crowd, introduce, Station } from './test-support.ts';
 
 const MESSAGE: SnapshotMessage = {

@@ -418,7 +418,7 @@ describe('the peer transport', () => {
       const socket = connect(a.port, '127.0.0.1');
       const versions = { versionMin: 1, versionMax: 1, serverVersion: 'x', urls: [], epochs: [] };
       socket.write(encodeHello({ ...versions, kind: 'messages', clusterId: 7n, from: 2n, to: 1n }));
-      socket.write(frameOf(FRAME.snapshotEnd));
+      socket.write(frameOf(FRAME.imageEnd));
       socket.resume();
       await once(socket, 'end');
       assert.ok(a.logged.some((line) => /frame of type 10 among messages/.test(String(line.fields.reason))));

@@ -9,13 +9,13 @@ import type { NodeId } from '@muster/raft';
 import { encodeClusterInfo } from './cluster-info.ts';
 import type { PeerCounters, PeerEnv } from './env.ts';
 import { PROTOCOL_VERSION } from './handshake.ts';
+import type { ImageFiles } from './image-files.ts';
+import type { SnapshotMessage } from './image-receiver.ts';
+import { ImageSender } from './image-sender.ts';
 import { Inbound } from './inbound.ts';
 import { PEER_LIMITS, type PeerLimits } from './limits.ts';
 import { Outbound, type PeerStats } from './outbound.ts';
 import type { PeerAddress } from './peer-url.ts';
-import type { SnapshotFiles } from './snapshot-files.ts';
-import type { SnapshotMessage } from './snapshot-receiver.ts';
-import { SnapshotSender } from './snapshot-sender.ts';
 
 export type TcpPeerTransportOptions = {
   readonly clusterId: bigint;
@@ -29,7 +29,7 @@ export type TcpPeerTransportOptions = {
   readonly listen: readonly PeerAddress[];
   readonly clock: Clock;
   readonly prng: Prng;
-  readonly snapshots: SnapshotFiles;
+  readonly snapshots: ImageFiles;
   /** Required if any address uses TLS. */
   readonly tls?: TlsIdentity;
   readonly log: Log;
@@ -54,7 +54,7 @@ export class TcpPeerTransport implements PeerTransport {
   readonly #outbound = new Map<NodeId, Outbound>();
   /** Senders from this cluster that `setPeers` has not named yet. */
   readonly #strangers = new Set<NodeId>();
-  readonly #senders = new Map<NodeId, SnapshotSender>();
+  readonly #senders = new Map<NodeId, ImageSender>();
   readonly #servers: Server[] = [];
   #handler: ((event: PeerEvent) => void) | undefined;
   #ticker: Timer | undefined;
@@ -165,7 +165,7 @@ export class TcpPeerTransport implements PeerTransport {
       this.#env.clock.defer(() => done(new Error(refusal)));
       return;
     }
-    const sender = new SnapshotSender(this.#env, to, message, name);
+    const sender = new ImageSender(this.#env, to, message, name);
     this.#senders.set(to, sender);
     // Defer `done`, so that an exception in it is not swallowed by this promise.
     const settle = (error?: Error): void => {

@@ -4,14 +4,14 @@ import type { PeerEnv } from './env.ts';
 import { FramedSocket, type SocketEnd } from './framed-socket.ts';
 import { FRAME, type Frame, frameHead, frameOf } from './frames.ts';
 import { decodeAnswer } from './handshake.ts';
+import type { ImageSource } from './image-files.ts';
+import { decodeImageResult, encodeImageHead, type SnapshotMessage } from './image-receiver.ts';
 import { openSocket } from './open-socket.ts';
 import { helloTo } from './outbound.ts';
 import type { PeerAddress } from './peer-url.ts';
-import type { SnapshotSource } from './snapshot-files.ts';
-import { decodeSnapshotResult, encodeSnapshotHead, type SnapshotMessage } from './snapshot-receiver.ts';
 
 /** Streams one image over a connection of its own. `send` settles when the receiver reports the result. */
-export class SnapshotSender {
+export class ImageSender {
   readonly #env: PeerEnv;
   readonly #to: NodeId;
   readonly #name: string;
@@ -47,7 +47,7 @@ export class SnapshotSender {
     this.#fail(new Error(reason));
   }
 
-  async #transfer(source: SnapshotSource, address: PeerAddress | string): Promise<void> {
+  async #transfer(source: ImageSource, address: PeerAddress | string): Promise<void> {
     if (this.#failure) throw this.#failure;
     const env = this.#env;
     this.#link = new FramedSocket(openSocket(address, env), env.clock, env.limits, {
@@ -59,25 +59,25 @@ export class SnapshotSender {
     const answer = decodeAnswer(await this.#nextFrame());
     if (answer.type === 'refused') throw new Error(`refused: ${answer.refusal.reason}`);
     this.#link.trust();
-    this.#link.write(encodeSnapshotHead({ name: this.#name, size: source.size, message: this.#message }));
+    this.#link.write(encodeImageHead({ name: this.#name, size: source.size, message: this.#message }));
     for (;;) {
-      const chunk = await source.read(env.limits.snapshotChunkBytes);
+      const chunk = await source.read(env.limits.imageChunkBytes);
       if (chunk.length === 0) break;
       await this.#write(this.#link, chunk);
     }
-    this.#link.write(frameOf(FRAME.snapshotEnd));
-    const problem = decodeSnapshotResult(await this.#nextFrame());
+    this.#link.write(frameOf(FRAME.imageEnd));
+    const problem = decodeImageResult(await this.#nextFrame());
     if (problem !== '') throw new Error(`the receiver refused the image: ${problem}`);
   }
 
   async #write(link: FramedSocket, chunk: Uint8Array): Promise<void> {
     if (this.#failure) throw this.#failure;
-    if (this.#early) throw new Error(`the receiver refused the image: ${decodeSnapshotResult(this.#early)}`);
-    link.write(frameHead(FRAME.snapshotChunk, chunk));
+    if (this.#early) throw new Error(`the receiver refused the image: ${decodeImageResult(this.#early)}`);
+    link.write(frameHead(FRAME.imageChunk, chunk));
     if (link.write(chunk)) return;
     link.onceDrained(() => this.#wake(undefined));
     const frame = await this.#wait();
-    if (frame) throw new Error(`the receiver refused the image: ${decodeSnapshotResult(frame)}`);
+    if (frame) throw new Error(`the receiver refused the image: ${decodeImageResult(frame)}`);
     this.#progress();
   }
 
@@ -119,7 +119,7 @@ export class SnapshotSender {
   #progress(): void {
     const { clock, limits } = this.#env;
     if (this.#stall) clock.cancel(this.#stall);
-    this.#stall = clock.schedule(limits.snapshotStallMs, () => this.#fail(new Error('no progress')));
+    this.#stall = clock.schedule(limits.imageStallMs, () => this.#fail(new Error('no progress')));
   }
 }
 

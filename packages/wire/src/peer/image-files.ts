@@ -1,15 +1,15 @@
 /** The storage from which the transport sends images of the whole state, and into which it receives them. */
-export interface SnapshotFiles {
+export interface ImageFiles {
   /** Opens a stored image and keeps it from being pruned until it is closed. Rejects when there is none. */
-  openRead(name: string): Promise<SnapshotSource>;
+  openRead(name: string): Promise<ImageSource>;
   /**
    * Starts receiving an image. It appears under `name` only after `finish` has verified and synced it. Partial files
    * from a crash are removed at the next start.
    */
-  receive(name: string, size: number): Promise<SnapshotSink>;
+  receive(name: string, size: number): Promise<ImageSink>;
 }
 
-export interface SnapshotSource {
+export interface ImageSource {
   /** The total size in bytes. */
   readonly size: number;
   /** Reads up to `maxBytes`. The result is empty at the end. */
@@ -17,7 +17,7 @@ export interface SnapshotSource {
   close(): Promise<void>;
 }
 
-export interface SnapshotSink {
+export interface ImageSink {
   /** Writes must not overlap. The sink must not use the chunk after the promise settles. */
   write(chunk: Uint8Array): Promise<void>;
   /** Rejects, and leaves nothing behind, when the image is not whole. */

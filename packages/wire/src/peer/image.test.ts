@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { describe, it } from 'node:test';
 import { FRAME, frameHead, frameOf } from './frames.ts';
 import { encodeHello } from './handshake.ts';
-import { encodeSnapshotHead, type SnapshotMessage } from './snapshot-receiver.ts';
+import { encodeImageHead, type SnapshotMessage } from './image-receiver.ts';
 import { introduce, Station } from './test-support.ts';
 
 const message: SnapshotMessage = {
@@ -22,8 +22,8 @@ const message: SnapshotMessage = {
 const image = new Uint8Array(3_000_000).map((_, i) => (i * 7) % 253);
 
 async function pair(run: (a: Station, b: Station) => Promise<void>): Promise<void> {
-  const a = await Station.open(1n, { limits: { snapshotStallMs: 2000 } });
-  const b = await Station.open(2n, { limits: { snapshotStallMs: 300 } });
+  const a = await Station.open(1n, { limits: { imageStallMs: 2000 } });
+  const b = await Station.open(2n, { limits: { imageStallMs: 300 } });
   try {
     await introduce(a, b);
     a.snapshots.images.set('s-1.snap', image);
@@ -43,8 +43,8 @@ async function halfASnapshot(b: Station, name: string, size: number, bytes: Uint
   const versions = { versionMin: 1, versionMax: 1, serverVersion: 'x', urls: [], epochs: [] };
   socket.write(encodeHello({ ...versions, kind: 'snapshot', clusterId: 7n, from: 1n, to: 2n }));
   await once(socket, 'data');
-  socket.write(encodeSnapshotHead({ name, size, message }));
-  socket.write(frameHead(FRAME.snapshotChunk, bytes));
+  socket.write(encodeImageHead({ name, size, message }));
+  socket.write(frameHead(FRAME.imageChunk, bytes));
   socket.write(bytes);
   return socket;
 }
@@ -117,7 +117,7 @@ describe('image transfer', () => {
       const long = await halfASnapshot(b, 'long.snap', 9, image.subarray(0, 10));
       await once(long, 'end');
       const short = await halfASnapshot(b, 'short.snap', 11, image.subarray(0, 10));
-      short.write(frameOf(FRAME.snapshotEnd));
+      short.write(frameOf(FRAME.imageEnd));
       await once(short, 'end');
       for (const name of ['../x.snap', '/etc/x', '.hidden', 'a/b', '']) {
         await once(await halfASnapshot(b, name, 10, image.subarray(0, 10)), 'end');

@@ -5,13 +5,13 @@ import { decodeRaftMessage, encodeRaftMessage } from './codec.ts';
 import type { PeerEnv } from './env.ts';
 import type { FramedSocket, SocketEnd } from './framed-socket.ts';
 import { FRAME, type Frame, frameOf, MalformedFrame, readerOf, readText } from './frames.ts';
+import type { ImageSink } from './image-files.ts';
 import { PEER_LIMITS } from './limits.ts';
-import type { SnapshotSink } from './snapshot-files.ts';
 
 export type SnapshotMessage = Message & { readonly type: 'snapshot' };
 
 /** The first frame of an image transfer. */
-type SnapshotHead = {
+type ImageHead = {
   readonly name: string;
   readonly size: number;
   readonly message: SnapshotMessage;
@@ -20,16 +20,16 @@ type SnapshotHead = {
 /** The receiver uses the name as a file name, so it must not escape the directory. */
 const SAFE_NAME = /^[0-9A-Za-z_][0-9A-Za-z_.-]{0,199}$/;
 
-export function encodeSnapshotHead(head: SnapshotHead): Uint8Array {
-  return frameOf(FRAME.snapshotHead, (writer) => {
+export function encodeImageHead(head: ImageHead): Uint8Array {
+  return frameOf(FRAME.imageHead, (writer) => {
     writer.text(head.name);
     writer.varint(head.size);
     encodeRaftMessage(writer, head.message);
   });
 }
 
-function decodeSnapshotHead(frame: Frame): SnapshotHead {
-  if (frame.type !== FRAME.snapshotHead)
+function decodeImageHead(frame: Frame): ImageHead {
+  if (frame.type !== FRAME.imageHead)
     throw new MalformedFrame(`expected a snapshot, got frame ${frame.type}`);
   const reader = readerOf(frame);
   const name = readText(reader);
@@ -43,12 +43,12 @@ function decodeSnapshotHead(frame: Frame): SnapshotHead {
 }
 
 /** An empty `problem` means success. */
-function encodeSnapshotResult(problem: string): Uint8Array {
-  return frameOf(FRAME.snapshotResult, (writer) => writer.text(problem.slice(0, PEER_LIMITS.textBytes / 4)));
+function encodeImageResult(problem: string): Uint8Array {
+  return frameOf(FRAME.imageResult, (writer) => writer.text(problem.slice(0, PEER_LIMITS.textBytes / 4)));
 }
 
-export function decodeSnapshotResult(frame: Frame): string {
-  if (frame.type !== FRAME.snapshotResult)
+export function decodeImageResult(frame: Frame): string {
+  if (frame.type !== FRAME.imageResult)
     throw new MalformedFrame(`expected a result, got frame ${frame.type}`);
   return readText(readerOf(frame));
 }
@@ -57,7 +57,7 @@ export function decodeSnapshotResult(frame: Frame): string {
  * Receives one image. It processes frames in order and pauses the socket meanwhile, so that a fast sender cannot
  * exhaust the memory.
  */
-export class SnapshotReceiver {
+export class ImageReceiver {
   readonly #env: PeerEnv;
   readonly #from: NodeId;
   readonly #link: FramedSocket;
@@ -65,8 +65,8 @@ export class SnapshotReceiver {
   readonly #frames: Frame[] = [];
   #working = false;
   #over = false;
-  #head: SnapshotHead | undefined;
-  #sink: SnapshotSink | undefined;
+  #head: ImageHead | undefined;
+  #sink: ImageSink | undefined;
   #received = 0;
   #stall: Timer;
 
@@ -75,7 +75,7 @@ export class SnapshotReceiver {
     this.#from = from;
     this.#link = link;
     this.#finished = finished;
-    this.#stall = env.clock.schedule(env.limits.snapshotStallMs, () => this.abort('no progress'));
+    this.#stall = env.clock.schedule(env.limits.imageStallMs, () => this.abort('no progress'));
     link.handleWith({
       onFrame: (frame) => this.#onFrame(frame),
       onEnd: (end) => this.#onEnd(end),
@@ -85,7 +85,7 @@ export class SnapshotReceiver {
   /** Aborts the transfer and sends the reason to the sender. */
   abort(reason: string): void {
     if (this.#over) return;
-    this.#link.endWith(encodeSnapshotResult(reason));
+    this.#link.endWith(encodeImageResult(reason));
     this.#end(reason);
     if (!this.#working) void this.#discard();
   }
@@ -103,7 +103,7 @@ export class SnapshotReceiver {
         await this.#take(frame);
         this.#env.clock.cancel(this.#stall);
         if (this.#over) break;
-        this.#stall = this.#env.clock.schedule(this.#env.limits.snapshotStallMs, () =>
+        this.#stall = this.#env.clock.schedule(this.#env.limits.imageStallMs, () =>
           this.abort('no progress'),
         );
       }
@@ -118,24 +118,24 @@ export class SnapshotReceiver {
 
   async #take(frame: Frame): Promise<void> {
     if (this.#head === undefined) {
-      const head = decodeSnapshotHead(frame);
+      const head = decodeImageHead(frame);
       if (head.message.from !== this.#from || head.message.to !== this.#env.self.id) {
         throw new MalformedFrame('the snapshot message is not from this sender to this member');
       }
       this.#head = head;
       this.#sink = await this.#env.snapshots.receive(head.name, head.size);
-    } else if (frame.type === FRAME.snapshotChunk) {
+    } else if (frame.type === FRAME.imageChunk) {
       this.#received += frame.payload.length;
       if (this.#received > this.#head.size) throw new MalformedFrame('more bytes than were announced');
       await this.#sink?.write(frame.payload);
-    } else if (frame.type === FRAME.snapshotEnd) {
+    } else if (frame.type === FRAME.imageEnd) {
       await this.#complete(this.#head);
     } else {
       throw new MalformedFrame(`a frame of type ${frame.type} within a snapshot`);
     }
   }
 
-  async #complete(head: SnapshotHead): Promise<void> {
+  async #complete(head: ImageHead): Promise<void> {
     if (this.#received !== head.size) {
       throw new MalformedFrame(`${this.#received} bytes came in, ${head.size} were announced`);
     }
@@ -144,7 +144,7 @@ export class SnapshotReceiver {
     this.#sink = undefined;
     await sink?.finish();
     if (this.#over) return;
-    this.#link.endWith(encodeSnapshotResult(''));
+    this.#link.endWith(encodeImageResult(''));
     this.#end(undefined);
     const fields = { from: idText(this.#from), name: head.name, bytes: head.size };
     this.#env.log.info(fields, 'image received');
