@@ -38,7 +38,7 @@ export async function firstLine({ stdin }: Io): Promise<string> {
 
 async function typed(terminal: NodeJS.ReadStream): Promise<string> {
   let text = '';
-  for await (const chunk of terminal) {
+  for await (const chunk of terminal.iterator({ destroyOnReturn: false })) {
     for (const letter of String(chunk)) {
       if (letter === '\r' || letter === '\n' || letter === '\x04') return text;
       if (letter === '\x03') throw new Failure('interrupted', 130);
