@@ -26,7 +26,7 @@ const revisionBytes = new Uint8Array(32);
  * key and its protobuf KeyValue. It depends on the history and the compact revision alone, not on how much of a
  * compaction is done; members that agree have equal hashes, and so has a real etcd with the same history.
  *
- * Of changes at or below the compact revision only those count that compacting at `revision` would keep; when nothing
+ * At or below the compact revision it hashes only changes that compacting at `revision` would keep; when nothing
  * at all is alive at `revision`, those that the compaction kept (measured on etcd 3.4.23).
  *
  * Steps may be turns apart when `reader` is a view. Throws `FUTURE_REVISION` or `COMPACTED`.
