@@ -4,26 +4,26 @@ info:
   version: 1.0.0
   summary: Keys, leases, services and watches over plain HTTP.
   description: |
-    One value per key, a revision that grows with every change, and services that register under leases.
-    Everything here is also visible to etcd v3 clients: a service instance is an ordinary leased key.
+    Each key has one value, the store's revision increases with every change, and services register under leases. etcd
+    v3 clients see the same data: a service instance is an ordinary key with a lease.
 
     - Revisions, versions and counts are numbers. Lease, member and cluster ids are 16 lowercase hex digits.
-    - `value` is text when the bytes are valid UTF-8; other bytes come as `valueBase64`. Never both.
-    - A cursor names a point in the store's history. It is opaque, safe in a URL, and refused with 410 when its history
-      is compacted or it comes from another store.
-    - A store that was wiped or restored gives out the same revisions again, so each has an epoch. Cursors and ETags are of
-      one store. A bare revision is of whatever store answers, unless `X-Store-Epoch` says of which.
-    - Errors are `application/problem+json`; `code` is the stable name.
-    - A query parameter or a member of a body that is not known, or of which nothing would come together with the others, is
-      refused with 400 and the names of those that fit. That holds for what caches, proxies and trackers add to URLs, such as
-      `_=1` or `utm_source`: answers say themselves whether they may be kept. Headers that are not known are ignored.
+    - A value is returned as `value` if it is valid UTF-8, and as `valueBase64` otherwise.
+    - A cursor identifies a point in the store's history. It is opaque and safe in a URL. It is refused with 410 if
+      that history is compacted or the cursor comes from another store.
+    - A wiped or restored store reuses revisions, so each store has an epoch. Cursors and ETags are tied to it. A
+      plain revision number applies to whichever store answers, unless you send `X-Store-Epoch`.
+    - Errors are `application/problem+json`, with a stable name in `code`.
+    - A query parameter or body field that is unknown, or has no effect in combination with the others, is refused
+      with 400. That includes additions such as `_=1` or `utm_source`; responses carry their own caching headers.
+      Unknown headers are ignored.
   license: { name: Apache-2.0, identifier: Apache-2.0 }
 servers: [{ url: / }]
 security: [{}, { token: [] }]
 tags:
-  - { name: auth, description: Who asks }
+  - { name: auth, description: Authentication }
   - { name: kv, description: Keys and values }
-  - { name: leases, description: Leases that keys may hang on }
+  - { name: leases, description: Leases that make keys expire }
   - { name: services, description: The service registry }
   - { name: watch, description: Streams of changes }
   - { name: cluster, description: Members and state }
@@ -35,16 +35,15 @@ paths:
       tags: [kv]
       summary: Read a selection of keys, page by page, all pages at one revision
       description: |
-        The selection is one of `prefix`, `start` and `end` (half-open; without `end` to the end of the keyspace), or
-        nothing, which is every key. With `key` or `keyB64` the request is the same as `GET /v1/kv/{key}`: for keys that
-        a URL path cannot carry.
+        Select keys by `prefix`, or by `start` and an optional exclusive `end`. Without either, all keys are selected.
+        With `key` or `keyB64` the request works like `GET /v1/kv/{key}`, for keys that a URL path cannot carry.
 
-        `nextCursor` (also in `Link: rel="next"`) continues at the same revision. Pages need `sort=key`. With `delimiter`
-        keys that share what comes before the next delimiter are answered once, as one of `prefixes`; such a listing is
-        in ascending order.
+        `nextCursor` (also in `Link: rel="next"`) continues at the same revision. Paging requires `sort=key`. With
+        `delimiter`, keys that are equal up to the next delimiter are returned as one entry of `prefixes`; such a
+        listing is always ascending.
 
-        The `ETag` is weak and covers the (key, modRevision) pairs of the answer. With `If-None-Match` and
-        `Prefer: wait=30`, or with `wait` and `since`, the answer is held until the selection changes.
+        The `ETag` is weak and covers the (key, modRevision) pairs of the response. To long-poll until the selection
+        changes, send `If-None-Match` with `Prefer: wait=30`, or `wait` with `since`.
       parameters:
         - $ref: "#/components/parameters/key"
         - $ref: "#/components/parameters/keyB64"
@@ -58,11 +57,11 @@ paths:
         - {
             name: cursor,
             in: query,
-            description: "`nextCursor` of the page before; the selection must be the same.",
+            description: "The previous page's `nextCursor`. The selection must be the same.",
             schema: { $ref: "#/components/schemas/Cursor" },
           }
         - { name: keysOnly, in: query, description: Leave the values out., schema: { type: boolean } }
-        - { name: countOnly, in: query, description: Only `count`., schema: { type: boolean } }
+        - { name: countOnly, in: query, description: Return only `count`., schema: { type: boolean } }
         - {
             name: delimiter,
             in: query,
@@ -84,13 +83,13 @@ paths:
         - {
             name: minCreateRevision,
             in: query,
-            description: Only keys created at this revision or later. Goes with `sort=create`.,
+            description: "Only keys created at this revision or later. Requires `sort=create`.",
             schema: { $ref: "#/components/schemas/Revision" },
           }
         - {
             name: maxCreateRevision,
             in: query,
-            description: Only keys created at this revision or earlier. Goes with `sort=create`.,
+            description: "Only keys created at this revision or earlier. Requires `sort=create`.",
             schema: { $ref: "#/components/schemas/Revision" },
           }
         - $ref: "#/components/parameters/at"
@@ -103,7 +102,7 @@ paths:
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: One page; with `key` the value, as of `GET /v1/kv/{key}`
+          description: One page or, with `key`, the value as from `GET /v1/kv/{key}`
           headers:
             ETag: { $ref: "#/components/headers/ETag" }
             Link: { description: 'The next page, `rel="next"`.', schema: { type: string } }
@@ -159,8 +158,9 @@ paths:
       tags: [kv]
       summary: Delete a selection of keys in one revision
       description: |
-        The selection as for the listing. Every key is deleted only with `all=true`; an empty prefix without it is
-        refused. `dryRun=true` counts what would go. With `key` or `keyB64` the same as `DELETE /v1/kv/{key}`.
+        Keys are selected as for `GET /v1/kv`. Deleting all keys requires `all=true`; an empty prefix alone is
+        refused. `dryRun=true` only counts the keys. With `key` or `keyB64` the request works like `DELETE
+        /v1/kv/{key}`.
       parameters:
         - $ref: "#/components/parameters/key"
         - $ref: "#/components/parameters/keyB64"
@@ -170,8 +170,8 @@ paths:
         - $ref: "#/components/parameters/startB64"
         - $ref: "#/components/parameters/end"
         - $ref: "#/components/parameters/endB64"
-        - { name: all, in: query, description: Really every key., schema: { type: boolean } }
-        - { name: dryRun, in: query, description: Count only., schema: { type: boolean } }
+        - { name: all, in: query, description: Confirms deleting all keys., schema: { type: boolean } }
+        - { name: dryRun, in: query, description: Count without deleting., schema: { type: boolean } }
         - $ref: "#/components/parameters/prev"
         - $ref: "#/components/parameters/encoding"
         - $ref: "#/components/parameters/ifMatch"
@@ -203,9 +203,9 @@ paths:
       tags: [kv]
       summary: Read one key (HEAD works too)
       description: |
-        The raw bytes, unless `Accept` asks for `application/json`. The content type is told from the value: a JSON object
-        or array is `application/json`, other UTF-8 is `text/plain; charset=utf-8`, anything else
-        `application/octet-stream`. The `ETag` is strong; `X-Mod-Revision` has the bare number.
+        Returns the raw bytes, unless `Accept` asks for `application/json`. The content type is inferred from the
+        value: `application/json` for a JSON object or array, `text/plain; charset=utf-8` for other UTF-8, and
+        otherwise `application/octet-stream`. The `ETag` is strong; `X-Mod-Revision` has the plain revision.
       parameters:
         - $ref: "#/components/parameters/at"
         - $ref: "#/components/parameters/consistency"
@@ -244,9 +244,12 @@ paths:
       tags: [kv]
       summary: Set one key
       description: |
-        The body is the value, byte for byte, whatever its content type (so `curl -d world` works); a body sent as
-        `application/json` must be JSON. `If-Match` with an `ETag` writes only over that state, `If-Match: "42"` only over
-        revision 42 of whatever store answers, `If-Match: *` only over an existing key; `If-None-Match: *` only creates.
+        The body is stored byte for byte, whatever its content type, so `curl -d world` works. A body sent as
+        `application/json` must be valid JSON.
+
+        `If-Match` with an `ETag` writes only if the key is unchanged. `If-Match: "42"` requires modRevision 42,
+        without checking the store's epoch. `If-Match: *` requires that the key exists, and `If-None-Match: *` that it
+        does not.
       parameters:
         - $ref: "#/components/parameters/lease"
         - $ref: "#/components/parameters/ttl"
@@ -297,7 +300,7 @@ paths:
     post:
       operationId: txn
       tags: [kv]
-      summary: Compare, then do one of two lists of operations, all in one revision
+      summary: Compare, then run one of two lists of operations in one revision
       parameters:
         - $ref: "#/components/parameters/encoding"
         - $ref: "#/components/parameters/timeout"
@@ -308,7 +311,7 @@ paths:
           application/json: { schema: { $ref: "#/components/schemas/TxnRequest" } }
       responses:
         "200":
-          description: What was done
+          description: The results of the branch that ran
           content:
             application/json: { schema: { $ref: "#/components/schemas/TxnResult" } }
         "400": { $ref: "#/components/responses/Problem" }
@@ -324,7 +327,7 @@ paths:
     post:
       operationId: batch
       tags: [kv]
-      summary: Do a list of operations, all in one revision
+      summary: Run a list of operations in one revision
       parameters:
         - $ref: "#/components/parameters/encoding"
         - $ref: "#/components/parameters/timeout"
@@ -335,7 +338,7 @@ paths:
           application/json: { schema: { $ref: "#/components/schemas/BatchRequest" } }
       responses:
         "200":
-          description: What was done
+          description: The result of each operation
           content:
             application/json: { schema: { $ref: "#/components/schemas/BatchResult" } }
         "400": { $ref: "#/components/responses/Problem" }
@@ -352,12 +355,12 @@ paths:
     get:
       operationId: listLeases
       tags: [leases]
-      summary: The ids of all leases
+      summary: List the ids of all leases
       parameters:
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: In ascending order
+          description: The ids in ascending order
           content:
             application/json: { schema: { $ref: "#/components/schemas/LeaseList" } }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -366,7 +369,7 @@ paths:
     post:
       operationId: grantLease
       tags: [leases]
-      summary: Make a lease
+      summary: Grant a lease
       parameters:
         - $ref: "#/components/parameters/timeout"
       requestBody:
@@ -377,7 +380,7 @@ paths:
         "201":
           description: Granted
           headers:
-            Location: { description: Where the lease is, schema: { type: string } }
+            Location: { description: The lease's path, schema: { type: string } }
           content:
             application/json: { schema: { $ref: "#/components/schemas/Lease" } }
         "400": { $ref: "#/components/responses/Problem" }
@@ -390,7 +393,7 @@ paths:
     post:
       operationId: keepAliveLeases
       tags: [leases]
-      summary: Renew many leases; a result for each
+      summary: Renew several leases
       parameters:
         - $ref: "#/components/parameters/timeout"
       requestBody:
@@ -399,7 +402,8 @@ paths:
           application/json: { schema: { $ref: "#/components/schemas/KeepAliveRequest" } }
       responses:
         "200":
-          description: In the order asked for; `ttl` 0 says that the lease is gone
+          description: |
+            One result per lease, in request order. A `ttl` of 0 without a `problem` means that the lease is gone.
           content:
             application/json: { schema: { $ref: "#/components/schemas/KeepAliveResult" } }
         "400": { $ref: "#/components/responses/Problem" }
@@ -413,13 +417,13 @@ paths:
     get:
       operationId: getLease
       tags: [leases]
-      summary: What is left of a lease
+      summary: Read a lease's remaining time
       parameters:
-        - { name: keys, in: query, description: Also the keys attached to it., schema: { type: boolean } }
+        - { name: keys, in: query, description: Include the attached keys., schema: { type: boolean } }
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: Alive
+          description: The lease
           content:
             application/json: { schema: { $ref: "#/components/schemas/Lease" } }
         "400": { $ref: "#/components/responses/Problem" }
@@ -464,8 +468,8 @@ paths:
     get:
       operationId: listServices
       tags: [services]
-      summary: The names of all services, with how many instances are in which status
-      description: Long poll as for `GET /v1/kv`.
+      summary: List all services with their instance counts
+      description: Supports long polling like `GET /v1/kv`.
       parameters:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/consistency"
@@ -477,7 +481,7 @@ paths:
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: By name
+          description: The services, sorted by name
           headers:
             ETag: { $ref: "#/components/headers/ETag" }
             X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
@@ -496,10 +500,10 @@ paths:
     get:
       operationId: listInstances
       tags: [services]
-      summary: The instances of a service
+      summary: List the instances of a service
       description: |
-        An unknown service has no instances: an empty list, not an error. The `ETag` covers the instances that passed the
-        filters. Long poll as for `GET /v1/kv`.
+        An unknown service yields an empty list, not an error. The `ETag` covers the instances that match the filters.
+        Supports long polling like `GET /v1/kv`.
       parameters:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/filterStatus"
@@ -518,7 +522,7 @@ paths:
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: By id
+          description: The instances, sorted by id
           headers:
             ETag: { $ref: "#/components/headers/ETag" }
             X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
@@ -538,7 +542,7 @@ paths:
     get:
       operationId: getInstance
       tags: [services]
-      summary: One instance
+      summary: Read one instance
       parameters:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/consistency"
@@ -564,10 +568,10 @@ paths:
       tags: [services]
       summary: Register an instance, or renew its registration
       description: |
-        Grants a lease and puts the instance under it. Sent again it keeps the lease and renews it, so it serves as a
-        heartbeat; nothing is written when nothing changed. With a `leaseId` of the caller's choice a request whose
-        answer was lost can be sent again without making a second lease; another `leaseId` than before takes the
-        registration over. What an operator has set with PATCH stays, also when the instance was gone in between.
+        Grants a lease and stores the instance under it. Repeating the request renews that lease and writes only if
+        something changed, so it can serve as a heartbeat. Choose your own `leaseId` to retry safely after a lost
+        response. A different `leaseId` takes the registration over. Overrides set with PATCH are kept, even if the
+        instance was unregistered in between.
       parameters:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/namespace"
@@ -596,11 +600,11 @@ paths:
     patch:
       operationId: patchInstance
       tags: [services]
-      summary: Override what the owner says, for example drain an instance
+      summary: Override an instance's fields, for example to drain it
       description: |
-        Sets fields of `override`, which is kept apart from what the owner sends and wins over it; `null` takes an
-        override away. It outlives the registration: an instance that registers again has it again. With `If-Match` only
-        over that revision.
+        Sets fields of `override`, which is stored separately from the owner's fields and takes precedence. `null`
+        clears a field. The override outlives the registration and applies again when the instance registers again.
+        `If-Match` makes the change conditional.
       parameters:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/ifMatch"
@@ -613,7 +617,7 @@ paths:
           application/merge-patch+json: { schema: { $ref: "#/components/schemas/InstancePatch" } }
       responses:
         "200":
-          description: The instance as it is now
+          description: The updated instance
           headers:
             ETag: { $ref: "#/components/headers/ETag" }
           content:
@@ -630,17 +634,17 @@ paths:
       operationId: deleteInstance
       tags: [services]
       summary: Deregister an instance
-      description: Deletes its key, and revokes its lease when nothing else hangs on it.
+      description: Deletes the instance's key, and revokes its lease unless other keys are attached.
       parameters:
         - $ref: "#/components/parameters/ns"
         - name: leaseId
           in: query
-          description: Only when the registration is still under this lease; another one answers 409.
+          description: Deregister only if the instance still has this lease. Otherwise the response is 409.
           schema: { $ref: "#/components/schemas/LeaseId" }
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
       responses:
-        "204": { description: Gone }
+        "204": { description: Deregistered }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -654,13 +658,13 @@ paths:
     delete:
       operationId: deleteOverride
       tags: [services]
-      summary: Take back all that an operator has set for an instance, registered or not
+      summary: Clear an instance's override, whether or not it is registered
       parameters:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
       responses:
-        "204": { description: The owner's own words count again }
+        "204": { description: The owner's values apply again }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
@@ -671,9 +675,9 @@ paths:
     get:
       operationId: listOverrides
       tags: [services]
-      summary: What operators have set, also for instances that are not registered now
+      summary: List overrides, including those of unregistered instances
       description: |
-        Each stays until it is taken back. Of instances that are not registered the newest 100 of each service are kept.
+        An override stays until it is cleared. For unregistered instances, only the newest 100 per service are kept.
       parameters:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/consistency"
@@ -681,7 +685,7 @@ paths:
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: By service and instance
+          description: The overrides, sorted by service and instance
           content:
             application/json: { schema: { $ref: "#/components/schemas/OverrideList" } }
         "400": { $ref: "#/components/responses/Problem" }
@@ -697,10 +701,12 @@ paths:
       tags: [services]
       summary: Renew a registration
       description: |
-        The body may be left out. A changed `health` or `load` is written. When the instance is not there any more the
-        answer is 404 `INSTANCE_EXPIRED`: register again with PUT. With the `leaseId` that PUT answered, a registration
-        that somebody else has taken over answers 409 and is not renewed: send it, or an owner that was replaced keeps
-        the address of its successor up when that has died.
+        The body is optional. A changed `health` or `load` is stored. If the instance has expired, the response is 404
+        `INSTANCE_EXPIRED`; register again with PUT.
+
+        Send the `leaseId` that PUT returned. If another client has taken the registration over, you then get 409 and
+        nothing is renewed. Without it, a replaced owner would keep its successor registered even after that one has
+        died.
       parameters:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/namespace"
@@ -727,19 +733,19 @@ paths:
     get:
       operationId: listObservers
       tags: [services]
-      summary: Who calls a service, and whether they have seen its newest change
+      summary: List a service's callers and whether they have seen its latest change
       description: |
-        Observers are the clients whose `sub` frames say that they call what they are shown (`calls`). Each acknowledges what
-        it has seen, so that an instance which is `draining` can wait until nobody sends it anything. With `Prefer: wait=10` or
-        `wait=10s` the answer is held until all that are known have seen the change. Whoever may read the service may ask.
+        Observers are clients that subscribe to the service with `calls`. They acknowledge each change, so a
+        `draining` instance can wait until none of them sends it requests. With `Prefer: wait=10` or `wait=10s`, the
+        response waits until all known observers have seen the change. The request needs read permission on the
+        service.
 
-        Those who look at a service in another way, with etcd's API or by asking for its instances again and again, acknowledge
-        nothing and are not counted.
+        Clients that poll for instances or use etcd's API acknowledge nothing and are not counted.
       parameters:
         - $ref: "#/components/parameters/ns"
         - name: revision
           in: query
-          description: Ask for this change instead of the newest one.
+          description: Check this revision instead of the latest change.
           schema: { type: integer, minimum: 0 }
         - $ref: "#/components/parameters/wait"
         - $ref: "#/components/parameters/prefer"
@@ -747,7 +753,7 @@ paths:
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: What all members of the cluster know
+          description: The combined reports of all members
           headers:
             X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
           content:
@@ -762,10 +768,10 @@ paths:
     get:
       operationId: pickInstance
       tags: [services]
-      summary: One instance, for shell scripts
+      summary: Pick one instance, for shell scripts
       description: |
-        Weighted random choice among instances that are `up`, not `critical`, have a URL or an address, and pass the
-        filters; 503 `NO_INSTANCE` when there is none.
+        Picks at random, by weight, among the instances that are `up`, are not `critical`, have a URL or an address,
+        and match the filters. If there is none, the response is 503 `NO_INSTANCE`.
       parameters:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/filterZone"
@@ -791,11 +797,16 @@ paths:
       tags: [watch]
       summary: Stream the changes of a selection
       description: |
-        As a WebSocket (subprotocol `watch.v1+json`) with many subscriptions: see `ws-frames.v1.schema.json`; it takes
-        none of the query parameters. As Server-Sent Events with `Accept: text/event-stream`: events `snapshot`, `change`,
-        `bookmark`, `gap`, `cluster` and `end`, resumed with `Last-Event-ID`. Otherwise as newline-delimited JSON, the
-        WebSocket's frames without their `id`. One selection for a stream; one revision a frame. A stream that does not
-        read is not buffered for: it continues from history when it reads again.
+        There are three transports:
+
+        - A WebSocket (subprotocol `watch.v1+json`) carries many subscriptions and takes no query parameters. See
+          `ws-frames.v1.schema.json`.
+        - `Accept: text/event-stream` selects Server-Sent Events, named `subscribed`, `snapshot`, `change`,
+          `bookmark`, `gap`, `cluster` and `end`. Resume with `Last-Event-ID`.
+        - The default is newline-delimited JSON: the WebSocket's frames without their `id`.
+
+        An HTTP stream has one selection and sends changes revision by revision. If the client stops reading, the
+        server pauses the stream and later continues from history.
       parameters:
         - $ref: "#/components/parameters/key"
         - $ref: "#/components/parameters/keyB64"
@@ -817,22 +828,22 @@ paths:
         - $ref: "#/components/parameters/filterTag"
         - name: calls
           in: query
-          description: >-
-            With `service`: the client sends requests to what it is shown. A stream acknowledges nothing, so nobody can say what
-            it has seen.
+          description: |
+            With `service`, declares that the client calls these instances. An HTTP stream cannot acknowledge changes,
+            so the list of observers reports it under `unknown`.
           schema: { type: boolean }
         - $ref: "#/components/parameters/since"
         - {
             name: snapshot,
             in: query,
-            description: The present state first; with `since` only when history does not reach back that far.,
+            description: "Send the current state first. With `since`, it is sent only if the cursor cannot be resumed.",
             schema: { type: boolean },
           }
         - { name: keysOnly, in: query, schema: { type: boolean } }
         - {
             name: prevKv,
             in: query,
-            description: Also the state before each change.,
+            description: "Include the state before each change.",
             schema: { type: boolean },
           }
         - {
@@ -843,14 +854,14 @@ paths:
         - {
             name: coalesce,
             in: query,
-            description: "`key` may merge several revisions of a key when behind.",
+            description: "`key` allows merging several changes of a key when the client is behind.",
             schema: { type: string, enum: [none, key], default: none },
           }
         - $ref: "#/components/parameters/accept"
         - {
             name: Last-Event-ID,
             in: header,
-            description: Goes before `since`.,
+            description: "Takes precedence over `since`.",
             schema: { $ref: "#/components/schemas/Cursor" },
           }
         - $ref: "#/components/parameters/namespace"
@@ -871,12 +882,12 @@ paths:
     get:
       operationId: listMembers
       tags: [cluster]
-      summary: The members of the cluster, who leads, and who answers
+      summary: List the cluster's members, its leader and their health
       parameters:
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: By name
+          description: The members, sorted by name
           content:
             application/json: { schema: { $ref: "#/components/schemas/ClusterState" } }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -886,12 +897,12 @@ paths:
     get:
       operationId: getStatus
       tags: [cluster]
-      summary: The state of the member that answers
+      summary: Read the status of the responding member
       parameters:
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: Its state
+          description: The status
           content:
             application/json: { schema: { $ref: "#/components/schemas/Status" } }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -912,11 +923,11 @@ paths:
     post:
       operationId: login
       tags: [auth]
-      summary: A token for a user's name and password
+      summary: Exchange a user name and password for a token
       description: |
-        The token goes into `Authorization: Bearer <token>` of every request, and of a socket either there, as a second
-        subprotocol `bearer.<token>`, or in an `auth` frame. How long it lives is the server's configuration; one that is
-        refused with 401 is replaced by another login. Where nobody has to log in the answer is 409 `AUTH_NOT_ENABLED`.
+        Send the token as `Authorization: Bearer <token>` with every request. A WebSocket can also send it as a second
+        subprotocol, `bearer.<token>`, or in an `auth` frame. Its lifetime depends on the server's configuration; log
+        in again when you get 401. If authentication is off, the response is 409 `AUTH_NOT_ENABLED`.
       security: []
       parameters:
         - $ref: "#/components/parameters/timeout"
@@ -926,7 +937,7 @@ paths:
           application/json: { schema: { $ref: "#/components/schemas/Login" } }
       responses:
         "200":
-          description: Who asks next with this token is that user
+          description: The user's token
           content:
             application/json: { schema: { $ref: "#/components/schemas/LoggedIn" } }
         "400": { $ref: "#/components/responses/Problem" }
@@ -967,28 +978,29 @@ components:
     consistency:
       name: consistency
       in: query
-      description: "`serializable` reads what the answering member has, without asking the others."
+      description: "`serializable` reads the member's local state, which may be stale."
       schema: { type: string, enum: [linearizable, serializable], default: linearizable }
     encoding:
       name: encoding
       in: query
-      description: "`auto`: text or base64. `base64`: always base64. `json`: parsed under `json` where it is JSON, else as `auto`."
+      description: |
+        `auto` returns text if possible, otherwise base64. `base64` always returns base64. `json` returns valid JSON
+        in the field `json`, and other values like `auto`.
       schema: { type: string, enum: [auto, base64, json], default: auto }
     wait:
       name: wait
       in: query
       description: |
-        Hold the answer until the selection changes, at most this long (up to 10m): from now on, or after the cursor in
-        `since`.
+        Wait up to this long (at most 10m) for the selection to change, starting now or after the cursor in `since`.
       schema: { $ref: "#/components/schemas/Duration" }
     storeEpoch:
       {
         name: X-Store-Epoch,
         in: header,
-        description: "The store that the request's revisions are of, as an answer said: 410 in any other one.",
+        description: "The epoch from an earlier response. A store with another epoch responds with 410.",
         schema: { type: string, pattern: "^[A-Za-z0-9_-]{1,64}$" },
       }
-    since: { name: since, in: query, description: A cursor., schema: { $ref: "#/components/schemas/Cursor" } }
+    since: { name: since, in: query, description: Report changes after this cursor., schema: { $ref: "#/components/schemas/Cursor" } }
     lease:
       {
         name: lease,
@@ -1000,11 +1012,11 @@ components:
       {
         name: ttl,
         in: query,
-        description: "Attach the key to a lease of its own of this length, in whole seconds: `15`, `15s`, `2m`. Written again with the same length it keeps the lease, which is renewed; replaced or deleted here it leaves none behind, unless other keys hang on it.",
+        description: "Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease. Replacing or deleting the single key through this API revokes it, unless other keys are attached.",
         schema: { $ref: "#/components/schemas/SecondsText" },
       }
     prev:
-      { name: prev, in: query, description: Answer with what was there before., schema: { type: boolean } }
+      { name: prev, in: query, description: Return the previous entries., schema: { type: boolean } }
     ns:
       {
         name: ns,
@@ -1028,19 +1040,19 @@ components:
     filterVersion:
       name: version
       in: query
-      description: "Exact, or `^2`, `^2.1`: the same first part and not older."
+      description: "An exact version, or a range such as `^2.1`: the same major version, and not older."
       schema: { type: string, minLength: 1, maxLength: 64 }
     filterTag:
       {
         name: tag,
         in: query,
-        description: All of these.,
+        description: "The instance must have all of these tags.",
         schema: { type: array, items: { type: string, minLength: 1, maxLength: 128 }, maxItems: 16 },
       }
     filterMeta:
       name: meta.*
       in: query
-      description: "`meta.team=red`: metadata `team` is `red`. Any number of them."
+      description: "`meta.team=red` requires the metadata `team` to be `red`. Several such filters can be combined."
       schema: { type: string, maxLength: 1024 }
     leaseId: { name: id, in: path, required: true, schema: { $ref: "#/components/schemas/LeaseId" } }
     serviceName:
@@ -1060,7 +1072,7 @@ components:
       {
         name: X-Namespace,
         in: header,
-        description: "As `ns`, which goes before it.",
+        description: "The same as `ns`, which takes precedence.",
         schema: { $ref: "#/components/schemas/Namespace" },
       }
     timeout:
@@ -1073,14 +1085,14 @@ components:
 
   headers:
     ETag:
-      { description: Of a key strong; of a selection weak. In each store another., schema: { type: string } }
-    X-Store-Revision: { description: The store's revision that the answer shows, schema: { type: integer } }
-    X-Store-Epoch: { description: Which store; changes when one is restored, schema: { type: string } }
-    X-Store-Cursor: { description: Cursor of what the answer shows, schema: { type: string } }
-    X-Mod-Revision: { description: The key's last change, schema: { type: integer } }
-    X-Create-Revision: { description: The key's creation, schema: { type: integer } }
-    X-Key-Version: { description: Changes since creation, schema: { type: integer } }
-    X-Lease-Id: { description: The lease that the key hangs on, schema: { type: string } }
+      { description: Strong for a key and weak for a selection. Valid only in this store., schema: { type: string } }
+    X-Store-Revision: { description: The revision that the response reflects, schema: { type: integer } }
+    X-Store-Epoch: { description: Identifies the store; changes on a wipe or restore, schema: { type: string } }
+    X-Store-Cursor: { description: The cursor of that revision, schema: { type: string } }
+    X-Mod-Revision: { description: The revision of the key's last change, schema: { type: integer } }
+    X-Create-Revision: { description: The revision that created the key, schema: { type: integer } }
+    X-Key-Version: { description: The number of writes including creation, schema: { type: integer } }
+    X-Lease-Id: { description: The key's lease, schema: { type: string } }
 
   requestBodies:
     Value:
@@ -1094,11 +1106,11 @@ components:
 
   responses:
     Problem:
-      description: What was wrong
+      description: An error
       content:
         application/problem+json: { schema: { $ref: "#/components/schemas/Problem" } }
     Unauthenticated:
-      description: No token, or one that is not valid (any more)
+      description: The token is missing, invalid or expired
       headers:
         WWW-Authenticate: { description: "`Bearer`", schema: { type: string } }
       content:
@@ -1128,7 +1140,7 @@ components:
     Revision: { type: integer, minimum: 1, maximum: 9007199254740991 }
     Base64: { type: string, minLength: 1, pattern: "^[A-Za-z0-9+/_-]+={0,2}$" }
     Cursor: { type: string, minLength: 3, maxLength: 90000, pattern: "^[A-Za-z0-9._-]+$" }
-    LeaseId: { type: string, pattern: "^[0-9a-f]{1,16}$", description: Hex; answered with all 16 digits. }
+    LeaseId: { type: string, pattern: "^[0-9a-f]{1,16}$", description: Hexadecimal. Responses have all 16 digits. }
     MemberId: { type: string, pattern: "^[0-9a-f]{16}$" }
     Namespace: { type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$" }
     ServiceName: { type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$" }
@@ -1185,17 +1197,17 @@ components:
         count:
           {
             type: integer,
-            description: "Keys in the selection from this page on; with `delimiter`, of this page.",
+            description: "The number of selected keys from this page on. With `delimiter`, the number of entries on this page.",
           }
         items: { type: array, items: { $ref: "#/components/schemas/Entry" } }
         prefixes: { type: array, items: { type: string }, description: With `delimiter`. }
-        more: { type: boolean, description: There is more than this page shows. }
+        more: { type: boolean, description: More keys follow this page. }
         nextCursor: { $ref: "#/components/schemas/Cursor" }
     PutResult:
       type: object
       description: |
-        Whoever may write the key and not read it is not told what was there: `created`, `createRevision` and `version` are
-        left out then, and the status is 200.
+        If the caller may write the key but not read it, `created`, `createRevision` and `version` are omitted and the
+        status is 200.
       required: [revision, modRevision]
       properties:
         key: { type: string }
@@ -1227,7 +1239,9 @@ components:
         - { required: [keyBase64] }
     TxnCompare:
       type: object
-      description: Compares one thing about a key, or about each key with a prefix. A missing key has revisions, version and lease 0.
+      description: |
+        Compares one attribute of a key, or of every key with a prefix. For a missing key, revisions, version and
+        lease are 0.
       additionalProperties: false
       properties:
         key: { type: string, minLength: 1 }
@@ -1262,7 +1276,7 @@ components:
         valueBase64: { type: string, pattern: "^[A-Za-z0-9+/_-]*={0,2}$" }
         json: { description: Stored as its JSON text }
         lease: { $ref: "#/components/schemas/LeaseId" }
-        keepLease: { type: boolean, description: Leave the key on its lease. }
+        keepLease: { type: boolean, description: Keep the key's current lease. }
         prev: { type: boolean }
       allOf:
         - oneOf: [{ required: [key] }, { required: [keyBase64] }]
@@ -1319,7 +1333,7 @@ components:
         ops: { type: array, minItems: 1, items: { $ref: "#/components/schemas/TxnOp" } }
     TxnOpResult:
       type: object
-      description: One member, named as the operation was.
+      description: Has one field, named after the operation.
       properties:
         put:
           type: object
@@ -1400,11 +1414,11 @@ components:
     InstanceStatus:
       type: string
       enum: [starting, up, draining, down, maintenance]
-      description: What its owner or an operator says.
+      description: The state that the owner or an operator declares.
     InstanceHealth:
       type: string
       enum: [passing, warning, critical, unknown]
-      description: What is observed.
+      description: The observed health.
     Tags: { type: array, maxItems: 64, items: { type: string, minLength: 1, maxLength: 128 } }
     Weight: { type: number, minimum: 0, maximum: 1000000 }
     Metadata:
@@ -1419,7 +1433,7 @@ components:
           type: string
           minLength: 1
           maxLength: 2048
-          description: With its scheme, such as `http://10.0.0.7:8080` or `grpc://10.0.0.7:9000`.
+          description: A URL with a scheme, such as `http://10.0.0.7:8080` or `grpc://10.0.0.7:9000`.
         address: { type: string, minLength: 1, maxLength: 255 }
         port: { type: integer, minimum: 1, maximum: 65535 }
         version: { type: string, maxLength: 64 }
@@ -1436,10 +1450,10 @@ components:
           oneOf:
             - { type: boolean }
             - { type: string, minLength: 1, maxLength: 512, pattern: "^[^/](.*[^/])?$" }
-          description: >-
-            Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`) finds the instance, too: `true` as `etcd:///orders`, by the
-            name of the service, with the namespace and a slash before it where that is not `default`; a text as
-            `etcd:///<text>`. Who registers needs the right to write `<text>/<id>`.
+          description: |
+            Also publishes the instance for Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`) as
+            `etcd:///<target>`. A string is used as the target. With `true` the target is the service's name, prefixed
+            with `<namespace>/` unless that is `default`. The caller needs write permission on `<target>/<id>`.
     InstanceOverride:
       type: object
       additionalProperties: false
@@ -1464,13 +1478,13 @@ components:
         leaseId: { $ref: "#/components/schemas/LeaseId" }
     Instance:
       type: object
-      description: An instance as it counts, overrides applied.
+      description: An instance with its override applied.
       required: [service, id, status, health, weight, tags, metadata, createRevision, modRevision]
       properties:
         service: { type: string }
         id: { type: string }
         url:
-          { type: string, description: "Where the owner said only address and port, `http://address:port`." }
+          { type: string, description: Defaults to `http://address:port` if the owner gave only those. }
         address: { type: string }
         port: { type: integer }
         version: { type: string }
@@ -1490,10 +1504,9 @@ components:
         registeredAt:
           type: string
           format: date-time
-          description: >-
-            When it was registered, by the clock of the server that took it; registering again while it is there keeps it.
+          description: The time of registration, by the receiving server's clock. Renewing does not change it.
         createRevision: { type: integer, description: The revision at which it was registered }
-        modRevision: { type: integer, description: When it last changed }
+        modRevision: { type: integer, description: The revision of its last change }
     InstanceList:
       type: object
       required: [service, revision, cursor, instances]
@@ -1516,16 +1529,16 @@ components:
               service: { type: string }
               id: { type: string }
               override: { $ref: "#/components/schemas/InstanceOverride" }
-              registered: { type: boolean, description: The instance is there now. }
-              modRevision: { type: integer, description: When it was last set }
+              registered: { type: boolean, description: Whether the instance is registered now }
+              modRevision: { type: integer, description: The revision of its last change }
     Observer:
       type: object
       required: [client, address, revision, seen]
       properties:
-        client: { type: string, description: What it calls itself }
-        address: { type: string, description: From where it is connected }
+        client: { type: string, description: The name that the client gave }
+        address: { type: string, description: The client's IP address }
         revision: { type: integer, description: It has seen all changes of the service up to this one. }
-        seen: { type: boolean, description: Whether that is as far as was asked for }
+        seen: { type: boolean, description: Whether it has seen the requested revision }
     ObserverList:
       type: object
       required: [service, revision, allSeen, seen, waiting, unknown, observers]
@@ -1533,20 +1546,20 @@ components:
         service: { type: string }
         revision:
           type: integer
-          description: The change that was asked for; by default the newest of an instance that is there.
+          description: The requested revision. It defaults to the latest change of a registered instance.
         allSeen:
           type: boolean
-          description: Nobody is waited for, and nothing is unknown.
+          description: True if `waiting` is 0 and `unknown` is empty.
         seen: { type: integer, description: How many observers have seen the change }
         waiting: { type: integer, description: How many have not }
         unknown:
           type: array
           items: { type: string }
-          description: Whose observers are not in this answer, in words, such as a member that does not answer.
+          description: Describes observers that could not be checked, such as those of a member that did not respond.
         observers:
           type: array
           items: { $ref: "#/components/schemas/Observer" }
-          description: Of each member 100 at most, first those who have not seen the change.
+          description: At most 100 per member. Those that have not seen the change come first.
     ServiceSummary:
       type: object
       required: [name, instances, status, health]
@@ -1554,9 +1567,9 @@ components:
         name: { type: string }
         instances: { type: integer }
         status:
-          { type: object, description: How many are in which status, additionalProperties: { type: integer } }
+          { type: object, description: Instance counts by status, additionalProperties: { type: integer } }
         health:
-          { type: object, description: How many are in which health, additionalProperties: { type: integer } }
+          { type: object, description: Instance counts by health, additionalProperties: { type: integer } }
     ServiceList:
       type: object
       required: [revision, cursor, services]
@@ -1590,7 +1603,7 @@ components:
           {
             type: string,
             enum: [up, down, unknown],
-            description: Whether it answers the member or gateway that tells,
+            description: "Whether the responding member or gateway can reach it",
           }
     ClusterState:
       type: object
@@ -1637,7 +1650,7 @@ components:
 
     Problem:
       type: object
-      description: RFC 9457. Members depend on `code`; these are always there.
+      description: A problem document (RFC 9457). Further fields depend on `code`.
       required: [type, title, status, code, grpcCode, retryable]
       properties:
         type: { type: string }

@@ -13,16 +13,15 @@ export interface paths {
         };
         /**
          * Read a selection of keys, page by page, all pages at one revision
-         * @description The selection is one of `prefix`, `start` and `end` (half-open; without `end` to the end of the keyspace), or
-         *     nothing, which is every key. With `key` or `keyB64` the request is the same as `GET /v1/kv/{key}`: for keys that
-         *     a URL path cannot carry.
+         * @description Select keys by `prefix`, or by `start` and an optional exclusive `end`. Without either, all keys are selected.
+         *     With `key` or `keyB64` the request works like `GET /v1/kv/{key}`, for keys that a URL path cannot carry.
          *
-         *     `nextCursor` (also in `Link: rel="next"`) continues at the same revision. Pages need `sort=key`. With `delimiter`
-         *     keys that share what comes before the next delimiter are answered once, as one of `prefixes`; such a listing is
-         *     in ascending order.
+         *     `nextCursor` (also in `Link: rel="next"`) continues at the same revision. Paging requires `sort=key`. With
+         *     `delimiter`, keys that are equal up to the next delimiter are returned as one entry of `prefixes`; such a
+         *     listing is always ascending.
          *
-         *     The `ETag` is weak and covers the (key, modRevision) pairs of the answer. With `If-None-Match` and
-         *     `Prefer: wait=30`, or with `wait` and `since`, the answer is held until the selection changes.
+         *     The `ETag` is weak and covers the (key, modRevision) pairs of the response. To long-poll until the selection
+         *     changes, send `If-None-Match` with `Prefer: wait=30`, or `wait` with `since`.
          */
         get: operations["listKeys"];
         /**
@@ -33,8 +32,9 @@ export interface paths {
         post?: never;
         /**
          * Delete a selection of keys in one revision
-         * @description The selection as for the listing. Every key is deleted only with `all=true`; an empty prefix without it is
-         *     refused. `dryRun=true` counts what would go. With `key` or `keyB64` the same as `DELETE /v1/kv/{key}`.
+         * @description Keys are selected as for `GET /v1/kv`. Deleting all keys requires `all=true`; an empty prefix alone is
+         *     refused. `dryRun=true` only counts the keys. With `key` or `keyB64` the request works like `DELETE
+         *     /v1/kv/{key}`.
          */
         delete: operations["deleteKeys"];
         options?: never;
@@ -57,16 +57,19 @@ export interface paths {
         };
         /**
          * Read one key (HEAD works too)
-         * @description The raw bytes, unless `Accept` asks for `application/json`. The content type is told from the value: a JSON object
-         *     or array is `application/json`, other UTF-8 is `text/plain; charset=utf-8`, anything else
-         *     `application/octet-stream`. The `ETag` is strong; `X-Mod-Revision` has the bare number.
+         * @description Returns the raw bytes, unless `Accept` asks for `application/json`. The content type is inferred from the
+         *     value: `application/json` for a JSON object or array, `text/plain; charset=utf-8` for other UTF-8, and
+         *     otherwise `application/octet-stream`. The `ETag` is strong; `X-Mod-Revision` has the plain revision.
          */
         get: operations["getKey"];
         /**
          * Set one key
-         * @description The body is the value, byte for byte, whatever its content type (so `curl -d world` works); a body sent as
-         *     `application/json` must be JSON. `If-Match` with an `ETag` writes only over that state, `If-Match: "42"` only over
-         *     revision 42 of whatever store answers, `If-Match: *` only over an existing key; `If-None-Match: *` only creates.
+         * @description The body is stored byte for byte, whatever its content type, so `curl -d world` works. A body sent as
+         *     `application/json` must be valid JSON.
+         *
+         *     `If-Match` with an `ETag` writes only if the key is unchanged. `If-Match: "42"` requires modRevision 42,
+         *     without checking the store's epoch. `If-Match: *` requires that the key exists, and `If-None-Match: *` that it
+         *     does not.
          */
         put: operations["putKey"];
         post?: never;
@@ -86,7 +89,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Compare, then do one of two lists of operations, all in one revision */
+        /** Compare, then run one of two lists of operations in one revision */
         post: operations["txn"];
         delete?: never;
         options?: never;
@@ -103,7 +106,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Do a list of operations, all in one revision */
+        /** Run a list of operations in one revision */
         post: operations["batch"];
         delete?: never;
         options?: never;
@@ -118,10 +121,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The ids of all leases */
+        /** List the ids of all leases */
         get: operations["listLeases"];
         put?: never;
-        /** Make a lease */
+        /** Grant a lease */
         post: operations["grantLease"];
         delete?: never;
         options?: never;
@@ -138,7 +141,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Renew many leases; a result for each */
+        /** Renew several leases */
         post: operations["keepAliveLeases"];
         delete?: never;
         options?: never;
@@ -155,7 +158,7 @@ export interface paths {
             };
             cookie?: never;
         };
-        /** What is left of a lease */
+        /** Read a lease's remaining time */
         get: operations["getLease"];
         put?: never;
         post?: never;
@@ -193,8 +196,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * The names of all services, with how many instances are in which status
-         * @description Long poll as for `GET /v1/kv`.
+         * List all services with their instance counts
+         * @description Supports long polling like `GET /v1/kv`.
          */
         get: operations["listServices"];
         put?: never;
@@ -215,9 +218,9 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * The instances of a service
-         * @description An unknown service has no instances: an empty list, not an error. The `ETag` covers the instances that passed the
-         *     filters. Long poll as for `GET /v1/kv`.
+         * List the instances of a service
+         * @description An unknown service yields an empty list, not an error. The `ETag` covers the instances that match the filters.
+         *     Supports long polling like `GET /v1/kv`.
          */
         get: operations["listInstances"];
         put?: never;
@@ -238,29 +241,29 @@ export interface paths {
             };
             cookie?: never;
         };
-        /** One instance */
+        /** Read one instance */
         get: operations["getInstance"];
         /**
          * Register an instance, or renew its registration
-         * @description Grants a lease and puts the instance under it. Sent again it keeps the lease and renews it, so it serves as a
-         *     heartbeat; nothing is written when nothing changed. With a `leaseId` of the caller's choice a request whose
-         *     answer was lost can be sent again without making a second lease; another `leaseId` than before takes the
-         *     registration over. What an operator has set with PATCH stays, also when the instance was gone in between.
+         * @description Grants a lease and stores the instance under it. Repeating the request renews that lease and writes only if
+         *     something changed, so it can serve as a heartbeat. Choose your own `leaseId` to retry safely after a lost
+         *     response. A different `leaseId` takes the registration over. Overrides set with PATCH are kept, even if the
+         *     instance was unregistered in between.
          */
         put: operations["putInstance"];
         post?: never;
         /**
          * Deregister an instance
-         * @description Deletes its key, and revokes its lease when nothing else hangs on it.
+         * @description Deletes the instance's key, and revokes its lease unless other keys are attached.
          */
         delete: operations["deleteInstance"];
         options?: never;
         head?: never;
         /**
-         * Override what the owner says, for example drain an instance
-         * @description Sets fields of `override`, which is kept apart from what the owner sends and wins over it; `null` takes an
-         *     override away. It outlives the registration: an instance that registers again has it again. With `If-Match` only
-         *     over that revision.
+         * Override an instance's fields, for example to drain it
+         * @description Sets fields of `override`, which is stored separately from the owner's fields and takes precedence. `null`
+         *     clears a field. The override outlives the registration and applies again when the instance registers again.
+         *     `If-Match` makes the change conditional.
          */
         patch: operations["patchInstance"];
         trace?: never;
@@ -278,7 +281,7 @@ export interface paths {
         get?: never;
         put?: never;
         post?: never;
-        /** Take back all that an operator has set for an instance, registered or not */
+        /** Clear an instance's override, whether or not it is registered */
         delete: operations["deleteOverride"];
         options?: never;
         head?: never;
@@ -293,8 +296,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * What operators have set, also for instances that are not registered now
-         * @description Each stays until it is taken back. Of instances that are not registered the newest 100 of each service are kept.
+         * List overrides, including those of unregistered instances
+         * @description An override stays until it is cleared. For unregistered instances, only the newest 100 per service are kept.
          */
         get: operations["listOverrides"];
         put?: never;
@@ -319,10 +322,12 @@ export interface paths {
         put?: never;
         /**
          * Renew a registration
-         * @description The body may be left out. A changed `health` or `load` is written. When the instance is not there any more the
-         *     answer is 404 `INSTANCE_EXPIRED`: register again with PUT. With the `leaseId` that PUT answered, a registration
-         *     that somebody else has taken over answers 409 and is not renewed: send it, or an owner that was replaced keeps
-         *     the address of its successor up when that has died.
+         * @description The body is optional. A changed `health` or `load` is stored. If the instance has expired, the response is 404
+         *     `INSTANCE_EXPIRED`; register again with PUT.
+         *
+         *     Send the `leaseId` that PUT returned. If another client has taken the registration over, you then get 409 and
+         *     nothing is renewed. Without it, a replaced owner would keep its successor registered even after that one has
+         *     died.
          */
         post: operations["heartbeatInstance"];
         delete?: never;
@@ -341,13 +346,13 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Who calls a service, and whether they have seen its newest change
-         * @description Observers are the clients whose `sub` frames say that they call what they are shown (`calls`). Each acknowledges what
-         *     it has seen, so that an instance which is `draining` can wait until nobody sends it anything. With `Prefer: wait=10` or
-         *     `wait=10s` the answer is held until all that are known have seen the change. Whoever may read the service may ask.
+         * List a service's callers and whether they have seen its latest change
+         * @description Observers are clients that subscribe to the service with `calls`. They acknowledge each change, so a
+         *     `draining` instance can wait until none of them sends it requests. With `Prefer: wait=10` or `wait=10s`, the
+         *     response waits until all known observers have seen the change. The request needs read permission on the
+         *     service.
          *
-         *     Those who look at a service in another way, with etcd's API or by asking for its instances again and again, acknowledge
-         *     nothing and are not counted.
+         *     Clients that poll for instances or use etcd's API acknowledge nothing and are not counted.
          */
         get: operations["listObservers"];
         put?: never;
@@ -368,9 +373,9 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * One instance, for shell scripts
-         * @description Weighted random choice among instances that are `up`, not `critical`, have a URL or an address, and pass the
-         *     filters; 503 `NO_INSTANCE` when there is none.
+         * Pick one instance, for shell scripts
+         * @description Picks at random, by weight, among the instances that are `up`, are not `critical`, have a URL or an address,
+         *     and match the filters. If there is none, the response is 503 `NO_INSTANCE`.
          */
         get: operations["pickInstance"];
         put?: never;
@@ -390,11 +395,16 @@ export interface paths {
         };
         /**
          * Stream the changes of a selection
-         * @description As a WebSocket (subprotocol `watch.v1+json`) with many subscriptions: see `ws-frames.v1.schema.json`; it takes
-         *     none of the query parameters. As Server-Sent Events with `Accept: text/event-stream`: events `snapshot`, `change`,
-         *     `bookmark`, `gap`, `cluster` and `end`, resumed with `Last-Event-ID`. Otherwise as newline-delimited JSON, the
-         *     WebSocket's frames without their `id`. One selection for a stream; one revision a frame. A stream that does not
-         *     read is not buffered for: it continues from history when it reads again.
+         * @description There are three transports:
+         *
+         *     - A WebSocket (subprotocol `watch.v1+json`) carries many subscriptions and takes no query parameters. See
+         *       `ws-frames.v1.schema.json`.
+         *     - `Accept: text/event-stream` selects Server-Sent Events, named `subscribed`, `snapshot`, `change`,
+         *       `bookmark`, `gap`, `cluster` and `end`. Resume with `Last-Event-ID`.
+         *     - The default is newline-delimited JSON: the WebSocket's frames without their `id`.
+         *
+         *     An HTTP stream has one selection and sends changes revision by revision. If the client stops reading, the
+         *     server pauses the stream and later continues from history.
          */
         get: operations["watch"];
         put?: never;
@@ -412,7 +422,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The members of the cluster, who leads, and who answers */
+        /** List the cluster's members, its leader and their health */
         get: operations["listMembers"];
         put?: never;
         post?: never;
@@ -429,7 +439,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The state of the member that answers */
+        /** Read the status of the responding member */
         get: operations["getStatus"];
         put?: never;
         post?: never;
@@ -466,10 +476,10 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * A token for a user's name and password
-         * @description The token goes into `Authorization: Bearer <token>` of every request, and of a socket either there, as a second
-         *     subprotocol `bearer.<token>`, or in an `auth` frame. How long it lives is the server's configuration; one that is
-         *     refused with 401 is replaced by another login. Where nobody has to log in the answer is 409 `AUTH_NOT_ENABLED`.
+         * Exchange a user name and password for a token
+         * @description Send the token as `Authorization: Bearer <token>` with every request. A WebSocket can also send it as a second
+         *     subprotocol, `bearer.<token>`, or in an `auth` frame. Its lifetime depends on the server's configuration; log
+         *     in again when you get 401. If authentication is off, the response is 409 `AUTH_NOT_ENABLED`.
          */
         post: operations["login"];
         delete?: never;
@@ -485,7 +495,7 @@ export interface components {
         Revision: number;
         Base64: string;
         Cursor: string;
-        /** @description Hex; answered with all 16 digits. */
+        /** @description Hexadecimal. Responses have all 16 digits. */
         LeaseId: string;
         MemberId: string;
         Namespace: string;
@@ -520,18 +530,18 @@ export interface components {
         KeyPage: {
             revision: number;
             cursor: components["schemas"]["Cursor"];
-            /** @description Keys in the selection from this page on; with `delimiter`, of this page. */
+            /** @description The number of selected keys from this page on. With `delimiter`, the number of entries on this page. */
             count: number;
             items: components["schemas"]["Entry"][];
             /** @description With `delimiter`. */
             prefixes?: string[];
-            /** @description There is more than this page shows. */
+            /** @description More keys follow this page. */
             more?: boolean;
             nextCursor?: components["schemas"]["Cursor"];
         };
         /**
-         * @description Whoever may write the key and not read it is not told what was there: `created`, `createRevision` and `version` are
-         *     left out then, and the status is 200.
+         * @description If the caller may write the key but not read it, `created`, `createRevision` and `version` are omitted and the
+         *     status is 200.
          */
         PutResult: {
             key?: string;
@@ -555,7 +565,10 @@ export interface components {
             key?: string;
             keyBase64?: components["schemas"]["Base64"];
         } & (unknown | unknown);
-        /** @description Compares one thing about a key, or about each key with a prefix. A missing key has revisions, version and lease 0. */
+        /**
+         * @description Compares one attribute of a key, or of every key with a prefix. For a missing key, revisions, version and
+         *     lease are 0.
+         */
         TxnCompare: {
             key?: string;
             keyBase64?: components["schemas"]["Base64"];
@@ -581,7 +594,7 @@ export interface components {
             /** @description Stored as its JSON text */
             json?: unknown;
             lease?: components["schemas"]["LeaseId"];
-            /** @description Leave the key on its lease. */
+            /** @description Keep the key's current lease. */
             keepLease?: boolean;
             prev?: boolean;
         } & ((unknown | unknown) & (unknown | unknown | unknown));
@@ -618,7 +631,7 @@ export interface components {
         BatchRequest: {
             ops: components["schemas"]["TxnOp"][];
         };
-        /** @description One member, named as the operation was. */
+        /** @description Has one field, named after the operation. */
         TxnOpResult: {
             put?: {
                 prev?: components["schemas"]["Entry"];
@@ -675,12 +688,12 @@ export interface components {
             results: components["schemas"]["KeptAlive"][];
         };
         /**
-         * @description What its owner or an operator says.
+         * @description The state that the owner or an operator declares.
          * @enum {string}
          */
         InstanceStatus: "starting" | "up" | "draining" | "down" | "maintenance";
         /**
-         * @description What is observed.
+         * @description The observed health.
          * @enum {string}
          */
         InstanceHealth: "passing" | "warning" | "critical" | "unknown";
@@ -690,7 +703,7 @@ export interface components {
             [key: string]: string;
         };
         InstancePut: {
-            /** @description With its scheme, such as `http://10.0.0.7:8080` or `grpc://10.0.0.7:9000`. */
+            /** @description A URL with a scheme, such as `http://10.0.0.7:8080` or `grpc://10.0.0.7:9000`. */
             url?: string;
             address?: string;
             port?: number;
@@ -704,7 +717,11 @@ export interface components {
             load?: number;
             ttl?: components["schemas"]["Seconds"];
             leaseId?: components["schemas"]["LeaseId"];
-            /** @description Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`) finds the instance, too: `true` as `etcd:///orders`, by the name of the service, with the namespace and a slash before it where that is not `default`; a text as `etcd:///<text>`. Who registers needs the right to write `<text>/<id>`. */
+            /**
+             * @description Also publishes the instance for Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`) as
+             *     `etcd:///<target>`. A string is used as the target. With `true` the target is the service's name, prefixed
+             *     with `<namespace>/` unless that is `default`. The caller needs write permission on `<target>/<id>`.
+             */
             etcdNaming?: boolean | string;
         };
         InstanceOverride: {
@@ -722,11 +739,11 @@ export interface components {
             load?: number;
             leaseId?: components["schemas"]["LeaseId"];
         };
-        /** @description An instance as it counts, overrides applied. */
+        /** @description An instance with its override applied. */
         Instance: {
             service: string;
             id: string;
-            /** @description Where the owner said only address and port, `http://address:port`. */
+            /** @description Defaults to `http://address:port` if the owner gave only those. */
             url?: string;
             address?: string;
             port?: number;
@@ -750,12 +767,12 @@ export interface components {
             malformed?: boolean;
             /**
              * Format: date-time
-             * @description When it was registered, by the clock of the server that took it; registering again while it is there keeps it.
+             * @description The time of registration, by the receiving server's clock. Renewing does not change it.
              */
             registeredAt?: string;
             /** @description The revision at which it was registered */
             createRevision: number;
-            /** @description When it last changed */
+            /** @description The revision of its last change */
             modRevision: number;
         };
         InstanceList: {
@@ -770,45 +787,45 @@ export interface components {
                 service: string;
                 id: string;
                 override: components["schemas"]["InstanceOverride"];
-                /** @description The instance is there now. */
+                /** @description Whether the instance is registered now */
                 registered: boolean;
-                /** @description When it was last set */
+                /** @description The revision of its last change */
                 modRevision: number;
             }[];
         };
         Observer: {
-            /** @description What it calls itself */
+            /** @description The name that the client gave */
             client: string;
-            /** @description From where it is connected */
+            /** @description The client's IP address */
             address: string;
             /** @description It has seen all changes of the service up to this one. */
             revision: number;
-            /** @description Whether that is as far as was asked for */
+            /** @description Whether it has seen the requested revision */
             seen: boolean;
         };
         ObserverList: {
             service: string;
-            /** @description The change that was asked for; by default the newest of an instance that is there. */
+            /** @description The requested revision. It defaults to the latest change of a registered instance. */
             revision: number;
-            /** @description Nobody is waited for, and nothing is unknown. */
+            /** @description True if `waiting` is 0 and `unknown` is empty. */
             allSeen: boolean;
             /** @description How many observers have seen the change */
             seen: number;
             /** @description How many have not */
             waiting: number;
-            /** @description Whose observers are not in this answer, in words, such as a member that does not answer. */
+            /** @description Describes observers that could not be checked, such as those of a member that did not respond. */
             unknown: string[];
-            /** @description Of each member 100 at most, first those who have not seen the change. */
+            /** @description At most 100 per member. Those that have not seen the change come first. */
             observers: components["schemas"]["Observer"][];
         };
         ServiceSummary: {
             name: string;
             instances: number;
-            /** @description How many are in which status */
+            /** @description Instance counts by status */
             status: {
                 [key: string]: number;
             };
-            /** @description How many are in which health */
+            /** @description Instance counts by health */
             health: {
                 [key: string]: number;
             };
@@ -837,7 +854,7 @@ export interface components {
             learner: boolean;
             leader: boolean;
             /**
-             * @description Whether it answers the member or gateway that tells
+             * @description Whether the responding member or gateway can reach it
              * @enum {string}
              */
             health: "up" | "down" | "unknown";
@@ -864,7 +881,7 @@ export interface components {
             learner: boolean;
             errors: string[];
         };
-        /** @description RFC 9457. Members depend on `code`; these are always there. */
+        /** @description A problem document (RFC 9457). Further fields depend on `code`. */
         Problem: {
             type: string;
             title: string;
@@ -891,7 +908,7 @@ export interface components {
         };
     };
     responses: {
-        /** @description What was wrong */
+        /** @description An error */
         Problem: {
             headers: {
                 [name: string]: unknown;
@@ -900,7 +917,7 @@ export interface components {
                 "application/problem+json": components["schemas"]["Problem"];
             };
         };
-        /** @description No token, or one that is not valid (any more) */
+        /** @description The token is missing, invalid or expired */
         Unauthenticated: {
             headers: {
                 /** @description `Bearer` */
@@ -962,35 +979,35 @@ export interface components {
         limit: number;
         /** @description Read as of this revision. */
         at: components["schemas"]["Revision"];
-        /** @description `serializable` reads what the answering member has, without asking the others. */
+        /** @description `serializable` reads the member's local state, which may be stale. */
         consistency: "linearizable" | "serializable";
-        /** @description `auto`: text or base64. `base64`: always base64. `json`: parsed under `json` where it is JSON, else as `auto`. */
-        encoding: "auto" | "base64" | "json";
         /**
-         * @description Hold the answer until the selection changes, at most this long (up to 10m): from now on, or after the cursor in
-         *     `since`.
+         * @description `auto` returns text if possible, otherwise base64. `base64` always returns base64. `json` returns valid JSON
+         *     in the field `json`, and other values like `auto`.
          */
+        encoding: "auto" | "base64" | "json";
+        /** @description Wait up to this long (at most 10m) for the selection to change, starting now or after the cursor in `since`. */
         wait: components["schemas"]["Duration"];
-        /** @description The store that the request's revisions are of, as an answer said: 410 in any other one. */
+        /** @description The epoch from an earlier response. A store with another epoch responds with 410. */
         storeEpoch: string;
-        /** @description A cursor. */
+        /** @description Report changes after this cursor. */
         since: components["schemas"]["Cursor"];
         /** @description Attach the key to this lease. */
         lease: components["schemas"]["LeaseId"];
-        /** @description Attach the key to a lease of its own of this length, in whole seconds: `15`, `15s`, `2m`. Written again with the same length it keeps the lease, which is renewed; replaced or deleted here it leaves none behind, unless other keys hang on it. */
+        /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
         ttl: components["schemas"]["SecondsText"];
-        /** @description Answer with what was there before. */
+        /** @description Return the previous entries. */
         prev: boolean;
         /** @description Namespace of services. */
         ns: components["schemas"]["Namespace"];
         filterStatus: components["schemas"]["InstanceStatus"][];
         filterHealth: components["schemas"]["InstanceHealth"][];
         filterZone: string;
-        /** @description Exact, or `^2`, `^2.1`: the same first part and not older. */
+        /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. */
         filterVersion: string;
-        /** @description All of these. */
+        /** @description The instance must have all of these tags. */
         filterTag: string[];
-        /** @description `meta.team=red`: metadata `team` is `red`. Any number of them. */
+        /** @description `meta.team=red` requires the metadata `team` to be `red`. Several such filters can be combined. */
         filterMeta: string;
         leaseId: components["schemas"]["LeaseId"];
         serviceName: components["schemas"]["ServiceName"];
@@ -1002,7 +1019,7 @@ export interface components {
         ifNoneMatch: string;
         /** @description `wait=30` (seconds), `return=minimal`. */
         prefer: string;
-        /** @description As `ns`, which goes before it. */
+        /** @description The same as `ns`, which takes precedence. */
         namespace: components["schemas"]["Namespace"];
         /** @description How long the request may take (up to 60s). */
         timeout: components["schemas"]["Duration"];
@@ -1019,21 +1036,21 @@ export interface components {
         };
     };
     headers: {
-        /** @description Of a key strong; of a selection weak. In each store another. */
+        /** @description Strong for a key and weak for a selection. Valid only in this store. */
         ETag: string;
-        /** @description The store's revision that the answer shows */
+        /** @description The revision that the response reflects */
         "X-Store-Revision": number;
-        /** @description Which store; changes when one is restored */
+        /** @description Identifies the store; changes on a wipe or restore */
         "X-Store-Epoch": string;
-        /** @description Cursor of what the answer shows */
+        /** @description The cursor of that revision */
         "X-Store-Cursor": string;
-        /** @description The key's last change */
+        /** @description The revision of the key's last change */
         "X-Mod-Revision": number;
-        /** @description The key's creation */
+        /** @description The revision that created the key */
         "X-Create-Revision": number;
-        /** @description Changes since creation */
+        /** @description The number of writes including creation */
         "X-Key-Version": number;
-        /** @description The lease that the key hangs on */
+        /** @description The key's lease */
         "X-Lease-Id": string;
     };
     pathItems: never;
@@ -1057,11 +1074,11 @@ export interface operations {
                 end?: components["parameters"]["end"];
                 endB64?: components["parameters"]["endB64"];
                 limit?: components["parameters"]["limit"];
-                /** @description `nextCursor` of the page before; the selection must be the same. */
+                /** @description The previous page's `nextCursor`. The selection must be the same. */
                 cursor?: components["schemas"]["Cursor"];
                 /** @description Leave the values out. */
                 keysOnly?: boolean;
-                /** @description Only `count`. */
+                /** @description Return only `count`. */
                 countOnly?: boolean;
                 /** @description Usually `/`. */
                 delimiter?: string;
@@ -1069,22 +1086,22 @@ export interface operations {
                 order?: "asc" | "desc";
                 /** @description Only keys changed at this revision or later. */
                 minModRevision?: components["schemas"]["Revision"];
-                /** @description Only keys created at this revision or later. Goes with `sort=create`. */
+                /** @description Only keys created at this revision or later. Requires `sort=create`. */
                 minCreateRevision?: components["schemas"]["Revision"];
-                /** @description Only keys created at this revision or earlier. Goes with `sort=create`. */
+                /** @description Only keys created at this revision or earlier. Requires `sort=create`. */
                 maxCreateRevision?: components["schemas"]["Revision"];
                 /** @description Read as of this revision. */
                 at?: components["parameters"]["at"];
-                /** @description `serializable` reads what the answering member has, without asking the others. */
+                /** @description `serializable` reads the member's local state, which may be stale. */
                 consistency?: components["parameters"]["consistency"];
-                /** @description `auto`: text or base64. `base64`: always base64. `json`: parsed under `json` where it is JSON, else as `auto`. */
-                encoding?: components["parameters"]["encoding"];
                 /**
-                 * @description Hold the answer until the selection changes, at most this long (up to 10m): from now on, or after the cursor in
-                 *     `since`.
+                 * @description `auto` returns text if possible, otherwise base64. `base64` always returns base64. `json` returns valid JSON
+                 *     in the field `json`, and other values like `auto`.
                  */
+                encoding?: components["parameters"]["encoding"];
+                /** @description Wait up to this long (at most 10m) for the selection to change, starting now or after the cursor in `since`. */
                 wait?: components["parameters"]["wait"];
-                /** @description A cursor. */
+                /** @description Report changes after this cursor. */
                 since?: components["parameters"]["since"];
             };
             header?: {
@@ -1100,7 +1117,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description One page; with `key` the value, as of `GET /v1/kv/{key}` */
+            /** @description One page or, with `key`, the value as from `GET /v1/kv/{key}` */
             200: {
                 headers: {
                     ETag: components["headers"]["ETag"];
@@ -1135,11 +1152,14 @@ export interface operations {
                 keyB64?: components["parameters"]["keyB64"];
                 /** @description Attach the key to this lease. */
                 lease?: components["parameters"]["lease"];
-                /** @description Attach the key to a lease of its own of this length, in whole seconds: `15`, `15s`, `2m`. Written again with the same length it keeps the lease, which is renewed; replaced or deleted here it leaves none behind, unless other keys hang on it. */
+                /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
                 ttl?: components["parameters"]["ttl"];
-                /** @description Answer with what was there before. */
+                /** @description Return the previous entries. */
                 prev?: components["parameters"]["prev"];
-                /** @description `auto`: text or base64. `base64`: always base64. `json`: parsed under `json` where it is JSON, else as `auto`. */
+                /**
+                 * @description `auto` returns text if possible, otherwise base64. `base64` always returns base64. `json` returns valid JSON
+                 *     in the field `json`, and other values like `auto`.
+                 */
                 encoding?: components["parameters"]["encoding"];
             };
             header?: {
@@ -1151,7 +1171,7 @@ export interface operations {
                 Prefer?: components["parameters"]["prefer"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
-                /** @description The store that the request's revisions are of, as an answer said: 410 in any other one. */
+                /** @description The epoch from an earlier response. A store with another epoch responds with 410. */
                 "X-Store-Epoch"?: components["parameters"]["storeEpoch"];
             };
             path?: never;
@@ -1195,13 +1215,16 @@ export interface operations {
                 /** @description Keys before this one. */
                 end?: components["parameters"]["end"];
                 endB64?: components["parameters"]["endB64"];
-                /** @description Really every key. */
+                /** @description Confirms deleting all keys. */
                 all?: boolean;
-                /** @description Count only. */
+                /** @description Count without deleting. */
                 dryRun?: boolean;
-                /** @description Answer with what was there before. */
+                /** @description Return the previous entries. */
                 prev?: components["parameters"]["prev"];
-                /** @description `auto`: text or base64. `base64`: always base64. `json`: parsed under `json` where it is JSON, else as `auto`. */
+                /**
+                 * @description `auto` returns text if possible, otherwise base64. `base64` always returns base64. `json` returns valid JSON
+                 *     in the field `json`, and other values like `auto`.
+                 */
                 encoding?: components["parameters"]["encoding"];
             };
             header?: {
@@ -1211,7 +1234,7 @@ export interface operations {
                 Prefer?: components["parameters"]["prefer"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
-                /** @description The store that the request's revisions are of, as an answer said: 410 in any other one. */
+                /** @description The epoch from an earlier response. A store with another epoch responds with 410. */
                 "X-Store-Epoch"?: components["parameters"]["storeEpoch"];
             };
             path?: never;
@@ -1241,16 +1264,16 @@ export interface operations {
             query?: {
                 /** @description Read as of this revision. */
                 at?: components["parameters"]["at"];
-                /** @description `serializable` reads what the answering member has, without asking the others. */
+                /** @description `serializable` reads the member's local state, which may be stale. */
                 consistency?: components["parameters"]["consistency"];
-                /** @description `auto`: text or base64. `base64`: always base64. `json`: parsed under `json` where it is JSON, else as `auto`. */
-                encoding?: components["parameters"]["encoding"];
                 /**
-                 * @description Hold the answer until the selection changes, at most this long (up to 10m): from now on, or after the cursor in
-                 *     `since`.
+                 * @description `auto` returns text if possible, otherwise base64. `base64` always returns base64. `json` returns valid JSON
+                 *     in the field `json`, and other values like `auto`.
                  */
+                encoding?: components["parameters"]["encoding"];
+                /** @description Wait up to this long (at most 10m) for the selection to change, starting now or after the cursor in `since`. */
                 wait?: components["parameters"]["wait"];
-                /** @description A cursor. */
+                /** @description Report changes after this cursor. */
                 since?: components["parameters"]["since"];
             };
             header?: {
@@ -1306,11 +1329,14 @@ export interface operations {
             query?: {
                 /** @description Attach the key to this lease. */
                 lease?: components["parameters"]["lease"];
-                /** @description Attach the key to a lease of its own of this length, in whole seconds: `15`, `15s`, `2m`. Written again with the same length it keeps the lease, which is renewed; replaced or deleted here it leaves none behind, unless other keys hang on it. */
+                /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
                 ttl?: components["parameters"]["ttl"];
-                /** @description Answer with what was there before. */
+                /** @description Return the previous entries. */
                 prev?: components["parameters"]["prev"];
-                /** @description `auto`: text or base64. `base64`: always base64. `json`: parsed under `json` where it is JSON, else as `auto`. */
+                /**
+                 * @description `auto` returns text if possible, otherwise base64. `base64` always returns base64. `json` returns valid JSON
+                 *     in the field `json`, and other values like `auto`.
+                 */
                 encoding?: components["parameters"]["encoding"];
             };
             header?: {
@@ -1322,7 +1348,7 @@ export interface operations {
                 Prefer?: components["parameters"]["prefer"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
-                /** @description The store that the request's revisions are of, as an answer said: 410 in any other one. */
+                /** @description The epoch from an earlier response. A store with another epoch responds with 410. */
                 "X-Store-Epoch"?: components["parameters"]["storeEpoch"];
             };
             path: {
@@ -1359,9 +1385,12 @@ export interface operations {
     deleteKey: {
         parameters: {
             query?: {
-                /** @description Answer with what was there before. */
+                /** @description Return the previous entries. */
                 prev?: components["parameters"]["prev"];
-                /** @description `auto`: text or base64. `base64`: always base64. `json`: parsed under `json` where it is JSON, else as `auto`. */
+                /**
+                 * @description `auto` returns text if possible, otherwise base64. `base64` always returns base64. `json` returns valid JSON
+                 *     in the field `json`, and other values like `auto`.
+                 */
                 encoding?: components["parameters"]["encoding"];
             };
             header?: {
@@ -1371,7 +1400,7 @@ export interface operations {
                 Prefer?: components["parameters"]["prefer"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
-                /** @description The store that the request's revisions are of, as an answer said: 410 in any other one. */
+                /** @description The epoch from an earlier response. A store with another epoch responds with 410. */
                 "X-Store-Epoch"?: components["parameters"]["storeEpoch"];
             };
             path: {
@@ -1405,13 +1434,16 @@ export interface operations {
     txn: {
         parameters: {
             query?: {
-                /** @description `auto`: text or base64. `base64`: always base64. `json`: parsed under `json` where it is JSON, else as `auto`. */
+                /**
+                 * @description `auto` returns text if possible, otherwise base64. `base64` always returns base64. `json` returns valid JSON
+                 *     in the field `json`, and other values like `auto`.
+                 */
                 encoding?: components["parameters"]["encoding"];
             };
             header?: {
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
-                /** @description The store that the request's revisions are of, as an answer said: 410 in any other one. */
+                /** @description The epoch from an earlier response. A store with another epoch responds with 410. */
                 "X-Store-Epoch"?: components["parameters"]["storeEpoch"];
             };
             path?: never;
@@ -1423,7 +1455,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description What was done */
+            /** @description The results of the branch that ran */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -1446,13 +1478,16 @@ export interface operations {
     batch: {
         parameters: {
             query?: {
-                /** @description `auto`: text or base64. `base64`: always base64. `json`: parsed under `json` where it is JSON, else as `auto`. */
+                /**
+                 * @description `auto` returns text if possible, otherwise base64. `base64` always returns base64. `json` returns valid JSON
+                 *     in the field `json`, and other values like `auto`.
+                 */
                 encoding?: components["parameters"]["encoding"];
             };
             header?: {
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
-                /** @description The store that the request's revisions are of, as an answer said: 410 in any other one. */
+                /** @description The epoch from an earlier response. A store with another epoch responds with 410. */
                 "X-Store-Epoch"?: components["parameters"]["storeEpoch"];
             };
             path?: never;
@@ -1464,7 +1499,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description What was done */
+            /** @description The result of each operation */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -1496,7 +1531,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description In ascending order */
+            /** @description The ids in ascending order */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -1529,7 +1564,7 @@ export interface operations {
             /** @description Granted */
             201: {
                 headers: {
-                    /** @description Where the lease is */
+                    /** @description The lease's path */
                     Location?: string;
                     [name: string]: unknown;
                 };
@@ -1561,7 +1596,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description In the order asked for; `ttl` 0 says that the lease is gone */
+            /** @description One result per lease, in request order. A `ttl` of 0 without a `problem` means that the lease is gone. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -1580,7 +1615,7 @@ export interface operations {
     getLease: {
         parameters: {
             query?: {
-                /** @description Also the keys attached to it. */
+                /** @description Include the attached keys. */
                 keys?: boolean;
             };
             header?: {
@@ -1594,7 +1629,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Alive */
+            /** @description The lease */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -1673,14 +1708,11 @@ export interface operations {
             query?: {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
-                /** @description `serializable` reads what the answering member has, without asking the others. */
+                /** @description `serializable` reads the member's local state, which may be stale. */
                 consistency?: components["parameters"]["consistency"];
-                /**
-                 * @description Hold the answer until the selection changes, at most this long (up to 10m): from now on, or after the cursor in
-                 *     `since`.
-                 */
+                /** @description Wait up to this long (at most 10m) for the selection to change, starting now or after the cursor in `since`. */
                 wait?: components["parameters"]["wait"];
-                /** @description A cursor. */
+                /** @description Report changes after this cursor. */
                 since?: components["parameters"]["since"];
             };
             header?: {
@@ -1688,7 +1720,7 @@ export interface operations {
                 "If-None-Match"?: components["parameters"]["ifNoneMatch"];
                 /** @description `wait=30` (seconds), `return=minimal`. */
                 Prefer?: components["parameters"]["prefer"];
-                /** @description As `ns`, which goes before it. */
+                /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
@@ -1698,7 +1730,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description By name */
+            /** @description The services, sorted by name */
             200: {
                 headers: {
                     ETag: components["headers"]["ETag"];
@@ -1726,21 +1758,18 @@ export interface operations {
                 status?: components["parameters"]["filterStatus"];
                 health?: components["parameters"]["filterHealth"];
                 zone?: components["parameters"]["filterZone"];
-                /** @description Exact, or `^2`, `^2.1`: the same first part and not older. */
+                /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. */
                 version?: components["parameters"]["filterVersion"];
-                /** @description All of these. */
+                /** @description The instance must have all of these tags. */
                 tag?: components["parameters"]["filterTag"];
-                /** @description `meta.team=red`: metadata `team` is `red`. Any number of them. */
+                /** @description `meta.team=red` requires the metadata `team` to be `red`. Several such filters can be combined. */
                 "meta.*"?: components["parameters"]["filterMeta"];
                 limit?: components["parameters"]["limit"];
-                /** @description `serializable` reads what the answering member has, without asking the others. */
+                /** @description `serializable` reads the member's local state, which may be stale. */
                 consistency?: components["parameters"]["consistency"];
-                /**
-                 * @description Hold the answer until the selection changes, at most this long (up to 10m): from now on, or after the cursor in
-                 *     `since`.
-                 */
+                /** @description Wait up to this long (at most 10m) for the selection to change, starting now or after the cursor in `since`. */
                 wait?: components["parameters"]["wait"];
-                /** @description A cursor. */
+                /** @description Report changes after this cursor. */
                 since?: components["parameters"]["since"];
             };
             header?: {
@@ -1748,7 +1777,7 @@ export interface operations {
                 "If-None-Match"?: components["parameters"]["ifNoneMatch"];
                 /** @description `wait=30` (seconds), `return=minimal`. */
                 Prefer?: components["parameters"]["prefer"];
-                /** @description As `ns`, which goes before it. */
+                /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
@@ -1760,7 +1789,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description By id */
+            /** @description The instances, sorted by id */
             200: {
                 headers: {
                     ETag: components["headers"]["ETag"];
@@ -1785,13 +1814,13 @@ export interface operations {
             query?: {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
-                /** @description `serializable` reads what the answering member has, without asking the others. */
+                /** @description `serializable` reads the member's local state, which may be stale. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: {
                 /** @description ETags, or `*`. */
                 "If-None-Match"?: components["parameters"]["ifNoneMatch"];
-                /** @description As `ns`, which goes before it. */
+                /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
@@ -1830,7 +1859,7 @@ export interface operations {
                 ns?: components["parameters"]["ns"];
             };
             header?: {
-                /** @description As `ns`, which goes before it. */
+                /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
@@ -1880,11 +1909,11 @@ export interface operations {
             query?: {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
-                /** @description Only when the registration is still under this lease; another one answers 409. */
+                /** @description Deregister only if the instance still has this lease. Otherwise the response is 409. */
                 leaseId?: components["schemas"]["LeaseId"];
             };
             header?: {
-                /** @description As `ns`, which goes before it. */
+                /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
@@ -1897,7 +1926,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Gone */
+            /** @description Deregistered */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -1921,7 +1950,7 @@ export interface operations {
             header?: {
                 /** @description ETags, or `*`. */
                 "If-Match"?: components["parameters"]["ifMatch"];
-                /** @description As `ns`, which goes before it. */
+                /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
@@ -1939,7 +1968,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The instance as it is now */
+            /** @description The updated instance */
             200: {
                 headers: {
                     ETag: components["headers"]["ETag"];
@@ -1966,7 +1995,7 @@ export interface operations {
                 ns?: components["parameters"]["ns"];
             };
             header?: {
-                /** @description As `ns`, which goes before it. */
+                /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
@@ -1979,7 +2008,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The owner's own words count again */
+            /** @description The owner's values apply again */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -1999,11 +2028,11 @@ export interface operations {
             query?: {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
-                /** @description `serializable` reads what the answering member has, without asking the others. */
+                /** @description `serializable` reads the member's local state, which may be stale. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: {
-                /** @description As `ns`, which goes before it. */
+                /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
@@ -2013,7 +2042,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description By service and instance */
+            /** @description The overrides, sorted by service and instance */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -2035,7 +2064,7 @@ export interface operations {
                 ns?: components["parameters"]["ns"];
             };
             header?: {
-                /** @description As `ns`, which goes before it. */
+                /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
@@ -2075,18 +2104,15 @@ export interface operations {
             query?: {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
-                /** @description Ask for this change instead of the newest one. */
+                /** @description Check this revision instead of the latest change. */
                 revision?: number;
-                /**
-                 * @description Hold the answer until the selection changes, at most this long (up to 10m): from now on, or after the cursor in
-                 *     `since`.
-                 */
+                /** @description Wait up to this long (at most 10m) for the selection to change, starting now or after the cursor in `since`. */
                 wait?: components["parameters"]["wait"];
             };
             header?: {
                 /** @description `wait=30` (seconds), `return=minimal`. */
                 Prefer?: components["parameters"]["prefer"];
-                /** @description As `ns`, which goes before it. */
+                /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
@@ -2098,7 +2124,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description What all members of the cluster know */
+            /** @description The combined reports of all members */
             200: {
                 headers: {
                     "X-Store-Revision": components["headers"]["X-Store-Revision"];
@@ -2120,17 +2146,17 @@ export interface operations {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
                 zone?: components["parameters"]["filterZone"];
-                /** @description Exact, or `^2`, `^2.1`: the same first part and not older. */
+                /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. */
                 version?: components["parameters"]["filterVersion"];
-                /** @description All of these. */
+                /** @description The instance must have all of these tags. */
                 tag?: components["parameters"]["filterTag"];
-                /** @description `meta.team=red`: metadata `team` is `red`. Any number of them. */
+                /** @description `meta.team=red` requires the metadata `team` to be `red`. Several such filters can be combined. */
                 "meta.*"?: components["parameters"]["filterMeta"];
-                /** @description `serializable` reads what the answering member has, without asking the others. */
+                /** @description `serializable` reads the member's local state, which may be stale. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: {
-                /** @description As `ns`, which goes before it. */
+                /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
@@ -2181,28 +2207,31 @@ export interface operations {
                 ns?: components["parameters"]["ns"];
                 status?: components["parameters"]["filterStatus"];
                 zone?: components["parameters"]["filterZone"];
-                /** @description Exact, or `^2`, `^2.1`: the same first part and not older. */
+                /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. */
                 version?: components["parameters"]["filterVersion"];
-                /** @description All of these. */
+                /** @description The instance must have all of these tags. */
                 tag?: components["parameters"]["filterTag"];
-                /** @description With `service`: the client sends requests to what it is shown. A stream acknowledges nothing, so nobody can say what it has seen. */
+                /**
+                 * @description With `service`, declares that the client calls these instances. An HTTP stream cannot acknowledge changes,
+                 *     so the list of observers reports it under `unknown`.
+                 */
                 calls?: boolean;
-                /** @description A cursor. */
+                /** @description Report changes after this cursor. */
                 since?: components["parameters"]["since"];
-                /** @description The present state first; with `since` only when history does not reach back that far. */
+                /** @description Send the current state first. With `since`, it is sent only if the cursor cannot be resumed. */
                 snapshot?: boolean;
                 keysOnly?: boolean;
-                /** @description Also the state before each change. */
+                /** @description Include the state before each change. */
                 prevKv?: boolean;
                 only?: ("put" | "delete")[];
-                /** @description `key` may merge several revisions of a key when behind. */
+                /** @description `key` allows merging several changes of a key when the client is behind. */
                 coalesce?: "none" | "key";
             };
             header?: {
                 Accept?: components["parameters"]["accept"];
-                /** @description Goes before `since`. */
+                /** @description Takes precedence over `since`. */
                 "Last-Event-ID"?: components["schemas"]["Cursor"];
-                /** @description As `ns`, which goes before it. */
+                /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
             };
             path?: never;
@@ -2246,7 +2275,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description By name */
+            /** @description The members, sorted by name */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -2272,7 +2301,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Its state */
+            /** @description The status */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -2322,7 +2351,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Who asks next with this token is that user */
+            /** @description The user's token */
             200: {
                 headers: {
                     [name: string]: unknown;
