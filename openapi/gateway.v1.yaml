@@ -1000,7 +1000,13 @@ components:
         description: "The epoch from an earlier response. A store with another epoch responds with 410.",
         schema: { type: string, pattern: "^[A-Za-z0-9_-]{1,64}$" },
       }
-    since: { name: since, in: query, description: Report changes after this cursor., schema: { $ref: "#/components/schemas/Cursor" } }
+    since:
+      {
+        name: since,
+        in: query,
+        description: Report changes after this cursor.,
+        schema: { $ref: "#/components/schemas/Cursor" },
+      }
     lease:
       {
         name: lease,
@@ -1015,8 +1021,7 @@ components:
         description: "Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease. Replacing or deleting the single key through this API revokes it, unless other keys are attached.",
         schema: { $ref: "#/components/schemas/SecondsText" },
       }
-    prev:
-      { name: prev, in: query, description: Return the previous entries., schema: { type: boolean } }
+    prev: { name: prev, in: query, description: Return the previous entries., schema: { type: boolean } }
     ns:
       {
         name: ns,
@@ -1085,9 +1090,13 @@ components:
 
   headers:
     ETag:
-      { description: Strong for a key and weak for a selection. Valid only in this store., schema: { type: string } }
+      {
+        description: Strong for a key and weak for a selection. Valid only in this store.,
+        schema: { type: string },
+      }
     X-Store-Revision: { description: The revision that the response reflects, schema: { type: integer } }
-    X-Store-Epoch: { description: Identifies the store; changes on a wipe or restore, schema: { type: string } }
+    X-Store-Epoch:
+      { description: Identifies the store; changes on a wipe or restore, schema: { type: string } }
     X-Store-Cursor: { description: The cursor of that revision, schema: { type: string } }
     X-Mod-Revision: { description: The revision of the key's last change, schema: { type: integer } }
     X-Create-Revision: { description: The revision that created the key, schema: { type: integer } }
@@ -1140,7 +1149,8 @@ components:
     Revision: { type: integer, minimum: 1, maximum: 9007199254740991 }
     Base64: { type: string, minLength: 1, pattern: "^[A-Za-z0-9+/_-]+={0,2}$" }
     Cursor: { type: string, minLength: 3, maxLength: 90000, pattern: "^[A-Za-z0-9._-]+$" }
-    LeaseId: { type: string, pattern: "^[0-9a-f]{1,16}$", description: Hexadecimal. Responses have all 16 digits. }
+    LeaseId:
+      { type: string, pattern: "^[0-9a-f]{1,16}$", description: Hexadecimal. Responses have all 16 digits. }
     MemberId: { type: string, pattern: "^[0-9a-f]{16}$" }
     Namespace: { type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$" }
     ServiceName: { type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$" }
@@ -1483,8 +1493,7 @@ components:
       properties:
         service: { type: string }
         id: { type: string }
-        url:
-          { type: string, description: Defaults to `http://address:port` if the owner gave only those. }
+        url: { type: string, description: Defaults to `http://address:port` if the owner gave only those. }
         address: { type: string }
         port: { type: integer }
         version: { type: string }
