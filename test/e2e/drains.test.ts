@@ -95,7 +95,7 @@ test('a member that stands still hides nobody who is connected to the others', a
     assert.deepEqual(names(report), ['slow has seen it']);
     assert.deepEqual(
       [report.allSeen, report.unknown],
-      [false, [`the clients of member m${still + 1}, which does not say`]],
+      [false, [`the clients of member m${still + 1}, which did not report`]],
     );
   } finally {
     frozen?.kill('SIGCONT');
@@ -107,7 +107,7 @@ test('a drain does not claim that all have seen it where a member does not answe
   await cluster.members[2]?.stop('SIGKILL');
   const report = await registration.drain({ waitForObservers: true });
   assert.deepEqual([report.allSeen, report.waiting], [false, 0]);
-  assert.deepEqual(report.unknown, ['the clients of member m3, which does not say']);
+  assert.deepEqual(report.unknown, ['the clients of member m3, which did not report']);
 });
 
 test('a gateway before an etcd waits for its own clients, and says that it knows no others', {

@@ -114,7 +114,7 @@ describe('pages in a browser', { skip: CHROMIUM === undefined }, () => {
     assert.equal(form.status(), 403);
     assert.match(
       await form.text(),
-      /"http:\/\/evil\.example:\d+" may not call .*--cors=http:\/\/evil\.example/,
+      /"http:\/\/evil\.example:\d+" are not allowed to call .*--cors=http:\/\/evil\.example/,
     );
     assert.doesNotMatch(await stored(), /hacked/);
     const users = await fetch(`${member}/v3/auth/user/list`, { method: 'POST', body: '{}' });

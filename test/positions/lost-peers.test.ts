@@ -113,7 +113,7 @@ test('watches there end with a reason, and clients go on at another member with 
     const [sse, ndjson, poll, socket] = await told;
     for (const text of [sse, ndjson, poll, socket]) {
       assert.match(text as string, /"code":"NO_LEADER".*"retryable":true/);
-      assert.match(text as string, /go on at another member/);
+      assert.match(text as string, /try another member/);
     }
     const refused = await fetch(`${alone}/v1/watch?prefix=k/`);
     assert.equal(refused.status, 503);
@@ -126,7 +126,7 @@ test('watches there end with a reason, and clients go on at another member with 
     for (const answer of [refused, await read, await write]) {
       const problem = (await answer.json()) as { code: string; detail: string };
       assert.equal(problem.code, 'NO_LEADER');
-      assert.match(problem.detail, /go on at another member/);
+      assert.match(problem.detail, /try another member/);
     }
     for (const path of ['kv/k/0?consistency=serializable', 'status', 'members']) {
       assert.equal((await fetch(`${alone}/v1/${path}`)).status, 200, `${path} needs nobody else`);

@@ -80,11 +80,11 @@ describe('a rate limit in Redis', { skip: redisServer === undefined }, () => {
     try {
       await pause(200);
       await redis.stop('SIGKILL');
-      await eventually(() => member.log().includes('this server limits by itself'));
+      await eventually(() => member.log().includes('this server applies the rate limit locally'));
       redis = await startRedis();
       await eventually(() => member.log().includes('the rate limit is shared again'));
       redis.process.kill('SIGSTOP');
-      await eventually(() => member.log().split('this server limits by itself').length === 3);
+      await eventually(() => member.log().split('this server applies the rate limit locally').length === 3);
       redis.process.kill('SIGCONT');
       await eventually(() => member.log().split('the rate limit is shared again').length === 3);
     } finally {

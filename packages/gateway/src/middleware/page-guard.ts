@@ -96,7 +96,7 @@ export class PageGuard {
       return undefined;
     const name = JSON.stringify((host ?? '').slice(0, QUOTED_MAX));
     const expected = loopbackOnly ? 'an address, localhost or a name' : 'a name';
-    const text = `the host ${name} of this request is not one that the server answers to; expected ${expected} listed in --host-whitelist\n`;
+    const text = `the host ${name} of this request is not allowed; expected ${expected} listed in --host-whitelist\n`;
     return { status: 421, reason: 'host', text };
   }
 
@@ -108,9 +108,9 @@ export class PageGuard {
     if (url !== undefined && this.#isOriginKnown(url, headers, socket)) return undefined;
     const text =
       url === undefined
-        ? `a page whose origin is ${JSON.stringify(origin.slice(0, QUOTED_MAX))} may not call this server; expected one ` +
+        ? `a page whose origin is ${JSON.stringify(origin.slice(0, QUOTED_MAX))} is not allowed to call this server; expected one ` +
           "that is served over HTTP and listed in --cors, or --cors='*' for every page\n"
-        : `pages of the origin ${JSON.stringify(url.origin.slice(0, QUOTED_MAX))} may not call this server; ` +
+        : `pages of the origin ${JSON.stringify(url.origin.slice(0, QUOTED_MAX))} are not allowed to call this server; ` +
           `--cors=${url.origin.slice(0, QUOTED_MAX)} allows them\n`;
     return { status: 403, reason: 'origin', text };
   }

@@ -95,9 +95,9 @@ class RedisHealth {
     this.#failedMs = this.#clock.nowMs();
     if (!isNew) return;
     const what = /^(?:NOAUTH|WRONGPASS|NOPERM)/.test(message)
-      ? 'the Redis of --redis-url refuses its user or password: until both are right there'
-      : 'the Redis of --redis-url does not answer: until it runs and can be reached there';
-    this.#log.warn({ error: message }, `${what}, this server limits by itself`);
+      ? 'the Redis of --redis-url rejects the user or password: until they are corrected'
+      : 'the Redis of --redis-url does not answer: until it is reachable again';
+    this.#log.warn({ error: message }, `${what}, this server applies the rate limit locally`);
   }
 
   answered(): void {

@@ -165,6 +165,6 @@ test('a compressed body is refused instead of stored as it is', async () => {
     ask('/v1/kv/k', { method: 'PUT', body: 'v', headers: { 'content-encoding': encoding } });
   const refused = await put('gzip');
   assert.equal(refused.status, 415);
-  assert.match(String((await json(refused)).detail), /send the body as it is/);
+  assert.match(String((await json(refused)).detail), /send the body uncompressed/);
   assert.equal((await put('Identity')).status, 201);
 });

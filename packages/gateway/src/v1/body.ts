@@ -12,7 +12,7 @@ import { nodeEnv } from '../middleware/source.ts';
 export async function readBody(c: Context, options: BodyOptions): Promise<Uint8Array> {
   const encoding = c.req.header('content-encoding') ?? 'identity';
   if (encoding.toLowerCase() !== 'identity') {
-    const detail = `Content-Encoding: ${encoding} is not taken: send the body as it is`;
+    const detail = `Content-Encoding: ${encoding} is not supported: send the body uncompressed`;
     throw new KvError('UNSUPPORTED_MEDIA_TYPE', { detail });
   }
   const { incoming } = nodeEnv(c);

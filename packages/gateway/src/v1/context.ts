@@ -103,7 +103,7 @@ export class V1Context {
   takeStream({ source }: CallOptions): () => void {
     if (!this.#shares.hasRoom(source)) {
       throw new KvError('RATE_LIMITED', {
-        detail: `too many of ${this.limits.streams} streams are open: no more are taken from here`,
+        detail: `too many streams are open for this address or server (limit ${this.limits.streams})`,
       });
     }
     this.#streams++;

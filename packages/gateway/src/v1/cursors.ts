@@ -43,7 +43,7 @@ export async function pagePosition(
   );
   if (count > context.limits.scanItemsTotal) {
     throw new KvError('UNPROCESSABLE', {
-      detail: `more than ${context.limits.scanItemsTotal} keys begin with the same ${POSITION_BYTES_MAX} bytes: a longer prefix expected`,
+      detail: `more than ${context.limits.scanItemsTotal} keys begin with the same ${POSITION_BYTES_MAX} bytes: use a longer prefix`,
     });
   }
   return { position, skip: count };
@@ -86,7 +86,7 @@ export function parseCursor(text: string): Cursor {
   const position = match?.[3] === undefined ? undefined : fromBase64(match[3]);
   if (!match || !Number.isSafeInteger(revision) || (match[3] !== undefined && position === undefined)) {
     throw badRequest(
-      `${JSON.stringify(text.slice(0, 100))} is not a cursor; one that an answer gave out is expected`,
+      `${JSON.stringify(text.slice(0, 100))} is not a cursor; use one from an earlier response`,
     );
   }
   const cursor = { epoch: match[1] as string, revision };
@@ -114,6 +114,6 @@ export function foreignCursor(cursor: Cursor, epoch: string): KvError {
   const detail =
     cursor.epoch === epoch
       ? `the cursor is ahead of the store at revision ${cursor.revision}: the store was replaced`
-      : `the cursor is of store ${cursor.epoch}, this is ${epoch}`;
+      : `the cursor belongs to store ${cursor.epoch}, but this is store ${epoch}`;
   return new KvError('FOREIGN_EPOCH', { detail: `${detail}: read again from the beginning` });
 }

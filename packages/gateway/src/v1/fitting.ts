@@ -18,7 +18,7 @@ export function requireFitting(query: object, what: string, fitting: readonly st
   if (idle.length === 0) return;
   const expected = `one of ${fitting.join(', ')}`;
   throw badRequest(
-    `query: ${idle.join(', ')} ${idle.length === 1 ? 'does' : 'do'} not go with ${what}: ${expected} expected`,
+    `query: ${idle.join(', ')} cannot be used with ${what}: ${expected} expected`,
     idle.map((name) => ({ in: 'query', pointer: `/${name}`, expected })),
   );
 }
@@ -26,8 +26,7 @@ export function requireFitting(query: object, what: string, fitting: readonly st
 /** Refuses `encoding` unless the response contains values in JSON. */
 export function requireValues(encoding: string | undefined, hasValues: boolean, expected: string): void {
   if (hasValues || encoding === undefined || encoding === DEFAULTS.encoding) return;
-  throw badRequest(
-    `query: encoding is for values in JSON, of which this answer has none: ${expected} expected`,
-    [{ in: 'query', pointer: '/encoding', expected }],
-  );
+  throw badRequest(`query: encoding applies only to responses with values in JSON: ${expected} expected`, [
+    { in: 'query', pointer: '/encoding', expected },
+  ]);
 }

@@ -22,14 +22,14 @@ function intervalSpan(start: Uint8Array, end: Uint8Array | undefined): Required<
 /** Throws BAD_REQUEST for a lone surrogate, which UTF-8 encoding would silently replace. */
 export function textBytes(text: string, name: string): Uint8Array {
   if (text.isWellFormed()) return utf8(text);
-  const detail = `${name} has half of a surrogate pair, which UTF-8 cannot hold; for other bytes there is base64`;
+  const detail = `${name} has half of a surrogate pair, which UTF-8 cannot hold; use base64 for other bytes`;
   throw badRequest(detail);
 }
 
 /** The schema has checked the alphabet; this throws BAD_REQUEST for a wrong length. */
 export function base64Bytes(text: string, name: string): Uint8Array {
   const bytes = fromBase64(text);
-  if (bytes === undefined) throw badRequest(`${name} is not base64: its length is off`);
+  if (bytes === undefined) throw badRequest(`${name} is not base64: its length is invalid`);
   return bytes;
 }
 

@@ -212,7 +212,7 @@ test('what has nothing to do in a request is refused by its name', async () => {
     const answer = await ask(`/v1/kv${path}`, { method, ...(method === 'PUT' && { body: '2' }) });
     assert.equal(answer.status, 400, `${method} ${path}`);
     const { detail } = await json<{ detail: string }>(answer);
-    assert.match(detail, new RegExp(`^query.*${name}\\b.*expected|^query: at .* leave ${name} out`), path);
+    assert.match(detail, new RegExp(`^query.*${name}\\b.*expected|^query: at .* omit ${name}`), path);
   }
   assert.equal(await (await ask('/v1/kv/a')).text(), '1');
   // What is so anyway may be said.

@@ -157,10 +157,10 @@ class NextChange {
   }
 }
 
-const LOST_LEADER = 'the member here has lost the others and hears no news';
+const LOST_LEADER = 'this member is cut off from the cluster';
 const DENIED =
-  'no role of this user has the right to all keys that this is about: expected one, granted by root';
-const REMEDY = 'go on at another member, or read what it has with consistency=serializable';
+  'the roles of this user do not cover all keys of the request: ask root to grant the permission';
+const REMEDY = 'try another member, or read local state with consistency=serializable';
 
 /** Converts the cancellation of a watch into an error. */
 export function cancelReason(compactRevision: number, reason: string): KvError {

@@ -119,7 +119,7 @@ test('what is not known is said, and then nobody claims that all have seen it', 
   assert.deepEqual(names(found), ['shop: true']);
   assert.deepEqual(
     [found.allSeen, found.unknown],
-    [false, ['the clients of member old, which does not say']],
+    [false, ['the clients of member old, which did not report']],
   );
 
   const stop = new AbortController();
@@ -175,7 +175,7 @@ test('the table is bounded, says so, and keeps a client whose connection broke f
   let seen = 4;
   const shopLeaves = table.add(orders, shop, () => seen);
   assert.equal(report().waiting, 1, 'the last tenth of the places is for others');
-  assert.match(report().unknown.join(), /^50\d\d for whom there was no place in the table$/);
+  assert.match(report().unknown.join(), /^50\d\d that did not fit into the table of observers$/);
   for (const one of leave) one(false);
   assert.deepEqual(report().unknown, []);
 

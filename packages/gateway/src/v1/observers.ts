@@ -80,7 +80,7 @@ export class Observers {
     for (const upTo of clients.values()) if (upTo < revision) waiting++;
     const unknown = [];
     if (silent > 0) unknown.push(`${silent} over event streams, which acknowledge nothing`);
-    if (this.#left > 0) unknown.push(`${this.#left} for whom there was no place in the table`);
+    if (this.#left > 0) unknown.push(`${this.#left} that did not fit into the table of observers`);
     const observers = named ? namesOf(clients, revision) : [];
     return { seen: clients.size - waiting, waiting, unknown, observers };
   }

@@ -109,7 +109,7 @@ export async function revokeUnused(context: V1Context, id: bigint, call: CallOpt
   } catch (error) {
     // A failed cleanup must not fail the request.
     if (KvError.from(error).code === 'CONFLICT') return;
-    context.log.debug({ err: error, lease: idToHex(id) }, 'unused lease not revoked');
+    context.log.debug({ err: error, lease: idToHex(id) }, 'could not revoke an unused lease');
   }
 }
 

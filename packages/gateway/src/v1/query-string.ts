@@ -7,8 +7,8 @@ export function percentDecode(text: string, where: string): string {
     return decodeURIComponent(text);
   } catch {
     throw badRequest(
-      `${where}: bad percent-encoding; each % must begin two hex digits and all of it be UTF-8 ` +
-        `(for other bytes there is keyB64)`,
+      `${where}: bad percent-encoding; each % needs two hex digits, and the result must be UTF-8 ` +
+        `(use keyB64 for other bytes)`,
       [{ in: where.split(' ')[0] as string, pointer: '', expected: 'percent-encoded UTF-8' }],
     );
   }

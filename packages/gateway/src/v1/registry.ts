@@ -62,7 +62,7 @@ export class Registry {
     const wanted = put.leaseId === undefined ? undefined : (leaseIdFromHex(put.leaseId) as bigint);
     if (wanted === 0n) throw badRequest('body /leaseId: an id other than 0 expected');
     if (put.url !== undefined && !isInstanceUrl(put.url))
-      throw badRequest('body /url: one such as http://10.0.0.7:8080 expected');
+      throw badRequest('body /url: a URL such as http://10.0.0.7:8080 expected');
     if (put.address !== undefined && !isInstanceHost(put.address)) {
       const detail = 'body /address: the name or the IP address of a host expected, such as 10.0.0.7';
       throw badRequest(detail);
@@ -173,7 +173,7 @@ export class Registry {
     if (forgotten) return forgotten;
     const { kv } = await this.#read(name, call);
     if (!kv || !decodeStored(kv.value)?.override) {
-      throw new KvError('NOT_FOUND', { detail: `nothing is set for ${name.service}/${name.id}` });
+      throw new KvError('NOT_FOUND', { detail: `there is no override for ${name.service}/${name.id}` });
     }
     const nothing = { status: null, weight: null, tags: null };
     return (await this.patch(name, nothing, undefined, call)).header;
@@ -184,7 +184,7 @@ export class Registry {
       await pruneOverrides(this.#context, name, call);
     } catch (error) {
       // The request has succeeded, and the next new override prunes again.
-      this.#context.log.debug({ err: error, service: name.service }, 'old overrides not forgotten');
+      this.#context.log.debug({ err: error, service: name.service }, 'could not delete old overrides');
     }
   }
 
@@ -226,7 +226,10 @@ export class Registry {
       await this.#context.api.txn({ compare: [isOwn], success, failure: [] }, { ...call, internal: true });
     } catch (error) {
       // The request has succeeded, and the key expires with its lease.
-      this.#context.log.debug({ err: error, key: endpoint.key }, "key for etcd's resolver not deleted");
+      this.#context.log.debug(
+        { err: error, key: endpoint.key },
+        "could not delete the key for etcd's resolver",
+      );
     }
   }
 
@@ -292,8 +295,8 @@ export class Registry {
       // the request names no TTL, the caller accepts that of the lease.
       if (ttlNamed && renewed.ttlSeconds > ttlSeconds + LONGER_SECONDS_MAX) {
         const detail =
-          `body /leaseId: lease ${idToHex(wanted)} is there and lasts ${renewed.ttlSeconds} s, not ${ttlSeconds} s: ` +
-          'another id expected, or none';
+          `body /leaseId: lease ${idToHex(wanted)} already exists with a TTL of ${renewed.ttlSeconds} s, not ${ttlSeconds} s: ` +
+          'choose another id, or omit it';
         throw new KvError('LEASE_EXISTS', { detail });
       }
       // If the lease has just expired, the put fails and the next attempt grants it.

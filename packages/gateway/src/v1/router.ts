@@ -149,7 +149,7 @@ export class V1Router {
       this.#app.all(honoPath(path), (c) =>
         problemResponse(
           new KvError('METHOD_NOT_ALLOWED', {
-            detail: `${c.req.method} is not for ${path}: ${allow.join(', ')} are`,
+            detail: `${c.req.method} is not allowed on ${path}: use ${allow.join(', ')}`,
           }),
           about(c),
           { allow: [...allow, ...(allow.includes('GET') ? ['HEAD'] : [])].join(', ') },

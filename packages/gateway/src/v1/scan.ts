@@ -97,7 +97,7 @@ export async function scanEach(
     seen += slice.kvs.length;
     if (seen > limits.scanItemsTotal) {
       throw new KvError('UNPROCESSABLE', {
-        detail: `the selection has more than ${limits.scanItemsTotal} keys; a narrower one expected`,
+        detail: `the selection has more than ${limits.scanItemsTotal} keys; select fewer`,
       });
     }
     for (const kv of slice.kvs) {

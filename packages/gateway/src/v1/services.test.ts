@@ -63,7 +63,7 @@ test('a URL that nobody could call is refused, and one that was stored before st
   ]) {
     const refused = await put('a', { url });
     assert.equal(refused.status, 400, url);
-    assert.match((await json<{ detail: string }>(refused)).detail, /url: one such as http:.*expected/);
+    assert.match((await json<{ detail: string }>(refused)).detail, /url: a URL such as http:.*expected/);
   }
   for (const url of ['grpc://[::1]:9000', 'unix:///run/orders.sock', 'http://10.0.0.7/orders?v=2']) {
     assert.ok((await put('b', { url })).ok, url);
@@ -576,7 +576,7 @@ test('a lease that somebody has granted for years beforehand does not hold an in
   await ask('/v1/leases', putJson({ ttl: 1_000_000, id: 'c1a' }, 'POST'));
   const refused = await put('a', { address: '10.0.0.9', port: 1, ttl: '5s', leaseId: 'c1a' });
   assert.equal(refused.status, 409);
-  assert.match(await refused.text(), /lasts 1000000 s, not 5 s/);
+  assert.match(await refused.text(), /TTL of 1000000 s, not 5 s/);
   await ask('/v1/leases', putJson({ ttl: 20, id: 'c1b' }, 'POST'));
   assert.equal((await put('a', { address: '10.0.0.9', port: 1, ttl: '5s', leaseId: 'c1b' })).status, 201);
   await ask('/v1/leases', putJson({ ttl: 600, id: 'c1c' }, 'POST'));

@@ -97,7 +97,7 @@ export class SocketServer {
     if (!this.#shares.hasRoom(req.socket.remoteAddress)) {
       return {
         status: '503 Service Unavailable',
-        text: `too many of ${limits.sockets} sockets are open: no more are taken from here\n`,
+        text: `too many sockets are open for this address or server (limit ${limits.sockets})\n`,
       };
     }
     return undefined;

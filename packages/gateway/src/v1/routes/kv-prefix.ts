@@ -57,7 +57,7 @@ export async function deleteKeys(context: V1Context, request: V1Request<'deleteK
     key === undefined &&
     (span === undefined || (span.key[0] === 0 && span.key.length === 1 && span.rangeEnd[0] === 0));
   if (everything && query.all !== true) {
-    throw badRequest('this would delete every key: give a prefix, or all=true when that is meant', [
+    throw badRequest('this would delete every key: give a prefix, or confirm with all=true', [
       { in: 'query', pointer: '/prefix', expected: 'a prefix that is not empty, or all=true' },
     ]);
   }
@@ -89,15 +89,15 @@ const COUNTED = [...SPAN_PARAMETERS, 'countOnly', 'minModRevision', 'at', 'consi
 function checkCombination(query: ListRequest['query']): void {
   const sorted = query.sort !== undefined && query.sort !== 'key';
   const bad = (detail: string) => badRequest(`query: ${detail}`);
-  if (query.cursor !== undefined && sorted) throw bad('a cursor goes with sort=key only');
+  if (query.cursor !== undefined && sorted) throw bad('cursor requires sort=key');
   if (query.cursor !== undefined && query.at !== undefined)
-    throw bad('cursor has its own revision: leave at out');
+    throw bad('cursor has its own revision: omit the parameter at');
   if (query.delimiter !== undefined && (sorted || query.order === 'desc')) {
-    throw bad('a delimiter goes with sort=key and order=asc only');
+    throw bad('delimiter requires sort=key and order=asc');
   }
   const isByAge = query.minCreateRevision !== undefined || query.maxCreateRevision !== undefined;
   if (isByAge && query.sort !== 'create') {
-    throw bad('minCreateRevision and maxCreateRevision go with sort=create only');
+    throw bad('minCreateRevision and maxCreateRevision require sort=create');
   }
   if (query.countOnly) requireFitting(query, 'countOnly', COUNTED);
   requireValues(query.encoding, query.keysOnly !== true, 'one of encoding and keysOnly');
@@ -286,7 +286,7 @@ async function readGrouped(
   let next: Uint8Array | undefined;
   for (let calls = 0; ; calls++) {
     if (calls > limits.scanItemsTotal)
-      throw new KvError('UNPROCESSABLE', { detail: 'too many keys: a narrower prefix expected' });
+      throw new KvError('UNPROCESSABLE', { detail: 'too many keys: use a longer prefix' });
     const left = limit - kvs.length - groups.length;
     const { value: slice } = await scan(
       context.api,

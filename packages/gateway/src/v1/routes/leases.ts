@@ -85,6 +85,6 @@ function leaseHeaders(context: V1Context, header: ResponseHeader): Headers {
 
 function gone(id: bigint): KvError {
   return new KvError('LEASE_NOT_FOUND', {
-    detail: `lease ${idToHex(id)} is gone, and the keys on it with it`,
+    detail: `lease ${idToHex(id)} has expired, was revoked or never existed`,
   });
 }

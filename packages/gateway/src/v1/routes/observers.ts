@@ -80,7 +80,7 @@ export class ObserversRoute {
     const { clock, limits } = this.#context;
     const { address } = holder;
     if (!this.#held.hasRoom(address)) {
-      const detail = `too many of ${HELD_MAX} answers are held: leave wait out, or come again`;
+      const detail = `too many requests are waiting (limit ${HELD_MAX}): omit wait, or retry later`;
       throw new KvError('RATE_LIMITED', { detail });
     }
     const leave = this.#context.takeStream(request.call);
@@ -116,7 +116,7 @@ export class ObserversRoute {
     const unknown = others ? [] : [NOBODY_TO_ASK];
     for (const { member, report } of others ?? []) {
       if (report) reports.push(report);
-      else unknown.push(`the clients of member ${member}, which does not say`);
+      else unknown.push(`the clients of member ${member}, which did not report`);
     }
     unknown.push(...reports.flatMap((report) => report.unknown));
     const waiting = reports.reduce((sum, report) => sum + report.waiting, 0);

@@ -51,7 +51,7 @@ function txnOf(request: TxnRequestResource, place: Place): TxnRequest {
   const { pointer, depth } = place;
   const at = (steps: string): Place => ({ ...place, pointer: `${pointer}${steps}` });
   if (depth > TXN_DEPTH_MAX) {
-    throw badRequest(`body ${pointer}: at most ${TXN_DEPTH_MAX} txns within each other expected`);
+    throw badRequest(`body ${pointer}: at most ${TXN_DEPTH_MAX} levels of nested txns expected`);
   }
   return {
     compare: (request.if ?? []).map((compare) => compareOf(compare)),
@@ -115,7 +115,7 @@ function opOf(op: TxnOpResource, place: Place): RequestOp {
   if (op.get) {
     const { limit, keysOnly, countOnly } = op.get;
     if (countOnly && (limit !== undefined || keysOnly)) {
-      throw badRequest(`body ${place.pointer}/get: countOnly goes without limit and keysOnly`);
+      throw badRequest(`body ${place.pointer}/get: countOnly cannot be used with limit or keysOnly`);
     }
     const range = {
       ...spanOf(op.get),

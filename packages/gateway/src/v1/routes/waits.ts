@@ -18,11 +18,11 @@ type Waiting = {
 export function waitOf(request: Waiting): { readonly waitMs?: number; readonly fromNow?: boolean } {
   const { wait, since, at, cursor } = request.query;
   if (since !== undefined && wait === undefined) {
-    throw badRequest('query: since goes with wait, such as wait=30s: how long the answer may be held');
+    throw badRequest('query: since requires wait, such as wait=30s');
   }
   if (wait !== undefined && (at ?? cursor) !== undefined) {
     const past = at === undefined ? 'cursor' : 'at';
-    throw badRequest(`query: ${past} is the past, which does not change: leave wait out`);
+    throw badRequest(`query: ${past} reads a past revision, which cannot change: omit wait`);
   }
   if (wait !== undefined) return { waitMs: parseDurationMs(wait) as number, fromNow: since === undefined };
   const { waitSeconds } = parsePrefer(request.header('prefer'));

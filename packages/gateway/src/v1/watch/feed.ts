@@ -58,7 +58,7 @@ function groupsOf(kvs: readonly KeyValue[]): KeyValue[][] {
   return groups;
 }
 
-const REPLACED = 'the store was replaced by another one: come back with the last cursor';
+const REPLACED = 'the store was replaced by another one: reconnect with the last cursor';
 
 export class Feed {
   readonly #context: V1Context;

@@ -219,7 +219,7 @@ test('a filter of another kind of watch is refused by its name', async () => {
     const answer = await made.ask(`/v1/watch?${query}`);
     assert.equal(answer.status, 400, query);
     const { detail } = (await answer.json()) as { detail: string };
-    assert.match(detail, new RegExp(`^query: ${name} does not go with .*\\b${fitting}\\b.* expected$`));
+    assert.match(detail, new RegExp(`^query: ${name} cannot be used with .*\\b${fitting}\\b.* expected$`));
   }
 });
 

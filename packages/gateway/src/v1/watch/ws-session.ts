@@ -237,7 +237,7 @@ export class WsSession {
     const { subscriptionsPerSocket } = this.#context.limits;
     try {
       if (this.#subscriptions.size >= subscriptionsPerSocket) {
-        const detail = `the socket has ${subscriptionsPerSocket} subscriptions: no more are taken`;
+        const detail = `the socket has ${subscriptionsPerSocket} subscriptions, which is the limit`;
         throw new KvError('RATE_LIMITED', { detail });
       }
       const subscription = makeSubscription(frame, this.#hooks);
