@@ -103,3 +103,8 @@ test('ManualClock runs timers in order of time and cancels', () => {
   assert.deepEqual(ran, ['a@10', 'c@15', 'b@20']);
   assert.equal(clock.nowMs(), 30);
 });
+
+test('prefixEnd leaves a Buffer unchanged, whose slice is no copy', () => {
+  const prefix = Buffer.from('a/');
+  assert.deepEqual([binaryString(prefixEnd(prefix)), prefix.toString()], ['a0', 'a/']);
+});

@@ -57,7 +57,7 @@ export class Collector {
     this.#length -= count;
     if (this.#length > count) return;
     // Copy a short remainder: as a view it would keep the whole buffer alive, perhaps for as long as a watch runs.
-    this.#bytes = this.bytes.slice();
+    this.#bytes = new Uint8Array(this.bytes);
     this.copied += this.#length;
     this.#borrowed = false;
     this.#share?.hold(this.#length > FIRST_BYTES ? this.#length : 0);
