@@ -223,3 +223,8 @@ test('a command that could not be read back is refused, and leaves nothing in th
     assert.deepEqual(decodeCommand(encodeCommand(requestId, good)).command, good);
   }
 });
+
+test('the last command keeps its number in the log, so none was inserted before it', () => {
+  const bytes = encodeCommand({ member: 1n, sequence: 1 }, { type: 'leaseRevokeUnused', id: 1n }, 'internal');
+  assert.equal((bytes[1] as number) & 0x3f, 27);
+});
