@@ -122,9 +122,10 @@ export function createGateway(given: GatewayOptions): Gateway {
     routes: v1.sockets,
     log,
   });
+  const bodyDeadline = new BodyDeadline(options.clock, limits.requestTimeoutMs);
   return {
     app,
-    listener: makeListener(options, json, app, cors, pages, checkName),
+    listener: makeListener(options, json, app, cors, pages, checkName, bodyDeadline),
     upgrade: (req, socket, head) => {
       req.url = plainTarget(req.url as string);
       sockets.upgrade(req, socket, head);
@@ -143,6 +144,7 @@ export function createGateway(given: GatewayOptions): Gateway {
     },
     close() {
       sockets.close();
+      bodyDeadline.close();
       options.rate?.close();
     },
   };
@@ -251,9 +253,9 @@ function makeListener(
   cors: Cors,
   pages: PageGuard,
   checkName: CommonNameCheck,
+  bodyDeadline: BodyDeadline,
 ): Gateway['listener'] {
   const { clock, limits, budget, rate, etcdJson = true } = options;
-  const bodyDeadline = new BodyDeadline(clock, limits.requestTimeoutMs);
   const requests = new OpenRequests(clock, budget);
   const handler = new EtcdHttpHandler(json, {
     clock,

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import type { Clock } from '@muster/base';
+import type { Clock, Timer } from '@muster/base';
 
 /**
  * Closes connections whose request body does not arrive in time. Node's `requestTimeout` is unsuitable, because a watch
@@ -11,7 +11,7 @@ export class BodyDeadline {
   readonly #timeoutMs: number;
   #young = new Set<IncomingMessage>();
   #old = new Set<IncomingMessage>();
-  #sweeping = false;
+  #timer: Timer | undefined;
 
   constructor(clock: Clock, timeoutMs: number) {
     this.#clock = clock;
@@ -20,7 +20,7 @@ export class BodyDeadline {
 
   add(req: IncomingMessage): void {
     this.#young.add(req);
-    if (!this.#sweeping) this.#schedule();
+    if (this.#timer === undefined) this.#schedule();
   }
 
   /** Call this when the response has ended. If the body is still arriving, its deadline stays in force. */
@@ -29,13 +29,17 @@ export class BodyDeadline {
     if (!this.#young.delete(req)) this.#old.delete(req);
   }
 
+  /** Stops the timer, which would keep the process alive. */
+  close(): void {
+    if (this.#timer !== undefined) this.#clock.cancel(this.#timer);
+  }
+
   #schedule(): void {
-    this.#sweeping = true;
-    this.#clock.schedule(this.#timeoutMs, () => this.#sweep());
+    this.#timer = this.#clock.schedule(this.#timeoutMs, () => this.#sweep());
   }
 
   #sweep(): void {
-    this.#sweeping = false;
+    this.#timer = undefined;
     for (const req of this.#old) if (!req.complete) req.socket.destroy();
     this.#old = this.#young;
     this.#young = new Set();
