@@ -65,3 +65,33 @@ for (const [name, program] of [
     });
   });
 }
+
+test('musterctl lock holds its lock for as long as its program runs', { timeout: 60_000 }, async (t) => {
+  const cluster = await startMuster(1);
+  const muster = connect({ endpoints: cluster.endpoints });
+  t.after(() => muster.close().then(() => cluster.close()));
+  const hold = async (name: string, onTerm: string) => {
+    const script = `trap '${onTerm}' TERM; echo pid $$; for i in $(seq 300); do sleep 0.1; done`;
+    const args = [`--endpoints=${cluster.endpoints}`, 'lock', '--ttl=3', name, '--', 'sh', '-c', script];
+    const child = new Child(MUSTERCTL, args);
+    await child.ready(async () => assert.match(child.output, /pid \d+\n/));
+    return child;
+  };
+
+  await t.test('SIGTERM reaches the program, which may take longer than the TTL to end', async () => {
+    const holder = await hold('slow', 'echo ending');
+    holder.process.kill('SIGTERM');
+    await assert.rejects(muster.lock('slow', { wait: '4s' }), isLocked);
+    assert.match(holder.output, /ending/);
+    process.kill(Number(/\d+/.exec(holder.output)), 'SIGKILL');
+    await (await muster.lock('slow')).release();
+  });
+
+  await t.test('a lost lease stops the program and fails the command', async () => {
+    const holder = await hold('lost', 'echo ending; exit 0');
+    const [key] = (await muster.kv.list('lost/')).items;
+    await fetch(`${cluster.endpoints[0]}/v1/leases/${key?.key.split('/')[1]}`, { method: 'DELETE' });
+    assert.equal(await holder.exited, 'exit code 1');
+    assert.match(holder.output, /ending.*session expired/s);
+  });
+});

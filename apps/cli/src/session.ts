@@ -9,6 +9,8 @@ export type Session = {
   readonly lease: bigint;
   /** Aborts when the lease is gone or the command is stopped. */
   readonly ended: AbortSignal;
+  /** Aborts when the lease is gone or closed. A stopped command keeps its lease until it has cleaned up. */
+  readonly released: AbortSignal;
   /** True if the lease ended although the session was still open. */
   readonly lost: boolean;
   /** Revokes the lease. Returns false if that was not confirmed, in which case the lease expires by itself. */
@@ -29,13 +31,14 @@ export async function openSession(
   const stop = new AbortController();
   const ended = AbortSignal.any([signal, stop.signal]);
   let lost = false;
-  const renewing = renew(api, granted.id, granted.ttlSeconds, ended).then((gone) => {
+  const renewing = renew(api, granted.id, granted.ttlSeconds, stop.signal).then((gone) => {
     lost = gone;
     stop.abort();
   });
   return {
     lease: granted.id,
     ended,
+    released: stop.signal,
     get lost() {
       return lost;
     },

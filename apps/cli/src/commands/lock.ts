@@ -18,14 +18,17 @@ export const lock: Run<typeof LOCK_FLAGS> = async (call) => {
     const request = { name: bytesOf(name), lease: session.lease };
     const { key, header } = await client.concurrency.lock(request, { signal: session.ended });
     if (program.length > 0) {
-      await runProgram(program as [string, ...string[]], {
+      const variables = {
         ETCD_LOCK_KEY: Buffer.from(key).toString(),
         ETCD_LOCK_REV: String(header.revision ?? 0),
+      };
+      await runProgram(program as [string, ...string[]], variables, session.released).catch((error) => {
+        if (!session.lost) throw error;
       });
-      return;
+    } else {
+      call.io.out(Buffer.concat([key, Buffer.from('\n')]));
+      await aborted(session.ended);
     }
-    call.io.out(Buffer.concat([key, Buffer.from('\n')]));
-    await aborted(session.ended);
     if (session.lost) throw new Failure('session expired');
   } finally {
     // Revoking the lease deletes the lock's key.
