@@ -243,3 +243,17 @@ test('what a stream cannot be is refused before it begins', async () => {
   assert.equal((await made.ask('/v1/watch?prefix=k')).status, 429);
   await one.close();
 });
+
+test('a slow reader still gets the newest state of the cluster', { timeout: 10_000 }, async (t) => {
+  const made = testV1({ limits: { clusterPollMs: 10, bufferedBytes: 1 } });
+  const leaderIn = async (lines: Lines) => Number(((await lines.frame()) as { leader: string }).leader);
+  const unread = await made.ask('/v1/watch?cluster=1');
+  const fast = new Lines(await made.ask('/v1/watch?cluster=1'));
+  t.after(() => fast.close());
+  assert.equal(await leaderIn(fast), 1);
+  await made.api.moveLeader({ targetId: 2n });
+  assert.equal(await leaderIn(fast), 2);
+  const slow = new Lines(unread);
+  t.after(() => slow.close());
+  assert.deepEqual([await leaderIn(slow), await leaderIn(slow)], [1, 2]);
+});

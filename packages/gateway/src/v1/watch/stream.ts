@@ -69,6 +69,8 @@ export class HttpWatch implements Outlet {
   /** Accounts for bytes that are queued but not yet handed to Node. */
   readonly #unsent: BudgetShare;
   #heartbeat: Timer | undefined;
+  /** The newest state of the cluster, while it waits for room. It replaces any older one. */
+  #unsentState: StreamFrame | undefined;
   #stopCluster = (): void => {};
 
   constructor(
@@ -100,6 +102,7 @@ export class HttpWatch implements Outlet {
         pull: () => {
           this.#count();
           this.#feed?.pump();
+          this.#sendState();
         },
         cancel: () => this.#stop(),
       },
@@ -183,12 +186,19 @@ export class HttpWatch implements Outlet {
   #startCluster(): void {
     this.#stopCluster = this.#cluster.listen({
       call: () => this.#request.call,
-      // Under backpressure a state is dropped, since the next one is complete in itself.
       told: (state) => {
-        if (this.hasRoom) this.#frame({ t: 'cluster', ...state });
+        this.#unsentState = { t: 'cluster', ...state };
+        this.#sendState();
       },
       refused: (error) => this.end(error),
     });
+  }
+
+  #sendState(): void {
+    const state = this.#unsentState;
+    if (state === undefined || !this.hasRoom) return;
+    this.#unsentState = undefined;
+    this.#frame(state);
   }
 
   #scheduleHeartbeat(): void {
