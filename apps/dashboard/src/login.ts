@@ -6,10 +6,10 @@ export type Credentials = { readonly name: string; readonly password: string };
 export const ask = signal<((answer: Credentials) => Promise<string | undefined>) | undefined>(undefined);
 
 /** The user who is logged in. */
-export type Caller = { readonly credentials: Credentials; readonly token: string };
+export type Login = { readonly credentials: Credentials; readonly token: string };
 
 /** Shows the login dialog until a login succeeds. */
-export function logIn(server: string): Promise<Caller> {
+export function logIn(server: string): Promise<Login> {
   return new Promise((resolve) => {
     ask.value = async (credentials) => {
       const response = await fetch(`${server}/v1/auth/login`, {

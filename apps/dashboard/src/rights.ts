@@ -1,6 +1,6 @@
 /** Finds the services that a user with limited permissions may see. */
 import { DEFAULT_NAMESPACE, servicesPrefix } from '@muster/contract';
-import type { Caller } from './login.ts';
+import type { Login } from './login.ts';
 
 const SERVICES = servicesPrefix(DEFAULT_NAMESPACE);
 const TIMEOUT_MS = 3_000;
@@ -15,7 +15,7 @@ type Role = {
 };
 
 /** Names of the services that a user may read; `undefined` when that is all of them. */
-export async function readableServices(server: string, who: Caller): Promise<readonly string[] | undefined> {
+export async function readableServices(server: string, who: Login): Promise<readonly string[] | undefined> {
   const headers = { authorization: `Bearer ${who.token}` };
   const all = await fetch(`${server}/v1/services`, { headers, signal: AbortSignal.timeout(TIMEOUT_MS) });
   if (all.status !== 403) return undefined;

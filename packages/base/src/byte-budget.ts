@@ -27,8 +27,8 @@ class Group<K, T extends { readonly bytes: number }> {
   }
 }
 
-type Connection = Group<BudgetShare, BudgetShare>;
-type Address = Group<object, Connection>;
+type ConnectionGroup = Group<BudgetShare, BudgetShare>;
+type AddressGroup = Group<object, ConnectionGroup>;
 
 /**
  * Limits the bytes that a server buffers for all its clients together: partial requests and unread responses. When the
@@ -38,7 +38,7 @@ type Address = Group<object, Connection>;
 export class ByteBudget {
   readonly #max: number;
   readonly #refusals: Refusals | undefined;
-  readonly #addresses = new Group<string, Address>();
+  readonly #addresses = new Group<string, AddressGroup>();
 
   constructor(maxBytes = DEFAULT_BYTES, refusals?: Refusals) {
     this.#max = maxBytes;
@@ -65,8 +65,8 @@ export class ByteBudget {
   /** @internal */
   move(share: BudgetShare, bytes: number): void {
     const { address, connection } = share.holder;
-    const ofAddress = groupOf<Address>(this.#addresses, address);
-    const ofConnection = groupOf<Connection>(ofAddress, connection);
+    const ofAddress = groupOf<AddressGroup>(this.#addresses, address);
+    const ofConnection = groupOf<ConnectionGroup>(ofAddress, connection);
     const more = bytes - share.bytes;
     share.bytes = bytes;
     if (bytes > 0) ofConnection.parts.set(share, share);
@@ -80,7 +80,7 @@ export class ByteBudget {
   #makeRoom(): void {
     const enough = this.#max * (1 - FREED);
     while (this.used > enough) {
-      const connection = this.#addresses.largest()?.largest() as Connection;
+      const connection = this.#addresses.largest()?.largest() as ConnectionGroup;
       // Free half of this connection's bytes, then look again: another connection may be the largest by then.
       const half = connection.bytes / 2;
       const shares = [...connection.parts.values()].sort((a, b) => b.bytes - a.bytes);
