@@ -2,11 +2,15 @@
  * `pnpm bench [--quick] [--only stage[,stage]] [--programs muster,etcd] [--first-port n] [--no-write]`
  *
  * Measures Muster and etcd in turn and prints the table; a full run also writes docs/benchmarks.md.
+ * With `--against folder [--rounds n]` it compares this checkout with another installed one instead.
  */
 import { writeFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { debianProgram } from '../support/debian.ts';
+import { goProgram } from '../support/go.ts';
+import { comparison } from './compare.ts';
 import { notes, page, type Results, table } from './report.ts';
 import { type Figure, FULL, QUICK, ROWS, type Size, STAGES } from './scenarios.ts';
 import { etcdProgram, musterProgram, type Program, startCluster } from './servers.ts';
@@ -49,11 +53,27 @@ export async function bench(options: BenchOptions): Promise<Map<Program, Map<str
   return results;
 }
 
+/** Many short rounds in alternating order, so that a machine whose speed drifts favours neither version. */
+async function against(
+  folder: string,
+  rounds: number,
+  options: Omit<BenchOptions, 'programs'>,
+): Promise<string> {
+  const [other, own] = [musterProgram(resolve(folder, 'apps/server/src/main.ts')), musterProgram()];
+  const size = { ...options.size, seconds: 2, warmUpSeconds: 1, events: 5 * options.size.events };
+  const all: Map<Program, Results>[] = [];
+  for (let round = 0; round < rounds; round++) {
+    all.push(await bench({ ...options, size, programs: round % 2 === 0 ? [other, own] : [own, other] }));
+  }
+  const of = (program: Program) => all.map((results) => results.get(program) as Results);
+  return comparison(of(other), of(own));
+}
+
 function chosenPrograms(names: readonly string[]): Program[] {
   return names.map((name) => {
     if (name === 'muster') return musterProgram();
     if (name !== 'etcd') throw new Error(`no program ${name}; there are: muster, etcd`);
-    const path = debianProgram('etcd', 'etcd-server');
+    const path = goProgram('etcd-3.7.4') ?? debianProgram('etcd', 'etcd-server');
     if (!path) throw new Error('etcd is not installed');
     return etcdProgram(path);
   });
@@ -69,17 +89,21 @@ async function main(): Promise<void> {
       quick: { type: 'boolean', default: false },
       only: { type: 'string', default: '' },
       programs: { type: 'string', default: 'muster,etcd' },
+      against: { type: 'string' },
+      rounds: { type: 'string', default: '4' },
       'first-port': { type: 'string', default: '21300' },
       'no-write': { type: 'boolean', default: false },
     },
   });
   const wrk = debianProgram('wrk', 'wrk');
   if (!wrk) throw new Error('wrk is not installed');
-  const programs = chosenPrograms(list(values.programs));
   const only = list(values.only);
   const size = values.quick ? QUICK : FULL;
   const log = (line: string): void => console.error(line);
-  const results = await bench({ size, programs, only, firstPort: Number(values['first-port']), wrk, log });
+  const options = { size, only, firstPort: Number(values['first-port']), wrk, log };
+  if (values.against) return console.log(await against(values.against, Number(values.rounds), options));
+  const programs = chosenPrograms(list(values.programs));
+  const results = await bench({ ...options, programs });
   const named = (name: string): Results | undefined =>
     [...results].find(([program]) => program.name === name)?.[1];
   const text = table(ROWS, named('Muster'), named('etcd'));

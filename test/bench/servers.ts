@@ -21,14 +21,14 @@ export type Program = {
   readonly hasV1: boolean;
 };
 
-export function musterProgram(): Program {
-  const output = execFileSync(process.execPath, [SERVER, '--version'], { encoding: 'utf8' });
+export function musterProgram(server: string = SERVER): Program {
+  const output = execFileSync(process.execPath, [server, '--version'], { encoding: 'utf8' });
   const own = output.split('\n').find((line) => line.startsWith('Muster Version'));
   const version = `${own ?? output.trim()}, Node ${process.versions.node}`;
   return {
     name: 'Muster',
     command: process.execPath,
-    args: [SERVER, '--log-level=error'],
+    args: [server, '--log-level=error'],
     version,
     hasV1: true,
   };
