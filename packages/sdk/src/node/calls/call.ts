@@ -49,7 +49,7 @@ export class Call {
     if (String(this.#options.origin).startsWith('https:') && !origin.startsWith('https:')) {
       throw notEncrypted(this.#options, target);
     }
-    const options = { ...this.#options, origin, path: prefix + path, body: this.#body.body };
+    const options = { ...this.#options, origin, path: prefix + path, body: this.#body.forAttempt() };
     const attempt = new Attempt(this.#service.balancer, target, this);
     pool.dispatch(options as Dispatcher.DispatchOptions, relay(this.#handler, attempt));
   }

@@ -1,29 +1,35 @@
+import { assert } from '@muster/base';
 import type { Dispatcher } from 'undici';
 import { REPEATABLE_BODY_BYTES_MAX } from '../../core/limits.ts';
 
 type Body = Dispatcher.DispatchOptions['body'];
-type Pieces = AsyncIterator<Uint8Array>;
+type Chunks = AsyncIterator<Uint8Array>;
 
-/** What a request sends. It knows whether that can be sent a second time. */
+/** The body of a request that may have to be sent to a second instance. */
 export class RepeatableBody {
-  readonly body: Body;
+  readonly #body: Body;
   readonly #recording: Recording | undefined;
-  readonly #isWhole: boolean;
+  readonly #isInMemory: boolean;
 
-  /** `fetch` hands over every body as a stream: where repeating is allowed, its first pieces are kept for that. */
-  constructor(body: Body, isKept: boolean) {
-    this.#isWhole = body == null || typeof body === 'string' || ArrayBuffer.isView(body);
-    const isStream = !this.#isWhole && isAsyncIterable(body) && !('pipe' in body);
-    if (isKept && isStream) this.#recording = new Recording(body[Symbol.asyncIterator]());
-    this.body = (this.#recording as Body | undefined) ?? body;
+  /** `fetch` passes every body as a stream, so the stream is recorded if the request may be retried. */
+  constructor(body: Body, mayRetry: boolean) {
+    this.#body = body;
+    this.#isInMemory = body == null || typeof body === 'string' || ArrayBuffer.isView(body);
+    const isStream = !this.#isInMemory && isAsyncIterable(body) && !('pipe' in body);
+    if (mayRetry && isStream) this.#recording = new Recording(body[Symbol.asyncIterator]());
   }
 
-  /** After an attempt that may have sent some of it. */
+  /** Whether the body can be sent from its start although an attempt has read some of it. */
   get isWhole(): boolean {
-    return this.#isWhole || this.#recording?.isWhole === true;
+    return this.#isInMemory || this.#recording?.isWhole === true;
   }
 
-  /** There will be no other attempt. */
+  /** Returns what one attempt passes to undici. */
+  forAttempt(): Body {
+    return (this.#recording?.replay() as Body | undefined) ?? this.#body;
+  }
+
+  /** Frees the recording once no further attempt can follow. */
   release(): void {
     this.#recording?.release();
   }
@@ -33,50 +39,67 @@ function isAsyncIterable(value: unknown): value is AsyncIterable<Uint8Array> {
   return typeof (value as Partial<AsyncIterable<unknown>>)[Symbol.asyncIterator] === 'function';
 }
 
-/** A stream that begins anew each time it is read, as long as it is short. */
-class Recording implements AsyncIterable<Uint8Array> {
-  readonly #source: Pieces;
-  #pieces: Promise<IteratorResult<Uint8Array>>[] = [];
-  #bytes = 0;
-  #isReleased = false;
-  #isLeft = false;
+/** A link holds a promise, so that a retry also gets the chunk that the failed attempt was waiting for. */
+type Link = { chunk?: Promise<IteratorResult<Uint8Array>>; next?: Link };
 
-  constructor(source: Pieces) {
+/**
+ * Records a short stream as a linked list. Each reader holds its own position, so dropping the head frees memory without taking
+ * chunks from a reader that has yet to send them.
+ */
+class Recording {
+  readonly #source: Chunks;
+  #head: Link | undefined = {};
+  #bytes = 0;
+  #readers = 0;
+  #isReleased = false;
+  #hasLastReaderQuit = false;
+
+  constructor(source: Chunks) {
     this.#source = source;
   }
 
   get isWhole(): boolean {
-    return this.#bytes <= REPEATABLE_BODY_BYTES_MAX;
+    return this.#head !== undefined;
   }
 
-  [Symbol.asyncIterator](): Pieces {
-    let at = 0;
-    this.#isLeft = false;
-    return {
+  replay(): AsyncIterable<Uint8Array> {
+    assert(this.#head !== undefined, 'only a whole recording is replayed');
+    let link = this.#head;
+    const reader = ++this.#readers;
+    this.#hasLastReaderQuit = false;
+    const chunks: Chunks = {
       next: () => {
-        if (!this.isWhole) return this.#source.next();
-        // As promises: the piece that a failed attempt was waiting for is the next one's.
-        this.#pieces[at] ??= this.#read();
-        return this.#pieces[at++] as Promise<IteratorResult<Uint8Array>>;
+        link.chunk ??= this.#read();
+        link.next ??= {};
+        const { chunk, next } = link;
+        link = next;
+        return chunk;
       },
       return: async () => {
-        this.#isLeft = true;
-        if (this.#isReleased) await this.#source.return?.();
+        if (reader === this.#readers) this.#hasLastReaderQuit = true;
+        this.#closeIfUnused();
         return { done: true, value: undefined };
       },
     };
+    return { [Symbol.asyncIterator]: () => chunks };
   }
 
   release(): void {
     this.#isReleased = true;
-    this.#pieces = [];
-    if (this.#isLeft) void this.#source.return?.();
+    this.#head = undefined;
+    this.#closeIfUnused();
+  }
+
+  #closeIfUnused(): void {
+    // The request is over, so nobody is left to hear of a failure to close.
+    if (this.#isReleased && this.#hasLastReaderQuit) Promise.resolve(this.#source.return?.()).catch(() => {});
   }
 
   async #read(): Promise<IteratorResult<Uint8Array>> {
-    const piece = await this.#source.next();
-    if (!piece.done) this.#bytes += piece.value.byteLength;
-    if (!this.isWhole) this.#pieces = [];
-    return piece;
+    const chunk = await this.#source.next();
+    // undici also accepts strings as chunks.
+    if (!chunk.done) this.#bytes += Buffer.byteLength(chunk.value);
+    if (this.#bytes > REPEATABLE_BODY_BYTES_MAX) this.#head = undefined;
+    return chunk;
   }
 }

@@ -1,0 +1,49 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { deferred } from '@muster/base';
+import { REPEATABLE_BODY_BYTES_MAX } from '../../core/limits.ts';
+import { RepeatableBody } from './repeatable-body.ts';
+
+const LARGE = REPEATABLE_BODY_BYTES_MAX + 1;
+
+/** A body whose chunks have these sizes. */
+function bodyOf(...sizes: (number | Promise<number>)[]): RepeatableBody {
+  async function* chunks() {
+    for (const size of sizes) yield new Uint8Array(await size);
+  }
+  return new RepeatableBody(chunks() as never, true);
+}
+
+const readerOf = (body: unknown) => (body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
+const sizesOf = (body: unknown) => Array.fromAsync(body as AsyncIterable<Uint8Array>, ({ length }) => length);
+
+test('a retry sends the whole body, even if the body outgrows the recording while the retry connects', async () => {
+  const late = deferred<number>();
+  const body = bodyOf(1, late.promise, 3);
+  const first = readerOf(body.forAttempt());
+  await first.next();
+  const pending = first.next();
+  assert.equal(body.isWhole, true);
+  const second = body.forAttempt();
+  late.resolve(LARGE);
+  await pending;
+  await first.return?.();
+  assert.deepEqual(await sizesOf(second), [1, LARGE, 3]);
+});
+
+test('a retry sends the whole body, even if the response begins during the replay', async () => {
+  const body = bodyOf(1, 2, 3);
+  const first = readerOf(body.forAttempt());
+  await first.next();
+  await first.next();
+  const second = body.forAttempt();
+  body.release();
+  await first.return?.();
+  assert.deepEqual(await sizesOf(second), [1, 2, 3]);
+});
+
+test('a body beyond the limit is sent whole, but only once', async () => {
+  const body = bodyOf(1, LARGE, 3);
+  assert.deepEqual(await sizesOf(body.forAttempt()), [1, LARGE, 3]);
+  assert.equal(body.isWhole, false);
+});
