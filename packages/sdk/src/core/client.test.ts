@@ -257,3 +257,18 @@ test('without a logger a wait is said on standard error', async (t) => {
   await pass(5_000);
   await closed;
 });
+
+test('an instance that drains while its registration is lost comes back as draining', async () => {
+  const { transport, client, serve, pass, time } = setup();
+  const registration = await client.services.register({ name: 'orders', url: 'http://a/' });
+  transport.respond = () => Promise.reject(new TransportError('refused', false));
+  await pass(16_000);
+  assert.equal(registration.state, 'lost');
+  const finished = deferred<void>();
+  const drained = registration.drain(() => finished.promise);
+  transport.respond = serve;
+  await pass(3_000);
+  assert.equal(registration.state, 'draining');
+  finished.resolve();
+  await time(drained);
+});

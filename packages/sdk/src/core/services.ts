@@ -276,12 +276,14 @@ class ReconciledRegistration implements OwnRegistration {
 
   /** Being `draining` first is what tells watchers that it goes on purpose. */
   async #mark(): Promise<void> {
-    if (this.#reconciler.state !== 'registered') return;
+    const { state } = this.#reconciler;
+    if (state !== 'registered' && state !== 'lost') return;
     const marked = new AbortController();
     this.#reconciler
       .change({ status: 'draining' })
       .catch(() => {})
       .finally(() => marked.abort());
-    await pause(this.#clock, LEAVE_WAIT_MS, marked.signal);
+    // A lost registration must not come back as `up`, but its confirmation is not worth waiting for.
+    if (state === 'registered') await pause(this.#clock, LEAVE_WAIT_MS, marked.signal);
   }
 }
