@@ -4,10 +4,12 @@ import { lookup } from 'node:dns/promises';
 import http, { type IncomingMessage, type ServerResponse } from 'node:http';
 import https from 'node:https';
 import type { AddressInfo, Server } from 'node:net';
+import os from 'node:os';
 import { deferred } from '@muster/base';
-import { MusterError } from '../core/errors.ts';
+import { abortedError, MusterError } from '../core/errors.ts';
 import { CHECK_TIMEOUT_MS, IDLE_LOOK_MS } from '../core/limits.ts';
 import type { Health } from '../core/registration.ts';
+import type { RegisterOptions } from '../core/services.ts';
 
 /** Bound to every address of the machine. */
 const EVERYWHERE = /^(0\.0\.0\.0|::)$/;
@@ -37,17 +39,21 @@ export class OwnServer {
    * Where others reach it: where it listens, and if that is everywhere, at the address that this machine has towards the
    * registry.
    */
-  async url(registry: string, host?: string): Promise<string> {
-    const bound = await this.#bound();
+  async url(
+    registry: string,
+    { address, port, signal }: Pick<RegisterOptions, 'address' | 'port' | 'signal'>,
+  ): Promise<string> {
+    const bound = await this.#bound(signal);
     const isEverywhere = EVERYWHERE.test(bound.address);
-    return this.#urlAt(host ?? (isEverywhere ? await addressTowards(registry, bound) : bound.address), bound);
+    const host = address ?? (isEverywhere ? await addressTowards(registry, bound) : bound.address);
+    return this.#urlAt(host, port ?? bound.port);
   }
 
   /** For calls of this process itself. */
   async ownUrl(): Promise<string> {
     const bound = await this.#bound();
-    const loopback = bound.family === 'IPv4' ? '127.0.0.1' : '::1';
-    return this.#urlAt(EVERYWHERE.test(bound.address) ? loopback : bound.address, bound);
+    const loopback = bound.family === 'IPv6' && hasIpv6Loopback() ? '::1' : '127.0.0.1';
+    return this.#urlAt(EVERYWHERE.test(bound.address) ? loopback : bound.address, bound.port);
   }
 
   /** Whoever keeps a connection is told with each answer that it was the last one. */
@@ -89,9 +95,9 @@ export class OwnServer {
   }
 
   /** Resolves when it listens. */
-  async #bound(): Promise<AddressInfo> {
+  async #bound(signal?: AbortSignal): Promise<AddressInfo> {
     const server = this.#server;
-    if (!server.listening) await new Promise<void>((resolve) => server.once('listening', () => resolve()));
+    if (!server.listening) await untilListening(server, signal);
     const address = server.address();
     if (typeof address === 'object' && address !== null) return address;
     throw new MusterError(
@@ -100,10 +106,27 @@ export class OwnServer {
     );
   }
 
-  #urlAt(host: string, { port }: AddressInfo): string {
+  #urlAt(host: string, port: number): string {
     const scheme = 'setSecureContext' in this.#server ? 'https' : 'http';
     return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`;
   }
+}
+
+/** Unlike `events.once`, this leaves the server's `error` event to the application. */
+async function untilListening(server: Server, signal: AbortSignal | undefined): Promise<void> {
+  const woken = deferred<void>();
+  const wake = () => woken.resolve();
+  server.on('listening', wake);
+  signal?.addEventListener('abort', wake);
+  if (!signal?.aborted) await woken.promise;
+  server.off('listening', wake);
+  signal?.removeEventListener('abort', wake);
+  if (signal?.aborted) throw abortedError(signal);
+}
+
+/** In a container with IPv6 disabled, a server can listen on `::` although `::1` is unreachable. */
+function hasIpv6Loopback(): boolean {
+  return Object.values(os.networkInterfaces()).some((all) => all?.some(({ address }) => address === '::1'));
 }
 
 /** Connecting a socket of UDP sends nothing: the system only says which way it would go. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { Agent, createServer, get, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import os from 'node:os';
 import { after, before, test } from 'node:test';
 import { serveV1, type TestServer } from '../../../gateway/test/v1-harness.ts';
 import { type Client, connect, type ServiceView, textCodec } from './index.ts';
@@ -170,4 +171,32 @@ test('a key is not emptied by a value that is none', async () => {
   await assert.rejects(muster.kv.put('kept', null as unknown as string, asText), /got null/);
   await assert.rejects(muster.kv.txn({ then: [{ put: { key: 'kept', value: nothing } }] }), /then.0.put/);
   assert.equal((await muster.kv.get('kept'))?.value, 'as it is');
+});
+
+test('a server behind a port mapping registers the port that it is given', async (t) => {
+  const server = createServer(hello).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  const mapped = { address: 'host.internal', port: 8080, shutdown: false } as const;
+  await using _registration = await muster.services.register({ name: 'mapped', server, ...mapped });
+  await using view = await muster.services.discover('mapped');
+  assert.equal(view.instances[0]?.url, 'http://host.internal:8080');
+});
+
+test('a signal ends the wait for a server that never listens', { timeout: 20_000 }, async () => {
+  const controller = new AbortController();
+  const options = { name: 'never', server: createServer(), signal: controller.signal };
+  const registered = muster.services.register(options);
+  controller.abort();
+  await assert.rejects(registered, { code: 'ABORTED' });
+});
+
+test('the health check uses IPv4 in a container that has no IPv6 loopback address', async (t) => {
+  t.mock.method(os, 'networkInterfaces', () => ({ lo: [{ address: '127.0.0.1' }] }));
+  const server = createServer(hello).listen(0);
+  t.after(() => server.close());
+  const checked = once(server, 'request');
+  const options = { name: 'v4', server, check: { http: '/' }, shutdown: false } as const;
+  await using _registration = await muster.services.register(options);
+  const [request] = (await checked) as [IncomingMessage];
+  assert.equal(request.headers.host, `127.0.0.1:${portOf(server)}`);
 });

@@ -120,14 +120,14 @@ function leavingOf(shutdown: RegisterOptions['shutdown']): Leaving {
 /** Resolves with its URL. */
 async function listening(
   own: OwnServer,
-  { name, address }: RegisterOptions,
+  what: RegisterOptions,
   caller: Caller,
   logger: Logger,
 ): Promise<string> {
-  const text = `Muster: register(${JSON.stringify(name)}) waits for its server to listen`;
+  const text = `Muster: register(${JSON.stringify(what.name)}) waits for its server to listen`;
   const late = setTimeout(() => logger.warn(text), WAIT_WARN_MS);
   try {
-    return await own.url(caller.endpoint, address);
+    return await own.url(caller.endpoint, what);
   } finally {
     clearTimeout(late);
   }
