@@ -62,6 +62,15 @@ export class CallsByName extends Dispatcher {
     return done ? queueMicrotask(done) : Promise.resolve();
   }
 
+  /** Does nothing, like `close`. */
+  override destroy(error?: Error | null): Promise<void>;
+  override destroy(done: () => void): void;
+  override destroy(error: Error | null, done: () => void): void;
+  override destroy(first?: Error | null | (() => void), second?: () => void): Promise<void> | void {
+    const done = typeof first === 'function' ? first : second;
+    return done ? this.close(done) : this.close();
+  }
+
   end(): void {
     this.#isEnded = true;
     for (const name of [...this.#services.keys()]) this.#forget(name);

@@ -164,17 +164,31 @@ function fetchThrough(
   toUrl: (input: Parameters<Fetch>[0]) => Parameters<Fetch>[0],
   dispatch: Dispatcher['dispatch'],
 ): Fetch {
-  return async (input, { affinity, ...init } = {}) => {
+  return async (input, init) => {
+    const affinity = init?.affinity;
+    const own = (init as { dispatcher?: Dispatcher } | undefined)?.dispatcher;
     const dispatcher = {
-      dispatch: (request: CallOptions, handler: Dispatcher.DispatchHandler) =>
-        dispatch(affinity === undefined ? request : ({ ...request, affinity } as CallOptions), handler),
+      dispatch: (request: CallOptions, handler: Dispatcher.DispatchHandler) => {
+        if (own && !isByName(request.origin)) return own.dispatch(request, handler);
+        return dispatch(
+          affinity === undefined ? request : ({ ...request, affinity } as CallOptions),
+          handler,
+        );
+      },
     };
     try {
-      return await fetch(toUrl(input), { ...init, dispatcher } as RequestInit);
+      return await fetch(toUrl(input), withDispatcher(init, dispatcher));
     } catch (error) {
       // `fetch` says no more than that it failed.
       const cause = (error as Error | null | undefined)?.cause;
       throw cause instanceof MusterError ? cause : error;
     }
   };
+}
+
+/** Proxies often pass a `Request` as `init`. Its fields are inherited getters, which a spread would lose. */
+function withDispatcher(init: RequestInit | undefined, dispatcher: object): RequestInit {
+  if (!init || Object.getPrototypeOf(init) === Object.prototype)
+    return { ...init, dispatcher } as RequestInit;
+  return new Proxy(init, { get: (_, key) => (key === 'dispatcher' ? dispatcher : Reflect.get(init, key)) });
 }
