@@ -6,8 +6,10 @@ import { type ConnectOptions as CommonOptions, checkConnectOptions, createClient
 import { MusterError } from '../core/errors.ts';
 import { checkOptions } from '../core/options.ts';
 import { randomId } from '../core/random.ts';
+import type { Instance } from '../core/service-view.ts';
 import { CONSOLE } from '../core/waits.ts';
 import { withCalls } from './calls/calls.ts';
+import { type InstanceTls, tlsOfInstances } from './calls/instance-tls.ts';
 import { authOf, type Tls, tlsOf } from './environment.ts';
 import { explainFailure } from './failures.ts';
 import { type Client, withLocks } from './locks.ts';
@@ -21,6 +23,11 @@ const CLIENT_NAME_MAX = 200;
 export type ConnectOptions = CommonOptions & {
   /** For `https` members whose certificates Node does not trust by itself, or that want one of the client. */
   readonly tls?: Tls;
+  /**
+   * TLS settings for calls to `https` instances. A function is called before the first connection to each instance, and may return
+   * `undefined` for Node's defaults.
+   */
+  readonly instanceTls?: InstanceTls | ((instance: Instance) => InstanceTls | undefined);
   /** Where this program runs. Calls stay among the instances of this zone while those can carry them. */
   readonly zone?: string;
 };
@@ -34,8 +41,9 @@ export function connect(options: ConnectOptions = {}): Client {
   if (typeof options === 'string') {
     throw new MusterError('BAD_REQUEST', `expected connect({ endpoints: '${options}' }), got the text alone`);
   }
-  const { zone, ...common } = options;
-  checkConnectOptions(options, { zone: 1 });
+  const { zone, instanceTls, ...common } = options;
+  checkConnectOptions(options, { zone: 1, instanceTls: 1 });
+  const calls = { zone, tlsOf: tlsOfInstances(instanceTls) };
   if (options.tls) checkOptions('tls', options.tls, { ca: 1, cert: 1, key: 1 });
   const isNamed = options.endpoints !== undefined;
   const env = isNamed ? {} : process.env;
@@ -65,7 +73,12 @@ export function connect(options: ConnectOptions = {}): Client {
   });
   const { logger = CONSOLE, clientName: self = programName() } = options;
   const parts = { caller: caller as unknown as Caller, prng, logger };
-  return withLocks(withCalls(client, { ...parts, zone }), { ...parts, randomId, self, open: () => open() });
+  return withLocks(withCalls(client, { ...parts, ...calls }), {
+    ...parts,
+    randomId,
+    self,
+    open: () => open(),
+  });
 }
 
 /** For people who look for the process that a report names. */

@@ -60,6 +60,7 @@ export type {
 export type { Lock } from '../locks/attempt.ts';
 export type { Holder, LeaderOptions, LockOptions, SemaphoreOptions } from '../locks/locks.ts';
 export type { Affinity, Fetch, Services, ServiceView } from './calls/calls.ts';
+export type { InstanceTls } from './calls/instance-tls.ts';
 export { type ConnectOptions, connect } from './connect.ts';
 export type { DrainOptions, DrainReport } from './departure.ts';
 export type { Tls } from './environment.ts';

@@ -13,6 +13,7 @@ import { type LiveConfig, liveConfig } from '../live-config.ts';
 import { type RegisterOptions, type Registration, registrar } from '../registrations.ts';
 import { CallsByName, serviceIn } from './calls-by-name.ts';
 import { installDispatch } from './global-dispatcher.ts';
+import type { TlsOfInstance } from './instance-tls.ts';
 import { ServiceNames } from './nobody-to-call.ts';
 import { type CallOptions, ServiceCalls, type ServiceCallsOptions } from './service-calls.ts';
 import { SharedView } from './shared-view.ts';
@@ -74,12 +75,13 @@ type Options = {
   readonly caller: Caller;
   readonly prng: Chance;
   readonly zone: string | undefined;
+  readonly tlsOf: TlsOfInstance;
   readonly logger: Logger;
 };
 
 /** Adds to a client what calls services, and to the views that it gives. */
-export function withCalls(client: OwnClient, { caller, prng, zone, logger }: Options): Client {
-  const options: ServiceCallsOptions = { prng, zone, names: new ServiceNames(caller) };
+export function withCalls(client: OwnClient, { caller, prng, zone, tlsOf, logger }: Options): Client {
+  const options: ServiceCallsOptions = { prng, zone, tlsOf, names: new ServiceNames(caller) };
   const { discover } = client.services;
   const open = async (name: string, signal: AbortSignal) =>
     new ServiceCalls(name, await discover(name, { signal, calls: true }), options);

@@ -10,6 +10,7 @@ import type { Instance } from '../../core/service-view.ts';
 import type { Off } from '../../core/status.ts';
 import { nodeClock } from '../node-clock.ts';
 import { Call } from './call.ts';
+import type { TlsOfInstance } from './instance-tls.ts';
 import { nobodyToCall, type ServiceNames } from './nobody-to-call.ts';
 import { fail } from './relay.ts';
 import type { Shown } from './shared-view.ts';
@@ -31,6 +32,7 @@ export type ServiceCallsOptions = {
   readonly prng: Chance;
   readonly zone: string | undefined;
   readonly names: ServiceNames;
+  readonly tlsOf: TlsOfInstance;
 };
 
 /** Sends calls to the instances of a view, and holds the connections to them. */
@@ -40,16 +42,18 @@ export class ServiceCalls {
   readonly #name: string;
   readonly #view: Shown;
   readonly #names: ServiceNames;
+  readonly #tlsOf: TlsOfInstance;
   /** By the identity of an instance. */
   readonly #connections = new Map<string, Connections>();
   readonly #off: Off;
   #isEnded = false;
 
-  constructor(name: string, view: Shown, { prng, zone, names }: ServiceCallsOptions) {
+  constructor(name: string, view: Shown, { prng, zone, names, tlsOf }: ServiceCallsOptions) {
     this.balancer = new Balancer({ clock: nodeClock, prng, zone });
     this.#name = name;
     this.#view = view;
     this.#names = names;
+    this.#tlsOf = tlsOf;
     this.#off = view.on('change', ({ changed, removed }) => {
       for (const { instance } of removed) this.#leave(instance);
       for (const { after } of changed) if (after.status !== 'up') this.#leave(after);
@@ -103,7 +107,8 @@ export class ServiceCalls {
       throw notHttp(instance);
     }
     const { origin, pathname } = new URL(url);
-    const connect = { timeout: INSTANCE_CONNECT_TIMEOUT_MS };
+    const tls: object | undefined = origin.startsWith('https:') ? this.#tlsOf(instance) : undefined;
+    const connect = { ...tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS };
     const opened = { url, origin, prefix: pathname.replace(/\/+$/, ''), pool: new Pool(origin, { connect }) };
     this.#connections.set(identity, opened);
     return opened;
