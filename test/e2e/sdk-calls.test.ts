@@ -5,9 +5,12 @@ import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
+import { Readable } from 'node:stream';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
-import { type Client, connect, type MusterError, type Registration } from '@muster/sdk';
+import { gzipSync } from 'node:zlib';
+import { type Client, type ConnectOptions, connect, type MusterError, type Registration } from '@muster/sdk';
+import { interceptors, MockAgent, request } from 'undici';
 import { WebSocketServer } from 'ws';
 import { CertificateAuthority } from '../support/certificates.ts';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
@@ -250,6 +253,149 @@ describe('calls by name', () => {
     assert.equal(host, `localhost:${port}`);
     await instance('unsafe', 'a', echo('a'));
     await assert.rejects(muster.fetch('https://unsafe.muster/'), { message: /registered with http:/ });
+  });
+
+  test('trust a private authority and present a client certificate with instanceTls', async () => {
+    const authority = new CertificateAuthority();
+    const ca = readFileSync(authority.cert);
+    const pairOf = (name: string) => {
+      const { cert, key } = authority.issue({ name, hosts: [name], addresses: [] });
+      return { cert: readFileSync(cert), key: readFileSync(key) };
+    };
+    const server = createTlsServer({ ...pairOf('vault.internal'), ca, requestCert: true }, echo('vault'));
+    const url = `https://127.0.0.1:${await listen(server as unknown as Server)}`;
+    await muster.services.register({ name: 'vault', url, shutdown: false });
+    const outcome = async (options: ConnectOptions) => {
+      await using client = connect({ endpoints: cluster.endpoints, ...options });
+      return await client.fetch('https://vault.muster/').then(
+        ({ status }) => String(status),
+        (error) => error.cause.code,
+      );
+    };
+    const tls = { ca, ...pairOf('caller') };
+    const servername = 'vault.internal';
+    assert.equal(await outcome({ instanceTls: { ...tls, servername } }), '200');
+    assert.equal(
+      await outcome({ instanceTls: ({ service }) => ({ ...tls, servername: `${service}.internal` }) }),
+      '200',
+    );
+    assert.equal(await outcome({ instanceTls: tls }), 'ERR_TLS_CERT_ALTNAME_INVALID');
+    assert.match(
+      await outcome({ instanceTls: { ca, servername } }),
+      /CERTIFICATE_REQUIRED|SOCKET|ECONNRESET|EPIPE/,
+    );
+    // The certificates for the registry are not used for instances.
+    assert.equal(await outcome({ tls }), 'SELF_SIGNED_CERT_IN_CHAIN');
+    await assert.rejects(outcome({ instanceTls: { serverName: 'a' } as object }), /did you mean servername/);
+  });
+
+  test('reach an instance that registered an address and a port', async () => {
+    const port = await listen(createServer(echo('a')));
+    await muster.services.register({ name: 'bare', address: '127.0.0.1', port, shutdown: false });
+    assert.equal((await muster.fetch('http://bare.muster/')).status, 200);
+  });
+
+  test('accept a Request or null as the second argument, as fetch does', async () => {
+    await instance('proxied', 'a', echo('a'));
+    const incoming = new Request('http://front/', { method: 'POST', body: 'an order' });
+    const { method, body } = (await (await muster.fetch('http://proxied.muster/', incoming)).json()) as Echo;
+    assert.deepEqual([method, body], ['POST', 'an order']);
+    assert.equal((await muster.fetch('http://proxied.muster/', null as never)).status, 200);
+  });
+
+  test('leave other hosts to the dispatcher that the request names', async () => {
+    const dispatcher = new MockAgent();
+    dispatcher.get('http://outside.invalid').intercept({ path: '/' }).reply(200, 'by proxy');
+    const response = await muster.fetch('http://outside.invalid/', { dispatcher } as never);
+    assert.equal(await response.text(), 'by proxy');
+  });
+
+  test('carry forms, large uploads, redirects, compression and repeated headers', async () => {
+    await instance('files', 'a', async (request, response) => {
+      const body = await bodyOf(request);
+      if (request.url === '/old') return void response.writeHead(307, { location: '/new' }).end();
+      response.setHeader('content-type', request.headers['content-type'] ?? '');
+      response
+        .writeHead(200, { 'content-encoding': 'gzip', 'set-cookie': ['a=1', 'b=2'] })
+        .end(gzipSync(body));
+    });
+    const text = 'x'.repeat(1_000_000);
+    const form = new FormData();
+    form.set('file', new Blob([text]), 'large.txt');
+    const uploaded = await muster.fetch('http://files.muster/', { method: 'PUT', body: form });
+    assert.ok((await ((await uploaded.formData()).get('file') as File).text()) === text);
+    const moved = await muster.fetch('http://files.muster/old', { method: 'POST', body: 'again' });
+    assert.deepEqual(
+      [moved.url, moved.headers.getSetCookie(), await moved.text()],
+      ['http://files.muster/new', ['a=1', 'b=2'], 'again'],
+    );
+  });
+
+  test('take a Node stream past a dead instance, and work with the interceptors of undici', async () => {
+    (await instance('logs', 'dead', echo('dead'))).server.close();
+    await instance('logs', 'alive', echo('alive'));
+    const dispatcher = muster.dispatcher.compose(interceptors.responseError());
+    // Of two concurrent requests, each instance gets one.
+    const upload = async () => {
+      const body = Readable.from(['one', 'two']);
+      const response = await request('http://logs.muster/', { method: 'POST', body, dispatcher });
+      return ((await response.body.json()) as Echo).body;
+    };
+    assert.deepEqual(await Promise.all([upload(), upload()]), ['onetwo', 'onetwo']);
+    await dispatcher.close();
+    await dispatcher.destroy();
+    assert.equal(await upload(), 'onetwo');
+  });
+
+  test('do not retry or blame the instance when the caller aborts or its upload fails', async () => {
+    let requests = 0;
+    let onRequest = (_closed: Promise<unknown>) => {};
+    for (const id of ['a', 'b']) {
+      await instance('slow', id, (request, response) => {
+        requests++;
+        request.resume();
+        onRequest(once(response, 'close'));
+      });
+    }
+    await using slow = await muster.services.discover('slow');
+    for (let i = 0; i < 12; i++) {
+      const controller = new AbortController();
+      const upload = new TransformStream();
+      const writer = upload.writable.getWriter();
+      void writer.write(new Uint8Array(1));
+      const closed = new Promise((resolve) => {
+        onRequest = (closing) => {
+          resolve(closing);
+          if (i < 6) controller.abort();
+          else void writer.abort(new Error('the disk failed'));
+        };
+      });
+      const init = { method: 'PUT', body: upload.readable, duplex: 'half', affinity: 'one' } as RequestInit;
+      await assert.rejects(slow.fetch('/', { ...init, signal: controller.signal }));
+      await closed;
+    }
+    assert.equal(requests, 12);
+    for (const { why, inFlight } of slow.explain().instances)
+      assert.deepEqual([why, inFlight], ['serving', 0]);
+  });
+
+  test('keep a response and a WebSocket open after their instance has left', async () => {
+    const { server, registration } = await instance('feeds', 'a', (_, response) => response.write('one'));
+    new WebSocketServer({ server }).on('connection', (peer) =>
+      peer.on('message', (data) => peer.send(String(data))),
+    );
+    const socket = new WebSocket('ws://feeds.muster/', { dispatcher: muster.dispatcher });
+    await once(socket, 'open');
+    const [[, open], response] = await Promise.all([
+      once(server, 'request'),
+      muster.fetch('http://feeds.muster/'),
+    ]);
+    assert.equal((await registration.drain({ waitForObservers: true })).allSeen, true);
+    open.end('two');
+    assert.equal(await response.text(), 'onetwo');
+    socket.send('still here');
+    assert.equal((await once(socket, 'message'))[0].data, 'still here');
+    socket.close();
   });
 
   test('reach more services than a member would let one client watch', async () => {
