@@ -384,7 +384,7 @@ describe('calls by name', () => {
     new WebSocketServer({ server }).on('connection', (peer) =>
       peer.on('message', (data) => peer.send(String(data))),
     );
-    const socket = new WebSocket('ws://feeds.muster/', { dispatcher: muster.dispatcher });
+    const socket = new WebSocket('ws://feeds.muster/', { dispatcher: muster.dispatcher } as never);
     await once(socket, 'open');
     const [[, open], response] = await Promise.all([
       once(server, 'request'),

@@ -15,7 +15,12 @@ function bodyOf(...sizes: (number | Promise<number>)[]): RepeatableBody {
 }
 
 const readerOf = (body: unknown) => (body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
-const sizesOf = (body: unknown) => Array.fromAsync(body as AsyncIterable<Uint8Array>, ({ length }) => length);
+
+async function sizesOf(body: unknown): Promise<number[]> {
+  const sizes = [];
+  for await (const { length } of body as AsyncIterable<Uint8Array>) sizes.push(length);
+  return sizes;
+}
 
 test('a retry sends the whole body, even if the body outgrows the recording while the retry connects', async () => {
   const late = deferred<number>();
