@@ -23,6 +23,9 @@ const NODES = ['20.19.0', '22.12.0'] as const;
 /** By names of their own, so that they are installed together. */
 const UNDICIS = ['undici-7@npm:undici@7', 'undici-8@npm:undici@8'] as const;
 
+/** HTTP clients that are built on `fetch`. */
+const LIBRARIES = ['ky@1', 'ofetch@1', 'axios@1', 'openapi-fetch@0', '@trpc/client@11'] as const;
+
 const PROGRAM = `
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
@@ -58,6 +61,11 @@ console.log(id);
 const CALLING = `
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
+import { createTRPCUntypedClient, httpLink } from '@trpc/client';
+import axios from 'axios';
+import ky from 'ky';
+import { ofetch } from 'ofetch';
+import createClient from 'openapi-fetch';
 import { connect } from '${NAMES.sdk}';
 
 const server = createServer((request, response) => request.pipe(response));
@@ -72,6 +80,7 @@ const answer = await muster.fetch(new Request(here, post));
 assert.ok(answer instanceof Response);
 assert.equal(await answer.text(), 'hello');
 assert.equal(await (await muster.fetch(url, post)).text(), 'hello');
+assert.equal(await (await muster.fetch(here, new Request(url, post))).text(), 'hello');
 await assert.rejects(muster.fetch('http://nobody.muster/'), { code: 'NO_INSTANCE' });
 
 const dispatcher = muster.dispatcher;
@@ -83,7 +92,19 @@ for (const name of process.argv.slice(2)) {
   await assert.rejects(undici.request('http://nobody.muster/', { dispatcher }), { code: 'NO_INSTANCE' });
 }
 
+const json = { result: { data: 7 } };
+async function callThroughLibraries(own) {
+  assert.deepEqual(await ky.put(here, { json, ...own }).json(), json);
+  assert.deepEqual(await ofetch.create({}, own)(here, { method: 'POST', body: json }), json);
+  assert.deepEqual((await axios.post(here, json, { adapter: 'fetch', env: own })).data, json);
+  assert.deepEqual((await createClient({ baseUrl: here, ...own }).POST('/', { body: json })).data, json);
+  const trpc = createTRPCUntypedClient({ links: [httpLink({ url: here, ...own })] });
+  assert.equal(await trpc.mutation('mirror', json), 7);
+}
+await callThroughLibraries({ fetch: muster.fetch });
+
 muster.install();
+await callThroughLibraries({});
 assert.equal(await (await fetch(here, post)).text(), 'hello');
 assert.equal(await (await fetch(url, post)).text(), 'hello');
 for (const name of process.argv.slice(2)) {
@@ -130,7 +151,7 @@ describe('the SDK as a package', () => {
       cluster = running;
     });
     tarball = await packed(NAMES.sdk);
-    project = await projectWith(tarball, '@types/node@20', 'typescript@5', 'zod@4', ...UNDICIS);
+    project = await projectWith(tarball, '@types/node@20', 'typescript@5', 'zod@4', ...UNDICIS, ...LIBRARIES);
     await started;
   });
   after(() => cluster?.close());
@@ -152,7 +173,12 @@ describe('the SDK as a package', () => {
   }
 
   // undici 8 wants Node 22.19.
-  const beside = { '20.19.0': ['undici-7'], '22.12.0': ['undici-7'], '26.10.0': ['undici-7', 'undici-8'] };
+  const beside = {
+    '20.19.0': ['undici-7'],
+    '22.12.0': ['undici-7'],
+    '22.19.0': ['undici-7', 'undici-8'],
+    '26.10.0': ['undici-7', 'undici-8'],
+  };
   for (const [version, undicis] of Object.entries({
     ...beside,
     [process.versions.node]: ['undici-8', 'undici-7'],

@@ -27,6 +27,8 @@ export async function nodeOf(version: string): Promise<string> {
   const directory = temporaryDirectory(`node-${version}`, NODES);
   writeFileSync(join(directory, 'package.json'), '{ "private": true }\n');
   await install(directory, [`node@${version}`]);
+  // Another test file may have fetched the same version in the meantime, and may be running it.
+  if (existsSync(program)) return program;
   rmSync(home, { recursive: true, force: true });
   renameSync(directory, home);
   return program;
