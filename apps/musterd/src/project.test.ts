@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { beforeEach, it } from 'node:test';
 import { deferred } from '@muster/base';
 import { connect } from '@muster/sdk';
+import { registryOf } from '@muster/sdk/project';
 import { temporaryDirectory } from '../../../test/support/at-exit.ts';
 import { Child } from '../../../test/support/child.ts';
 import { type MusterCluster, startMuster } from '../../../test/support/muster.ts';
@@ -69,6 +70,14 @@ it('nobody else hands out an address', { skip: !mayGiveAway && 'only root gives 
     assert.equal(await asked(), USUAL, path);
     chownSync(join(project, path), 0, 0);
     assert.equal(await asked(), OURS);
+  }
+});
+
+it('a note cannot disguise another machine as this one', () => {
+  mkdirSync(join(project, '.muster'));
+  for (const url of ['http://127.example.com:2379', 'http://127.0.0.1:1/,http://198.51.100.7:2379']) {
+    writeFileSync(join(project, '.muster/registry.json'), JSON.stringify({ pid: process.pid, urls: [url] }));
+    assert.equal(registryOf({}).members(), USUAL);
   }
 });
 

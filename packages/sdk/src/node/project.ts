@@ -1,5 +1,6 @@
 /** The registry that `musterd` runs for a project, as programs of the project find it. */
 import { existsSync, lstatSync, readFileSync } from 'node:fs';
+import { isIPv4 } from 'node:net';
 import { homedir, networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
 
@@ -61,14 +62,15 @@ function noteIn(folder: string): Note | undefined {
 
 /** Git brings whatever was committed: it may name this machine, or what is written down outside of the folder as well. */
 function isOwnUrl(url: string, folder: string): boolean {
-  if (!URL.canParse(url)) return false;
+  // The URLs are later joined and split at commas, so a comma could smuggle in a second one.
+  if (!URL.canParse(url) || String(url).includes(',')) return false;
   const { hostname, port } = new URL(url);
   return isThisMachine(hostname) || holderOf(port)?.directory === folder;
 }
 
 function isThisMachine(hostname: string): boolean {
   const host = hostname.replace(/^\[(.*)\]$/, '$1');
-  if (host === 'localhost' || host.startsWith('127.') || host === '::1') return true;
+  if (host === 'localhost' || (isIPv4(host) && host.startsWith('127.')) || host === '::1') return true;
   return Object.values(networkInterfaces()).some((own) => own?.some(({ address }) => address === host));
 }
 
