@@ -286,12 +286,16 @@ async function update<T>(
     const current = await kv.get<T>(key, options);
     const value = change(current ? current.value : null);
     if (value === undefined) return current;
+    const leaseId = current?.leaseId;
     const condition = current ? { ifRevision: current } : { ifAbsent: true };
     try {
-      const written = await kv.put(key, value, { ...options, ...condition });
+      const written = await kv.put(key, value, {
+        ...options,
+        ...condition,
+        ...(leaseId && { lease: leaseId }),
+      });
       // Known, as what was there has been read.
       const { createRevision = 0, modRevision, version = 0, epoch } = written;
-      const leaseId = current?.leaseId;
       const name = typeof key === 'string' ? { key } : { key: new TextDecoder().decode(key), keyBytes: key };
       return {
         ...name,
@@ -304,7 +308,7 @@ async function update<T>(
       };
     } catch (thrown) {
       const error = errorOf(thrown);
-      const changed = error.code === 'PRECONDITION_FAILED' || error.code === 'FOREIGN_EPOCH';
+      const changed = ['PRECONDITION_FAILED', 'FOREIGN_EPOCH', 'LEASE_NOT_FOUND'].includes(error.code);
       if (!changed || error.ambiguous || isOver()) throw error;
     }
   }

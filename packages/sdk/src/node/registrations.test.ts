@@ -200,3 +200,11 @@ test('the health check uses IPv4 in a container that has no IPv6 loopback addres
   const [request] = (await checked) as [IncomingMessage];
   assert.equal(request.headers.host, `127.0.0.1:${portOf(server)}`);
 });
+
+test('kv.update keeps the lease of the key', async () => {
+  await using lease = await muster.leases.grant('60s');
+  await muster.kv.put('session', 'one', { lease });
+  const updated = await muster.kv.update('session', () => 'two');
+  assert.equal(updated?.leaseId, lease.id);
+  assert.deepEqual(await muster.kv.get('session'), updated);
+});
