@@ -1,21 +1,21 @@
 import type { experimental } from '@grpc/grpc-js';
 import type { Explanation, Instance } from '@muster/sdk';
 
-/** What load balancing policies get of each instance. Those of grpc-js know only the address. */
+/** An instance as a load balancing policy sees it. The built-in policies of grpc-js use only the address. */
 export type MusterEndpoint = experimental.Endpoint & {
   readonly id: string;
   readonly weight: number;
   readonly zone?: string;
 };
 
-/** Those that get calls: where none serves, the ones that drain are better than nobody. */
+/** Returns the instances that should get calls. Draining instances are included only if no other is left. */
 export function endpointsOf({ instances }: Explanation): readonly MusterEndpoint[] {
   return instances.filter(({ called }) => called).map(({ instance }) => endpointOf(instance));
 }
 
 function endpointOf({ id, url, weight, zone }: Instance): MusterEndpoint {
   const { hostname, port, protocol } = new URL(url as string);
-  // gRPC's own default, where there is no other.
+  // gRPC defaults to port 443.
   const usual = protocol === 'http:' ? 80 : 443;
   const address = { host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? usual : Number(port) };
   return { addresses: [address], id, weight, ...(zone !== undefined && { zone }) };

@@ -5,8 +5,8 @@ import { SharedViews } from './shared-views.ts';
 export type { Registry } from './service-resolver.ts';
 
 /**
- * From here on each client of grpc-js takes `muster:///orders` for its address, and calls the instances of `orders` that
- * `muster` knows. Another `scheme` is for a second registry.
+ * Lets every grpc-js client use an address such as `muster:///orders` to call the instances of `orders`. To use a
+ * second registry, call this again with another `scheme`.
  */
 export function registerResolver(
   muster: Registry,
@@ -24,7 +24,7 @@ export function registerResolver(
       super({ registry: muster, views }, serviceIn(target), listener, hasOwnConfig);
     }
 
-    /** Also the name that a certificate has to have. */
+    /** With TLS, the certificate must contain this name. */
     static getDefaultAuthority(target: experimental.GrpcUri): string {
       return serviceIn(target);
     }

@@ -18,7 +18,7 @@ const instance = (id: string): Instance => ({
   modRevision: 1,
 });
 
-/** A view of which a test says what it shows. */
+/** A view whose contents the test controls. */
 class ShownView {
   all: readonly Instance[] = [];
   stale: ServiceView['stale'] = false;
@@ -45,7 +45,7 @@ class ShownView {
 
 type Told = experimental.StatusOr<experimental.Endpoint[]>;
 
-/** A resolver that has begun with the view, and what it tells. */
+/** Starts a resolver on the view and records its updates. */
 async function resolving(t: TestContext, view: ShownView) {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const told: Told[] = [];
@@ -65,7 +65,7 @@ async function resolving(t: TestContext, view: ShownView) {
   return settled;
 }
 
-/** With real members it takes more than a minute until suspects run out. */
+/** This test uses a fake view because real suspects take more than a minute to expire. */
 test('a view that is stale and empty leaves the channel with those that were there', async (t) => {
   const view = new ShownView();
   view.all = [instance('a')];

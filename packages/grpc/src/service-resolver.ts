@@ -3,21 +3,21 @@ import type { Client, ServiceView } from '@muster/sdk';
 import { endpointsOf } from './endpoints.ts';
 import type { SharedViews } from './shared-views.ts';
 
-/** Calls without a deadline would wait for ever for a registry that does not answer. */
+/** Without this timeout, calls that have no deadline would wait forever for an unreachable registry. */
 const FIRST_VIEW_MS = 10_000;
-/** Pause before a registry that has refused to say anything is asked again: rights and passwords change. */
+/** The resolver retries this long after a refusal, because permissions and passwords can change. */
 const REFUSED_MS = 10_000;
 /**
- * With each list grpc-js looks at all instances anew. After one it gets the next when this many times as long has passed, so that a
- * thousand instances that come at once do not keep the program from its work.
+ * grpc-js processes all endpoints on every update. The resolver rests this many times as long as an update took, so
+ * that a burst of registrations cannot monopolize the event loop.
  */
 const REST = 4;
-/** So many names an error lists. */
+/** An error message lists at most this many names. */
 const LISTED_MAX = 20;
 
 export type Registry = Pick<Client, 'services' | 'status'>;
 
-/** Tells one channel which instances a service has, and tells it anew when that changes. */
+/** Keeps one channel informed of the instances of a service. */
 export class ServiceResolver implements experimental.Resolver {
   readonly #registry: Registry;
   readonly #views: SharedViews;
@@ -27,7 +27,7 @@ export class ServiceResolver implements experimental.Resolver {
   #view: Promise<ServiceView> | undefined;
   #timer: NodeJS.Timeout | undefined;
   #off = () => {};
-  /** What the channel was told last, as text. */
+  /** The last endpoint list sent to the channel, as JSON. */
   #told = '';
   #isResting = false;
   #isBehind = false;
@@ -45,7 +45,7 @@ export class ServiceResolver implements experimental.Resolver {
     this.#hasOwnConfig = hasOwnConfig;
   }
 
-  /** The channel asks whenever it loses a connection. A view that is open says by itself what is new. */
+  /** The channel calls this whenever it loses a connection. An open view pushes its changes, so only the first call matters. */
   updateResolution(): void {
     if (this.#view) return;
     const joined = this.#views.join(this.#service);
@@ -107,10 +107,10 @@ export class ServiceResolver implements experimental.Resolver {
 
   #tell(view: ServiceView): void {
     const endpoints = endpointsOf(view.explain());
-    // Who knows no better keeps to those that were there.
+    // An empty list from a stale view is not trustworthy, so the channel keeps its endpoints.
     if (endpoints.length === 0 && view.stale && this.#told !== '') return;
     const text = JSON.stringify(endpoints);
-    // Heartbeats change instances, too, and each list makes the channel look at its connections again.
+    // Many changes to an instance leave its endpoint as it is, and every update costs the channel work.
     if (text === this.#told) return;
     this.#told = text;
     if (endpoints.length === 0) void this.#tellNobody(view);
@@ -121,7 +121,7 @@ export class ServiceResolver implements experimental.Resolver {
     const told = this.#told;
     const why = await this.#whyNobody(view);
     if (this.#told !== told) return;
-    // An error alone would leave the channel with the connections that it has.
+    // After an error alone, the channel would keep using its existing connections.
     this.#answer(experimental.statusOrFromValue([]), why);
     this.#fail(why);
   }

@@ -2,7 +2,7 @@ import type { ServiceView } from '@muster/sdk';
 
 type Shared = { readonly view: Promise<ServiceView>; readonly abort: AbortController; users: number };
 
-/** One view of each service, however many channels there are to it. */
+/** Shares one view of a service among all channels to it. */
 export class SharedViews {
   readonly #discover: (name: string, signal: AbortSignal) => Promise<ServiceView>;
   readonly #views = new Map<string, Shared>();
@@ -11,7 +11,7 @@ export class SharedViews {
     this.#discover = discover;
   }
 
-  /** Each call wants one of `leave`. */
+  /** Every `join` must be paired with a `leave`. */
   join(name: string): Promise<ServiceView> {
     const shared = this.#views.get(name) ?? this.#open(name);
     shared.users++;
@@ -20,7 +20,7 @@ export class SharedViews {
 
   leave(name: string, view: Promise<ServiceView>): void {
     const shared = this.#views.get(name);
-    // One that failed is no longer there.
+    // A view that failed to open has been removed already.
     if (shared?.view !== view || --shared.users > 0) return;
     this.#views.delete(name);
     shared.abort.abort();

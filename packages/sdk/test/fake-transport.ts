@@ -41,14 +41,14 @@ export class FakeSocket implements Socket {
     this.#handlers.onMessage(JSON.stringify(frame));
   }
 
-  /** Opens and greets, as a healthy member does. */
+  /** Opens the socket and sends `welcome`, as a healthy member does. */
   welcome(epoch = 'e1', rev = 1): void {
     this.open();
     const limits = { subs: 10, frameBytes: 1000, credit: 1000 };
     this.say({ t: 'welcome', v: 1, session: 's', epoch, rev, heartbeatMs: 15_000, limits });
   }
 
-  /** The connection breaks. */
+  /** Breaks the connection. */
   lose(): void {
     this.#handlers.onClose(1006, '');
   }
@@ -59,7 +59,7 @@ export class FakeSocket implements Socket {
   }
 }
 
-/** An answer without an end, which the test writes. */
+/** A streamed response that the test writes. */
 export class FakeStream implements HttpStream {
   readonly status = 200;
   readonly url: URL;
@@ -74,7 +74,7 @@ export class FakeStream implements HttpStream {
     this.signal = signal;
   }
 
-  /** How much was not asked for yet. */
+  /** The number of unread chunks. */
   get waiting(): number {
     return this.#pieces.length;
   }
@@ -83,7 +83,7 @@ export class FakeStream implements HttpStream {
     return name === 'x-store-epoch' ? 'e1' : undefined;
   }
 
-  /** `undefined` is the end. */
+  /** Sends a chunk. `undefined` ends the stream. */
   say(piece: string | undefined): void {
     this.#pieces.push(piece);
     this.#wake();
@@ -154,7 +154,7 @@ export class FakeTransport implements Transport {
   async close(): Promise<void> {}
 }
 
-/** Lets everything that waits only for promises happen. */
+/** Lets all pending promise callbacks run. */
 export async function settle(): Promise<void> {
   for (let i = 0; i < 5; i++) await new Promise((resolve) => setImmediate(resolve));
 }

@@ -1,6 +1,6 @@
 /**
- * Processes that compete for one lock on virtual time: their clocks run apart, they stand still for longer than the ttl, and
- * messages are lost, late, or come twice. A judge knows the true time and what each process believes.
+ * Simulates processes that compete for one lock in virtual time. Their clocks drift, they pause for longer than the
+ * ttl, and messages are lost, delayed or duplicated. A checker knows the true time and what each process believes.
  */
 import { ManualClock, Prng } from '@muster/base';
 import { type LockAction, type LockEvent, LockSession, type Standing } from '../src/locks/lock-session.ts';
@@ -12,9 +12,9 @@ export type WorldOptions = {
   readonly seed: number;
   readonly processes: number;
   readonly handOvers: number;
-  /** Of a semaphore. */
+  /** The size of the semaphore, if the lock is one. */
   readonly places?: number;
-  /** A mistake that others have made: the lease counts from when its renewal was answered. */
+  /** Plants a common bug: the lease counts from the renewal's response instead of its request. */
   readonly countsFromAnswer?: boolean;
 };
 
@@ -24,13 +24,13 @@ export type Tally = {
   /** Pauses after which a process found that it had lost the lock. */
   lostInPauses: number;
   writes: number;
-  /** Writes that were sent by a holder, came when another one had written, and were refused by their fence. */
+  /** The number of late writes that the fence rejected. */
   refused: number;
 };
 
 type Key = { readonly createRevision: number; readonly lease: number };
 
-/** What a registry does with the keys and leases of one lock. Its clock is the true one. */
+/** Models the registry's keys and leases for one lock. Its clock is the true time. */
 class Registry {
   readonly #clock: ManualClock;
   readonly #leases = new Map<number, number>();
@@ -42,7 +42,7 @@ class Registry {
     this.#clock = clock;
   }
 
-  /** Grants or renews. False when it is gone. */
+  /** Grants or renews a lease. Returns false if the lease has expired. */
   keep(lease: number, isNew: boolean): boolean {
     if (!isNew && !this.#leases.has(lease)) return false;
     const endsAt = this.#clock.nowMs() + TTL_MS;
@@ -114,7 +114,7 @@ class Registry {
   }
 }
 
-/** One program. It does nothing while it is paused; then it hears all at once what came meanwhile. */
+/** Models a process. It does nothing while paused, and then receives all pending messages at once. */
 class Process {
   readonly name: string;
   readonly #world: World;
@@ -135,7 +135,7 @@ class Process {
     return this.#isPaused;
   }
 
-  /** What it believes, if it looks now. */
+  /** Returns the lock that the process believes it holds right now. */
   get held(): { readonly fence: number; readonly place: number } | undefined {
     this.#tell({ type: 'time' });
     return this.#held;
@@ -166,7 +166,7 @@ class Process {
     this.#world.clock.schedule(forMs, () => {
       this.#isPaused = false;
       const had = this.#held !== undefined;
-      // Answers may be read before timers run, or after.
+      // Responses may be read before or after timers run.
       const inbox = this.#world.prng.shuffle(this.#inbox);
       this.#inbox = [];
       for (const run of inbox) {
@@ -196,7 +196,7 @@ class Process {
     this.#world.clock.schedule(Math.max(0, ownMs) / this.#rate, () => this.#receive(run));
   }
 
-  /** Asks again until there is an answer; the registry may do it twice. */
+  /** Retries until a response arrives, so the registry may apply the request twice. */
   #ask<T>(act: () => T, onAnswer: (answer: T) => void): void {
     let isAnswered = false;
     const send = () => {
@@ -267,7 +267,7 @@ class Process {
         return;
       case 'lose':
         this.#held = undefined;
-        // Its function sees the signal, and ends.
+        // The holder's function sees the signal and returns.
         return this.#after(0, () => tell({ type: 'left' }));
       case 'revoke':
         this.#ask(
@@ -278,7 +278,7 @@ class Process {
     }
   }
 
-  /** Writes while it holds the lock, and looks before each write whether it does. */
+  /** Writes repeatedly, checking before each write that the lock is still held. */
   #work(left: number): void {
     const { prng } = this.#world;
     const { held } = this;
@@ -297,7 +297,7 @@ class World {
   readonly registry = new Registry(this.clock);
   readonly tally: Tally = { wrong: [], holds: 0, lostInPauses: 0, writes: 0, refused: 0 };
   readonly #processes: Process[];
-  /** By place: the largest fence that has written, and the last that was given out. */
+  /** For each place, the largest fence that has written and the last fence that was issued. */
   readonly #written = new Map<number, number>();
   readonly #given = new Map<number, number>();
   #leases = 0;
@@ -323,7 +323,7 @@ class World {
     return ++this.#leases;
   }
 
-  /** News of a watch come in the end, whatever breaks. Others may be lost, or come twice. */
+  /** Watch events always arrive eventually. Other messages may be lost or duplicated. */
   deliver(message: () => void, isCertain = false): void {
     const { prng, clock } = this;
     const delayMs = () => prng.exponential(prng.chance(0.02) ? 300 : 3);
@@ -339,7 +339,7 @@ class World {
     this.judge();
   }
 
-  /** Those that run are asked all at once, and one that was paused when it has taken in the first thing. */
+  /** Checks all running processes at one instant. A paused process is checked once it has handled its first input. */
   judge(): void {
     const holders = this.#processes.filter((process) => !process.isPaused && process.held);
     const places = new Set(holders.map(({ held }) => held?.place));
@@ -349,7 +349,7 @@ class World {
     );
   }
 
-  /** It goes out when the holder has looked, and may be under way for long. */
+  /** Sends a write after the holder's check. It may arrive much later. */
   write({ fence, place }: { readonly fence: number; readonly place: number }): void {
     const delayMs = this.prng.exponential(this.prng.chance(0.02) ? TTL_MS : 2);
     this.clock.schedule(delayMs, () => {

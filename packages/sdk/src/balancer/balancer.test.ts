@@ -29,7 +29,7 @@ function balancerWith(zone?: string) {
   const clock = new ManualClock();
   const balancer = new Balancer({ clock, prng: new Prng(7), zone });
   const choose = (view: readonly Instance[], options = {}) => balancer.choose(view, options) as Target;
-  /** How many of `calls` each id gets when each call ends before the next. */
+  /** Counts the requests that each instance gets when they are made one at a time. */
   const spread = (view: readonly Instance[], calls = 2_000) => {
     const counts: Record<string, number> = {};
     for (let i = 0; i < calls; i++) {
@@ -43,7 +43,7 @@ function balancerWith(zone?: string) {
     clock.advance(tookMs);
     balancer.heard(target, outcome, sinceMs);
   };
-  /** What is known of this instance. */
+  /** Returns the balancer's record of this instance. */
   const targetOf = (view: readonly Instance[], id: string) => {
     for (let i = 0; i < 10_000; i++) {
       const target = choose(view);
@@ -120,7 +120,7 @@ describe('a balancer', () => {
     assert.deepEqual(Object.keys(spread(view)).sort(), ['i-2', 'i-3']);
     clock.advance(LEFT_OUT.firstMs);
     assert.equal(Object.keys(spread(view)).length, 4);
-    // It was given a chance, and is left out for longer now.
+    // The instance fails again after its ejection, so the next ejection lasts longer.
     hear(targetOf(view, 'i-0'), 'unreachable');
     clock.advance(LEFT_OUT.firstMs);
     assert.equal(spread(view)['i-0'], undefined);

@@ -10,37 +10,36 @@ import { type Outcome, Target } from './target.ts';
 type BalancerOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly prng: Chance;
-  /** Where the caller is. */
+  /** The zone of this client. */
   readonly zone?: string | undefined;
 };
 
 type ChoiceOptions = {
-  /** Calls with the same text go to the same instance while it serves. */
+  /** Requests with the same key go to the same instance while it is serving. */
   readonly affinity?: string | undefined;
-  /** Already tried by this call. */
+  /** The instance on which this request has already failed. */
   readonly not?: Target | undefined;
 };
 
-/** Why an instance gets calls, or gets none. */
+/** Explains why each instance does or does not get requests. */
 export type Explanation = {
   readonly instances: readonly {
     readonly instance: Instance;
-    /** Whether the next call may go there. */
+    /** Whether the next request may go to this instance. */
     readonly called: boolean;
     readonly why: string;
-    /** Calls of this client that it has not finished. */
+    /** The number of unfinished requests from this client to the instance. */
     readonly inFlight: number;
-    /** Until an answer begins, on average, as this client has seen it. */
+    /** The moving average of the time until response headers arrive, as measured by this client. */
     readonly latencyMs: number | undefined;
   }[];
-  /** Where the last call went. */
+  /** The instance that was chosen last, and why. */
   readonly last: { readonly instance: Instance; readonly why: string } | undefined;
 };
 
 /**
- * Chooses the instance for each call: of two drawn by weight the one that will answer sooner, from the caller's own zone
- * while that can carry it. It keeps what this client has seen of each instance, and nothing else: a view that is stale
- * does as well as any.
+ * Chooses an instance for each request. It draws two by weight and takes the one expected to respond sooner, preferring
+ * the client's zone while that has capacity. It needs nothing from the registry, so it also works on a stale view.
  */
 export class Balancer {
   readonly #options: BalancerOptions;
@@ -53,7 +52,7 @@ export class Balancer {
     this.#options = options;
   }
 
-  /** Out of all instances that a view shows. `undefined`: none can be called, whatever is tried. */
+  /** Chooses among all instances of a view. Returns `undefined` if none can be called, even as a last resort. */
   choose(instances: readonly Instance[], { affinity, not }: ChoiceOptions = {}): Target | undefined {
     const nowMs = this.#options.clock.nowMs();
     const plan = this.#planOf(instances, nowMs);
@@ -68,7 +67,7 @@ export class Balancer {
     return undefined;
   }
 
-  /** What became of a call that began at `sinceMs`. */
+  /** Records the outcome of a request that began at `sinceMs`. */
   heard(target: Target, outcome: Outcome, sinceMs: number): void {
     if (target.heard(outcome, sinceMs, this.#options.clock.nowMs())) this.#plan = undefined;
   }
@@ -156,12 +155,12 @@ export class Balancer {
 
 const among = (group: Group) => (group === 'serving' ? '' : `, all of them ${group}`);
 
-/** Whether an answer of `one` is expected before one of `other`. `weight` is the average of those they are drawn from. */
+/** Returns whether `one` is expected to respond before `other`. `weight` is the average weight of all candidates. */
 function isSooner(one: Target, other: Target, weight: number, nowMs: number): boolean {
   if (one.isFailing(nowMs) !== other.isFailing(nowMs)) return other.isFailing(nowMs);
   const work = ({ inFlight, instance }: Target) => (inFlight * weight) / instance.weight + 1;
   const [latency, otherLatency] = [one.latencyMs(nowMs), other.latencyMs(nowMs)];
-  // Less than a millisecond is no difference.
+  // Adding 1 makes differences below a millisecond irrelevant.
   const ratio = latency === undefined || otherLatency === undefined ? 1 : (latency + 1) / (otherLatency + 1);
   const isAlike = ratio <= LATENCY_TOLERANCE && ratio >= 1 / LATENCY_TOLERANCE;
   return work(one) * (isAlike ? 1 : ratio) < work(other);

@@ -1,12 +1,12 @@
 import type { Chance } from '@muster/base';
 import type { Target } from './target.ts';
 
-/** Instances of which one is drawn as often as its weight says. */
+/** Draws instances at random, in proportion to their weights. */
 export class Draw {
   readonly targets: readonly Target[];
-  /** Of all weights. */
+  /** The sum of all weights. */
   readonly total: number;
-  /** Where the share of each ends. */
+  /** The cumulative weights, for binary search. */
   readonly #ends: Float64Array;
 
   constructor(targets: readonly Target[]) {
@@ -21,7 +21,7 @@ export class Draw {
     return new Draw(this.targets.filter((other) => other !== target));
   }
 
-  /** Two different ones, or the only one there is. */
+  /** Draws two different instances. The second is `undefined` if there is only one. */
   two(chance: Chance): readonly [Target, Target | undefined] {
     const first = this.#at(chance.float() * this.total);
     if (this.targets.length === 1) return [this.targets[first] as Target, undefined];
@@ -29,7 +29,7 @@ export class Draw {
     const own = (this.#ends[first] as number) - from;
     const point = chance.float() * (this.total - own);
     let second = this.#at(point < from ? point : point + own);
-    // Where rounding has led back to the first.
+    // Rounding can select the first instance again.
     if (second === first) second = (first + 1) % this.targets.length;
     return [this.targets[first] as Target, this.targets[second] as Target];
   }

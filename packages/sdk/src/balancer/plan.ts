@@ -1,29 +1,29 @@
-/** Who of a service may be called now, and in which order one falls back. */
+/** Decides which instances may be called now, and in which order to fall back. */
 import type { Instance } from '../core/service-view.ts';
 import { Draw } from './draw.ts';
 import type { Target } from './target.ts';
 
-/** Best first. Whoever is in a later group is called when all before it are empty, or have just failed this call. */
+/** The groups in order of preference. A group is used only if the earlier ones have no instance left for the request. */
 export const GROUPS = ['serving', 'critical', 'suspect', 'draining', 'failing'] as const;
 export type Group = (typeof GROUPS)[number];
 
 export type Plan = {
   readonly groups: ReadonlyMap<Group, Draw>;
-  /** Of `serving`: those of the caller's zone, and all others. */
+  /** `near` holds the serving instances in the client's zone, and `far` holds the other serving instances. */
   readonly near: Draw | undefined;
   readonly far: Draw | undefined;
-  /** The part of the calls that stays in the caller's zone. */
+  /** The fraction of requests that stays in the client's zone. */
   readonly nearPart: number;
-  /** When an instance that is left out may be called again. */
+  /** The plan expires at this time, when the next ejection ends. */
   readonly untilMs: number;
 };
 
-/** Why an instance gets no call whatever happens, or `undefined`. */
+/** Returns why an instance cannot be called even as a last resort, or `undefined` if it can. */
 export function exclusion({ status, weight, url }: Instance): string | undefined {
   if (status !== 'up' && status !== 'draining') return `its status is ${status}`;
   if (weight <= 0) return 'its weight is 0';
   if (url === undefined) return 'it has no url';
-  // Whoever may write to the store can write a document that the registry would have refused.
+  // A direct write to the store bypasses the registry's validation.
   return URL.canParse(url) ? undefined : `${url} is no url`;
 }
 
@@ -52,8 +52,8 @@ function groupOf({ status, suspect, health }: Instance): Group {
 }
 
 /**
- * Never more than half of them: when most fail, it is more likely the caller's own trouble, or one that all share. Those
- * that failed last are left out first.
+ * Returns the ejected instances, preferring those whose ejection ends last. At most half are ejected: when more fail,
+ * the cause is probably this client or a shared dependency.
  */
 function leftOut(callable: readonly Target[], nowMs: number): ReadonlySet<Target> {
   const up = callable.filter(({ instance }) => instance.status === 'up');
@@ -63,8 +63,8 @@ function leftOut(callable: readonly Target[], nowMs: number): ReadonlySet<Target
 }
 
 /**
- * Callers are taken to be spread evenly over the zones. The own zone gets all calls as long as it has its share of the
- * service; when it is thinner than that, the others take what would be too much for it.
+ * Assumes that clients are spread evenly over the zones. The client's zone gets all requests if it has its share of the
+ * service's weight. Otherwise the excess spills over to the other zones.
  */
 function zonesOf(
   serving: readonly Target[],

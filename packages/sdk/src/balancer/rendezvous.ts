@@ -1,9 +1,9 @@
-/** Rendezvous hashing: everybody who knows the same instances sends a key to the same one, without a table. */
+/** With rendezvous hashing, all clients that see the same instances map a key to the same one, without coordination. */
 import type { Target } from './target.ts';
 
 /**
- * The instance with the highest score for this key. When one goes, only its own keys move; a weight twice as high gets
- * twice as many.
+ * Returns the instance with the best score for this key. Keys spread in proportion to weight, and when an instance
+ * leaves only its own keys move.
  */
 export function ownerOf(key: string, targets: readonly Target[]): Target | undefined {
   const hash = hashOf(key);
@@ -19,7 +19,7 @@ export function ownerOf(key: string, targets: readonly Target[]): Target | undef
   return owner;
 }
 
-/** 32 bits of a text (FNV-1a, then mixed: alone it tells similar texts apart badly). */
+/** Returns a 32-bit hash. FNV-1a alone spreads similar strings poorly, so its result is mixed. */
 export function hashOf(text: string): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);

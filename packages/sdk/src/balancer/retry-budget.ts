@@ -2,16 +2,16 @@ import type { Clock } from '@muster/base';
 import { RETRY_MEMORY_MS, RETRY_PART, RETRY_RESERVE } from '../core/limits.ts';
 
 /**
- * How many calls may be tried a second time: a part of those of the last while, and a few always. Without a bound a
- * service that can no more would get twice the load.
+ * Limits retries to a fraction of recent requests, plus a small reserve. Without a limit, an overloaded service would
+ * get twice the load.
  */
 export class RetryBudget {
   readonly #clock: Clock;
   #reserve: number = RETRY_RESERVE.most;
-  /** By the calls of the last while, until `#atMs`. Fades. */
+  /** The retries earned by requests up to `#atMs`. The value decays over time. */
   #earned = 0;
   #atMs: number;
-  /** Since then. */
+  /** The number of requests since `#atMs`. */
   #calls = 0;
 
   constructor(clock: Clock) {
@@ -19,12 +19,12 @@ export class RetryBudget {
     this.#atMs = clock.nowMs();
   }
 
-  /** One more call. */
+  /** Counts a request. */
   earn(): void {
     this.#calls++;
   }
 
-  /** Whether one may be repeated now. */
+  /** Takes one retry from the budget. Returns false if none is left. */
   spend(): boolean {
     this.#pass();
     if (this.#reserve >= 1) this.#reserve--;
@@ -37,7 +37,7 @@ export class RetryBudget {
     const nowMs = this.#clock.nowMs();
     const passedMs = nowMs - this.#atMs;
     const kept = Math.exp(-passedMs / RETRY_MEMORY_MS);
-    // As if the calls had come evenly: the first of them have faded, too.
+    // The requests are assumed to be evenly spaced, so the earlier ones have decayed too.
     const keptOfCalls = passedMs > 0 ? ((1 - kept) * RETRY_MEMORY_MS) / passedMs : 1;
     this.#earned = this.#earned * kept + this.#calls * RETRY_PART * keptOfCalls;
     this.#reserve = Math.min(RETRY_RESERVE.most, this.#reserve + (passedMs / 1000) * RETRY_RESERVE.perSecond);

@@ -3,25 +3,25 @@ import { FAILURES_IN_ROW, LATENCY_MEMORY_MS, LEFT_OUT } from '../core/limits.ts'
 import type { Instance } from '../core/service-view.ts';
 import { hashOf } from './rendezvous.ts';
 
-/** What a call says of the instance that got it. */
+/** The result of one request to an instance. */
 export type Outcome =
-  /** An answer began. */
+  /** A response arrived with a status below 500. */
   | 'answered'
-  /** An answer began with a status from 500 on, or the connection broke. */
+  /** A response arrived with status 500 or above, or the connection broke. */
   | 'failed'
   /** No connection could be made. */
   | 'unreachable'
-  /** The caller did not wait for an answer. */
+  /** The application aborted the request before a response arrived. */
   | 'aborted';
 
-/** One instance, and what this client has seen of it. */
+/** An instance, with the load, latency and failures that this client has observed. */
 export class Target {
   instance: Instance;
   readonly identity: string;
-  /** Of the identity: what `ownerOf` goes by. */
+  /** The hash of `identity`, which `ownerOf` uses. */
   readonly hash: number;
   inFlight = 0;
-  /** Why it was left out last. */
+  /** The reason for the last ejection. */
   trouble = '';
   #leftOutAtMs = 0;
   #leftOutUntilMs = 0;
@@ -36,7 +36,7 @@ export class Target {
     this.hash = hashOf(this.identity);
   }
 
-  /** What was registered anew may be another process: what was held against the old one does not count. */
+  /** A new registration may be a new process, so earlier failures are forgotten. */
   update(instance: Instance): void {
     if (instance.createRevision !== this.instance.createRevision) this.#forgive();
     this.instance = instance;
@@ -50,19 +50,19 @@ export class Target {
     return nowMs < this.#leftOutUntilMs;
   }
 
-  /** Until an answer begins, on average. Fades, so that one that was slow is tried again. */
+  /** Returns the average time until response headers. It decays, so that a slow instance is eventually tried again. */
   latencyMs(nowMs: number): number | undefined {
     return this.#latencyMs === undefined ? undefined : this.#latencyMs * this.#kept(nowMs);
   }
 
-  /** Takes in what became of a call that began at `sinceMs`. Returns whether it is failing now, or is no more. */
+  /** Records the outcome of a request that began at `sinceMs`. Returns whether that started or ended an ejection. */
   heard(outcome: Outcome, sinceMs: number, nowMs: number): boolean {
-    // Who gave up has waited at least as long.
+    // An aborted request gives a lower bound for the latency.
     if (outcome === 'answered' || outcome === 'aborted') this.#measured(nowMs - sinceMs, nowMs);
     if (outcome === 'aborted') return false;
     if (outcome === 'answered') {
       const wasFailing = this.isFailing(nowMs);
-      // An answer to a question from before says nothing of now.
+      // A request sent before the ejection does not prove that the instance has recovered.
       if (wasFailing && sinceMs < this.#leftOutAtMs) return false;
       this.#forgive();
       return wasFailing;

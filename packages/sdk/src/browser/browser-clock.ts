@@ -1,8 +1,8 @@
 import type { Clock, Timer } from '@muster/base';
 
-/** The page's own time, for what is over within 24 days: a browser's timers last no longer. */
+/** The browser's clock. Its timers are limited to 24 days. */
 export const browserClock: Clock = {
-  // Does not follow changes of the wall clock.
+  // This time is monotonic.
   nowMs: () => performance.now(),
   wallMs: () => Date.now(),
   schedule: (delayMs, run) => setTimeout(run, Math.ceil(delayMs)) as unknown as Timer,

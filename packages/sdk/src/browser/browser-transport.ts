@@ -9,7 +9,7 @@ import {
   TransportError,
 } from '../core/transport.ts';
 
-/** HTTP over `fetch` and sockets over `WebSocket`. A browser does not tell why a connection failed. */
+/** Creates a transport over `fetch` and `WebSocket`. Browsers do not reveal why a connection failed. */
 export function createBrowserTransport(): Transport {
   return { request: send, stream, openSocket, close: async () => {} };
 }
@@ -39,7 +39,7 @@ async function send(what: HttpRequest): Promise<HttpResponse> {
   }
 }
 
-/** Headers cannot be set on a browser's socket: what must reach the server travels in frames. */
+/** Browsers cannot set headers on a WebSocket, so the token and the namespace travel in frames. */
 export function openSocket(
   url: string,
   protocols: readonly string[],

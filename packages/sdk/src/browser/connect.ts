@@ -7,12 +7,12 @@ import { explainTo } from './failures.ts';
 import { followVisibility } from './visibility.ts';
 
 /**
- * A client for browsers. Its socket pauses with the page and goes on where it was. The first endpoint that works is
- * preferred: list the page's own origin first.
+ * Creates a client for browsers. Its socket pauses while the page is hidden and then resumes where it stopped. The
+ * first working endpoint is preferred, so list the page's origin first.
  */
 export function connect(options: ConnectOptions = {}): Client {
   checkConnectOptions(options);
-  // Callers choose how long leases and deadlines are.
+  // Applications may choose leases and deadlines that exceed the range of `setTimeout`.
   const timers = longTimers(
     (run, delayMs) => setTimeout(run, delayMs),
     (handle) => clearTimeout(handle),

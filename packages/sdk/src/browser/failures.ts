@@ -1,6 +1,6 @@
 import type { Explain } from '../core/diagnosis.ts';
 
-/** Browsers do not tell a page why nothing came. */
+/** Browsers do not reveal why a request failed, so the diagnosis names both likely causes. */
 export function explainTo(page: string): Explain {
   return () => ({
     cause: 'cannot be reached, or does not let this page in: browsers do not tell which',

@@ -2,10 +2,10 @@ import type { Clock, Timer } from '@muster/base';
 import type { Connection } from '../core/connection.ts';
 import type { Off } from '../core/status.ts';
 
-/** A page hidden for this long lets its socket go: browsers hold back the timers of such pages anyway. */
+/** A page that is hidden for this long closes its socket. Browsers throttle the timers of hidden pages anyway. */
 const HIDDEN_PAUSE_MS = 60_000;
 
-/** Pauses the connection while nobody looks, and wakes it at once when somebody does or the network comes back. */
+/** Pauses the connection while the page is hidden, and wakes it when the page is shown or the network returns. */
 export function followVisibility(connection: Connection, clock: Clock): Off {
   if (typeof document === 'undefined') return () => {};
   let timer: Timer | undefined;

@@ -20,7 +20,7 @@ const after = (ms: number, answer: Answer) => (clock: ManualClock) =>
   });
 const broken = () => Promise.reject(new TransportError('ECONNRESET', true));
 
-/** Makes a call against members that answer in turn as told, the last answer again and again. */
+/** Makes a call against members that give these responses in order and then repeat the last one. */
 async function call(
   repeat: Repeat,
   answers: (Answer | ((clock: ManualClock) => Promise<Answer>))[],
@@ -161,7 +161,7 @@ test('a call goes on where the registry has moved to', async () => {
     for (let i = 0; i < 60; i++) await settle().then(() => clock.advance(100));
     return (await answer).endpoint;
   };
-  // The one that is left is slow, and being asked already when another one would be.
+  // The only remaining member is slow, and already has the request when a hedged attempt is due.
   transport.respond = () => after(5_000, FINE)(clock);
   urls = ['a:1'];
   assert.equal(await answerTo('safe'), 'http://a:1');

@@ -15,31 +15,31 @@ import { pause } from './pause.ts';
 import { afterFailure, mayHaveActed, type Repeat, retryAfterMs } from './retry.ts';
 import { type HttpRequest, type HttpResponse, type Transport, TransportError } from './transport.ts';
 
-/** What bounds one call. */
+/** Options that every call to the registry accepts. */
 export type CallOptions = {
-  /** For the whole call, every attempt and pause included. Default 10 s. */
+  /** The time allowed for the whole call, including retries. After it the call rejects with `DEADLINE`. Default: 10 s. */
   readonly timeout?: Duration;
   readonly signal?: AbortSignal;
   /**
-   * "Carrying this out twice does no harm": lets a write that demands no revision be repeated although the server may
-   * have seen it. Default false.
+   * Declares that applying this write twice is harmless, so it is retried even if the server may have received it.
+   * Default: false.
    */
   readonly idempotent?: boolean;
 };
 
-/** For `checkOptions`. */
+/** The option names, for `checkOptions`. */
 export const CALL_OPTIONS = { timeout: 1, signal: 1, idempotent: 1 } as const;
 
 type CallSpec = {
   readonly method: HttpRequest['method'];
-  /** Path and query below the endpoint, from `/v1` on. */
+  /** The path and query, starting with `/v1`. */
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | Uint8Array;
   readonly repeat: Repeat;
-  /** After this long without an answer another member is asked as well. Default `PATIENCE_MS`. */
+  /** After this long without a response, the request also goes to another member. Default: `PATIENCE_MS`. */
   readonly patienceMs?: number;
-  /** Statuses that are an answer to the caller besides 2xx. */
+  /** Statuses besides 2xx that are returned instead of thrown. */
   readonly accept?: readonly number[];
 };
 
@@ -55,7 +55,7 @@ type CallerOptions = {
   readonly clock: Clock;
   readonly prng: Chance;
   readonly headers: Readonly<Record<string, string>>;
-  /** Absent: calls carry no token. */
+  /** Without a login, requests carry no token. */
   readonly login?: Login | undefined;
 };
 
@@ -69,26 +69,26 @@ type Attempt =
       readonly pauseMs: number;
     };
 
-/** One call from its first attempt to its answer. */
+/** The state that all attempts of one call share. */
 type Course = {
   readonly spec: CallSpec;
   readonly repeat: Repeat;
   readonly timeoutMs: number;
   readonly deadlineMs: number;
-  /** Fires when the call is over, for whatever reason: its attempts end with it. */
+  /** Fires when the call ends for any reason, and aborts its attempts. */
   readonly over: AbortSignal;
-  /** The caller's own signal. */
+  /** The application's signal. */
   readonly signal: AbortSignal | undefined;
 };
 
 /**
- * One-off calls over HTTP: one deadline for the whole call, repeats on other endpoints where `retry.ts` allows it. An
- * attempt without an answer is not given up for that: another member is asked beside it, and who answers first counts.
- * So neither a member that stands still nor a cluster that is slow as a whole costs a call its answer.
+ * Makes HTTP calls to the registry. One deadline covers a call and its retries, which `retry.ts` governs. A slow
+ * attempt is hedged rather than cancelled: the request also goes to another member, and the first response wins. A call
+ * therefore survives both a frozen member and a slow cluster.
  */
 export class Caller {
   readonly #options: CallerOptions;
-  /** One for each call under way, so that closing ends them all. */
+  /** Each call in flight has a controller here, so that `close` can abort it. */
   readonly #active = new Set<AbortController>();
   #closed = false;
 
@@ -96,7 +96,7 @@ export class Caller {
     this.#options = options;
   }
 
-  /** A member to talk to. */
+  /** The member that is currently preferred. */
   get endpoint(): string {
     return this.#options.endpoints.pick();
   }
@@ -107,7 +107,7 @@ export class Caller {
     const timeoutMs = durationMs(options.timeout ?? CALL_TIMEOUT_MS, 'timeout');
     const repeat = spec.repeat === 'once' && options.idempotent === true ? 'safe' : spec.repeat;
     const controller = new AbortController();
-    // With a reason, whatever it is: without one each call would pay for an error and its stack.
+    // Without a reason, `abort` would build an error and its stack trace for every call.
     const end = () => controller.abort(0);
     const timer = clock.schedule(timeoutMs, end);
     this.#active.add(controller);
@@ -124,14 +124,14 @@ export class Caller {
     }
   }
 
-  /** For what may take several calls: tells whether the time of one that began now is over. */
+  /** Starts a deadline for an operation made of several calls. The returned function tells whether it has passed. */
   deadline({ timeout = CALL_TIMEOUT_MS }: CallOptions): () => boolean {
     const { clock } = this.#options;
     const endMs = clock.nowMs() + durationMs(timeout, 'timeout');
     return () => clock.nowMs() >= endMs;
   }
 
-  /** Ends every call under way with `CLOSED`. */
+  /** Rejects every call in flight with `CLOSED`. */
   close(): void {
     this.#closed = true;
     for (const controller of this.#active) controller.abort();
@@ -146,13 +146,13 @@ export class Caller {
     const tried = new Set<string>();
     let failures = 0;
     let ambiguous = false;
-    /** Why the call is to be tried again. */
+    /** The error that caused the pending retry. */
     let failed: MusterError | undefined;
-    /** What a conditional write was told while an earlier attempt, which may be the reason, was still under way. */
+    /** The refusal of a conditional write. An earlier attempt that is still in flight may have caused it. */
     let refusal: MusterError | undefined;
-    /** The member whose answer is waited for before another one is asked. */
+    /** The member that got the most recent attempt. */
     let latest: string | undefined;
-    /** Until another one is asked. */
+    /** The time until the next attempt. */
     let waitMs = 0;
     for (;;) {
       const attempt = await first(clock, asked.values(), waitMs, over);
@@ -162,13 +162,13 @@ export class Caller {
         if (latest !== undefined) endpoints.failed(latest);
         if (refusal) throw inDoubtAfter(refusal);
         if (over.aborted) {
-          // A timer that came late: the deadline passed in a pause, and nobody was being asked.
+          // If no attempt is in flight, the deadline passed during a backoff, and the last error says more.
           if (asked.size > 0 || !failed) throw overdue(course, [...asked.keys()]);
           throw ambiguous && repeat !== 'safe' ? inDoubtAfter(failed) : failed;
         }
         const next = endpoints.pick(tried);
         if (asked.has(next)) {
-          // The others are gone: a registry has moved meanwhile.
+          // The endpoint list has changed, and no other member is left to try.
           waitMs = Number.POSITIVE_INFINITY;
           continue;
         }
@@ -187,7 +187,7 @@ export class Caller {
       const delayMs = Math.max(attempt.pauseMs, this.#pause(tried, failures++));
       const late = clock.nowMs() + delayMs >= deadlineMs;
       if (asked.size > 0 && (refusal || late || verdict === 'fail-ambiguous')) {
-        // One that was asked before may still have a better answer.
+        // An earlier attempt may still succeed.
         if (verdict === 'fail-ambiguous') refusal ??= error;
         waitMs = refusal ? patienceMs : Number.POSITIVE_INFINITY;
       } else if (refusal) {
@@ -203,7 +203,7 @@ export class Caller {
     }
   }
 
-  /** Another endpoint is asked at once; only a full round of failures is worth a pause. */
+  /** The next endpoint is tried at once. Backoff starts only after all of them have failed. */
   #pause(tried: ReadonlySet<string>, failures: number): number {
     const { endpoints, prng } = this.#options;
     const { length: members } = endpoints.urls;
@@ -216,11 +216,11 @@ export class Caller {
     try {
       const token = await login?.token();
       const outcome = await this.#send(course, endpoint, token);
-      // A refused token means that nothing was done: once more with another one.
+      // A request with a rejected token had no effect, so it is safe to resend with a new token.
       if (outcome.ok || outcome.error.status !== 401 || !login?.refused(token)) return outcome;
       return await this.#send(course, endpoint, await login.token());
     } catch (thrown) {
-      // There is no login to be had, and nothing was sent.
+      // The login failed, so the request had no effect.
       return { ok: false, endpoint, error: errorOf(thrown), maybeSent: false, pauseMs: 0 };
     }
   }
@@ -285,7 +285,7 @@ export class Caller {
   }
 }
 
-/** The attempt that ends first, or `undefined` after `waitMs` and when the call is over. */
+/** Resolves with the first attempt to finish, or with `undefined` after `waitMs` or when the call ends. */
 async function first(
   clock: Clock,
   attempts: Iterable<Promise<Attempt>>,
@@ -301,7 +301,7 @@ async function first(
   }
 }
 
-/** The same failure, marked as one whose effect is unknown. */
+/** Returns the error marked as `ambiguous`. */
 function inDoubtAfter(error: MusterError): MusterError {
   if (error.ambiguous) return error;
   const { code, message, status, retryable, problem, endpoint, cause } = error;
@@ -323,13 +323,13 @@ function overdue({ repeat, timeoutMs }: Course, asked: readonly string[]): Muste
   return repeat === 'safe' ? error : inDoubtAfter(error);
 }
 
-/** Begins another round over the members; those that were asked and have not answered are left out of it. */
+/** Starts another round over the members, skipping those that still have an attempt in flight. */
 function forget(tried: Set<string>, asked: ReadonlyMap<string, unknown>): void {
   tried.clear();
   for (const endpoint of asked.keys()) tried.add(endpoint);
 }
 
-/** The body as JSON of the promised shape. The contract's tests check the shape, not every answer anew. */
+/** Parses the body as JSON. Its shape is checked by the contract's tests, not at run time. */
 export function jsonOf<T>(response: HttpResponse): T {
   try {
     return JSON.parse(utf8Text(response.body)) as T;
@@ -348,12 +348,12 @@ function answer({ endpoint, response }: Attempt & { readonly ok: true }, repeate
   };
 }
 
-/** Being told to slow down by a whole member is honoured; 503 during an election is retried at our own pace. */
+/** Honours `Retry-After` only for 429. A 503 during an election is retried sooner, with the normal backoff. */
 function retryAfterOf(error: MusterError, response: HttpResponse): number {
   return error.status === 429 ? retryAfterMs(response) : 0;
 }
 
-/** What a proxy answers, or who else is there instead of a member, has no code. */
+/** Derives an error code for a response that has none, such as one from a proxy. */
 function codeOfStatus(status: number): MusterErrorCode {
   if (status === 404) return 'NOT_FOUND';
   if (status === REQUEST_TIMEOUT) return 'CONNECT_FAILED';

@@ -26,7 +26,7 @@ function setup(options: ConnectOptions = {}, supervise?: (connection: Connection
       ...(supervise && { supervise }),
     },
   );
-  /** A registry that does what it is asked. */
+  /** Responds like a healthy registry. */
   const serve = ({ method, url, body }: FakeTransport['requests'][number]): Answer => {
     if (url.endsWith('/login')) return { status: 200, body: { token: 't' } };
     if (method === 'DELETE') return { status: 204 };
@@ -34,7 +34,7 @@ function setup(options: ConnectOptions = {}, supervise?: (connection: Connection
     return { status: 201, body: { leaseId, modRevision: 2, revision: 2, ttl: 15 } };
   };
   transport.respond = serve;
-  /** How long it takes until `promise` is settled. */
+  /** Advances the clock until `promise` settles, and returns the elapsed milliseconds. */
   const time = async (promise: Promise<unknown>): Promise<number> => {
     const sinceMs = clock.nowMs();
     let done = false;
@@ -93,7 +93,7 @@ test('closing deregisters at once where the registry answers, and past a member 
   assert.deepEqual(past, ['gone: deregistered']);
 });
 
-/** A client of one member that nobody listens for, and what it logs. */
+/** Creates a client whose only member refuses connections, and records its log. */
 function setupRefused(options: ConnectOptions = {}) {
   const lines: string[] = [];
   const log = (line: string) => lines.push(line.replace(/^Muster: /, ''));

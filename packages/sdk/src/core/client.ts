@@ -19,73 +19,67 @@ import { KvWatch, type Watch, type WatchOptions, type WatchSelector } from './wa
 
 export type ConnectOptions = {
   /**
-   * The members, such as `http://10.0.0.1:2379` or `10.0.0.1:2379`, as a list or separated by commas. One is enough to
-   * work, all of them to survive. Default: in Node what `MUSTER_ENDPOINTS` says, else the registry that `musterd` runs for
-   * the project in which the program was started, else port 2379 of this machine; in a browser the origin of the page.
+   * The members, such as `http://10.0.0.1:2379` or `10.0.0.1:2379`, as an array or separated by commas. One is enough,
+   * but list them all for failover. In Node the default is `MUSTER_ENDPOINTS`, then the project's `musterd`, then port
+   * 2379 of this machine. In a browser it is the page's origin.
    */
   readonly endpoints?: string | readonly string[];
-  /** Of services. Default `default`. */
+  /** The namespace of services. Default: `default`. */
   readonly namespace?: string;
   /**
-   * Needed where the server has authentication on. Default: nobody; in Node, where `endpoints` are left out, too, whom
-   * `MUSTER_USER` and `MUSTER_PASSWORD` name.
+   * Credentials for a server that has authentication enabled. In Node, if `endpoints` is omitted too, they default to
+   * `MUSTER_USER` and `MUSTER_PASSWORD`.
    */
   readonly auth?: Auth;
   /**
-   * Told what happens to the client. Default: nobody, but what waits for more than three seconds is said on standard
-   * error, in browsers on the console.
+   * Receives the client's log. Without it, only important warnings, such as a wait of more than three seconds, go to
+   * `console.warn`.
    */
   readonly logger?: Logger;
-  /**
-   * How the registry calls this client where it says who calls a service. Default: in Node the program, its host and its
-   * process.
-   */
+  /** The name of this client in observer lists and drain reports. In Node it defaults to the program, host and process id. */
   readonly clientName?: string;
 };
 
-/** `own` names what the platform takes besides. `tls` is for Node, and does no harm in a page that shares its code. */
+/** `own` lists the platform's extra options. Browsers accept and ignore `tls`, so that a page can share code with Node. */
 export function checkConnectOptions(options: ConnectOptions, own: Readonly<Record<string, 1>> = {}): void {
   const names = { endpoints: 1, namespace: 1, auth: 1, tls: 1, logger: 1, clientName: 1, ...own };
   checkOptions<object>('connect', options, names);
   if (options.auth) checkOptions<object>('auth', options.auth, { name: 1, password: 1, token: 1 });
 }
 
-/** A connection to a Muster cluster. Nothing is dialled before it is needed. */
+/** A client of a Muster cluster. It connects on first use. */
 export interface Client extends AsyncDisposable {
   readonly kv: Kv;
   readonly leases: Leases;
   readonly services: Services;
-  /** Changes of keys. */
+  /** Watches a key, a prefix or a range for changes. */
   watch<T = string>(selector: WatchSelector, options?: WatchOptions<T>): Watch<T>;
-  /** Members and leader, kept up to date. */
+  /** Returns a live view of the members and the leader. */
   cluster(): ClusterView;
   status(): ConnectionStatus;
   on(event: 'status', listener: (status: ConnectionStatus) => void): Off;
-  /** Deregisters what is registered, ends everything else. */
+  /** Deregisters this client's instances, then ends its watches, calls and connections. */
   close(): Promise<void>;
 }
 
-/** For platforms that make more of it. */
+/** The client with the hooks that a platform needs to extend it. */
 export interface OwnClient extends Client {
   readonly services: OwnServices;
 }
 
-/** What a client needs of the machine it runs on. */
+/** What a client needs from its runtime. */
 type Platform = {
   readonly clock: Clock;
   readonly prng: Chance;
-  /** Unpredictable, positive, below 2^63, never 0. */
+  /** Returns an unpredictable positive integer below 2^63. */
   readonly randomId: () => bigint;
   readonly transport: Transport;
-  /** Where the caller names none. Asked again when they do not answer. */
+  /** Supplies endpoints if the application gives none. It is called again when they fail. */
   readonly defaultEndpoints: () => string;
   readonly explain: Explain;
-  /** Default: at random, so that clients spread over the members. */
+  /** By default the endpoints are shuffled, so that clients spread over the members. */
   readonly endpointsInOrder?: boolean;
-  /**
-   * Told the connection, to pause and wake it with the page, and the caller, for calls of the platform's own; returns how to
-   * stop that.
-   */
+  /** Lets the platform pause and wake the connection, and make calls of its own. The returned function runs on close. */
   readonly supervise?: (connection: Connection, caller: Caller) => Off;
 };
 
@@ -186,7 +180,7 @@ export function createClient(options: ConnectOptions, platform: Platform): OwnCl
   return client;
 }
 
-/** What is watched goes on by itself when its socket was lost. Where that takes long, it is said as of a call. */
+/** Watches reconnect by themselves. If that takes long, this logs the same warning as for a waiting call. */
 function sayLosses(connection: Connection, waits: Waits): void {
   let wasOpen = false;
   let lost: Deferred<void> | undefined;
@@ -203,7 +197,7 @@ function sayLosses(connection: Connection, waits: Waits): void {
   });
 }
 
-/** So that clients spread over the members. */
+/** Returns a shuffled copy (Fisher-Yates). */
 function shuffled<T>(list: readonly T[], prng: Chance): T[] {
   const items = [...list];
   for (let i = items.length - 1; i > 0; i--) {

@@ -5,9 +5,9 @@ import { closedError } from './errors.ts';
 import { checkEvent } from './options.ts';
 import { Listeners, type Off } from './status.ts';
 
-/** Members, leader and term, as the member that answers sees them. */
+/** The members, leader and term, as the connected member sees them. */
 export interface ClusterView extends AsyncDisposable {
-  /** `undefined` until the first answer. It stays what it was while there is no connection. */
+  /** This is `undefined` until the first response, and keeps its value while the client is disconnected. */
   readonly state: ClusterState | undefined;
   on(event: 'change', listener: (state: ClusterState) => void): Off;
   close(): Promise<void>;
@@ -27,7 +27,7 @@ export class LiveClusterView implements ClusterView, Subscriber {
     return this.#state;
   }
 
-  /** Resolves with the first answer. */
+  /** Resolves with the first response. */
   get answered(): Promise<void> {
     return this.#answered.promise;
   }

@@ -1,9 +1,9 @@
 import { MusterError } from './errors.ts';
 
-/** A value as it travels: text where its bytes are UTF-8, bytes otherwise. */
+/** A stored value: a string if its bytes are valid UTF-8, and the bytes otherwise. */
 export type RawValue = string | Uint8Array;
 
-/** How values of one type are stored. `decode` throws on what it cannot take. */
+/** Converts values to and from their stored form. `decode` throws on invalid input. */
 export type Codec<T> = {
   encode(value: T): RawValue;
   decode(raw: RawValue, key: string): T;
@@ -25,7 +25,7 @@ export type StandardIssue = {
 
 const encoder = /* @__PURE__ */ new TextEncoder();
 
-/** UTF-8 text; the default. A value that is not text is refused rather than mangled. */
+/** The default codec, for UTF-8 text. It throws on other bytes instead of corrupting them. */
 export const textCodec: Codec<string> = {
   encode: (value) => value,
   decode(raw, key) {
@@ -37,24 +37,24 @@ export const textCodec: Codec<string> = {
   },
 };
 
-/** Bytes, whatever they are. */
+/** Reads every value as bytes. */
 export const bytesCodec: Codec<Uint8Array> = {
   encode: (value) => value,
   decode: (raw) => (typeof raw === 'string' ? encoder.encode(raw) : raw),
 };
 
-/** Text where it is text, bytes otherwise: never fails. */
+/** Reads valid UTF-8 as a string and anything else as bytes. It never throws. */
 export const rawCodec: Codec<RawValue> = { encode: (value) => value, decode: (raw) => raw };
 
-/** What reads and writes JSON: `JSON` itself, or a library such as lossless-json. */
+/** A JSON implementation: `JSON` itself, or a library such as lossless-json. */
 export type JsonFormat = {
   parse(text: string): unknown;
   stringify(value: unknown): string | undefined;
 };
 
 /**
- * JSON, checked with `schema` when there is one, which has to validate synchronously. A number that JavaScript cannot hold (more than 15 digits) is read as
- * the nearest that it can, and would be written back so: where others write such numbers, give a `format` that keeps them.
+ * Returns a JSON codec that validates with `schema`, which must be synchronous. Numbers with more than 15 digits are
+ * rounded when read, and would be written back rounded. To preserve them, pass a lossless `format`.
  */
 export function jsonCodec<T>(schema?: StandardSchema<T>, format: JsonFormat = JSON): Codec<T> {
   return {
@@ -74,7 +74,7 @@ function parseJson(raw: RawValue, key: string, format: JsonFormat): unknown {
   try {
     if (typeof raw === 'string') return format.parse(raw);
   } catch {
-    // Told below, together with values that are not even text.
+    // The error below covers this case as well as values that are not text.
   }
   throw new MusterError('BAD_RESPONSE', `the value of ${key} is not JSON`);
 }

@@ -137,7 +137,7 @@ test('frames that waited while the process stood still count before silence is j
   connection.attach(new Recorder());
   const { socket } = transport;
   socket.welcome();
-  // What is deferred runs after input that is ready: here the member's bookmark.
+  // Deferred work runs after pending input, which here is the member's bookmark.
   const { defer } = clock;
   clock.defer = (run) => {
     socket.say({ t: 'bm', rev: 9 });
@@ -276,7 +276,7 @@ test('a member that cannot serve is left for another at once, with everything th
   assert.equal(transport.socket.subs.length, 2);
   assert.deepEqual([alone.closed, two.causes], [1000, []]);
   assert.deepEqual(states, ['connecting', 'open', 'draining', 'open']);
-  // Where none can serve, it is tried more and more slowly.
+  // While no member can serve, the client backs off.
   let sockets = 0;
   for (let at = 0; at < 10_000; at += 10) {
     const { socket } = transport;

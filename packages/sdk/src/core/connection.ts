@@ -11,40 +11,43 @@ import type { Transport } from './transport.ts';
 /** A frame that names a subscription. */
 export type NamedFrame = Extract<ServerFrame, { readonly id: string }>;
 
-/** What became of a subscription with a frame: go on, ask again after a pause, or leave this member. */
+/** What to do after a frame: continue, resubscribe after a backoff, or leave this member. */
 export type Verdict = 'ok' | 'again' | { readonly violation: string };
 
-/** One subscription as the connection sees it. It may be subscribed again and again, on one socket after another. */
+/** A subscription as the connection sees it. It is resubscribed on each new socket. */
 export interface Subscriber {
   /**
-   * The frame to begin with; `undefined` to wait for `Attachment.subscribe`. `newest` is the store's revision, as far as
-   * the member has told it.
+   * Returns the `sub` frame, or `undefined` to wait for `Attachment.subscribe`. `newest` is the latest revision that
+   * the member has reported.
    */
   subscribe(id: string, epoch: string, newest: number): SubFrame | undefined;
   receive(frame: NamedFrame): Verdict;
   bookmark(rev: number): void;
   /** The socket is gone; `subscribe` follows when there is another. */
   detached(cause: string): void;
-  /** No member lets this client in, whoever it says it is. Who has something to show goes on: users change. */
+  /**
+   * The credentials were rejected. A subscriber that already has data keeps retrying, because users and passwords can
+   * change.
+   */
   refused?(error: MusterError): void;
-  /** The client was closed: the last that is heard. */
+  /** The client was closed. No other call follows. */
   closed(): void;
 }
 
 export type Attachment = {
-  /** Sends a frame of this subscription. Without a socket it is dropped: the next `subscribe` says it all. */
+  /** Sends a frame of this subscription. Without a socket the frame is dropped, because the next `sub` frame supersedes it. */
   send(frame: ClientFrame): void;
-  /** Subscribes now if there is a socket, unless that is done or will be. */
+  /** Subscribes now if a socket is open and no subscription is active or scheduled. */
   subscribe(): void;
   close(): void;
 };
 
-/** What went wrong last with a socket, or on it. */
+/** The last failure of a socket or of a subscription on it. */
 export type Trouble = {
   readonly endpoint: string;
   readonly cause: string;
   readonly opened: boolean;
-  /** What the member said of it. */
+  /** The problem document that the member sent. */
   readonly problem: ProblemLike | undefined;
 };
 
@@ -78,8 +81,8 @@ type State =
 type Slot = { id: string | undefined; timer: Timer | undefined; attempts: number };
 
 /**
- * The one socket of a client, shared by all its subscriptions. It exists while something is subscribed, and is opened
- * again, to any member, whenever it is lost: for ever, with full jitter.
+ * Manages the socket that all subscriptions of a client share. The socket exists only while there are subscriptions.
+ * When it is lost, the connection reconnects to any member, with full-jitter backoff and no limit on attempts.
  */
 export class Connection {
   readonly #options: ConnectionOptions;
@@ -88,7 +91,7 @@ export class Connection {
   readonly #listeners = new Listeners<ConnectionStatus>();
   #state: State = { kind: 'idle' };
   #attempt = 0;
-  /** The open socket has delivered something: its loss is not one more failure in a row. */
+  /** Whether the open socket has delivered data. If so, its loss resets the backoff. */
   #progressed = false;
   #nextId = 0;
   #revision = 0;
@@ -116,7 +119,7 @@ export class Connection {
     }
   }
 
-  /** `undefined` while all is well. */
+  /** This is `undefined` while the connection is healthy. */
   get trouble(): Trouble | undefined {
     return this.#trouble;
   }
@@ -142,7 +145,7 @@ export class Connection {
     };
   }
 
-  /** Lets the socket go until `resume`: for a page that nobody looks at. */
+  /** Closes the socket until `resume`. Hidden pages use this. */
   pause(): void {
     if (this.#state.kind === 'closed' || this.#state.kind === 'paused') return;
     this.#letGo('paused');
@@ -156,7 +159,7 @@ export class Connection {
     if (this.#slots.size > 0) this.#dial();
   }
 
-  /** There may be news of the network: cuts a backoff short and looks whether the socket is still alive. */
+  /** Skips the current backoff, or checks that the socket is alive. Call it when the network may have changed. */
   nudge(): void {
     const state = this.#state;
     if (state.kind === 'backoff') {
@@ -219,7 +222,7 @@ export class Connection {
     this.#revision = link.welcome?.rev ?? 0;
     this.#progressed = false;
     this.#trouble = undefined;
-    // A planned move is no loss: every subscription just goes on here.
+    // A planned move is not reported as a loss. The subscriptions simply resume on the new socket.
     if (before) this.#unbind();
     this.#setState({ kind: 'open', link, sinceMs: this.#options.clock.nowMs() });
     before?.close('moved');
@@ -262,7 +265,7 @@ export class Connection {
     const problem = frame.t === 'end' ? frame.problem : undefined;
     if (problem?.status === 401 && link.tokenRefused()) return this.#loginAgain(link, frame.id);
     const verdict = subscriber.receive(frame);
-    // It may have ended with that.
+    // The frame may have closed the subscriber.
     if (!this.#slots.has(subscriber)) return;
     if (verdict === 'ok') {
       if (frame.t === 'ev' || frame.t === 'snap') {
@@ -273,7 +276,7 @@ export class Connection {
     } else if (verdict === 'again') {
       this.#trouble = { endpoint: link.endpoint, cause: 'the watch was ended', opened: true, problem };
       this.#again(subscriber, slot, frame.id);
-      // Not this subscription's trouble but the member's: it has lost the others, or its cluster.
+      // A 503 means that the member is cut off from its cluster, which affects all subscriptions.
       if (problem?.status === 503) this.#moveOn(link);
     } else {
       this.#options.logger.warn('leaving a member that breaks the protocol', {
@@ -284,7 +287,7 @@ export class Connection {
     }
   }
 
-  /** The token ran out while the socket lived: another one, then the subscription anew. */
+  /** Replaces a token that expired while the socket was open, then resubscribes. */
   #loginAgain(link: SocketLink, id: string): void {
     const again = (error?: MusterError): void => {
       const subscriber = this.#byId.get(id);
@@ -309,7 +312,7 @@ export class Connection {
     });
   }
 
-  /** This member cannot serve: at once to another one, if there is any. */
+  /** Moves to another member, if there is one, because this member cannot serve. */
   #moveOn(link: SocketLink): void {
     const { endpoints, prng } = this.#options;
     const state = this.#state;
@@ -320,13 +323,13 @@ export class Connection {
     this.#drain(delayMs);
   }
 
-  /** A socket that was of use, or held for a while, is not one more failure in a row. */
+  /** Resets the backoff if the socket delivered data or stayed open for a while, and increases it otherwise. */
   #countLoss(sinceMs: number): void {
     const sound = this.#progressed || this.#options.clock.nowMs() - sinceMs >= SOCKET_SOUND_MS;
     this.#attempt = sound ? 0 : this.#attempt + 1;
   }
 
-  /** The next socket is opened first and the old one closed after, so that nothing pauses. */
+  /** Opens the next socket before closing the current one, so that delivery does not pause. */
   #drain(delayMs: number): void {
     const state = this.#state;
     if (state.kind !== 'open') return;
@@ -373,7 +376,7 @@ export class Connection {
     this.#setState({ kind: 'backoff', timer, delayMs, cause });
   }
 
-  /** Nothing is subscribed any more. Without a cause it is at once again, on another socket. */
+  /** Detaches all subscriptions from the socket. A planned move gives no `cause`, and subscribers are not notified of it. */
   #unbind(cause?: string): void {
     this.#byId.clear();
     for (const [subscriber, slot] of [...this.#slots]) {

@@ -1,9 +1,9 @@
 import { MusterError } from './errors.ts';
 
-/** A place in the store's history, `<epoch>.<revision>`. Opaque to users: keep it, hand it back, never compute with it. */
+/** A position in the store's history, `<epoch>.<revision>`. Treat it as opaque: store it and pass it back. */
 export type Cursor = string;
 
-/** A cursor taken apart. Revisions of different epochs do not compare. */
+/** A parsed cursor. Revisions of different epochs cannot be compared. */
 export type Position = { readonly epoch: string; readonly rev: number };
 
 export function cursorOf(position: Position): Cursor {

@@ -19,9 +19,9 @@ const UNOPENED: Trouble = {
 
 type Case = {
   readonly endpoint?: string;
-  /** The error's code, or status and text of the answer. */
+  /** An error code, or the status and body of a response. */
   readonly answer?: string | readonly [number, string];
-  /** The answers of a member that is there, by path. */
+  /** The responses of a reachable member, by path. */
   readonly also?: Readonly<Record<string, readonly [number, string]>>;
   readonly trouble?: Trouble;
   readonly error?: MusterError;

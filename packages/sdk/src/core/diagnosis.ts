@@ -4,26 +4,26 @@ import type { MusterError, ProblemLike } from './errors.ts';
 import { PROBE_TIMEOUT_MS } from './limits.ts';
 import type { HttpResponse, Transport } from './transport.ts';
 
-/** Why nothing comes from a member, for the person who can mend it. */
+/** Tells a person why a member is not responding and how to fix it. */
 export type Diagnosis = {
-  /** Follows the endpoint in a sentence, and ends with the code of the error where there is one. */
+  /** Completes a sentence that starts with the endpoint. It ends with the error code, if there is one. */
   readonly cause: string;
-  /** A sentence. */
+  /** A full sentence that says what to do. */
   readonly remedy: string;
 };
 
 type Symptoms = {
   readonly endpoint: string;
-  /** How the last socket to it ended. */
+  /** How the last socket to the endpoint ended. */
   readonly trouble: Trouble | undefined;
-  /** What the last call said that is tried again and again. */
+  /** The last error of the call that is being retried. */
   readonly error: MusterError | undefined;
 };
 
-/** Why a request got no answer, in the words of the platform that could not send it. */
+/** Turns a platform's network error into a diagnosis. */
 export type Explain = (error: unknown, endpoint: string) => Diagnosis;
 
-/** Of what another side says, this much is quoted. */
+/** A diagnosis quotes at most this many bytes of a response. */
 const QUOTED_MAX = 300;
 
 export const PASS_UPGRADES =
@@ -31,7 +31,7 @@ export const PASS_UPGRADES =
 
 const MAJORITY = 'A majority of the members has to run, and to reach each other.';
 
-/** What mends a problem that the member itself tells. */
+/** The remedies for problems that a member reports, by code. */
 const BY_PROBLEM: Readonly<Record<string, string>> = {
   AUTH_FAILED: 'Check name and password in `auth`, or in MUSTER_USER and MUSTER_PASSWORD.',
   USER_EMPTY: 'connect({ auth: { name, password } }) logs in, or MUSTER_USER and MUSTER_PASSWORD.',
@@ -41,8 +41,8 @@ const BY_PROBLEM: Readonly<Record<string, string>> = {
 };
 
 /**
- * Finds out why a member does not give what is waited for. Sockets do not tell why they could not be opened, so the member
- * is asked for its version and its health over plain HTTP. Does not reject.
+ * Finds out why the client is still waiting for a member. A WebSocket does not reveal why it failed to open, so this
+ * probes `/version` and `/health` over HTTP. It never rejects.
  */
 export async function diagnose(
   symptoms: Symptoms,
@@ -80,11 +80,11 @@ export async function diagnose(
   }
 }
 
-/** `undefined` for a member that is content. */
+/** Returns `undefined` if the response comes from a member that accepts this client. */
 function ofAnswer({ status, body }: HttpResponse): Diagnosis | undefined {
   const text = utf8Text(body.subarray(0, QUOTED_MAX)).trim();
   if (status >= 200 && status < 300 && text.includes('"etcdserver"')) return undefined;
-  // The member's own refusals name the flag that mends it.
+  // A member's refusal names the flag that fixes it.
   if (status === 403 || status === 421)
     return { cause: `refuses this client (${status})`, remedy: text || 'A proxy between may do that.' };
   if (status >= 500) {
@@ -99,7 +99,7 @@ function ofAnswer({ status, body }: HttpResponse): Diagnosis | undefined {
   };
 }
 
-/** `undefined` for a member that can serve. One that is starting has no leader yet, nor has one that lost the others. */
+/** Returns `undefined` if the member can serve. A member has no leader while it starts or while it is cut off. */
 function ofHealth({ status, body }: HttpResponse): Diagnosis | undefined {
   if (status !== 503) return undefined;
   const [, reason = ''] = /"reason":"([^"]*)/.exec(utf8Text(body.subarray(0, QUOTED_MAX))) ?? [];
@@ -108,7 +108,7 @@ function ofHealth({ status, body }: HttpResponse): Diagnosis | undefined {
   return { cause: `is there, but not healthy: ${reason}`, remedy: 'See the log of the member.' };
 }
 
-/** The member itself is there and well: what was waited for says more. */
+/** Diagnoses from the client's last errors, because the member itself is healthy. */
 async function ofSymptoms(
   { trouble, error }: Symptoms,
   get: (path: string) => Promise<HttpResponse>,
@@ -120,7 +120,7 @@ async function ofSymptoms(
         remedy: "etcd itself needs Muster's gateway before it; a proxy has to pass /v1 on.",
       };
     }
-    // Where a proxy lets no socket through, event streams take its place before anybody has to wait.
+    // A proxy that blocks WebSockets cannot be the cause, because event streams would have taken over.
     return { cause: 'answers now, and did not before', remedy: 'It is asked again within seconds.' };
   }
   const text = error?.message ?? trouble?.cause;

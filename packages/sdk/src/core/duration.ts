@@ -5,7 +5,7 @@ export type Duration = number | `${number}${'ms' | 's' | 'm' | 'h'}`;
 
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 
-/** Milliseconds; a refusal names the option it was given for. */
+/** Converts a duration to milliseconds. An invalid one throws `BAD_REQUEST` with the name of the option. */
 export function durationMs(value: Duration, option: string): number {
   if (typeof value === 'number') {
     if (Number.isFinite(value) && value >= 0) return value;

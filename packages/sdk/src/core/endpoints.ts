@@ -5,8 +5,8 @@ import { ENDPOINT_COOLDOWN } from './limits.ts';
 type Endpoint = { readonly url: string; failures: number; coolUntilMs: number };
 
 /**
- * Which member to talk to. The last good one is preferred; one that failed is passed over for a while, unless all
- * have failed: then the one whose pause ends first is tried, because waiting would help nobody.
+ * Chooses the member to contact. It prefers the last one that worked and skips a failed one during a cooldown. If all
+ * have failed, it picks the one whose cooldown ends first.
  */
 export class Endpoints {
   readonly #clock: Clock;
@@ -14,10 +14,10 @@ export class Endpoints {
   readonly #lookAgain: (() => readonly string[]) | undefined;
   #endpoints: readonly Endpoint[];
   #preferred: Endpoint;
-  /** One has failed, and none has answered since. */
+  /** Whether an endpoint has failed and none has responded since. */
   #isLost = false;
 
-  /** The first of `urls` is preferred until it fails. `lookAgain` tells where they are by then. */
+  /** The first of `urls` is preferred until it fails. After a failure, `lookAgain` supplies the current URLs. */
   constructor(urls: readonly string[], clock: Clock, prng: Chance, lookAgain?: () => readonly string[]) {
     this.#endpoints = endpointsAt(urls);
     this.#clock = clock;
@@ -30,7 +30,7 @@ export class Endpoints {
     return this.#endpoints.map((e) => e.url);
   }
 
-  /** The endpoint to use next, avoiding those in `tried` while there are others. */
+  /** Returns the endpoint to use next, avoiding those in `tried` if possible. */
   pick(tried: ReadonlySet<string> = new Set()): string {
     if (this.#isLost && this.#lookAgain) this.#moveTo(endpointsAt(this.#lookAgain()));
     const now = this.#clock.nowMs();
@@ -63,7 +63,7 @@ export class Endpoints {
     endpoint.coolUntilMs = this.#clock.nowMs() + delay;
   }
 
-  /** Those that stay keep their pauses. */
+  /** Replaces the list. Endpoints that remain in it keep their cooldowns. */
   #moveTo(endpoints: readonly Endpoint[]): void {
     if (endpoints.length === this.#endpoints.length && endpoints.every(({ url }) => this.#find(url))) return;
     this.#endpoints = endpoints.map((one) => this.#find(one.url) ?? one);
@@ -75,7 +75,7 @@ export class Endpoints {
   }
 }
 
-/** URLs as a list, or as text with commas between. */
+/** Accepts an array of URLs or a comma-separated string. */
 export function listOf(urls: string | readonly string[]): readonly string[] {
   return typeof urls === 'string' ? urls.split(',').filter((url) => url.trim() !== '') : urls;
 }
@@ -89,7 +89,7 @@ function endpointsAt(urls: readonly string[]): readonly Endpoint[] {
 function endpointUrl(text: string): string {
   const trimmed = String(text).trim();
   const full = trimmed.includes('://') ? trimmed : `http://${trimmed}`;
-  // Not `URL.parse`: Node 20 has none.
+  // Early releases of Node 20 lack `URL.parse`.
   const url = URL.canParse(full) ? new URL(full) : undefined;
   if (!url || (url.protocol !== 'http:' && url.protocol !== 'https:')) {
     throw new MusterError(

@@ -3,26 +3,26 @@ import type { EntryResource } from '@muster/contract';
 import type { Codec, RawValue } from './codec.ts';
 import { MusterError } from './errors.ts';
 
-/** A key, and its value decoded. */
+/** A key with its decoded value. */
 export type Entry<T> = {
-  /** As text. Of a key that is not UTF-8 the bytes are in `keyBytes` and this is for display only. */
+  /** If the key is not valid UTF-8, this is for display only and `keyBytes` holds the real key. */
   readonly key: string;
   readonly keyBytes?: Uint8Array;
   readonly value: T;
   readonly createRevision: number;
   readonly modRevision: number;
-  /** Changes since the key was created, this one included. */
+  /** The number of writes to the key since it was created, starting at 1. */
   readonly version: number;
-  /** 16 hex digits; absent when the key hangs on no lease. */
+  /** The key's lease as 16 hex digits, if it has one. */
   readonly leaseId?: string;
-  /** Names the store that the revisions count in: one that was wiped or restored gives out the same numbers again. */
+  /** Identifies the store that the revisions belong to. A wiped or restored store reuses revisions but has a new epoch. */
   readonly epoch?: string;
 };
 
-/** A key: text, or the bytes themselves. */
+/** A key, as a string or as bytes. */
 export type Key = string | Uint8Array;
 
-/** One name per key, different for text and for bytes that only look like it. */
+/** Returns a unique string for a key. Text keys and binary keys never collide. */
 export function wireKeyIdentity(wire: {
   readonly key?: string | undefined;
   readonly keyBase64?: string | undefined;
@@ -30,7 +30,7 @@ export function wireKeyIdentity(wire: {
   return wire.keyBase64 === undefined ? `k${wire.key ?? ''}` : `b${wire.keyBase64}`;
 }
 
-/** What `wireKeyIdentity` made, taken apart again. */
+/** Reverses `wireKeyIdentity`. */
 export function keyOfIdentity(identity: string): { key: string; keyBytes?: Uint8Array } {
   return keyOfWire(identity[0] === 'b' ? { keyBase64: identity.slice(1) } : { key: identity.slice(1) });
 }
@@ -44,7 +44,7 @@ function keyOfWire(wire: { readonly key?: string | undefined; readonly keyBase64
   return { key: new TextDecoder().decode(keyBytes), keyBytes };
 }
 
-/** `epoch` is of the store that it was read from. */
+/** `epoch` identifies the store that the entry was read from. */
 export function entryOf<T>(wire: EntryResource, codec: Codec<T>, epoch?: string): Entry<T> {
   const { createRevision, modRevision, version, lease } = wire;
   const key = keyOfWire(wire);

@@ -2,9 +2,9 @@ import type { ErrorCode } from '@muster/contract';
 
 /** Failures that arise on the client's side and so are not in the contract's table. */
 export type ClientErrorCode =
-  /** No connection could be made, or the server gave it up before the call was there: nothing of it was done. */
+  /** The connection failed before the server received the request, so the call had no effect. */
   | 'CONNECT_FAILED'
-  /** The connection broke after the call had gone out: the server may have carried it out. */
+  /** The connection broke after the request was sent, so the server may have applied it. */
   | 'CONNECTION_LOST'
   /** The call's own deadline passed. */
   | 'DEADLINE'
@@ -12,19 +12,19 @@ export type ClientErrorCode =
   | 'ABORTED'
   /** The client (or the watch) was closed. */
   | 'CLOSED'
-  /** Configuration that does not fit its schema, and no version before that does. */
+  /** Neither the current configuration nor any earlier version matches the schema. */
   | 'INVALID_CONFIG'
-  /** The peer answered something that is not the contract. */
+  /** The response does not follow the API contract. */
   | 'BAD_RESPONSE'
-  /** Somebody else has the lock, for longer than `wait`. */
+  /** The lock was not free within `wait`. */
   | 'LOCKED'
-  /** Why the signal of a lock fired: somebody else may have it soon. */
+  /** The lock was lost or released. This is the abort reason of its signal. */
   | 'LOCK_LOST';
 
 /** The stable name of a failure. A newer server may send a name that this version does not know. */
 export type MusterErrorCode = ErrorCode | ClientErrorCode | (string & {});
 
-/** A problem document (RFC 9457) as `/v1` answers it; only `code` and `status` are relied upon. */
+/** A problem document (RFC 9457) from `/v1`. The SDK relies only on `code` and `status`. */
 export type ProblemLike = {
   readonly code?: unknown;
   readonly status?: unknown;
@@ -35,8 +35,8 @@ export type ProblemLike = {
 };
 
 /**
- * Said of a connection on which no whole request came in time. When one that was opened ahead is used just then, this
- * looks like the answer to a call that the server has never read.
+ * A server sends this status when a connection carries no complete request in time. If the client starts to use an idle
+ * connection at that moment, it looks like the response to a request that the server never read.
  */
 export const REQUEST_TIMEOUT = 408;
 
@@ -50,19 +50,19 @@ type MusterErrorOptions = {
 };
 
 /**
- * Everything the SDK rejects with. Test `code`, never the message.
+ * The error type of the SDK. Check `code`, not the message.
  *
- * `retryable` says whether the same call may succeed later. `ambiguous` says that the call, or an earlier attempt of
- * it, may have been carried out although it failed: a write must then be read back before it is repeated.
+ * `retryable` tells whether the same call may succeed later. `ambiguous` means that the call may have been applied
+ * although it failed, so read the key before you repeat a write.
  */
 export class MusterError extends Error {
   override readonly name = 'MusterError';
   readonly code: MusterErrorCode;
-  /** HTTP status, or `undefined` when there was no answer. */
+  /** The HTTP status, or `undefined` if no response arrived. */
   readonly status: number | undefined;
   readonly retryable: boolean;
   readonly ambiguous: boolean;
-  /** The whole problem document, for members such as `current` or `compactRevision`. */
+  /** The full problem document, with fields such as `current` or `compactRevision`. */
   readonly problem: ProblemLike | undefined;
   readonly endpoint: string | undefined;
 
@@ -76,7 +76,7 @@ export class MusterError extends Error {
     this.endpoint = options.endpoint;
   }
 
-  /** From a problem document; `otherwise` is the code of one that has none. */
+  /** Creates an error from a problem document. `otherwise` is used if the document has no code. */
   static fromProblem(
     problem: ProblemLike,
     status = Number(problem.status) || 500,
@@ -93,7 +93,7 @@ export class MusterError extends Error {
   }
 }
 
-/** Any thrown value as a `MusterError`. */
+/** Converts any thrown value to a `MusterError`. */
 export function errorOf(thrown: unknown): MusterError {
   if (thrown instanceof MusterError) return thrown;
   const message = thrown instanceof Error ? thrown.message : String(thrown);

@@ -37,7 +37,7 @@ function setup() {
     };
     return { socket, heard, ends, send, opened: () => opened };
   };
-  /** Each socket that is tried is refused. */
+  /** Refuses the next `times` sockets. */
   const refuse = async (times: number) => {
     for (let i = 0; i < times; i++) {
       transport.socket.lose();
@@ -114,7 +114,7 @@ test('where sockets are refused, subscriptions go on over event streams, and it 
   const [first] = transport.streams;
   first?.say('retry: 1000\n\n');
   first?.event('subscribed', { mode: 'resume', rev: 3 });
-  // In pieces, as networks have it.
+  // The event arrives in several chunks, as it may on a real network.
   first?.say('id: e1.4\nevent: chan');
   first?.say('ge\ndata: {"rev":4,"events":[]}\n');
   first?.say('\n:\n\n');

@@ -1,6 +1,6 @@
 /**
- * What a proxy leaves of WebSockets where it lets none through: the same frames over server-sent events, a request for each
- * subscription. Whoever holds the socket notices nothing.
+ * The fallback for proxies that block WebSockets. It carries the same frames over server-sent events, with one request
+ * per subscription, behind the same `Socket` interface.
  */
 import { type Clock, concatBytes, utf8Text } from '@muster/base';
 import { type ClientFrame, type ServerFrame, type SubFrame, WATCH_VERSION } from '@muster/contract';
@@ -12,15 +12,15 @@ type Headers = Readonly<Record<string, string>>;
 type Options = {
   readonly transport: Transport;
   readonly clock: Clock;
-  /** Told when an endpoint answers but opens no socket; again only when it has opened one since. */
+  /** Called when an endpoint serves HTTP but refuses WebSockets. It is not called again until a WebSocket has worked there. */
   readonly onRefused: (endpoint: string, cause: string) => void;
 };
 
 const PROBLEM_BYTES_MAX = 64 * 1024;
-/** Closed without a word, as browsers count. */
+/** The WebSocket close code for an abnormal closure. */
 const LOST = 1006;
 
-/** Opens sockets, and something that behaves like one where none passes. */
+/** Opens a WebSocket, or falls back to event streams if the upgrade is blocked. */
 export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
   readonly #options: Options;
   readonly #refusing = new Set<string>();
@@ -61,7 +61,7 @@ export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
         socket.close();
         void instead(false, LOST, 'no answer to the upgrade');
       };
-      // After a standstill of this process the answer may be there, and not yet read.
+      // After a pause of this process, the response may be waiting unread, so pending I/O runs first.
       const timer = clock.schedule(SOCKET_ANSWER_MS, () => clock.defer(giveUp));
       return {
         send: (text) => socket.send(text),
@@ -76,7 +76,7 @@ export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
       const isThere = await isServing(transport, endpoint, headers, signal);
       if (signal.aborted) return;
       if (!isThere) return handlers.onClose(code, reason);
-      // It may have come up only now.
+      // The member may have only just started, so the WebSocket gets a second try.
       if (mayRepeat) {
         current = dial(false);
         return;
@@ -99,8 +99,8 @@ export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
 }
 
 /**
- * Whether a member serves there, be it that it wants to know who asks. One that stops refuses sockets as well, and is to be
- * left.
+ * Returns whether a ready member is at the endpoint, even one that requires a login. A member that is shutting down
+ * also refuses WebSockets, but then the client should move on instead of falling back.
  */
 async function isServing(
   transport: Transport,
@@ -127,7 +127,7 @@ function objectOf(body: Uint8Array): object {
   }
 }
 
-/** Frames by the names that events have. */
+/** Maps event names to frame types. */
 const FRAMES: Readonly<Record<string, ServerFrame['t']>> = {
   subscribed: 'subd',
   snapshot: 'snap',
@@ -138,7 +138,7 @@ const FRAMES: Readonly<Record<string, ServerFrame['t']>> = {
   end: 'end',
 };
 
-/** What the stream's parameters call otherwise than a selection does. */
+/** Maps selection fields to query parameters where their names differ. */
 const PARAMETERS: Readonly<Record<string, string>> = {
   keyBase64: 'keyB64',
   prefixBase64: 'prefixB64',
@@ -156,10 +156,10 @@ function queryOf({ sel, from, snapshot }: SubFrame): URLSearchParams {
   return query;
 }
 
-/** One subscription. */
+/** The event stream of one subscription. */
 type Stream = {
   readonly controller: AbortController;
-  /** How many revisions may be on the way to the consumer, and which ones are. */
+  /** `credit` limits the unacknowledged revisions, and `unread` lists them. */
   credit: number;
   unread: number[];
   wake: () => void;
@@ -197,7 +197,7 @@ class EventStreams implements Socket {
       stream.unread = stream.unread.filter((rev) => rev > frame.rev);
       stream.wake();
     }
-    // `progress` needs no answer: a stream that goes on says by itself when it has caught up.
+    // `progress` is ignored, because a resumed stream reports by itself when it has caught up.
   }
 
   close(): void {
@@ -259,7 +259,7 @@ class EventStreams implements Socket {
         signal,
       });
       if (response.status !== 200) await this.#refused(id, response);
-      // Behind a proxy it may be a member of another cluster, or of the same one restored meanwhile.
+      // A proxy may route this request to another cluster, or the store may have been restored in the meantime.
       else if (response.header('x-store-epoch') !== this.#epoch) this.#lose('another store answers');
       else await this.#follow(id, stream, response);
     } catch (error) {
@@ -267,7 +267,7 @@ class EventStreams implements Socket {
     }
   }
 
-  /** A member says why; what else answers has lost the member. */
+  /** A member refuses with a problem document. Any other body comes from a proxy that cannot reach the member. */
   async #refused(id: string, response: HttpStream): Promise<void> {
     let body: Uint8Array = new Uint8Array();
     for (let piece = await this.#read(response); piece; piece = await this.#read(response)) {
@@ -299,14 +299,14 @@ class EventStreams implements Socket {
         this.#hear(id, stream, event);
       }
     }
-    // After its last event a stream is not followed any more.
+    // A stream that finished with an `end` event has been removed already.
     if (!signal.aborted && this.#streams.has(id)) this.#lose('the event stream was cut');
   }
 
   #hear(id: string, stream: Stream, event: string): void {
     const [, name = '', members] = /event: (\w+)\ndata: \{(.*)$/s.exec(event) ?? [];
     const t = FRAMES[name];
-    // A comment is a sign of life.
+    // A comment line serves as a heartbeat.
     if (t === undefined) return this.#say({ t: 'pong', n: 0 });
     const [, rev, part, parts] = /^"rev":(\d+)(?:,"part":\[(\d+),(\d+)\])?/.exec(members as string) ?? [];
     if (t === 'ev' && part === parts) stream.unread.push(Number(rev));
@@ -315,7 +315,7 @@ class EventStreams implements Socket {
     this.#options.handlers.onMessage(`{"t":"${t}","id":${JSON.stringify(id)},${members}`);
   }
 
-  /** Members speak at every heartbeat. */
+  /** Reads the next chunk. Members send heartbeats, so a long silence means that the stream is dead. */
   async #read(response: HttpStream): Promise<Uint8Array | undefined> {
     const { clock } = this.#options;
     const silent = `nothing heard for ${STREAM_SILENT_MS / 1000} s`;

@@ -2,7 +2,7 @@ import type { KvEvent, KvItem, ServiceEvent, ServiceItem } from '@muster/contrac
 import { wireKeyIdentity } from './entry.ts';
 import type { WireShape } from './watch-session.ts';
 
-/** How keys come over a watch. */
+/** Describes the items and events of a key watch. */
 export const KV_SHAPE: WireShape<KvItem, KvEvent> = {
   identity: wireKeyIdentity,
   modRevision: (item) => item.modRevision,
@@ -14,11 +14,11 @@ export const KV_SHAPE: WireShape<KvItem, KvEvent> = {
   },
 };
 
-/** Neither part may contain a slash. */
+/** The result is unique because neither part can contain a slash. */
 export const instanceIdentity = ({ service, id }: { readonly service: string; readonly id: string }) =>
   `${service}/${id}`;
 
-/** How instances come over a watch. */
+/** Describes the items and events of a service watch. */
 export const SERVICE_SHAPE: WireShape<ServiceItem, ServiceEvent> = {
   identity: instanceIdentity,
   modRevision: (item) => item.modRevision,

@@ -15,31 +15,31 @@ import type { Repeat } from './retry.ts';
 
 export type GetOptions<T> = CallOptions & {
   readonly codec?: Codec<T>;
-  /** Read as of this revision. */
+  /** Reads the store as it was at this revision. */
   readonly at?: number;
-  /** `serializable` reads what the answering member has, without asking the others. Default linearizable. */
+  /** `serializable` reads one member's local state, which may be stale. Default: `linearizable`. */
   readonly consistency?: 'linearizable' | 'serializable';
 };
 
 export type ConditionOptions = CallOptions & {
   /**
-   * Only over this modRevision; otherwise `PRECONDITION_FAILED`. Given the entry that was read, also only in the store
-   * that it was read from; in one that was wiped or restored since it is `FOREIGN_EPOCH`. A bare number may fit there.
+   * Writes only if the key has this `modRevision`, and rejects with `PRECONDITION_FAILED` otherwise. Prefer to pass the
+   * entry that you read: then a wiped or restored store rejects with `FOREIGN_EPOCH` even if the number matches.
    */
   readonly ifRevision?: number | Pick<Entry<unknown>, 'modRevision' | 'epoch'>;
 };
 
 export type PutOptions<T = unknown> = ConditionOptions & {
   readonly codec?: Codec<T>;
-  /** Only when the key does not exist; otherwise `PRECONDITION_FAILED`. Takes precedence over `ifRevision`. */
+  /** Writes only if the key does not exist, and rejects with `PRECONDITION_FAILED` otherwise. It overrides `ifRevision`. */
   readonly ifAbsent?: boolean;
-  /** Attach the key to this lease. */
+  /** Attaches the key to this lease. */
   readonly lease?: { readonly id: string } | string;
-  /** Attach the key to a lease of its own that nobody renews: it goes when this has passed. Whole seconds, rounded up. */
+  /** Makes the key expire after this time, rounded up to whole seconds. The key gets its own lease, which is not renewed. */
   readonly ttl?: Duration;
 };
 
-/** `created`, `createRevision` and `version` are not told to whoever may write the key and not read it. */
+/** `created`, `createRevision` and `version` are absent if the user may write the key but not read it. */
 export type PutResult = {
   readonly created?: boolean;
   readonly revision: number;
@@ -47,34 +47,34 @@ export type PutResult = {
   readonly modRevision: number;
   readonly version?: number;
   readonly leaseId?: string;
-  /** Of the store that was written to; see `Entry.epoch`. */
+  /** Identifies the store that was written to. See `Entry.epoch`. */
   readonly epoch?: string;
 };
 
-/** A prefix, or a half-open range of keys; without `end` to the end of the keyspace. */
+/** A prefix or a half-open range of keys. A range without `end` extends to the end of the keyspace. */
 export type Selection =
   | string
   | { readonly prefix: string }
   | { readonly start: string; readonly end?: string };
 
 export type ListOptions<T> = GetOptions<T> & {
-  /** Entries in a page, at most 1000. */
+  /** The number of entries per page, at most 1000. */
   readonly pageSize?: number;
   readonly keysOnly?: boolean;
 };
 
 export type Page<T> = {
-  /** All pages of a listing are of this one revision. */
+  /** All pages of a listing are read at this revision. */
   readonly revision: number;
   readonly cursor: string;
   readonly items: readonly Entry<T>[];
   readonly nextCursor?: string;
 };
 
-/** Awaited: the first page. Iterated: every entry, page after page, all of one revision. */
+/** Await it to get the first page, or iterate over it to get every entry, all at one revision. */
 export type Listing<T> = AsyncIterable<Entry<T>> & PromiseLike<Page<T>>;
 
-/** Compares, operations and results exactly as `POST /v1/txn` has them. */
+/** Comparisons, operations and results have the same shapes as in `POST /v1/txn`. */
 export type TxnCompare = { readonly key: string; readonly op?: '=' | '!=' | '<' | '>' } & (
   | { readonly modRevision: number }
   | { readonly createRevision: number }
@@ -102,7 +102,7 @@ export type Txn = {
   readonly else?: readonly TxnOp[];
 };
 export type TxnOptions = CallOptions & {
-  /** Only in the store that the compared revisions are of (`Entry.epoch`); otherwise `FOREIGN_EPOCH`. */
+  /** The `Entry.epoch` of the compared revisions. A store with another epoch rejects with `FOREIGN_EPOCH`. */
   readonly epoch?: string;
 };
 export type TxnOpResult = {
@@ -117,22 +117,21 @@ export type TxnResult = {
 };
 
 /**
- * Keys and values. Reads and writes that demand a revision are repeated on other members until the deadline; any other
- * write only while the server cannot have seen it, unless `idempotent` allows it.
+ * The key-value API. Reads, and writes with `ifRevision`, are retried on other members until the deadline. Other writes
+ * are retried only if they cannot have been applied, or if `idempotent` is set.
  */
 export interface Kv {
-  /** `null` when there is no such key. */
+  /** Resolves with `null` if the key does not exist. */
   get<T = string>(key: Key, options?: GetOptions<T>): Promise<Entry<T> | null>;
-  /** Text and bytes are stored as they are; anything else, without a codec, as JSON. */
+  /** Stores strings and bytes as they are. Without a codec, it stores other values as JSON. */
   put<T>(key: Key, value: T, options?: PutOptions<T>): Promise<PutResult>;
-  /** Whether there was a key to delete. */
+  /** Resolves with whether the key existed. */
   delete(key: Key, options?: ConditionOptions): Promise<boolean>;
   list<T = string>(selection: Selection, options?: ListOptions<T>): Listing<T>;
   /**
-   * Reads, asks `change` for the new value and writes it over exactly what was read, again until nobody interferes or
-   * the time is over.
-   * `change` gets `null` for a missing key; `undefined` from it leaves everything as it is. When a write's fate is
-   * unknown it fails as `ambiguous` instead of applying `change` twice.
+   * Reads the key, calls `change` and writes the result with compare-and-swap, retrying on conflict until the deadline.
+   * The key keeps its lease. `change` gets `null` for a missing key and may return `undefined` to write nothing. If the
+   * outcome of a write is unknown, the call fails as `ambiguous` instead of applying `change` twice.
    */
   update<T = string>(
     key: Key,
@@ -140,8 +139,8 @@ export interface Kv {
     options?: CallOptions & { readonly codec?: Codec<T> },
   ): Promise<Entry<T> | null>;
   /**
-   * All or nothing, in one revision. Plain data rather than a builder: a builder with a method named `then` would be
-   * taken for a promise by `await`.
+   * Runs a transaction atomically, in one revision. It takes plain data because `await` would mistake a builder with a
+   * `then` method for a promise.
    */
   txn(txn: Txn, options?: TxnOptions): Promise<TxnResult>;
 }
@@ -231,7 +230,7 @@ async function remove(caller: Caller, key: Key, options: ConditionOptions): Prom
     options,
   );
   if (response.status !== 404) return true;
-  // A conditional delete that was sent twice and now finds nothing did its work the first time, or came too late.
+  // The key was deleted either by an earlier attempt of this call or by another client.
   if (response.repeated && options.ifRevision !== undefined) {
     throw new MusterError('PRECONDITION_FAILED', 'the key is gone', { status: 404, ambiguous: true });
   }
@@ -248,7 +247,7 @@ function list<T>(caller: Caller, selection: Selection, options: ListOptions<T>):
   const page = async (cursor: string | undefined): Promise<Page<T>> => {
     if (cursor !== undefined) {
       query.set('cursor', cursor);
-      // The cursor has it.
+      // The cursor contains the revision.
       query.delete('at');
     }
     const response = await caller.call(
@@ -294,7 +293,7 @@ async function update<T>(
         ...condition,
         ...(leaseId && { lease: leaseId }),
       });
-      // Known, as what was there has been read.
+      // These fields are present, because the user has just read the key.
       const { createRevision = 0, modRevision, version = 0, epoch } = written;
       const name = typeof key === 'string' ? { key } : { key: new TextDecoder().decode(key), keyBytes: key };
       return {
@@ -360,7 +359,7 @@ function codecOf<T>(codec: Codec<T> | undefined): Codec<T> {
 function rawOf<T>(value: T, codec: Codec<T> | undefined): RawValue {
   const isRaw = typeof value === 'string' || value instanceof Uint8Array;
   const raw = codec ? codec.encode(value) : isRaw ? value : JSON.stringify(value);
-  // JSON has no text for `undefined`, and the text codec gives back what it gets.
+  // `JSON.stringify` can return `undefined`, and the text codec passes any value through.
   if (typeof raw !== 'string' && !(raw instanceof Uint8Array))
     throw new MusterError('BAD_REQUEST', `value: expected text, bytes or JSON, got ${raw}`);
   requireCharacters(raw, 'value');
@@ -380,7 +379,7 @@ function queryOf(names: Record<string, string>): URLSearchParams {
   return new URLSearchParams(names);
 }
 
-/** Half of a surrogate pair would be sent as another character: the key would be another one, the value not come back. */
+/** Rejects lone surrogates, because UTF-8 encoding would silently replace them. */
 function requireCharacters(text: RawValue, name: string): void {
   if (typeof text !== 'string' || text.isWellFormed()) return;
   throw new MusterError(
@@ -389,7 +388,7 @@ function requireCharacters(text: RawValue, name: string): void {
   );
 }
 
-/** A revision never comes back, so a write over it takes effect once. A key may be absent again: somebody deleted it. */
+/** Revisions never repeat, so `ifRevision` succeeds at most once. `ifAbsent` can succeed again after a delete. */
 function repeatOf({ ifAbsent, ifRevision }: PutOptions): Repeat {
   return ifAbsent !== true && ifRevision ? 'conditional' : 'once';
 }

@@ -30,7 +30,7 @@ function setup(urls: readonly string[] = ['a:1', 'b:1']) {
     keeper.add({ id, session, onLost: (reason) => lost.set(id, reason) });
     return session;
   };
-  /** Moves time in small steps, so that answers arrive in between. */
+  /** Advances time in small steps, so that responses arrive in between. */
   const pass = async (ms: number) => {
     for (let at = 0; at < ms; at += 100) {
       clock.advance(100);
@@ -129,7 +129,7 @@ test('a short lease does not wait for the answer about a long one', async () => 
 test('a process that stood still for longer than the ttl assumes the loss as soon as it wakes', async () => {
   const { add, lost, clock } = setup();
   add('a', 6);
-  // The event loop runs nothing for a long time: the timer, when it comes, is late.
+  // The event loop is blocked for a long time, so the timer fires late.
   const { nowMs } = clock;
   let stalled = 0;
   clock.nowMs = () => nowMs.call(clock) + stalled;

@@ -6,10 +6,10 @@ import { KEEPALIVE_BACKOFF, KEEPALIVE_IDS_MAX, PATIENCE_MS, RENEW_AFTER } from '
 import type { Logger } from './status.ts';
 
 export type KeptLease = {
-  /** 16 hex digits. */
+  /** The lease id, as 16 hex digits. */
   readonly id: string;
   readonly session: LeaseSession;
-  /** Once, when it is lost; not when it was taken out with `remove`. */
+  /** Called once when the lease is lost, but not after `remove`. */
   onLost(reason: LossReason): void;
 };
 
@@ -20,25 +20,25 @@ type LeaseKeeperOptions = {
   readonly logger: Logger;
 };
 
-/** Leases due within this part of their ttl are renewed along with the first, so that they fall into step. */
+/** Leases due within this fraction of their ttl are renewed early, so that they share one request. */
 const TOGETHER = 1 / 6;
-/** After this part of the shortest ttl without an answer another member is asked as well. */
+/** After this fraction of the shortest ttl without a response, the renewal also goes to another member. */
 const PATIENCE_PART = 1 / 10;
 
 /**
- * Renews all leases of a client together, as far as they fall due together. It also notices when the process stood still: a
- * timer that comes late, or a wall clock that ran on while the monotonic one was suspended, counts as time passed.
+ * Renews a client's leases in batches. It also detects pauses of the process, from a late timer or from a wall clock
+ * that advanced while the monotonic clock was suspended.
  */
 export class LeaseKeeper {
   readonly #options: LeaseKeeperOptions;
   readonly #leases = new Map<string, KeptLease>();
   #timer: Timer | undefined;
   #dueAtMs = Number.POSITIVE_INFINITY;
-  /** When the last renewal was sent, of those that have no answer yet. The next one does not wait for it. */
+  /** The send time of each lease's renewal in flight. The next renewal does not wait for the response. */
   readonly #sentAtMs = new Map<KeptLease, number>();
   #failures = 0;
   #notBeforeMs = 0;
-  /** Wall minus monotonic time when last looked at. */
+  /** The wall time minus the monotonic time at the last check. */
   #wallOffsetMs: number;
   #closed = false;
 
@@ -53,7 +53,7 @@ export class LeaseKeeper {
     this.#schedule();
   }
 
-  /** Stops renewing it, without a word to the server. */
+  /** Stops renewing the lease without revoking it. */
   remove(id: string): void {
     this.#leases.delete(id);
     this.#schedule();
@@ -130,7 +130,7 @@ export class LeaseKeeper {
           repeat: 'safe',
           patienceMs: Math.min(PATIENCE_MS, shortestMs * PATIENCE_PART),
         },
-        // An answer that takes longer says nothing of what is still there.
+        // A later response would not prove that the lease is still alive.
         { timeout: shortestMs },
       );
       this.#failures = 0;
@@ -154,7 +154,7 @@ export class LeaseKeeper {
       if (result.ttl > 0) lease.session.confirmed(sentAtMs, result.ttl * 1000);
       else if (lease.session.lose('expired')) this.#lose(lease, 'expired');
     }
-    // An answer that leaves out a lease must not lead to asking again at once, over and over.
+    // Without a delay, a response that omits a lease would cause a busy loop of renewals.
     if (leases.some((lease) => this.#leases.has(lease.id) && lease.session.renewAtMs <= sentAtMs)) {
       this.#notBeforeMs = this.#options.clock.nowMs() + KEEPALIVE_BACKOFF.maxMs;
     }
@@ -165,7 +165,7 @@ export class LeaseKeeper {
     lease.onLost(reason);
   }
 
-  /** Milliseconds for which the machine slept since the last look: monotonic clocks do not count them. */
+  /** Returns how many milliseconds the machine has slept since the last check. Monotonic clocks omit that time. */
   #noticeSuspension(): number {
     const before = this.#wallOffsetMs;
     this.#wallOffsetMs = this.#offset();

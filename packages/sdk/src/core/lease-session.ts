@@ -6,14 +6,14 @@ export type LossReason =
   | 'expired'
   /** No renewal was confirmed in time: the server may have ended it already. */
   | 'unconfirmed'
-  /** The process stood still (stopped, suspended, blocked) for longer than the lease lasts. */
+  /** The process was stopped, suspended or blocked for longer than the ttl. */
   | 'stalled'
-  /** Given up by its holder. */
+  /** The holder revoked the lease. */
   | 'revoked';
 
 /**
- * One lease as its holder must see it. Pure: time comes in as numbers. The lease is held until the time at which the
- * last *confirmed* renewal was *sent*, plus its ttl: the server's own deadline cannot be earlier. Lost is final.
+ * Tracks a lease from its holder's side. It is pure: the time is passed in. The lease is valid for one ttl from when
+ * the last *confirmed* renewal was *sent*, because the server's deadline cannot be earlier than that. A loss is final.
  */
 export class LeaseSession {
   #ttlMs: number;
@@ -34,7 +34,7 @@ export class LeaseSession {
     return this.#loss;
   }
 
-  /** After this it must be taken for lost. */
+  /** From this time on, the lease must be treated as lost. */
   get deadlineMs(): number {
     return this.#confirmedSentAt + this.#ttlMs;
   }
@@ -44,21 +44,21 @@ export class LeaseSession {
     return this.#confirmedSentAt + this.#ttlMs * RENEW_AFTER;
   }
 
-  /** A renewal sent at `sentAtMs` was confirmed. A late answer to an older request never moves the deadline back. */
+  /** Records that the renewal sent at `sentAtMs` was confirmed. A late response never moves the deadline back. */
   confirmed(sentAtMs: number, ttlMs: number): void {
     if (this.#loss || sentAtMs < this.#confirmedSentAt) return;
     this.#confirmedSentAt = sentAtMs;
     this.#ttlMs = ttlMs;
   }
 
-  /** Returns false when it was lost before. */
+  /** Marks the lease as lost. Returns false if it was lost already. */
   lose(reason: LossReason): boolean {
     if (this.#loss) return false;
     this.#loss = reason;
     return true;
   }
 
-  /** Gives the lease up when its deadline has passed. Returns whether that happened now. */
+  /** Marks the lease as lost if its deadline has passed. Returns whether this call did so. */
   check(nowMs: number, stalled: boolean): boolean {
     return !this.#loss && nowMs >= this.deadlineMs && this.lose(stalled ? 'stalled' : 'unconfirmed');
   }

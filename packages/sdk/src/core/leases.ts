@@ -10,7 +10,7 @@ import { checkOptions } from './options.ts';
 
 /** A lease that is kept alive until it is revoked or lost. */
 export interface Lease extends AsyncDisposable {
-  /** 16 hex digits. */
+  /** The lease id, as 16 hex digits. */
   readonly id: string;
   readonly ttlMs: number;
   /**
@@ -20,12 +20,12 @@ export interface Lease extends AsyncDisposable {
   readonly lost: Promise<LossReason>;
   /** Aborts at the same moment, with the `LossReason` as its reason. */
   readonly signal: AbortSignal;
-  /** Ends it and deletes the keys attached to it. */
+  /** Revokes the lease, which deletes the keys attached to it. */
   revoke(options?: CallOptions): Promise<void>;
 }
 
 export interface Leases {
-  /** At least one second; whole seconds, rounded up. */
+  /** Grants a lease and keeps it alive. The ttl must be at least one second and is rounded up to whole seconds. */
   grant(ttl: Duration, options?: CallOptions): Promise<Lease>;
 }
 
@@ -42,7 +42,7 @@ export function createLeases(options: LeasesOptions): Leases {
   return { grant: (ttl, callOptions = {}) => grant(options, ttl, callOptions) };
 }
 
-/** Whole seconds of a ttl, as the server counts it. */
+/** Converts a ttl to the whole seconds that the server uses. */
 export function ttlSeconds(ttl: Duration): number {
   const ms = durationMs(ttl, 'ttl');
   if (ms < LEASE_TTL_MIN_MS) {
@@ -60,7 +60,7 @@ async function grant(options: LeasesOptions, ttl: Duration, callOptions: CallOpt
   return lease;
 }
 
-/** The id is chosen here, so that a grant whose answer was lost can be asked for again. */
+/** The client chooses the id, so that it can safely retry a grant whose response was lost. */
 export async function requestLease(
   { caller, clock, randomId }: Omit<LeasesOptions, 'keeper'>,
   ttl: Duration,

@@ -1,145 +1,152 @@
 import { assert } from '@muster/base';
 
-/** Every bound and every time of the SDK, in one place. Times are milliseconds. */
+/** This file holds the limits and timeouts of the SDK. Times are in milliseconds. */
 
-/** A call's whole budget, over all its attempts, unless it says otherwise. */
+/** The default deadline of a call, including its retries. */
 export const CALL_TIMEOUT_MS = 10_000;
-/** A repeatable call that has no answer after this long asks another member as well. */
+/** A retryable call without a response after this long also goes to another member. */
 export const PATIENCE_MS = 3_000;
-/** The longest that a server lets a request take. */
+/** The longest request timeout that a server accepts. */
 export const SERVER_TIMEOUT_MAX_MS = 60_000;
-/** Pause between attempts of one call. */
+/** The backoff between attempts of one call. */
 export const CALL_BACKOFF = { firstMs: 20, maxMs: 1_000 } as const;
-/** How long an endpoint that failed is passed over while others are left. */
+/** A failed endpoint is skipped for this long, if others are available. */
 export const ENDPOINT_COOLDOWN = { firstMs: 500, maxMs: 15_000 } as const;
-/** The largest answer taken in. */
+/** The largest response that the client accepts. */
 export const RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
 
-/** Opening a socket up to and including `welcome`. */
+/** The time allowed for opening a socket and receiving `welcome`. */
 export const SOCKET_OPEN_TIMEOUT_MS = 5_000;
-/** What the upgrade gets of it before event streams are tried: some proxies never answer one. */
+/** Some proxies never respond to an upgrade, so event streams are tried after this long. */
 export const SOCKET_ANSWER_MS = 3_000;
-/** How often a member speaks on an event stream, and after what silence the stream counts as dead. */
+/** The heartbeat interval of an event stream, and the silence after which the stream counts as dead. */
 export const STREAM_HEARTBEAT_MS = 15_000;
 export const STREAM_SILENT_MS = 20_000;
-/** Pause before a lost socket is opened again. The first try waits at most `firstMs`. */
+/** The backoff before a reconnect. The first attempt waits at most `firstMs`. */
 export const SOCKET_BACKOFF = { firstMs: 40, maxMs: 5_000 } as const;
-/** A socket that held this long was sound: its loss is not one more failure in a row. */
+/** A socket that stays open for this long resets the backoff. */
 export const SOCKET_SOUND_MS = 2_000;
-/** A member says something every heartbeat. One that is later than that by this much is asked whether it is there. */
+/** The client pings a member whose heartbeat is this late. */
 export const HEARTBEAT_GRACE_MS = 2_000;
-/** Without an answer for this long the socket counts as dead. */
+/** The socket counts as dead if a ping gets no response for this long. */
 export const PING_ANSWER_MS = 3_000;
-/** Pause before a subscription that the server ended is made again. */
+/** The backoff before resubscribing after the server has ended a subscription. */
 export const SUBSCRIBE_BACKOFF = { firstMs: 100, maxMs: 10_000 } as const;
 
-/** Revisions a subscription may hold that its consumer has not taken. */
+/** A subscription buffers at most this many revisions for its consumer. */
 export const WATCH_CREDIT = 256;
 
-/** Time to live of a registration and the least there is. */
+/** The default ttl of a registration, and the shortest ttl of any lease. */
 export const REGISTRATION_TTL_MS = 15_000;
 export const LEASE_TTL_MIN_MS = 1_000;
-/** A lease is renewed when this part of its time has passed. */
+/** A lease is renewed when this fraction of its ttl has passed. */
 export const RENEW_AFTER = 1 / 3;
-/** Lease ids in one keepalive request. */
+/** A keepalive request carries at most this many lease ids. */
 export const KEEPALIVE_IDS_MAX = 500;
-/** Retry of a keepalive that failed. */
+/** The backoff after a failed keepalive. */
 export const KEEPALIVE_BACKOFF = { firstMs: 100, maxMs: 1_000 } as const;
-/** Retry of a registration, for ever. */
+/** The backoff after a failed registration, which is retried without limit. */
 export const REGISTER_BACKOFF = { firstMs: 100, maxMs: 10_000 } as const;
-/** A registration that holds this long is sound again: its repair backoff starts anew. */
+/** A registration that stays intact for this long resets its repair backoff. */
 export const REPAIR_CALM_MS = 30_000;
 /** A registration remembers this many of its lease ids, to recognize its own late puts. */
 export const OWN_LEASES_MAX = 16;
-/** How long the first registration waits for the instance to say how it is. */
+/** The first put waits this long for the first health check. */
 export const FIRST_HEALTH_MS = 1_000;
-/** How long a member may take to carry out a registration: what was given up must not come back to life after that. */
+/** The server-side timeout of a registration. It bounds how late an abandoned put can still be applied. */
 export const REGISTER_TIMEOUT_MS = 3_000;
-/** How long deregistering waits for a put under way, or to be marked as draining. */
+/** Deregistering waits this long for a put in flight, and for the `draining` status to be confirmed. */
 export const LEAVE_WAIT_MS = 1_000;
-/** Deregistering gives up after this, everything included: the lease ends what is left. Docker kills after ten seconds. */
+/** Deregistering gives up after this long and lets the lease expire. Docker kills a container after ten seconds. */
 export const DEREGISTER_TIMEOUT_MS = 3_000;
 
-/** How long an instance that is told to stop goes on serving at most, until all who call it have seen that it drains. */
+/** A stopping instance waits at most this long for its callers to see that it is draining. */
 export const DRAIN_MS = 5_000;
-/** And at least where somebody may call it who acknowledges nothing: a moment to hear of it. */
+/** A stopping instance serves at least this long if it may have callers that send no acknowledgements. */
 export const STOP_LINGER_MS = 1_000;
-/** What callers had sent before they saw it is there by then. */
+/** Requests that were sent just before a caller saw the drain get this long to arrive. */
 export const LAST_CALLS_MS = 50;
-/** How long a server may take to finish what is in flight. Kubernetes kills after thirty seconds. */
+/** A server gets this long to finish its requests in flight. Kubernetes kills a pod after thirty seconds. */
 export const FINISH_MS = 20_000;
-/** How often it looks meanwhile for connections that have nothing more to do. */
+/** A closing server ends its idle connections at this interval. */
 export const IDLE_LOOK_MS = 50;
-/** An instance that takes longer to say how it is, is not well. */
+/** An HTTP health check that takes longer than this counts as `critical`. */
 export const CHECK_TIMEOUT_MS = 3_000;
-/** How long a member holds the answer to the question whether all have seen it. */
+/** The duration of one long poll for observers. */
 export const OBSERVERS_HELD_MS = 500;
-/** Without it for this much longer nobody will hear anything: the registry is away. */
+/** If that poll is overdue by this much, the registry counts as unreachable. */
 export const OBSERVERS_LATE_MS = 2_000;
 
-/** What waits for longer than this says so, and again this often. */
+/** A waiting call logs a warning after the first of these times, and repeats it at the second. */
 export const WAIT_WARN_MS = 3_000;
 export const WAIT_REPEAT_MS = 60_000;
-/** How long a member that is asked why nothing comes may take. */
+/** The time allowed for the probes of a diagnosis. */
 export const PROBE_TIMEOUT_MS = 1_000;
 
-/** Mass-loss guard: this many, and more than this part, expiring within the window are kept as suspects a while. */
+/**
+ * If at least this many instances, and more than this fraction of a service, expire within the window, they are kept as
+ * suspects.
+ */
 export const MASS_LOSS_MIN = 3;
 export const MASS_LOSS_PART = 0.5;
 export const MASS_LOSS_WINDOW_MS = 10_000;
 export const SUSPECT_MAX_MS = 60_000;
 
-/** Time to live of a lock whose holder has died. */
+/** The default ttl of a lock, which bounds how long a dead holder blocks others. */
 export const LOCK_TTL_MS = 15_000;
-/** A holder lets go this part of the ttl early: clocks do not run alike, and what it does takes a moment to stop. */
+/** A holder gives up this fraction of the ttl early, because clocks drift and its work takes a moment to stop. */
 export const LOCK_MARGIN = 1 / 10;
 /**
- * How often holders look at the clock, for a machine that has slept: timers do not count that time. A lock that is held for longer
- * is watched, as somebody may delete its key.
+ * Holders check the clock at this interval, because timers do not count the time that a machine sleeps. From the first
+ * tick on, a holder also watches its key for deletion.
  */
 export const LOCK_TICK_MS = 1_000;
-/** What one call of a lock may take where `wait` leaves less. */
+/** Each request of a lock gets at least this long, even if less of `wait` remains. */
 export const LOCK_CALL_MS = 3_000;
-/** So long `release` waits for the registry, and closing the client for functions that hold a lock. */
+/** `release` waits this long for the registry, and `close` waits this long for functions that hold a lock. */
 export const LOCK_RELEASE_MS = 3_000;
-/** So many that wait are looked at together: those of names below, such as `a/b` for `a`, are passed over. */
+/** The page size for reading a lock's queue. A page may include keys to skip, such as those of the lock `a/b` under `a`. */
 export const LOCK_LOOK_ITEMS = 16;
-/** Watches of locks on one socket: a member takes 256 there, and the application has its own. */
+/** Locks use at most this many watches per socket. A member allows 256, and the application needs some too. */
 export const LOCK_WATCHES_MAX = 64;
-/** Calls of one client that wait for locks. */
+/** At most this many calls of one client can wait for locks. */
 export const LOCK_WAITERS_MAX = 10_000;
-/** Pause before somebody who has lost his place in a queue, or could not reach it, gets in line again. */
+/** The backoff before rejoining a lock's queue after a failure. */
 export const QUEUE_BACKOFF = { firstMs: 100, maxMs: 5_000 } as const;
 
-/** How fast what is known of an instance's latency fades. */
+/** The time constant with which a latency measurement decays. */
 export const LATENCY_MEMORY_MS = 10_000;
 /** An instance counts as slower than another only when it takes more than this many times as long. */
 export const LATENCY_TOLERANCE = 2;
-/** So many failures in a row, or one connection that cannot be made, and an instance is left out. */
+/** An instance is ejected after this many consecutive failures, or after one failure to connect. */
 export const FAILURES_IN_ROW = 5;
-/** For how long: longer than the registry keeps what died, by default. Doubled each time until it answers again. */
+/**
+ * The duration of an ejection. It outlasts the default ttl of a dead instance, and doubles until the instance responds
+ * again.
+ */
 export const LEFT_OUT = { firstMs: 30_000, maxMs: 300_000 } as const;
-/** Second attempts that are allowed: this part of the calls of the last while, and some always. */
+/** The retry budget is this fraction of recent requests, plus a reserve. */
 export const RETRY_PART = 0.2;
 export const RETRY_MEMORY_MS = 10_000;
 export const RETRY_RESERVE = { most: 100, perSecond: 10 } as const;
-/** What a request may have sent and still be sent again, where `fetch` hands its body over as a stream. */
+/** A streamed request body can be retried only if no more than this has been read from it. */
 export const REPEATABLE_BODY_BYTES_MAX = 64 * 1024;
-/** Then another instance gets the call. */
+/** If connecting takes longer than this, the request goes to another instance. */
 export const INSTANCE_CONNECT_TIMEOUT_MS = 3_000;
-/** Services that are called by name and so kept in view; the one whose last call is oldest makes room. */
+/** Calls by name track at most this many services, and evict the least recently used one. */
 export const NAMES_IN_VIEW_MAX = 4_096;
 /**
- * So many have a view each, and those beyond share one of all services: a member takes 256 subscriptions on a socket, and the
- * application has its own.
+ * This many services get their own subscription, and the rest share one. A member allows 256 per socket, and the
+ * application needs some too.
  */
 export const NAMES_ALONE_MAX = 128;
-/** Pause before configuration that the registry refused is asked for again. */
+/** The delay before watching a configuration again after the registry has refused it. */
 export const CONFIG_RETRY_MS = 10_000;
-/** How long the names of all services are good for another error that lists them. */
+/** The list of service names in error messages is cached for this long. */
 export const NAMES_KNOWN_MS = 1_000;
 
-// Marked as pure, so that bundlers drop them: they hold for everybody once they held in a test.
+// These assertions are marked as pure so that bundlers drop them. They compare constants, so checking them in tests is
+// enough.
 /* @__PURE__ */ assert(PATIENCE_MS < CALL_TIMEOUT_MS, 'there must be time left to ask another member');
 /* @__PURE__ */ assert(
   SOCKET_ANSWER_MS < SOCKET_OPEN_TIMEOUT_MS,

@@ -2,20 +2,20 @@ import type { LoginRequest, LoginResult } from '@muster/contract';
 import { type Caller, jsonOf } from './caller.ts';
 import { MusterError } from './errors.ts';
 
-/** Who a client is: a user whose password it shows when it has to, or the bearer of a token that it cannot renew. */
+/** A user name and password, with which the client logs in as needed, or a fixed token that it cannot renew. */
 export type Auth = { readonly name: string; readonly password: string } | { readonly token: string };
 
-/** Where a socket gets the tokens that it shows. */
+/** Supplies a socket with tokens. */
 export interface Tokens {
-  /** The token to show; `undefined` where nobody has to show one. Rejects when there is none to be had. */
+  /** Resolves with a token, or with `undefined` if none is needed. Rejects if the login fails. */
   token(): Promise<string | undefined>;
-  /** A server did not take `token`. False when there will not be another one. */
+  /** Reports that a server rejected `token`. Returns false if no other token can be obtained. */
   refused(token: string | undefined): boolean;
 }
 
 /**
- * The client's token. A user's is asked for when first needed, and again when a server refuses it; everybody who waits
- * for one waits for the same login.
+ * Holds the client's token. It logs in on first use and again when a server rejects the token. Concurrent requests
+ * share one login.
  */
 export class Login implements Tokens {
   readonly #caller: Caller;

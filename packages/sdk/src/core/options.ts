@@ -1,15 +1,15 @@
 import { nearest } from '@muster/base';
 import { MusterError } from './errors.ts';
 
-/** All options of a call: the compiler misses one that is not there. */
+/** Lists the options of a call. The compiler reports any that are missing. */
 type Names<T> = { readonly [name in keyof Required<T>]: 1 };
 
-/** For callers without types: what is misspelt would be left out without a word. */
+/** Throws on an unknown option, which plain JavaScript would otherwise ignore silently. */
 export function checkOptions<T extends object>(call: string, options: T, names: Names<T>): void {
   for (const name of Object.keys(options)) checkName(`${call} has no option`, name, Object.keys(names));
 }
 
-/** A misspelt event would never come. */
+/** Throws on an unknown event, whose listener would never be called. */
 export function checkEvent(emitter: string, event: string, ...known: readonly string[]): void {
   checkName(`${emitter} has no event`, event, known);
 }

@@ -95,7 +95,7 @@ function setup() {
       socket().say({ t: 'subd', id: sub(), mode: 'snapshot', rev });
       socket().say({ t: 'snap', id: sub(), rev, items: [], more: false });
     },
-    /** The registry lost everything and stands at revision 1. */
+    /** Wipes the registry, which restarts at revision 1. */
     wipe: () => {
       rev = 1;
       socket().lose();

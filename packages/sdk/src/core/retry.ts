@@ -1,18 +1,18 @@
 import type { HttpResponse } from './transport.ts';
 
 /**
- * What a call may do after a failure.
+ * Says when a call can be retried.
  *
- * - `safe`: repeating has no effect of its own (reads, renewals, registering with a chosen lease id).
- * - `conditional`: takes effect at most once however often it is sent, because it demands a revision; but after an
- *   attempt whose fate is unknown, a refusal may be its own doing and is marked `ambiguous`.
- * - `once`: may not be sent again once the server may have seen it.
+ * - `safe`: a retry has no further effect (reads, renewals, registrations with a chosen lease id).
+ * - `conditional`: the call requires a revision, so it is applied at most once. A refusal after an attempt with an
+ *   unknown outcome is marked `ambiguous`, because that attempt may have caused it.
+ * - `once`: the call must not be resent if the server may have received it.
  */
 export type Repeat = 'safe' | 'conditional' | 'once';
 
 /**
- * Answers that say the request was refused before anything was done, so that even a `once` call may go elsewhere.
- * Timeouts and leader changes are not among them: what was proposed may still be committed.
+ * These codes mean that the request had no effect, so even a `once` call can be retried. Timeouts and leader changes
+ * are not among them, because the proposal may still be committed.
  */
 const REFUSED_UNTOUCHED: ReadonlySet<string> = new Set([
   'NO_LEADER',
@@ -27,7 +27,7 @@ const REFUSED_UNTOUCHED: ReadonlySet<string> = new Set([
 ]);
 
 type AttemptFailure = {
-  /** The failure may have left an effect. */
+  /** Whether the server may have received the request. */
   readonly maybeSent: boolean;
   readonly retryable: boolean;
   readonly code: string;
@@ -35,7 +35,7 @@ type AttemptFailure = {
 
 type RetryVerdict = 'again' | 'fail' | 'fail-ambiguous';
 
-/** Decides after one failed attempt. `ambiguousBefore`: an earlier attempt may have taken effect. Pure. */
+/** Decides what follows a failed attempt. `ambiguousBefore` means that an earlier attempt may have been applied. */
 export function afterFailure(
   repeat: Repeat,
   failure: AttemptFailure,
@@ -48,12 +48,12 @@ export function afterFailure(
   return repeat !== 'safe' && inDoubt ? 'fail-ambiguous' : 'fail';
 }
 
-/** Whether this failure leaves the call's effect unknown. Pure. */
+/** Returns whether the call may have been applied despite this failure. */
 export function mayHaveActed(failure: AttemptFailure): boolean {
   return failure.maybeSent && failure.retryable && !REFUSED_UNTOUCHED.has(failure.code);
 }
 
-/** Milliseconds of a `Retry-After` header in seconds, or 0. */
+/** Returns the `Retry-After` header in milliseconds, or 0 if it is not a number of seconds. */
 export function retryAfterMs(response: HttpResponse): number {
   const seconds = Number(response.header('retry-after') ?? '');
   return Number.isFinite(seconds) && seconds > 0 ? seconds * 1000 : 0;

@@ -41,7 +41,7 @@ function setup(login?: Tokens) {
     transport,
     view,
     diffs,
-    /** The first answer: these instances. */
+    /** Sends the first snapshot, with these instances. */
     begin(ids: readonly string[]) {
       transport.socket.welcome();
       snapshot(ids);
@@ -197,7 +197,7 @@ test('after a reconnect a view is stale until what it missed has come', () => {
   event(put('c'));
   assert.equal(view.stale, false);
   assert.equal(diffs.length, 3);
-  // Where nothing of it concerns the service, the member says so when it is asked.
+  // If no missed revision concerns the service, the member says so in response to `progress`.
   const id = again(20);
   assert.deepEqual(transport.socket.sent.at(-1), { t: 'progress', id });
   assert.notEqual(view.stale, false);

@@ -10,32 +10,32 @@ import { Subscription } from './subscription.ts';
 import type { SessionBatch, SessionStatus } from './watch-session.ts';
 
 /**
- * One instance of a service. `suspect`: the registry has lost it together with most of its service at once, which
- * looks more like the registry's trouble than like theirs; use it only when nothing better is left.
+ * An instance of a service. It is `suspect` if it expired together with most of its service, which suggests a problem
+ * of the registry rather than of the instances. Use a suspect only as a last resort.
  */
 export type Instance = WireInstance & { readonly suspect?: true };
 
 export type InstanceFilter = {
   readonly status?: readonly InstanceStatus[];
   readonly zone?: string;
-  /** All of these. */
+  /** An instance must have all of these tags. */
   readonly tag?: readonly string[];
-  /** Exact, or `^2`, `^2.1`. */
+  /** An exact version, or a range such as `^2` or `^2.1`. */
   readonly version?: string;
 };
 
 export type DiscoverOptions = InstanceFilter & {
   /**
-   * Whether this program sends requests to the instances: then one that drains waits until this view has shown it. Default in
-   * Node true, but false for `*`; in browsers false.
+   * Whether this program sends requests to the instances. If so, a draining instance waits until this view has seen the
+   * drain. The default is true in Node, except for `*`, and false in browsers.
    */
   readonly calls?: boolean;
   readonly signal?: AbortSignal;
 };
 
 /**
- * Why an instance left the view. The registry only says that it is gone: one that was draining or down went on
- * purpose, any other is taken for expired.
+ * Why an instance left the view. The registry reports only the deletion, so an instance that was draining or down
+ * counts as deregistered, and any other as expired.
  */
 export type RemovalReason = 'deregistered' | 'expired' | 'filtered';
 
@@ -47,17 +47,17 @@ export type Diff = {
   readonly revision: number;
 };
 
-/** `false`, or since when the view may be behind the registry, and why. It then shows what was known last. */
+/** This is `false` while the view is current. Otherwise it says since when and why the view may be outdated. */
 export type Stale = false | { readonly since: Date; readonly cause: string };
 
-/** The live instances of a service: a snapshot kept true by a watch. */
+/** The live instances of a service. A watch keeps the view up to date, and it keeps its last state while disconnected. */
 export interface ServiceView extends AsyncDisposable {
   /**
-   * Those to call: with the status `up`, or all that match where the filter says which statuses. In the order of
-   * service and id, suspects last. A new array after each change.
+   * The instances to call: those that are `up`, or those that match the `status` filter if there is one. They are
+   * sorted by service and id, with suspects last. Each change creates a new array.
    */
   readonly instances: readonly Instance[];
-  /** Also those that are starting, draining, down or in maintenance. `change` tells of all of these. */
+  /** All instances, including those that are starting, draining, down or in maintenance. `change` events cover all of them. */
   readonly all: readonly Instance[];
   readonly stale: Stale;
   readonly revision: number;
@@ -73,7 +73,7 @@ type ServiceViewOptions = {
   readonly namespace: string | undefined;
 };
 
-/** A `Diff` that is being made. */
+/** A `Diff` under construction. */
 type Draft = {
   readonly added: Instance[];
   readonly changed: { before: Instance; after: Instance }[];
@@ -83,7 +83,7 @@ type Draft = {
 
 type Suspect = { readonly instance: Instance; readonly goneAtMs: number };
 
-/** Resolves with the first whole snapshot. */
+/** Resolves when the first snapshot is complete. */
 export async function discover(
   name: string,
   wanted: DiscoverOptions,
@@ -102,7 +102,7 @@ export async function discover(
   return view;
 }
 
-/** For callers without types: `undefined` would do for a name. */
+/** Throws on a missing name, which plain JavaScript would otherwise send as "undefined". */
 export function checkName(name: unknown): void {
   if (typeof name === 'string' && name !== '') return;
   throw new MusterError('BAD_REQUEST', `name: expected the name of a service, such as orders; got ${name}`);
@@ -112,7 +112,7 @@ export class LiveServiceView implements ServiceView {
   readonly #clock: Clock;
   readonly #live = new Map<string, Instance>();
   readonly #suspects = new Map<string, Suspect>();
-  /** What expired within the guard's window, whether it is shown as suspect or not. */
+  /** The instances that expired within the mass-loss window, whether or not they became suspects. */
   #expired = new Map<string, Suspect>();
   readonly #changes = new Listeners<Diff>();
   readonly #staleness = new Listeners<Stale>();
@@ -120,7 +120,7 @@ export class LiveServiceView implements ServiceView {
   readonly #subscription: Subscription<WireInstance, ServiceEvent>;
   #stale: Stale;
   #revision = 0;
-  /** What `all` and `instances` show, until something changes. */
+  /** These cache `all` and `instances` until the next change. */
   #all: readonly Instance[] | undefined;
   #toCall: readonly Instance[] | undefined;
   readonly #anyStatus: boolean;
@@ -174,7 +174,7 @@ export class LiveServiceView implements ServiceView {
     return this.#revision;
   }
 
-  /** Resolves with the first whole snapshot. */
+  /** Resolves when the first snapshot is complete. */
   async loaded(signal?: AbortSignal): Promise<void> {
     const onAbort = () => this.#ready.reject(abortedError(signal as AbortSignal));
     if (signal?.aborted) onAbort();
@@ -231,7 +231,7 @@ export class LiveServiceView implements ServiceView {
     this.#emit(diff);
   }
 
-  /** Returns what was shown of it before. */
+  /** Returns the previous version of the instance, if the view had one. */
   #put(instance: Instance): Instance | undefined {
     const identity = instanceIdentity(instance);
     const before = this.#live.get(identity) ?? this.#suspects.get(identity)?.instance;
@@ -253,8 +253,8 @@ export class LiveServiceView implements ServiceView {
   }
 
   /**
-   * The mass-loss guard: when more than half of a service, and at least three, expire within the window, they stay for
-   * a while as suspects. Some were shown as removed before the guard spoke, and come back with it.
+   * Guards against mass loss. If at least three instances and more than half of a service expire within the window,
+   * they stay for a while as suspects. Those already reported as removed are added again.
    */
   #guard({ added, changed, removed }: Draft): void {
     const now = this.#clock.nowMs();
@@ -280,7 +280,7 @@ export class LiveServiceView implements ServiceView {
     if (!this.#timer) this.#dropSuspects();
   }
 
-  /** Looks once a second, for as long as there are any. */
+  /** Removes expired suspects, and repeats every second while any remain. */
   #dropSuspects(): void {
     const now = this.#clock.nowMs();
     const removed: { instance: Instance; reason: RemovalReason }[] = [];
@@ -327,7 +327,7 @@ export class LiveServiceView implements ServiceView {
   }
 }
 
-/** Where the store was replaced everybody is registered anew: that alone is no news to who calls them. */
+/** Ignores revisions and leases, which change when instances register again in a replaced store. */
 function isSame(before: Instance, after: Instance): boolean {
   const text = (instance: Instance) =>
     JSON.stringify({ ...instance, createRevision: 0, modRevision: 0, leaseId: '' });

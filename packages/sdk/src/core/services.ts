@@ -12,7 +12,7 @@ import { checkName, type DiscoverOptions, discover, type ServiceView } from './s
 import type { Off } from './status.ts';
 import type { Waits } from './waits.ts';
 
-/** What an instance says of itself and may change while it runs. */
+/** The fields of an instance that `update` can change. */
 export type InstanceDescription = {
   readonly url?: string;
   readonly address?: string;
@@ -23,65 +23,71 @@ export type InstanceDescription = {
   readonly tags?: readonly string[];
   readonly metadata?: Readonly<Record<string, string>>;
   /**
-   * Go programs find the instance with etcd's resolver, too: `true` as `etcd:///orders`, by the name of the service, a text as
-   * `etcd:///<text>`.
+   * Also publishes the instance for etcd's Go resolver. With `true` the target is `etcd:///<service>`, and with a
+   * string it is `etcd:///<string>`.
    */
   readonly etcdNaming?: boolean | string;
-  /** Default `up`. */
+  /** Default: `up`. */
   readonly status?: 'starting' | 'up' | 'draining' | 'down' | 'maintenance';
 };
 
-/** `url`, or `address` and `port`, says where the instance is reached: one of the two is needed. */
+/** Give either `url`, or `address` and `port`. */
 export type RegisterOptions = InstanceDescription & {
-  /** Of the service. */
+  /** The name of the service. */
   readonly name: string;
   /** Names this instance within its service. Default: chosen at random. */
   readonly id?: string;
-  /** How long the registry keeps it without a renewal. Default 15 s, at least 1 s, whole seconds. */
+  /** How long the registry keeps the instance without a renewal, in whole seconds and at least 1 s. Default: 15 s. */
   readonly ttl?: Duration;
   /**
-   * Asked again and again; what it says is written when it changes. Throwing counts as `critical`, and so does no
-   * answer within the ttl.
+   * Called periodically; the result is published when it changes. If it throws or takes longer than the ttl, the health
+   * is `critical`.
    */
   readonly health?: () => Health | Promise<Health>;
-  /** Default: a third of the ttl. */
+  /** The time between health checks. Default: a third of the ttl. */
   readonly healthEvery?: Duration;
-  /** Gives up waiting for the first confirmation, and the registration with it. Default: waits for ever. */
+  /** Cancels the registration if it is not confirmed yet. Without a signal, `register` waits indefinitely. */
   readonly signal?: AbortSignal;
 };
 
-/** A registration that is kept true until it is drained or closed. */
+/** An instance that the client keeps registered until it is drained or closed. */
 export interface Registration extends AsyncDisposable {
   readonly name: string;
   readonly id: string;
   readonly state: RegistrationState;
-  /** The lease it is under now; another one after each loss. */
+  /** The current lease. A lost lease is replaced by one with a new id. */
   readonly leaseId: string;
   readonly lastError: MusterError | undefined;
   /** Resolves when the registry has confirmed the change. */
   update(part: InstanceDescription): Promise<void>;
-  /** Marks it `draining` and deregisters. Does not reject: what cannot be deleted ends with its lease. */
+  /**
+   * Marks the instance as `draining`, then deregisters it. It never rejects: if the delete fails, the lease expires
+   * instead.
+   */
   drain(): Promise<void>;
   on(event: 'state', listener: (event: RegistrationEvent) => void): Off;
-  /** The same. */
+  /** Deregisters like `drain`, and cuts short a drain in progress. */
   close(): Promise<void>;
 }
 
-/** For platforms that have more to do when an instance leaves. */
+/** A registration with a hook for the platform's shutdown steps. */
 export interface OwnRegistration extends Registration {
-  /** `meanwhile` runs after it was marked `draining`, with a signal that fires when it is to go at once. */
+  /** `meanwhile` runs between marking and deregistering. Its signal fires if the registration is closed. */
   drain(meanwhile?: (cut: AbortSignal) => Promise<void>): Promise<void>;
 }
 
 export interface Services {
-  /** Resolves when the registry has confirmed it for the first time; rejects only when it refuses what is asked. */
+  /**
+   * Registers an instance and resolves at the first confirmation. It retries through outages, and rejects if the
+   * registry refuses.
+   */
   register(options: RegisterOptions): Promise<Registration>;
-  /** Resolves with the first whole snapshot. `*` is every service. */
+  /** Returns a live view of a service once the first snapshot is complete. `*` selects all services. */
   discover(name: string, options?: DiscoverOptions): Promise<ServiceView>;
 }
 
 export interface OwnServices extends Services {
-  /** `begun` gets it before the registry has confirmed it. */
+  /** `begun` receives the registration before it is confirmed. */
   register(
     options: RegisterOptions,
     begun?: (registration: OwnRegistration) => void,
@@ -89,7 +95,7 @@ export interface OwnServices extends Services {
 }
 
 type ServicesOptions = RegistrarOptions & {
-  /** Everything to be closed with the client. */
+  /** The functions to run when the client closes. */
   readonly closers: Set<() => Promise<void>>;
   readonly waits: Waits;
 };
@@ -107,7 +113,7 @@ const DESCRIPTION = {
   status: 1,
 } as const;
 
-/** For `checkOptions`. */
+/** The option names, for `checkOptions`. */
 export const REGISTER_OPTIONS = {
   ...DESCRIPTION,
   name: 1,
@@ -129,7 +135,7 @@ export function createServices(options: ServicesOptions): OwnServices {
   };
 }
 
-/** Where an `await` was forgotten, and the client closed, nothing but this error tells the line. */
+/** Creates the `CLOSED` error in advance, so that its stack trace points to the call that lacks an `await`. */
 function calledHere<T>(call: string, answer: Promise<T>): Promise<T> {
   const closed = new MusterError('CLOSED', `${call}: the client was closed. Is an await missing?`);
   return answer.catch((error) => {
@@ -172,7 +178,7 @@ async function register(
     await options.waits.follow(call, confirmed, () => reconciler.lastError);
   } catch (error) {
     const closed = registration.close();
-    // Who gives up does not wait for a registry that may not answer that either.
+    // After an abort, the cleanup runs in the background, because the registry may be unreachable.
     if (!signal?.aborted) await closed;
     throw error;
   } finally {
@@ -254,7 +260,7 @@ class ReconciledRegistration implements OwnRegistration {
     return this.#leaving;
   }
 
-  /** What runs meanwhile is cut short. */
+  /** Cuts short a drain in progress. */
   close(): Promise<void> {
     this.#cut.abort();
     this.#leaving ??= this.#leave();
@@ -274,7 +280,7 @@ class ReconciledRegistration implements OwnRegistration {
     this.#closers.delete(this.#close);
   }
 
-  /** Being `draining` first is what tells watchers that it goes on purpose. */
+  /** Sets the status to `draining`, which tells watchers that the coming deletion is deliberate. */
   async #mark(): Promise<void> {
     const { state } = this.#reconciler;
     if (state !== 'registered' && state !== 'lost') return;

@@ -18,11 +18,11 @@ export type Welcome = Extract<ServerFrame, { readonly t: 'welcome' }>;
 
 export type LinkHandlers = {
   onWelcome(): void;
-  /** Every frame but `welcome` and `pong`. */
+  /** Receives every frame except `welcome` and `pong`. */
   onFrame(frame: ServerFrame): void;
-  /** At most once and the last: the socket is of no more use. Not called after `close`. */
+  /** The socket has failed. This is the last call, and it does not happen after `close`. */
   onGone(cause: string): void;
-  /** There is no login for this client, and asking again does not help. `onGone` may follow. */
+  /** The credentials were rejected, and a retry will not help. `onGone` may follow. */
   onRefused(error: MusterError): void;
 };
 
@@ -35,7 +35,7 @@ type LinkOptions = {
   readonly login?: Tokens | undefined;
 };
 
-/** One socket from dialling to its end: opening deadline, `hello` and `welcome`, pings, and the watchdog for silence. */
+/** Manages one socket: the deadline for opening it, the handshake, pings, and the detection of silence. */
 export class SocketLink {
   readonly endpoint: string;
   readonly #clock: Clock;
@@ -49,10 +49,10 @@ export class SocketLink {
   #timer: Timer | undefined;
   #lastHeardMs: number;
   #lastSentMs: number;
-  /** The member was asked whether it is there, and has said nothing since. */
+  /** Whether the member has been silent since the watchdog's ping. */
   #asked = false;
   readonly #login: Tokens | undefined;
-  /** What the server was shown last. */
+  /** The token that was sent last. */
   #token: string | undefined;
 
   constructor(options: LinkOptions, handlers: LinkHandlers) {
@@ -79,12 +79,12 @@ export class SocketLink {
     return this.#welcome;
   }
 
-  /** There was a WebSocket, whatever became of it. */
+  /** Whether the socket ever opened. */
   get opened(): boolean {
     return this.#opened;
   }
 
-  /** What the server said last was wrong with the socket. */
+  /** The last problem that the server reported for this socket. */
   get problem(): ProblemLike | undefined {
     return this.#problem;
   }
@@ -95,7 +95,7 @@ export class SocketLink {
     this.#socket.send(encodeFrame(frame));
   }
 
-  /** Shows the server the client's token. Rejects when there is none to be had. */
+  /** Sends the client's token. Rejects if the login fails. */
   async authorize(): Promise<void> {
     const token = await this.#login?.token();
     if (token === undefined) return;
@@ -103,7 +103,7 @@ export class SocketLink {
     this.send({ t: 'auth', token });
   }
 
-  /** The server did not take the token. False when there will not be another one. */
+  /** Reports that the server rejected the token. Returns false if no other token can be obtained. */
   tokenRefused(): boolean {
     return this.#login?.refused(this.#token) ?? false;
   }
@@ -120,7 +120,7 @@ export class SocketLink {
       });
   }
 
-  /** Ends it without `onGone`. Idempotent. */
+  /** Closes the socket without calling `onGone`. It is idempotent. */
   close(reason?: string): void {
     if (this.#gone) return;
     this.#gone = true;
@@ -128,7 +128,7 @@ export class SocketLink {
     this.#socket.close(1000, reason);
   }
 
-  /** Looks at once whether the peer has been silent for too long: after a suspended tab or laptop wakes up. */
+  /** Checks now whether the member has been silent for too long. Call it when a tab or a laptop wakes up. */
   check(): void {
     if (this.#welcome && this.#silentFor() >= this.#quietMs() + PING_ANSWER_MS) this.#failSilent();
   }
@@ -161,7 +161,7 @@ export class SocketLink {
     this.#handlers.onWelcome();
   }
 
-  /** Bookmarks come once a heartbeat, so they pace our own signs of life: timers of a hidden tab are held back. */
+  /** Bookmarks trigger the pings, because browsers throttle the timers of a hidden tab. */
   #maybePing(): void {
     const heartbeatMs = this.#welcome?.heartbeatMs ?? 0;
     if (this.#clock.nowMs() - this.#lastSentMs >= heartbeatMs / 2) this.#ping();
@@ -171,7 +171,7 @@ export class SocketLink {
     this.send({ t: 'ping', n: 0 });
   }
 
-  /** How long a healthy member may say nothing. */
+  /** Returns how long a healthy member may be silent. */
   #quietMs(): number {
     return (this.#welcome?.heartbeatMs ?? 0) + HEARTBEAT_GRACE_MS;
   }
@@ -180,7 +180,7 @@ export class SocketLink {
     return this.#clock.nowMs() - this.#lastHeardMs;
   }
 
-  /** A stalled event loop has frames waiting that it has not read yet: they get one turn to speak before it is judged. */
+  /** The check is deferred so that frames which arrived during an event loop stall are read first. */
   #watch(delayMs: number): void {
     this.#timer = this.#clock.schedule(delayMs, () => this.#clock.defer(() => this.#judgeSilence()));
   }
@@ -203,7 +203,7 @@ export class SocketLink {
     this.fail(`nothing heard for ${Math.round(this.#silentFor() / 1000)} s`, CLOSE_SILENT);
   }
 
-  /** Ends it, with `onGone`. */
+  /** Closes the socket and calls `onGone`. */
   fail(cause: string, code: number = CLOSE_BAD_FRAME): void {
     if (this.#gone) return;
     this.#socket.close(code, cause.slice(0, 100));

@@ -1,22 +1,22 @@
-/** The client's one socket, as its holder sees it. Plain calls do not need it and go on without. */
+/** The state of the socket that watches and views share. HTTP calls work without it. */
 export type ConnectionStatus =
   /** Nothing is watched, so there is no socket. */
   | { readonly state: 'idle' }
   | { readonly state: 'connecting'; readonly endpoint: string; readonly attempt: number }
   | { readonly state: 'open'; readonly endpoint: string; readonly revision: number; readonly epoch: string }
-  /** Open, and moving to another member because this one said that it goes away. */
+  /** The socket is open, but the client is moving to another member. */
   | { readonly state: 'draining'; readonly endpoint: string }
   | { readonly state: 'backoff'; readonly attempt: number; readonly delayMs: number; readonly cause: string }
-  /** Let go on purpose, such as while the page is hidden. */
+  /** The socket was closed deliberately, for example because the page is hidden. */
   | { readonly state: 'paused' }
   | { readonly state: 'closed' };
 
-/** Ends a subscription made with `on`. Idempotent. */
+/** Removes a listener that was added with `on`. It is idempotent. */
 export type Off = () => void;
 
 /**
- * Listeners of one kind. A listener that throws must not stop the others, nor what called them: its error is thrown on its
- * own, as those of an `EventTarget` are, and ends a program that does not catch such errors.
+ * The listeners of one event. As with `EventTarget`, a listener that throws affects neither the other listeners nor the
+ * emitter. Its error is rethrown as an uncaught exception.
  */
 export class Listeners<T> {
   readonly #listeners = new Set<(value: T) => void>();
@@ -44,7 +44,7 @@ export class Listeners<T> {
   }
 }
 
-/** Where the SDK says what happens to it: once per change of state, never per attempt. */
+/** Receives the SDK's log, which has one line per change of state rather than one per attempt. */
 export type Logger = {
   info(message: string, fields?: Readonly<Record<string, unknown>>): void;
   warn(message: string, fields?: Readonly<Record<string, unknown>>): void;

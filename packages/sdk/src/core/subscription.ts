@@ -7,11 +7,11 @@ import { WATCH_CREDIT } from './limits.ts';
 import { type SessionBatch, type SessionStatus, WatchSession, type WireShape } from './watch-session.ts';
 
 type SubscriptionHandlers<I> = {
-  /** A whole batch. Its holder calls `consumed` with it when it is done. */
+  /** Receives a complete batch. The handler must pass it to `consumed` when it is done. */
   onBatch(batch: SessionBatch<I>): void;
   onBookmark(at: Position): void;
   onStatus(status: SessionStatus, cause: string | undefined): void;
-  /** Refused by the server, which may change its mind: whoever does not close it then is subscribed again. */
+  /** The server refused the subscription. It is retried unless the handler closes it. */
   onFailed(error: MusterError): void;
 };
 
@@ -23,11 +23,11 @@ export type SubscriptionOptions<I, E> = {
   readonly from?: Position | undefined;
   readonly snapshot: boolean;
   readonly keepItems: boolean;
-  /** Default true. */
+  /** Whether to report the difference after a gap. Default: true. */
   readonly repair?: boolean;
 };
 
-/** A watch session joined to the client's connection: what it puts out goes to the handlers, acknowledgements go back. */
+/** Connects a watch session to the client's socket. It passes outputs to the handlers and sends acknowledgements back. */
 export class Subscription<I, E> implements Subscriber {
   readonly #session: WatchSession<I, E>;
   readonly #handlers: SubscriptionHandlers<I>;
@@ -47,12 +47,12 @@ export class Subscription<I, E> implements Subscriber {
     return this.#session.status;
   }
 
-  /** How many things are known to be in the selection; all of them once a snapshot was seen. */
+  /** The number of known items. After a snapshot, that is the whole selection. */
   get size(): number {
     return this.#session.size;
   }
 
-  /** Acknowledgements of one turn go out as one frame. */
+  /** Acknowledges a batch. Acknowledgements made together share one frame. */
   consumed(batch: SessionBatch<I>): void {
     if (this.#ack) {
       this.#ack.at = batch.at;

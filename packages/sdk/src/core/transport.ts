@@ -1,4 +1,4 @@
-/** What the isomorphic core needs of a platform's network. Node and browser each have one; tests have theirs. */
+/** The network interface of the platform-independent core. Node, browsers and tests each implement it. */
 
 export type HttpRequest = {
   readonly method: 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE';
@@ -10,16 +10,16 @@ export type HttpRequest = {
 
 export type HttpResponse = {
   readonly status: number;
-  /** By lowercase name. */
+  /** `name` must be lowercase. */
   header(name: string): string | undefined;
   readonly body: Uint8Array;
 };
 
-/** Why a request has no answer. `sent` is false only when the server cannot have seen any of it. */
+/** A request got no response. `sent` is false only if the server cannot have received any of it. */
 export class TransportError extends Error {
   override readonly name = 'TransportError';
   readonly sent: boolean;
-  /** Of the system or the platform, such as `ECONNREFUSED`. Browsers tell none. */
+  /** The system's error code, such as `ECONNREFUSED`. Browsers provide none. */
   readonly code: string | undefined;
 
   constructor(message: string, sent: boolean, cause?: unknown) {
@@ -33,35 +33,35 @@ function codeOf(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined;
   const { code } = error as { code?: unknown };
   if (typeof code === 'string') return code;
-  // A host with several addresses, of which none could be reached.
+  // An `AggregateError` means that every address of the host failed.
   return codeOf(error instanceof AggregateError ? error.errors[0] : error.cause);
 }
 
-/** An answer that is read as it comes. What nobody asks for stays with the server. */
+/** A streamed response. A slow reader applies backpressure to the server. */
 export type HttpStream = Pick<HttpResponse, 'status' | 'header'> & {
-  /** The next piece, `undefined` at the end. Rejects when the connection breaks or the signal fires. */
+  /** Resolves with the next chunk, or `undefined` at the end. Rejects if the connection breaks or the signal fires. */
   read(): Promise<Uint8Array | undefined>;
 };
 
 export type SocketHandlers = {
   onOpen(): void;
   onMessage(text: string): void;
-  /** Exactly once, whether it ever opened or not; nothing follows. */
+  /** Called once and last, even if the socket never opened. */
   onClose(code: number, reason: string): void;
 };
 
 export interface Socket {
   send(text: string): void;
-  /** Ends the socket. `onClose` is not called for it. Browsers take 1000 and 3000 to 4999 for a code. Idempotent. */
+  /** Closes the socket without calling `onClose`. It is idempotent. Browsers accept only the codes 1000 and 3000 to 4999. */
   close(code?: number, reason?: string): void;
 }
 
 export interface Transport {
-  /** Rejects with a `TransportError`, or with the signal's reason when it fired. Any status is an answer. */
+  /** Resolves with a response of any status. Rejects with a `TransportError`, or with the signal's reason. */
   request(request: HttpRequest): Promise<HttpResponse>;
-  /** As `request`, but resolves when the answer begins. */
+  /** Works like `request`, but resolves as soon as the headers arrive. */
   stream(request: HttpRequest): Promise<HttpStream>;
-  /** Handlers are called in later turns only. */
+  /** Handlers are never called synchronously. */
   openSocket(
     url: string,
     protocols: readonly string[],

@@ -14,23 +14,23 @@ type Wait = {
 type WaitsOptions = {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Asked once for each warning. `error` is what the thing that waits has heard last. Must not reject. */
+  /** Called once per warning, with the last error of the waiting call. It must not reject. */
   readonly diagnose: (error: MusterError | undefined) => Promise<Diagnosis & { readonly endpoint: string }>;
 };
 
-/** Standard error, in browsers the console: for callers that gave no logger and would otherwise wait in silence. */
+/** The fallback logger for warnings that should be seen even if the application gave no logger. */
 export const CONSOLE: Logger = {
   info: (message) => console.warn(message),
   warn: (message) => console.warn(message),
 };
 
 /**
- * Calls that wait for as long as it takes, such as `discover`. After a few seconds it says what waits, for whom and why,
- * again once a minute, and when it is over.
+ * Tracks calls that have no deadline, such as `discover`. After a few seconds it logs which call is waiting and why. It
+ * repeats that once a minute, and logs when the wait ends.
  */
 export class Waits {
   readonly #options: WaitsOptions;
-  /** Oldest first. */
+  /** The waiting calls, oldest first. */
   readonly #waiting = new Set<Wait>();
   #timer: Timer | undefined;
   #asking = false;
@@ -41,7 +41,7 @@ export class Waits {
     this.#options = options;
   }
 
-  /** Returns `promise`. */
+  /** Tracks `promise` and returns it. */
   follow<T>(
     what: string,
     promise: Promise<T>,
@@ -57,7 +57,7 @@ export class Waits {
     return promise;
   }
 
-  /** Nothing is said from here on. */
+  /** Stops all further warnings. */
   close(): void {
     this.#closed = true;
     this.#waiting.clear();
@@ -67,7 +67,7 @@ export class Waits {
   #end(wait: Wait, answered: boolean): void {
     if (!this.#waiting.delete(wait)) return;
     if (this.#waiting.size === 0) this.#stopTimer();
-    // Who is refused, or gives up, hears it from the call.
+    // A failure needs no log line, because the call itself rejects.
     if (!wait.told || !answered || [...this.#waiting].some(({ told }) => told)) return;
     this.#options.logger.info(`Muster: ${wait.what} was answered after ${this.#secondsSince(wait)} s`);
   }

@@ -61,7 +61,7 @@ class ModelStore {
     this.compacted = prng.int(this.compacted, this.rev);
   }
 
-  /** The store comes back from a backup: another epoch, an older revision. */
+  /** Restores a backup, which gives the store a new epoch and an older revision. */
   restore(prng: Prng): void {
     const rev = prng.int(1, this.rev);
     const state = this.state;
@@ -76,7 +76,7 @@ class ModelStore {
   }
 }
 
-/** The server's half of one subscription, one frame at a time, honest but at-least-once. */
+/** Models the server's side of a subscription, frame by frame, with at-least-once delivery. */
 class ModelStream {
   readonly id: string;
   readonly #store: ModelStore;
@@ -122,7 +122,7 @@ class ModelStream {
     if (credit !== undefined) this.credit = credit;
   }
 
-  /** The next frame; `undefined` when there is nothing to say or no credit to say it with. */
+  /** Returns the next frame, or `undefined` if there is no news or no credit. */
   frame(): SubscriptionFrame | { t: 'bm'; rev: number } | undefined {
     const pending = this.#pending.shift();
     if (pending) return pending;
@@ -152,7 +152,7 @@ class ModelStream {
     const { id } = this;
     const items = [...this.#store.state.values()];
     const { rev } = this.#store;
-    // A snapshot that was begun and given up for a newer one counts for nothing.
+    // The client must discard a partial snapshot when a newer one starts.
     if (this.#prng.chance(0.2)) {
       const stale = { key: 'never', value: '', modRevision: 1, createRevision: 1, version: 1 };
       this.#pending.push({ t: 'snap', id, rev: rev - 1, items: [stale], more: true });
@@ -166,7 +166,7 @@ class ModelStream {
 
 type Session = WatchSession<EntryResource, KvEvent>;
 
-/** What a consumer makes of the batches, with everything a batch promises checked against the store. */
+/** Applies batches and checks each of their guarantees against the store. */
 class Consumer {
   readonly held = new Map<string, EntryResource>();
   readonly queue: SessionBatch<EntryResource>[] = [];

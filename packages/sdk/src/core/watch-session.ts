@@ -16,7 +16,7 @@ export type SubscriptionFrame = Extract<
   { readonly t: 'subd' | 'snap' | 'ev' | 'gap' | 'lag' | 'end' }
 >;
 
-/** What a session must know of the things it watches. `identity` names one of them for ever. */
+/** Tells a session how to read items and events. `identity` returns a stable, unique name for an item. */
 export type WireShape<I, E> = {
   identity(item: I): string;
   modRevision(item: I): number;
@@ -41,38 +41,41 @@ export type SessionChange<I> =
       readonly identity: string;
       readonly prev?: I;
       readonly cause: 'live' | 'repair';
-      /** It exists still, but the selection does not include it any more. */
+      /** The item still exists but no longer matches the selection. */
       readonly filtered?: boolean;
     };
 
-/** One revision, one whole snapshot or one repair: taken as a whole or not at all. */
+/** One revision, snapshot or repair, which is delivered atomically. */
 export type SessionBatch<I> = {
   readonly at: Position;
   readonly changes: readonly SessionChange<I>[];
-  /** With this the consumer is level with the store: the end of a snapshot or repair. */
+  /** Whether this batch brings the consumer up to date, as the end of a snapshot or repair does. */
   readonly synced: boolean;
-  /** What it takes of the window until it is consumed. */
+  /** How much of the flow-control window the batch occupies until it is consumed. */
   readonly credit: number;
 };
 
 export type SessionOutput<I> =
   | { readonly type: 'batch'; readonly batch: SessionBatch<I> }
-  /** Nothing happened to the selection up to here. */
+  /** The selection has not changed up to this position. */
   | { readonly type: 'bookmark'; readonly at: Position }
-  /** `status` is another one. */
+  /** The session's `status` has changed. */
   | { readonly type: 'status' }
-  /** For the server, on the same socket. */
+  /** Send this frame on the same socket. */
   | { readonly type: 'send'; readonly frame: ClientFrame }
-  /** The peer broke the protocol or is behind what was seen already: talk to another one. */
+  /** The member broke the protocol or is behind the client, so the client must switch members. */
   | { readonly type: 'violation'; readonly detail: string }
-  /** It is over on this socket, and may be asked for again. One that is not `retryable` is refused until something changes. */
+  /**
+   * The subscription ended on this socket and can be retried. If the error is not `retryable`, retries fail until its
+   * cause is fixed.
+   */
   | { readonly type: 'ended'; readonly error: MusterError };
 
 export type SessionStatus =
   | { readonly state: 'detached' }
   | { readonly state: 'subscribing' }
   | { readonly state: 'snapshot'; readonly repair: boolean }
-  /** Connected again; what was missed is still coming. */
+  /** The session has reconnected and is catching up. */
   | { readonly state: 'resuming' }
   | { readonly state: 'live' }
   /** The server has stopped reading for this subscription until credit comes back. */
@@ -86,7 +89,7 @@ type Phase<I> =
       readonly kind: 'snapshot';
       readonly id: string;
       readonly epoch: string;
-      /** `undefined` until the first chunk says it. */
+      /** This is `undefined` until the first chunk arrives. */
       rev: number | undefined;
       readonly items: Map<string, I>;
     }
@@ -94,9 +97,9 @@ type Phase<I> =
       readonly kind: 'live';
       readonly id: string;
       readonly epoch: string;
-      /** Events up to this revision were missed and have not all come yet; 0 when they have. */
+      /** The revision that the session is catching up to, or 0 if it has caught up. */
       missedTo: number;
-      /** Set while it lags. */
+      /** This is set while the subscription lags. */
       behind?: number | undefined;
     }
   | { readonly kind: 'ended' };
@@ -107,41 +110,42 @@ type WatchSessionOptions<I, E> = {
   readonly selection: WatchSelection;
   readonly shape: WireShape<I, E>;
   readonly from?: Position | undefined;
-  /** Begin with everything that is selected now. */
+  /** Whether to start with the current contents of the selection. */
   readonly snapshot: boolean;
-  /** Revisions that may wait for the consumer. */
+  /** The number of revisions that may be buffered for the consumer. */
   readonly credit: number;
   /**
-   * After a gap, compare with a new snapshot and report the difference. Otherwise go on from then, and remember nothing.
+   * Whether to compare with a new snapshot after a gap and report the difference. If false, the session skips the gap
+   * and keeps no state.
    */
   readonly repair: boolean;
-  /** Keep whole items, so that deletes and repairs can carry the previous one. Else only revisions are kept. */
+  /** Whether to keep whole items, so that changes can include the previous one. If false, only revisions are kept. */
   readonly keepItems: boolean;
 };
 
 /**
- * One subscription across any number of sockets. Pure: frames in, outputs out, no clock and no I/O.
+ * Tracks one subscription across any number of sockets. It is pure: frames go in and outputs come out, with no clock or
+ * I/O.
  *
- * What must hold, whatever is cut, repeated or missing:
- * - `received` moves only by a wholly received revision, the end of a snapshot, or a bookmark; every subscription
- *   resumes from it, so nothing between two sockets is lost.
- * - a revision comes out whole or not at all, each once, ascending within an epoch.
- * - after a repair, applying all that came out gives exactly what the server has.
+ * These invariants hold even if frames are cut off, repeated or missing:
+ * - `received` advances only with a complete revision, a complete snapshot or a bookmark. The session resumes from it,
+ *   so a reconnect loses nothing.
+ * - Each revision is delivered atomically, once, and in ascending order within an epoch.
+ * - After a repair, applying all outputs gives exactly the server's state.
  *
- * A session begun without a snapshot does not know what existed before: a repair cannot report the deletion of a key
- * that it never saw.
+ * A session that starts without a snapshot does not know the earlier keys, so a repair cannot report their deletion.
  */
 export class WatchSession<I, E> {
   readonly #options: WatchSessionOptions<I, E>;
   readonly #known = new Map<string, Known<I>>();
   #phase: Phase<I> = { kind: 'detached' };
   #received: Position | undefined;
-  /** The server has said that `received` is of another store, which may have had the same epoch before an etcd. */
+  /** The server reported that `received` belongs to another store. Behind a gateway to etcd, the epochs can match even so. */
   #foreign = false;
-  /** `known` holds all of the selection, not only what changed since the start. */
+  /** Whether `#known` holds the whole selection, rather than only the items that changed since the start. */
   #complete = false;
   #everSynced = false;
-  /** Batches handed out and not yet consumed, and those of them that the server does not count any more. */
+  /** The number of unconsumed batches, and how many of them the server no longer counts against the window. */
   #outstanding = 0;
   #carried = 0;
   #parts: { readonly rev: number; readonly of: number; next: number; readonly events: E[] } | undefined;
@@ -151,17 +155,17 @@ export class WatchSession<I, E> {
     this.#received = options.from;
   }
 
-  /** The last position wholly received, delivered to the consumer or waiting in its queue. */
+  /** The last completely received position. The consumer may not have reached it yet. */
   get received(): Cursor | undefined {
     return this.#received && cursorOf(this.#received);
   }
 
-  /** So much waits for the consumer that nothing more may be asked for: `subscribe` must wait until this is false. */
+  /** Whether the consumer's buffer is full. `subscribe` must not be called while it is. */
   get full(): boolean {
     return this.#outstanding >= this.#options.credit;
   }
 
-  /** It was level with the store once. */
+  /** Whether the session has ever been in sync with the store. */
   get hasBegun(): boolean {
     return this.#everSynced;
   }
@@ -183,10 +187,7 @@ export class WatchSession<I, E> {
     }
   }
 
-  /**
-   * Begins on a socket, whose member had the revision `newest`. Whatever was half received on an earlier one is
-   * forgotten.
-   */
+  /** Starts on a new socket whose member is at revision `newest`. Partial data from the previous socket is discarded. */
   subscribe(id: string, epoch: string, newest = 0): SubFrame {
     /* @__PURE__ */ assert(!this.full, 'a full session subscribes');
     this.#parts = undefined;
@@ -214,8 +215,8 @@ export class WatchSession<I, E> {
   }
 
   /**
-   * The consumer is done with everything up to `at`, `credit` revisions since the last call. Returns the frame that
-   * opens the window again, if there is a socket for it. A revision of another epoch acknowledges nothing of this one.
+   * Records that the consumer has reached `at` and freed `credit` revisions. Returns the `ack` frame, if there is a
+   * socket. A position from another epoch acknowledges no revision.
    */
   consumed(at: Position, credit: number): ClientFrame | undefined {
     this.#outstanding = Math.max(0, this.#outstanding - credit);
@@ -228,7 +229,7 @@ export class WatchSession<I, E> {
     return { t: 'ack', id: phase.id, rev, ...(widened && { credit: this.#window() }) };
   }
 
-  /** What waits from an earlier socket is not acknowledged on this one, so it narrows the window instead. */
+  /** Batches left from an earlier socket are unknown to this server, so they reduce the window instead. */
   #window(): number {
     return Math.max(1, this.#options.credit - this.#carried);
   }
@@ -255,7 +256,7 @@ export class WatchSession<I, E> {
     }
   }
 
-  /** The server has told everything up to `rev`. */
+  /** Records that the server has sent everything up to `rev`. */
   bookmark(rev: number): SessionOutput<I>[] {
     const phase = this.#phase;
     if (phase.kind !== 'live' || phase.behind !== undefined || this.#parts) return [];
@@ -268,12 +269,12 @@ export class WatchSession<I, E> {
     if (phase.kind !== 'subscribing') return violation(phase, 'subd');
     const { id, epoch, newest } = phase;
     if (mode === 'snapshot') return this.#expectSnapshot(phase);
-    // A watch "from now on" starts exactly here: until something is received this is where it must resume.
+    // A watch without a cursor starts at this revision, and must resume from it if the socket breaks before any event.
     this.#received ??= { epoch, rev };
     const missedTo = this.#received.rev < newest ? newest : 0;
     this.#phase = { kind: 'live', id, epoch, missedTo };
     const outputs: SessionOutput<I>[] = [...STATUS];
-    // Perhaps nothing of the selection is among it: the next bookmark would tell only after a heartbeat.
+    // The missed revisions may not concern the selection. `progress` reveals that without waiting for a heartbeat.
     if (missedTo > 0) outputs.push({ type: 'send', frame: { t: 'progress', id } });
     if (!this.#everSynced || !this.#options.repair) {
       this.#everSynced = true;
@@ -322,7 +323,7 @@ export class WatchSession<I, E> {
     return [{ type: 'batch', batch: { at, changes, synced: true, credit: 1 } }, ...STATUS];
   }
 
-  /** The least list of changes that turns what is known into `items`, which become what is known. */
+  /** Replaces the known items with `items`, and returns the minimal list of changes. */
   #diff(items: ReadonlyMap<string, I>, sameStore: boolean): SessionChange<I>[] {
     const { shape } = this.#options;
     const changes: SessionChange<I>[] = [];
@@ -336,7 +337,7 @@ export class WatchSession<I, E> {
       const modRevision = shape.modRevision(item);
       const known = this.#known.get(identity);
       this.#learn(identity, modRevision, item);
-      // What an incomplete session does not know, its consumer may still have: everything up to the cursor.
+      // A consumer that resumed from a cursor has seen everything up to it, even items that this session has not.
       const seen = known
         ? known.modRevision === modRevision
         : !this.#complete && modRevision <= (this.#received?.rev ?? -1);
@@ -358,7 +359,7 @@ export class WatchSession<I, E> {
     if (whole === 'more') return [];
     const received = this.#received;
     const again = received !== undefined && received.epoch === phase.epoch && rev <= received.rev;
-    // Nothing new, but consuming it acknowledges it.
+    // A duplicate becomes an empty batch, so that it is still acknowledged.
     if (again) return [{ type: 'batch', batch: { at: received, changes: [], synced: false, credit: 0 } }];
     if (this.#overflows()) return this.#tooSlow();
     const at = { epoch: phase.epoch, rev };
@@ -381,8 +382,8 @@ export class WatchSession<I, E> {
   }
 
   /**
-   * What waits for the consumer is bounded even where the window is not: a server may repair gaps again and again while
-   * nobody takes anything. Returns whether one more batch is too many, and counts it if not.
+   * Counts one more batch, or returns true if that is too many. The window alone does not bound the buffer, because
+   * each gap reopens it.
    */
   #overflows(): boolean {
     if (this.#outstanding >= 2 * this.#options.credit + 2) return true;

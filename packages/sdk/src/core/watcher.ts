@@ -10,7 +10,7 @@ import { checkOptions } from './options.ts';
 import { Subscription } from './subscription.ts';
 import type { SessionBatch, SessionChange, SessionStatus } from './watch-session.ts';
 
-/** What to watch: one key, everything with a prefix (a bare string is one), or a half-open range. */
+/** Selects one key, a prefix or a half-open range. A plain string is a prefix. */
 export type WatchSelector =
   | string
   | { readonly key: string }
@@ -18,15 +18,15 @@ export type WatchSelector =
   | { readonly start: string; readonly end?: string };
 
 export type WatchOptions<T> = {
-  /** Go on after this cursor. */
+  /** Resumes after this cursor. */
   readonly from?: Cursor;
-  /** First everything that is there now. Default true, but false with `from` or `repair: false`. */
+  /** Whether to deliver the existing keys first. The default is true, but false with `from` or `repair: false`. */
   readonly snapshot?: boolean;
-  /** Report what was there before, kept in memory for the whole selection. Default false. */
+  /** Includes the previous entry in each change, which keeps the whole selection in memory. Default: false. */
   readonly previous?: boolean;
   /**
-   * When history is gone, report the difference (default). `false` goes on from then, without what was missed, and
-   * keeps no list of keys in memory: for what only shows news. Not together with a snapshot.
+   * By default, a watch whose history was compacted reports the difference to the current state. With `false` it skips
+   * the missed changes and keeps no keys in memory. `false` cannot be combined with `snapshot`.
    */
   readonly repair?: boolean;
   readonly codec?: Codec<T>;
@@ -34,8 +34,8 @@ export type WatchOptions<T> = {
 };
 
 /**
- * `cause`: `live` as it happened; `snapshot` was there when the watch began; `repair` was found out by comparing, after
- * a gap in which the history itself was gone.
+ * `cause` is `live` for an ordinary change, `snapshot` for a key that existed when the watch began, and `repair` for a
+ * difference found after a gap in the history.
  */
 export type Change<T> =
   | {
@@ -47,15 +47,15 @@ export type Change<T> =
   | {
       readonly type: 'delete';
       readonly key: string;
-      /** Of a key that is not UTF-8. */
+      /** The bytes of a key that is not valid UTF-8. */
       readonly keyBytes?: Uint8Array;
       readonly prev?: Entry<T>;
       readonly cause: 'live' | 'repair';
     }
-  /** Level with the store: the end of the snapshot, of a repair, or the start of a watch without either. */
+  /** The watch is in sync with the store. This follows a snapshot or repair, or starts a watch that has no snapshot. */
   | { readonly type: 'synced'; readonly cursor: Cursor };
 
-/** One revision, snapshot or repair, whole. `cursor` may be further on, where nothing of the selection changed since. */
+/** One complete revision, snapshot or repair. `cursor` may be ahead of `revision` if the selection has not changed since. */
 export type ChangeBatch<T> = {
   readonly cursor: Cursor;
   readonly revision: number;
@@ -65,24 +65,24 @@ export type ChangeBatch<T> = {
 export type WatchStatus = SessionStatus;
 
 /**
- * The changes of a selection, for ever: across lost sockets, members and compacted history. For one consumer, which
- * may be slow: then the server waits, and what waits here is bounded. Ending the loop ends the watch.
+ * A stream of changes that survives lost sockets, failed members and compaction. It has one consumer. A slow consumer
+ * applies backpressure to the server, and leaving the loop closes the watch.
  *
- * At least once: `cursor` moves when the consumer comes back for more, so keep it *after* handling and hand it to
- * `from` later.
+ * Delivery is at least once. `cursor` advances when the consumer asks for more, so save it *after* handling a change,
+ * and pass it as `from` to resume.
  */
 export interface Watch<T> extends AsyncIterable<Change<T>>, AsyncDisposable {
-  /** The first time it is level with the store. */
+  /** Resolves when the watch is first in sync with the store. */
   readonly ready: Promise<Cursor>;
-  /** Everything up to here has been taken by the consumer. */
+  /** The consumer has handled everything up to this position. */
   readonly cursor: Cursor | undefined;
   readonly status: WatchStatus;
-  /** The same stream, a revision at a time. Use this or the plain iteration, not both. */
+  /** Iterates one revision at a time. Use this or the plain iteration, not both. */
   batches(): AsyncIterableIterator<ChangeBatch<T>>;
   close(): Promise<void>;
 }
 
-/** `revision` is the batch's own; a bookmark that came later may have moved `at` on. */
+/** `revision` is the batch's original revision, because a later bookmark may advance `at`. */
 type WaitingBatch = SessionBatch<KvItem> & { readonly revision: number };
 
 type Parts = { readonly connection: Connection; readonly clock: Clock };
@@ -141,7 +141,7 @@ export class KvWatch<T> implements Watch<T> {
         onBatch: (batch) => this.#push(batch),
         onBookmark: (at) => this.#onBookmark(at),
         onStatus: () => {},
-        // Whoever closed the client knows.
+        // Closing the client ends the iteration without an error.
         onFailed: (error) => this.#finish(error.code === 'CLOSED' ? undefined : error),
       },
     );
@@ -192,7 +192,7 @@ export class KvWatch<T> implements Watch<T> {
     return this.close();
   }
 
-  /** The consumer came back: what it had is done. */
+  /** Acknowledges the previous batch, because the consumer has asked for the next one. */
   #settle(): void {
     const batch = this.#taken;
     if (!batch) return;
@@ -201,7 +201,7 @@ export class KvWatch<T> implements Watch<T> {
     this.#subscription.consumed(batch);
   }
 
-  /** The queue is bounded by the session: the window's revisions, and one snapshot or repair at a time. */
+  /** The session's flow control bounds this queue. */
   #push(batch: SessionBatch<KvItem>): void {
     if (batch.synced) this.#ready.resolve(cursorOf(batch.at));
     this.#queue.push({ ...batch, revision: batch.at.rev });

@@ -13,18 +13,18 @@ import { type LockAction, type LockEvent, LockSession } from './lock-session.ts'
 export interface Lock extends AsyncDisposable {
   readonly name: string;
   /**
-   * Grows with each hand-over, for all processes. What the lock protects keeps the largest that it has seen and refuses
-   * smaller ones: then nobody who has lost the lock without noticing can do harm.
+   * The fencing token, which increases with each new holder. The protected resource should remember the largest token
+   * and reject smaller ones, so that a former holder cannot do harm.
    */
   readonly fence: number;
-  /** Of a semaphore: which place it is, from 0 on. Fences grow for each place on its own. */
+  /** For a semaphore, the index of the place, starting at 0. Compare fences only within one place. */
   readonly place: number;
   /**
-   * Fires before anybody else can have the lock, however it comes about; its reason is an error that says it. After a pause of
-   * the process `signal.aborted` is right at once, though no timer has run yet.
+   * Fires before the lock can expire or be released to another holder, with a `LOCK_LOST` error as its reason. After a
+   * pause of the process, `signal.aborted` is correct even before any timer has run.
    */
   readonly signal: AbortSignal;
-  /** Gives it back. Does not reject: where the registry is away, it goes with its ttl. */
+  /** Releases the lock. It never rejects: if the registry is unreachable, the lock expires after its ttl. */
   release(): Promise<void>;
 }
 
@@ -35,10 +35,10 @@ export type AttemptParts = {
   readonly clock: Clock;
 };
 
-/** How waiting ended: with the lock, without it in time, or with the loss of its place in the queue. */
+/** How a wait ended: the lock was acquired, the deadline passed, or the position in the queue was lost. */
 type Outcome = 'held' | 'late' | 'lost';
 
-/** Carries out what a `LockSession` asks for, and tells it what came of it. To its holder it is the lock. */
+/** Performs the actions of a `LockSession` and reports the results to it. The holder sees this object as the `Lock`. */
 export class Attempt implements Lock {
   readonly #parts: AttemptParts;
   readonly #contender: Contender;
@@ -46,12 +46,12 @@ export class Attempt implements Lock {
   readonly #session: LockSession;
   readonly #outcome: Deferred<Outcome> = deferred();
   readonly #held = new AbortController();
-  /** Ends what is under way for it. */
+  /** Aborts this attempt's requests and watches. */
   readonly #over = new AbortController();
   readonly #ended: Deferred<void> = deferred();
   #timer: Timer | undefined;
   #isWatched = false;
-  /** Why its holder is to stop. */
+  /** The reason that was passed to `stop`. */
   #why = '';
   fence = 0;
   place = 0;
@@ -87,7 +87,7 @@ export class Attempt implements Lock {
     return this.#held.signal;
   }
 
-  /** Rejects with what the registry refuses. Whatever comes of it but `held`: `release` has to follow. */
+  /** Joins the queue and waits. Rejects if a request fails. Unless the outcome is `held`, the caller must call `release`. */
   async wait(): Promise<Outcome> {
     this.#after(
       this.#parts.registry
@@ -97,12 +97,12 @@ export class Attempt implements Lock {
     return this.#outcome.promise;
   }
 
-  /** Looks at the clock: timers are late after a pause. */
+  /** Checks the lease against the clock, because timers fire late after a pause. */
   check(): void {
     this.#tell({ type: 'time' });
   }
 
-  /** Called now and then. */
+  /** Runs periodically. It checks the lease, and starts to watch the key once the lock is held. */
   tick(): void {
     this.check();
     const isHeld = this.fence > 0 && !this.#over.signal.aborted;
@@ -113,14 +113,14 @@ export class Attempt implements Lock {
     this.#after(deleted.then(() => ({ type: 'deleted' })));
   }
 
-  /** The holder is to stop, and hears why. Others cannot have it before `release`, or its ttl. */
+  /** Fires the holder's signal. The lock stays taken until `release` or the end of its ttl. */
   stop(why = ''): void {
     this.#why = why;
     this.#session.lease.lose('revoked');
     this.check();
   }
 
-  /** It is given back, or that was given up. */
+  /** Resolves when the release has finished or timed out. */
   get ended(): Promise<void> {
     return this.#ended.promise;
   }
@@ -179,7 +179,7 @@ export class Attempt implements Lock {
     }
   }
 
-  /** Only waiting for others is cut short by `wait`: a lock that is free can be had in no time at all. */
+  /** `wait` limits only the wait for other holders, so a free lock can be acquired even with `wait: 0`. */
   #startPatience(): void {
     if (this.#timer || this.#deadlineMs === Number.POSITIVE_INFINITY) return;
     const { clock } = this.#parts;
@@ -196,7 +196,7 @@ export class Attempt implements Lock {
     return { timeout: Math.min(CALL_TIMEOUT_MS, leftMs), signal: this.#over.signal };
   }
 
-  /** Goes on in the background until the ttl does the same. */
+  /** Revokes the lease, retrying in the background until it would expire anyway. */
   async #revoke(): Promise<void> {
     const { caller, clock } = this.#parts;
     this.#endPatience();
@@ -209,7 +209,7 @@ export class Attempt implements Lock {
   }
 }
 
-/** Makes a signal look itself whether it should have fired. */
+/** Makes `aborted` and `throwIfAborted` call `look` first, so that they do not depend on a timer. */
 function watchful(signal: AbortSignal, look: () => void): void {
   const { get } = Object.getOwnPropertyDescriptor(AbortSignal.prototype, 'aborted') as {
     get(): boolean;

@@ -24,7 +24,7 @@ import { Watchers } from './watchers.ts';
 
 export type CompetitionOptions = {
   readonly client: Pick<Client, 'kv' | 'watch'>;
-  /** Another connection, for more watches than one takes. */
+  /** Opens another connection when one socket cannot carry all the watches. */
   readonly open: () => Pick<Client, 'watch' | 'close'>;
   readonly caller: Caller;
   readonly clock: Clock;
@@ -33,11 +33,11 @@ export type CompetitionOptions = {
   readonly logger: Logger;
   /** Names this process. */
   readonly self: string;
-  /** Called when this client begins to have or want locks; what it returns, when there are none any more. */
+  /** Called when the client starts to hold or wait for locks. The returned function is called when none are left. */
   readonly whileBusy: () => Off;
 };
 
-/** After so many it is no accident. */
+/** A contender logs a warning after losing its position in the queue this many times. */
 const LOSSES_TOLD = 3;
 
 type Wanted = {
@@ -49,21 +49,21 @@ type Wanted = {
   readonly signal?: AbortSignal;
 };
 
-/** All locks that one client has or waits for. */
+/** Manages all locks that one client holds or waits for. */
 export class Competition {
   readonly options: CompetitionOptions;
   readonly #parts: AttemptParts;
   readonly #watchers: Watchers;
   readonly #line: LocalLine;
-  /** One for each call that waits, oldest first. */
+  /** The waiting calls, oldest first. */
   readonly #waiting = new Map<AbortController, { readonly line: string; readonly sinceMs: number }>();
-  /** Until what they had is given back. */
+  /** An attempt stays here until it has been released. */
   readonly #attempts = new Set<Attempt>();
-  /** Those that are held while a function runs. */
+  /** The locks whose functions are running. */
   readonly #running = new Set<Lock>();
   #tick: Timer | undefined;
   #idle: Off | undefined;
-  /** Before that nothing is said of calls that wait for this client itself. */
+  /** The deadlock warning is suppressed until this time. */
   #silentUntilMs = 0;
   #isClosed = false;
 
@@ -126,7 +126,10 @@ export class Competition {
     }
   }
 
-  /** All signals fire. Functions that hold a lock get a moment to end; what they have not given back by then goes with its ttl. */
+  /**
+   * Fires all signals and gives running functions a moment to return. Locks that are still held then expire after their
+   * ttl.
+   */
   async close(why = 'the client was closed'): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -144,11 +147,11 @@ export class Competition {
     if (this.#tick) clock.cancel(this.#tick);
   }
 
-  /** Where its place in the queue is lost, it begins again at the end. */
+  /** Waits for the lock, and rejoins at the end of the queue if its position is lost. */
   async #compete(wanted: Wanted, deadlineMs: number, over: AbortSignal): Promise<Attempt> {
     const { clock } = this.#parts;
     for (let losses = 0; ; losses++) {
-      // A registry that is too busy to renew leases is not helped by who asks for others at once.
+      // The registry may be too busy to renew leases, and an immediate retry would add to its load.
       if (losses > 0) await pause(clock, backoffDelayMs(QUEUE_BACKOFF, losses - 1, this.options.prng), over);
       if (losses === LOSSES_TOLD) {
         const text = `Muster: lock ${wanted.name}: its place in the queue was lost ${losses} times. A longer \`ttl\` may help`;
@@ -194,7 +197,7 @@ export class Competition {
     return attempt;
   }
 
-  /** Timers do not count the time for which a machine sleeps. */
+  /** Polls the clock, because timers do not count the time that a machine sleeps. */
   #watchClock(): void {
     const { clock } = this.#parts;
     this.#tick ??= clock.schedule(LOCK_TICK_MS, () => {
@@ -205,7 +208,7 @@ export class Competition {
     });
   }
 
-  /** Within the function that has the lock a call would wait for ever, and nothing else tells it. */
+  /** Warns of a possible deadlock. Locks are not reentrant, so a function that asks for its own lock waits forever. */
   #warnOfOwn(): void {
     const nowMs = this.#parts.clock.nowMs();
     if (nowMs < this.#silentUntilMs) return;
@@ -245,6 +248,6 @@ export class Competition {
   }
 }
 
-/** Calls with the same one wait for each other. */
+/** Returns the key of the local queue that a call waits in. */
 const lineOf = ({ name, places }: Pick<Wanted, 'name'> & { readonly places?: number | undefined }) =>
   JSON.stringify([name, places]);

@@ -4,12 +4,12 @@ import { LOCK_WAITERS_MAX } from '../core/limits.ts';
 import { pause } from '../core/pause.ts';
 
 /**
- * Those of one client that wait for the same lock. One of them at a time stands in the registry's queue, so that thousands
- * cost the registry no more than one, and processes take turns whatever their numbers.
+ * Queues the calls of one client that want the same lock. Only the first joins the registry's queue, so many waiters
+ * cost the registry no more than one, and processes alternate fairly.
  */
 export class LocalLine {
   readonly #clock: Clock;
-  /** By lock: when the last one in line has had its turn. */
+  /** For each lock, a promise that resolves when its last waiter is done. */
   readonly #last = new Map<string, Promise<void>>();
   #waiting = 0;
 
@@ -17,7 +17,10 @@ export class LocalLine {
     this.#clock = clock;
   }
 
-  /** Resolves with how to let the next one go, or with `undefined` when `waitMs` or the signal came first. */
+  /**
+   * Waits to be first in line. Resolves with a function that admits the next waiter, or with `undefined` on timeout or
+   * abort.
+   */
   async turn(name: string, waitMs: number, signal: AbortSignal): Promise<(() => void) | undefined> {
     if (this.#waiting >= LOCK_WAITERS_MAX) {
       const text = `${LOCK_WAITERS_MAX} calls of this client wait for locks: expected fewer at a time`;

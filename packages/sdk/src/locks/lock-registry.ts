@@ -9,23 +9,23 @@ import type { WatchSelector } from '../core/watcher.ts';
 import type { Standing } from './lock-session.ts';
 import type { Watchers } from './watchers.ts';
 
-/** One who wants a lock, or a place of a semaphore. */
+/** A request for a lock, or for a place in a semaphore. */
 export type Contender = {
   readonly name: string;
-  /** Of a semaphore. */
+  /** The size of the semaphore, or `undefined` for a lock. */
   readonly places: number | undefined;
   readonly leaseId: string;
-  /** What others read of it. */
+  /** The value that `holderOf` reports. */
   readonly value: string;
 };
 
-/** Keys that are there now. */
+/** The keys that currently exist. */
 type Present = ReadonlyMap<string, Entry<RawValue>>;
 
 /**
- * What locks read and write. The keys are those of etcd's locks and elections, so that they and these exclude each other:
- * `NAME/LEASE`, the lease in hex, ordered by create revision. A semaphore has its queue in `NAME/queue/LEASE`, and those that
- * have come first there take `NAME/places/0` and so on.
+ * Reads and writes the keys of locks. The layout is that of etcd's locks and elections, so the two exclude each other:
+ * `NAME/LEASE`, with the lease in hex, ordered by create revision. A semaphore queues under `NAME/queue/LEASE`, and the
+ * head of that queue takes a key such as `NAME/places/0`.
  */
 export class LockRegistry {
   readonly #kv: Kv;
@@ -38,7 +38,7 @@ export class LockRegistry {
     this.#watchers = watchers;
   }
 
-  /** Sent twice it does no harm: nobody else writes this key. */
+  /** Joins the queue. A retry is safe because no other client writes this key. */
   async enter(
     contender: Contender,
     options: CallOptions,
@@ -55,7 +55,7 @@ export class LockRegistry {
     };
   }
 
-  /** Whether the key is still there, and whose is the next older one. */
+  /** Returns whether the contender's key still exists, and its predecessor in the queue. */
   async look(
     contender: Contender,
     createRevision: number,
@@ -70,10 +70,7 @@ export class LockRegistry {
     return { isThere, before: undefined };
   }
 
-  /**
-   * Leaves the queue for a place of the semaphore, where one is free. Whoever is not first any more gets none: the lease went,
-   * and the key with it.
-   */
+  /** Moves from the queue to a free place of the semaphore. Returns `undefined` if none is free or the queue key is gone. */
   async takePlace(
     contender: Contender,
     createRevision: number,
@@ -99,7 +96,7 @@ export class LockRegistry {
       { ...options, idempotent: true },
     );
     if (answer.succeeded) return { fence: answer.revision, place };
-    // Sent twice, and done the first time.
+    // An earlier attempt of this transaction may have taken the place.
     const there = answer.results[0]?.get?.items[0];
     return there?.leaseId === lease ? { fence: there.createRevision, place } : undefined;
   }
@@ -108,7 +105,7 @@ export class LockRegistry {
     return this.#until({ key }, (present) => present.get(key)?.createRevision !== createRevision, signal);
   }
 
-  /** Somebody has deleted the key under which it is held. */
+  /** Resolves when the holder's key is deleted. */
   untilDeleted(contender: Contender, fence: number, place: number, signal: AbortSignal): Promise<void> {
     const key = contender.places === undefined ? placeInQueue(contender).key : placesOf(contender) + place;
     return this.untilGone({ key, createRevision: fence }, signal);
@@ -119,7 +116,7 @@ export class LockRegistry {
     return this.#until({ prefix: placesOf(contender) }, isFree, signal);
   }
 
-  /** Who has a lock, or has a place of a semaphore for longest. */
+  /** Returns the holder of a lock, or the oldest holder of a semaphore. */
   async holder(
     { name, places }: Pick<Contender, 'name' | 'places'>,
     options: CallOptions,
@@ -129,7 +126,7 @@ export class LockRegistry {
     return undefined;
   }
 
-  /** Resolves when the holder of a lock, or what it says of itself, is not this one any more. */
+  /** Resolves when the holder of the lock or its value changes. */
   untilOther(name: string, holder: Entry<RawValue> | undefined): Promise<void> {
     const prefix = `${name}/`;
     if (!holder) return this.#until({ prefix }, (present) => [...present.values()].some(standsIn(prefix)));
@@ -137,7 +134,7 @@ export class LockRegistry {
     return this.#until({ key }, (present) => present.get(key)?.modRevision !== modRevision);
   }
 
-  /** Resolves when `isOver` says so of the keys that are there, if it does at once. Also when the client is closed. */
+  /** Resolves as soon as the selected keys satisfy `isOver`, or when the client is closed. */
   async #until(
     selector: WatchSelector,
     isOver: (present: Present) => boolean,
@@ -157,7 +154,7 @@ export class LockRegistry {
     });
   }
 
-  /** Those in a queue by age. */
+  /** Yields the entries of a queue by create revision. */
   async *#standing(
     prefix: string,
     order: 'asc' | 'desc',
@@ -192,12 +189,12 @@ function placeInQueue({ name, places, leaseId }: Contender): {
   return { queue, key: queue + leaseInKey(leaseId) };
 }
 
-/** Without leading zeros, as etcd's clients write it. */
+/** etcd's clients write the lease without leading zeros. */
 const leaseInKey = (leaseId: string) => leaseId.replace(/^0+/, '');
 
 /**
- * Other keys below a name are of locks whose names begin with it, or of something else: the instances of a service that Go's
- * resolver finds, say, one of which may lead the others.
+ * Tells queue entries from other keys under the same prefix, such as nested locks or instances registered with
+ * `etcdNaming`.
  */
 const standsIn =
   (prefix: string) =>
@@ -210,7 +207,7 @@ const PLACES = '/places/';
 
 const placesOf = ({ name }: Pick<Contender, 'name'>) => name + PLACES;
 
-/** The first that is free; `places` where none is. */
+/** Returns the first free place, or `places` if all are taken. */
 function freePlace(contender: Contender, taken: ReadonlySet<string>): number {
   const { places = 0 } = contender;
   let place = 0;

@@ -5,7 +5,7 @@ import { type LockAction, type LockEvent, LockSession } from './lock-session.ts'
 
 const SEED = Number(process.env.SEED ?? 1);
 
-/** A lease of 10 s that was asked for at 0: its holder counts on it for 9 s. */
+/** The lease was requested at time 0 for 10 s, so its holder relies on it for 9 s. */
 const session = (hasPlaces = false) => new LockSession({ ttlMs: 10_000, sentAtMs: 0, hasPlaces });
 
 const before = { key: 'x/a', createRevision: 5 };

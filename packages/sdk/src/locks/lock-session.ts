@@ -1,32 +1,32 @@
 import { LeaseSession, type LossReason } from '../core/lease-session.ts';
 import { LOCK_MARGIN } from '../core/limits.ts';
 
-/** The lease under a lock: its holder takes it for lost a margin before the registry can end it. */
+/** The lease of a lock. Its holder treats it as lost shortly before the registry can expire it. */
 class LockLease extends LeaseSession {
   override get deadlineMs(): number {
     return super.deadlineMs - this.ttlMs * LOCK_MARGIN;
   }
 }
 
-/** Somebody who stands in the queue, by the key that is there. */
+/** An entry in a lock's queue. */
 export type Standing = { readonly key: string; readonly createRevision: number };
 
 export type LockEvent =
-  /** The key is written. */
+  /** The contender's key was written. */
   | { readonly type: 'entered'; readonly createRevision: number; readonly isAlone: boolean }
-  /** Who stands next before us, if anybody does. `isThere`: our own key is. */
+  /** The queue was read. `before` is the predecessor, and `isThere` tells whether the contender's key still exists. */
   | { readonly type: 'looked'; readonly isThere: boolean; readonly before: Standing | undefined }
-  /** A place of the semaphore is ours. */
+  /** The contender has taken a place of the semaphore. */
   | { readonly type: 'taken'; readonly fence: number; readonly place: number }
-  /** Who was waited for has gone, or a place may be free. */
+  /** The predecessor has left, or a place may be free. */
   | { readonly type: 'moved' }
   /** All places are taken. */
   | { readonly type: 'full' }
-  /** Somebody deleted our key. */
+  /** The contender's key was deleted. */
   | { readonly type: 'deleted' }
-  /** Nothing but time has passed. */
+  /** Time has passed. */
   | { readonly type: 'time' }
-  /** Its holder is done with it, or whoever waits gives up. */
+  /** The holder releases the lock, or the waiter gives up. */
   | { readonly type: 'left' };
 
 export type LockAction =
@@ -35,7 +35,7 @@ export type LockAction =
   | { readonly type: 'takePlace'; readonly createRevision: number }
   | { readonly type: 'awaitPlace' }
   | { readonly type: 'hold'; readonly fence: number; readonly place: number }
-  /** Comes before anything that lets others have it. */
+  /** This precedes any action that lets another client acquire the lock. */
   | { readonly type: 'lose'; readonly reason: LossReason }
   | { readonly type: 'revoke' };
 
@@ -44,14 +44,15 @@ type State = 'entering' | 'looking' | 'waiting' | 'taking' | 'held' | 'lost' | '
 const NONE: readonly LockAction[] = [];
 
 /**
- * One try to get a lock, from the key that is written to the lease that is given back. Pure: what happened comes in with its
- * time, what is to be done goes out.
+ * One attempt to acquire a lock, from writing the key to revoking the lease. It is pure: events and the time go in, and
+ * actions come out.
  *
- * The queue is etcd's: a key for each that wants the lock, and whoever's is oldest holds it. Each waits for the next older
- * one alone. Of a semaphore the oldest is the only one that waits for a place, and makes room in the queue when it has one.
+ * The queue works as in etcd. Each contender writes a key, the oldest key holds the lock, and each waiter watches only
+ * its predecessor. In a semaphore only the head of the queue waits for a place, and it leaves the queue when it has
+ * one.
  *
- * What must hold: `hold` comes only while the lease is certain, and `lose` before the registry can end it, for a caller who
- * asks `next` before each thing that only the holder may do.
+ * `hold` is emitted only while the lease is certainly valid. `lose` is emitted before the holder can act on an expired
+ * lease, provided that it calls `next` before each protected step.
  */
 export class LockSession {
   readonly lease: LeaseSession;
@@ -76,7 +77,7 @@ export class LockSession {
     if (event.type === 'left') return this.#leave();
     if (this.#state === 'lost' || this.#state === 'left') return NONE;
     const { deadlineMs, ttlMs } = this.lease;
-    // Else a timer would have said it.
+    // A timer would have fired by now unless the process was paused.
     const isLate = nowMs >= deadlineMs + ttlMs * LOCK_MARGIN;
     this.lease.check(nowMs, isLate);
     if (this.lease.lost) return this.#lose(this.lease.lost);

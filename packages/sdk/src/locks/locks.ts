@@ -11,32 +11,32 @@ import { Competition, type CompetitionOptions } from './competition.ts';
 import { textOf } from './lock-registry.ts';
 
 type CommonOptions = {
-  /** How long others wait when this process dies. Default 15 s, at least 1 s, whole seconds. */
+  /** How long others must wait if this process dies, in whole seconds and at least 1 s. Default: 15 s. */
   readonly ttl?: Duration;
-  /** Who this is, for those who ask with `holderOf`. Default: host, process and time. */
+  /** Describes this holder to `holderOf`. Default: the host, process and time. */
   readonly value?: string;
 };
 
 export type LockOptions = CommonOptions & {
-  /** How long to wait while others have it; then it fails with `LOCKED`. Default: for as long as it takes. */
+  /** How long to wait for other holders before rejecting with `LOCKED`. Default: no limit. */
   readonly wait?: Duration;
-  /** Gives up waiting. */
+  /** Cancels the wait, which rejects with `ABORTED`. */
   readonly signal?: AbortSignal;
 };
 
 export type SemaphoreOptions = LockOptions & {
-  /** How many may hold it at a time, at most 1000. All who use it say the same number. */
+  /** The number of concurrent holders, from 1 to 1000. All users of the semaphore must give the same number. */
   readonly places: number;
 };
 
 export type LeaderOptions = CommonOptions & {
-  /** Ends the candidature, and the leadership. */
+  /** Withdraws from the election, and resigns if this process leads. */
   readonly signal?: AbortSignal;
 };
 
 export type Holder = {
   readonly value: string;
-  /** The `fence` of whoever holds it. */
+  /** The holder's fencing token. */
   readonly fence: number;
   /** Revoking this lease takes the lock from its holder. */
   readonly leaseId: string | undefined;
@@ -46,30 +46,33 @@ export type Run<T> = (lock: Lock) => T | Promise<T>;
 
 export interface Locks {
   /**
-   * Runs a function while nobody else has the lock of this name, in any process, and gives back what the function does.
-   * Without a function: the lock, which is released with `release()` or by `await using`.
+   * Runs a function while holding the named lock, and resolves with its result. Without a function it resolves with the
+   * lock, which you release with `release()` or `await using`.
    */
   lock<T>(name: string, run: Run<T>): Promise<T>;
   lock<T>(name: string, options: LockOptions, run: Run<T>): Promise<T>;
   lock(name: string, options?: LockOptions): Promise<Lock>;
-  /** A lock that several may have at a time. */
+  /** Works like `lock`, but admits up to `places` holders at a time. */
   semaphore<T>(name: string, options: SemaphoreOptions, run: Run<T>): Promise<T>;
   semaphore(name: string, options: SemaphoreOptions): Promise<Lock>;
   /**
-   * Runs a function in one of all processes that call this. When that one dies or loses the leadership, another one's function
-   * runs. A process that has lost it is a candidate again as soon as its function has ended. Resolves when the function ends
-   * while it leads, and with `undefined` when the client is closed or the signal fires.
+   * Runs a function in one of the processes that call this. If the leader dies or loses its leadership, another process
+   * takes over, and the former leader campaigns again once its function has returned. Resolves with the result if the
+   * function returns while leading, and with `undefined` if the client is closed or the signal fires.
    */
   leader<T>(name: string, run: Run<T>): Promise<T | undefined>;
   leader<T>(name: string, options: LeaderOptions, run: Run<T>): Promise<T | undefined>;
-  /** Who leads, or has a lock. Awaited: now. Iterated: now, and whenever that changes. `null` is nobody. */
+  /**
+   * Await it to get the current leader or lock holder, or iterate over it to follow changes. `null` means that there is
+   * none.
+   */
   holderOf(name: string): PromiseLike<Holder | null> & AsyncIterable<Holder | null>;
 }
 
 const LOCK_OPTIONS = { ttl: 1, value: 1, wait: 1, signal: 1 } as const;
 const PLACES_MAX = 1000;
 
-/** What may follow the name. Callers without types give it in other orders, and something would be left out without a word. */
+/** Splits the arguments after the name. It throws on a wrong order, which plain JavaScript would otherwise ignore silently. */
 export function optionsAndRun<O extends object, T>(
   call: string,
   given: O | Run<T> | undefined,
@@ -152,7 +155,10 @@ async function lead<T>(competition: Competition, who: Candidate, run: Run<T>): P
   }
 }
 
-/** For as long as it takes, whatever the registry does meanwhile. `undefined` when there is no use any more. */
+/**
+ * Waits for the leadership, retrying through outages. Resolves with `undefined` if the client is closed or the signal
+ * fires.
+ */
 async function campaign(competition: Competition, who: Candidate): Promise<Attempt | undefined> {
   const { clock, prng, logger } = competition.options;
   for (let failures = 0; ; failures++) {
@@ -169,7 +175,7 @@ async function campaign(competition: Competition, who: Candidate): Promise<Attem
   }
 }
 
-/** For ever, as other watches: a registry that is away for a while tells the rest when it is back. */
+/** Yields each new holder, retrying through outages, until the client is closed. */
 async function* holders(competition: Competition, name: string): AsyncGenerator<Holder | null> {
   const { registry, options } = competition;
   let told: Entry<RawValue> | undefined | null = null;

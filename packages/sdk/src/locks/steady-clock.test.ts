@@ -27,7 +27,7 @@ test('a process that is interrupted while it reads the two clocks has not slept'
   const steady = steadyClock(clock);
   const { nowMs, wallMs } = clock;
   let reads = 0;
-  // Between the first two readings of this look.
+  // The process pauses between the first two clock readings.
   clock.nowMs = () => {
     if (++reads === 1) clock.advance(500);
     return nowMs.call(clock);

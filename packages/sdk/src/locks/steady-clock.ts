@@ -1,18 +1,18 @@
 import type { Clock } from '@muster/base';
 
-/** Less than this between the two clocks is the wall clock being set right, and what rounding makes of it. */
+/** Smaller jumps of the wall clock are treated as adjustments or rounding. */
 const LEAP_MS = 50;
 
 /**
- * A clock that also counts the time for which the machine slept, which monotonic clocks leave out: it follows the wall clock
- * where that leaps forward. Its timers do not: whoever waits has to look at it now and then.
+ * Returns a clock that includes the time that the machine slept, by following forward jumps of the wall clock. Its
+ * timers do not include that time, so users must poll it.
  */
 export function steadyClock(clock: Clock): Clock {
   const ahead = (): number => {
     const wallMs = clock.wallMs();
     return wallMs - clock.nowMs();
   };
-  /** A pause between the two readings makes one of these too small. */
+  /** A pause between the two clock readings makes the offset too small, so it is measured twice. */
   const surelyAhead = (): number => Math.max(ahead(), ahead());
   let sleptMs = 0;
   let aheadMs = surelyAhead();

@@ -5,8 +5,8 @@ import type { Watch, WatchOptions, WatchSelector } from '../core/watcher.ts';
 type Watching = Pick<Client, 'watch' | 'close'>;
 
 /**
- * Watches of locks. A member takes so many on a socket, and those of the application come first: where locks have many, they get
- * sockets of their own, for as long as they need them.
+ * Opens the watches of locks. A member limits the watches per socket, so locks that need many get extra sockets and
+ * leave room for the application's watches.
  */
 export class Watchers {
   readonly #first: Pick<Client, 'watch'>;
@@ -19,7 +19,7 @@ export class Watchers {
     this.#open = open;
   }
 
-  /** Runs `follow` with a watch, which ends with it. */
+  /** Runs `follow` with a new watch, which counts against its socket until `follow` returns. */
   async during<T, R>(
     selector: WatchSelector,
     options: WatchOptions<T>,

@@ -1,6 +1,6 @@
 /**
- * The part of the client that pages need most, as functions: a bundler ships those that are imported. They run wherever
- * there is a `WebSocket`, over which everything goes.
+ * The read-only part of the client as separate functions, so that a bundler can drop the unused ones. They need only a
+ * `WebSocket`.
  */
 import type { Clock } from '@muster/base';
 import { browserClock } from '../browser/browser-clock.ts';
@@ -23,17 +23,17 @@ type Sockets = Pick<Transport, 'openSocket'>;
 export type WatchClientOptions = {
   /** The members, as for `connect`. Default: the origin of the page. */
   readonly endpoints?: string | readonly string[];
-  /** Of services. Default `default`. */
+  /** The namespace of services. Default: `default`. */
   readonly namespace?: string;
-  /** Needed where the server has authentication on: `bearer(() => …)`. Default: nobody. */
+  /** Credentials for a server that has authentication enabled: `bearer(() => …)`. */
   readonly auth?: Tokens;
-  /** Told what happens to the client. Default: nobody. */
+  /** Receives the client's log. By default nothing is logged. */
   readonly logger?: Logger;
-  /** What to do where a proxy passes no WebSocket: `eventStreams`. Default: to try again. */
+  /** Pass `eventStreams` to work behind a proxy that blocks WebSockets. By default the client keeps retrying the WebSocket. */
   readonly fallback?: (logger: Logger) => Sockets;
 };
 
-/** What the functions of this module work with. Nothing is dialled before one of them is called. */
+/** The handle that the functions of this module take. It connects on first use. */
 export interface WatchClient extends AsyncDisposable {
   status(): ConnectionStatus;
   on(event: 'status', listener: (status: ConnectionStatus) => void): Off;
@@ -55,7 +55,7 @@ function partsOf(client: WatchClient): Parts {
   throw new MusterError('BAD_REQUEST', 'expected a client of createWatchClient()');
 }
 
-/** A client that reads and watches, for pages that are to be small; `connect()` does everything. */
+/** Creates a small client that only reads and watches. Use `connect()` for the full API. */
 export function createWatchClient(options: WatchClientOptions = {}): WatchClient {
   checkOptions('createWatchClient', options, {
     endpoints: 1,
@@ -95,8 +95,8 @@ export function createWatchClient(options: WatchClientOptions = {}): WatchClient
 }
 
 /**
- * Shows tokens that `ask` gets from somewhere, such as the page's own server: when one is needed, and another one when that
- * was refused. While there is no other one everything waits, and `status()` says why.
+ * Authenticates with tokens from `ask`, which is called on first use and whenever a token is rejected. Until it returns
+ * a valid token, watches wait and `status()` says why.
  */
 export function bearer(ask: () => string | Promise<string>): Tokens {
   let refused: string | undefined;
@@ -113,7 +113,7 @@ export function bearer(ask: () => string | Promise<string>): Tokens {
   };
 }
 
-/** Watches go on over event streams where WebSockets do not pass: `createWatchClient({ fallback: eventStreams })`. */
+/** Falls back to server-sent events if WebSockets are blocked: `createWatchClient({ fallback: eventStreams })`. */
 export function eventStreams(logger: Logger): Sockets {
   return new SocketsOrStreams({
     transport: createBrowserTransport(),
@@ -122,7 +122,7 @@ export function eventStreams(logger: Logger): Sockets {
   });
 }
 
-/** Changes of keys, as `watch` of `connect()`. */
+/** Watches keys, like `watch` of the full client. */
 export function watch<T = string>(
   client: WatchClient,
   selector: WatchSelector,
@@ -131,7 +131,7 @@ export function watch<T = string>(
   return new KvWatch(selector, options, partsOf(client));
 }
 
-/** The live instances of a service, as `services.discover` of `connect()`. */
+/** Returns a live view of a service, like `services.discover` of the full client. */
 export function discover(
   client: WatchClient,
   name: string,
@@ -140,7 +140,7 @@ export function discover(
   return discoverOver(name, filter, partsOf(client));
 }
 
-/** The key as it is now, `null` when there is none. Waits for as long as it takes, or until `signal` fires. */
+/** Reads a key, or resolves with `null` if it does not exist. There is no deadline other than `signal`. */
 export async function get<T = string>(
   client: WatchClient,
   key: string,

@@ -9,7 +9,7 @@ import { connect } from './connect.ts';
 
 let server: TestServer;
 const seen = new Map<string, number>();
-/** Tokens that the server takes no more, and how often it was asked for one. */
+/** The test counts logins and can revoke tokens. */
 let logins = 0;
 let expired = false;
 
@@ -97,7 +97,7 @@ test('a subscription whose token has run out gets another one on the same socket
   }
   logins = 0;
   expired = true;
-  // Its snapshot is a range, which is refused once.
+  // The watch reads its snapshot with a range request, which is refused once.
   for await (const change of client.watch('late/')) {
     if (change.type === 'put') {
       assert.equal(change.entry.key, 'late/a');

@@ -110,7 +110,7 @@ test('an option that is misspelt is refused by every call, with the one that was
       'shutdown has no option lingr: did you mean linger?',
     ],
     [(o) => services.discover('a', o), { zoen: 'a' }, 'discover has no option zoen: did you mean zone?'],
-    // Without its condition it would overwrite what somebody else has written.
+    // If the misspelt condition were ignored, the put would overwrite another client's write.
     [
       (o) => kv.put('k', 'v', o),
       { ifRevison: 7 },

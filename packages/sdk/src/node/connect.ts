@@ -17,25 +17,25 @@ import { nodeClock } from './node-clock.ts';
 import { registryOf } from './project.ts';
 import { createUndiciTransport } from './undici-transport.ts';
 
-/** Characters that a member takes. */
+/** The longest client name that a member accepts, in characters. */
 const CLIENT_NAME_MAX = 200;
 
 export type ConnectOptions = CommonOptions & {
-  /** For `https` members whose certificates Node does not trust by itself, or that want one of the client. */
+  /** TLS settings for connections to the registry's members. They are not used for instances. */
   readonly tls?: Tls;
   /**
    * TLS settings for calls to `https` instances. A function is called before the first connection to each instance, and may return
    * `undefined` for Node's defaults.
    */
   readonly instanceTls?: InstanceTls | ((instance: Instance) => InstanceTls | undefined);
-  /** Where this program runs. Calls stay among the instances of this zone while those can carry them. */
+  /** The zone that this program runs in. Calls by name prefer instances in this zone while those have capacity. */
   readonly zone?: string;
 };
 
 /**
- * A client for Node. Returns at once: members are dialled when something is asked of them. Where `endpoints` are left out
- * the environment names them, or `musterd` that runs for the project, and the environment says who asks. With `endpoints`
- * it does not, so that a password goes to no stranger.
+ * Creates a client for Node. It returns at once and connects on first use. Without `endpoints`, it finds the registry
+ * through the environment or the project's `musterd`, and takes credentials from the environment. With `endpoints` it
+ * ignores the environment, so that a password never goes to an unintended server.
  */
 export function connect(options: ConnectOptions = {}): Client {
   if (typeof options === 'string') {
@@ -81,7 +81,7 @@ export function connect(options: ConnectOptions = {}): Client {
   });
 }
 
-/** For people who look for the process that a report names. */
+/** Returns a name by which a person can find this process from a drain report. */
 function programName(): string {
   const program = basename(process.argv[1] ?? process.execPath);
   return `${program} on ${hostname()}, process ${process.pid}`.slice(-CLIENT_NAME_MAX);

@@ -17,37 +17,37 @@ import { nodeClock } from './node-clock.ts';
 import { settingMs } from './settings.ts';
 
 export type DrainOptions = {
-  /** Resolve only when all who call this service have seen that this instance drains, or `timeout` is over. Default false. */
+  /** Waits until all callers of the service have seen the drain, or until `timeout`. Default: false. */
   readonly waitForObservers?: boolean;
-  /** Default 5 s. */
+  /** The longest wait for observers. Default: 5 s. */
   readonly timeout?: Duration;
-  /** How long to stay, marked `draining`, at least. Default 0. */
+  /** The minimum time to stay registered as `draining`. Default: 0. */
   readonly linger?: Duration;
-  /** Called after that, before deregistering: finish what is in flight. */
+  /** Called after the wait and before deregistering. Use it to finish requests in flight. */
   readonly stop?: () => void | Promise<void>;
-  /** Cuts all that short. */
+  /** Skips the remaining waits and deregisters at once. */
   readonly signal?: AbortSignal;
 };
 
-/** Who calls the service, and whether they had seen that the instance drains when it left. */
+/** Lists the callers of the service and whether each had seen the drain. */
 export type DrainReport = Omit<ObserverList, 'service' | 'revision'>;
 
-/** What the instance does for its callers. */
+/** The hooks that stop an instance's work. */
 export type Work = {
-  /** Callers that acknowledge nothing may hear of it in another way. */
+  /** Announces the shutdown to clients that do not watch the registry. */
   announceEnd?(): void;
-  /** Finishes what is in flight. */
+  /** Finishes the requests in flight. */
   stop(): void | Promise<void>;
 };
 
 type Wait = {
-  /** For the observers, at most. */
+  /** The longest wait for observers. */
   readonly patienceMs: number;
-  /** `undefined`: a moment where somebody may call who acknowledges nothing. */
+  /** With `undefined`, the instance lingers briefly unless all callers are known to have seen the drain. */
   readonly lingerMs: number | undefined;
 };
 
-/** How an instance leaves in Node: its callers hear of it, what it has to stop is stopped, and then it is deregistered. */
+/** Shuts an instance down in order: it waits for callers to see the drain, stops the work, and deregisters. */
 export class Departure {
   readonly #leave: OwnRegistration['drain'];
   readonly #registration: OwnRegistration;
@@ -78,8 +78,9 @@ export class Departure {
   }
 
   /**
-   * The process ends, or the server is to. `patience` fires when there is no more; without one, closing the client ends it as
-   * well. A program that is told to stop often closes its client at once, which is no reason to drop its callers.
+   * Runs when the process gets a signal or the server is closed. `patience` cuts it short. Closing the client does so
+   * only if no `patience` is given, because many programs close their client on SIGTERM while they still have requests
+   * to finish.
    */
   async shutDown(wait: Wait, patience?: AbortSignal): Promise<void> {
     patience?.addEventListener('abort', () => void this.#registration.close(), { once: true });
@@ -91,7 +92,7 @@ export class Departure {
       return report;
     });
     await this.#left;
-    // It had left before.
+    // An earlier `drain` deregistered the instance without stopping its work.
     await this.#stopNow(patience);
   }
 
@@ -105,7 +106,7 @@ export class Departure {
 
   async #waitFor({ patienceMs, lingerMs }: Wait, cut: AbortSignal): Promise<DrainReport> {
     const sinceMs = nodeClock.nowMs();
-    // Where the registry does not say that this instance drains, nobody hears of it, however long that takes.
+    // Callers cannot see a drain that the registry has not recorded, so waiting for them would be pointless.
     const isTold = this.#registration.state === 'draining';
     const report = isTold ? await this.#observers(patienceMs, cut) : nothingKnown(UNCONFIRMED);
     const leastMs = lingerMs ?? (this.#work && isTold && !report.allSeen ? STOP_LINGER_MS : 0);
@@ -114,7 +115,7 @@ export class Departure {
     return report;
   }
 
-  /** Asks again and again, so that it does not hang on one member. */
+  /** Waits for the observers in short polls, so that one frozen member cannot block the drain. */
   async #observers(patienceMs: number, cut: AbortSignal): Promise<DrainReport> {
     const endMs = nodeClock.nowMs() + patienceMs;
     const path = `/v1/services/${encodeURIComponent(this.#registration.name)}/observers`;
@@ -129,7 +130,7 @@ export class Departure {
         );
         const { service: _, revision: asked, ...found } = jsonOf<ObserverList>(answer);
         report = found;
-        // Other instances may change meanwhile: that is nothing to wait for.
+        // Later polls keep this revision, so that changes to other instances do not extend the wait.
         revision = `&revision=${asked}`;
       } catch (error) {
         return { ...report, allSeen: false, unknown: [...report.unknown, errorOf(error).message] };
@@ -146,7 +147,7 @@ export class Departure {
   }
 }
 
-/** Resolves when it is done or has failed, or when there is no more patience. */
+/** Runs `stop`, and resolves when it settles or `cut` fires. */
 async function ended(stop: () => void | Promise<void>, cut?: AbortSignal): Promise<void> {
   const over = deferred<void>();
   cut?.addEventListener('abort', () => over.resolve(), { once: true });

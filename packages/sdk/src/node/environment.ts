@@ -1,21 +1,21 @@
-/** Which registry the environment names, and who asks it: what `connect()` takes where its caller names no members. */
+/** Reads the credentials and certificates that `connect()` takes from the environment when it gets no `endpoints`. */
 import { readFileSync } from 'node:fs';
 import { passwordOf } from '@muster/base';
 import { MusterError } from '../core/errors.ts';
 import type { Auth } from '../core/login.ts';
 
-/** For `https` members. PEM texts. */
+/** TLS settings. Each value is the content of a PEM file. */
 export type Tls = {
-  /** Who may have signed the members' certificates. Default: the authorities that Node trusts. */
+  /** The certificate authorities to trust, instead of Node's defaults. */
   readonly ca?: string | Uint8Array;
-  /** The client's own certificate, for members that ask for one. Only together with `key`. */
+  /** The client certificate, for servers that require one. It needs `key` as well. */
   readonly cert?: string | Uint8Array;
   readonly key?: string | Uint8Array;
 };
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Throws where the variables do not say who it is. */
+/** Throws `BAD_REQUEST` if the variables are incomplete or contradict each other. */
 export function authOf(env: Environment): Auth | undefined {
   const { MUSTER_USER: user, MUSTER_TOKEN: token } = env;
   const password = passwordOf(env, 'MUSTER_PASSWORD', readFileSync, wrong);

@@ -7,7 +7,7 @@ const RUN_ONE =
 const REACH_IT = 'Check the address, and whether a firewall is between.';
 const TRUST_IT = 'MUSTER_CACERT=FILE, or NODE_EXTRA_CA_CERTS=FILE, names the authority that signed it.';
 
-/** What the system, Node and undici call the ways in which no answer comes. */
+/** The diagnoses for error codes of the system, Node and undici. */
 const BY_CODE: Readonly<Record<string, readonly [cause: string, remedy: string]>> = {
   ECONNREFUSED: ['refuses connections: nothing listens there', RUN_ONE],
   ENOTFOUND: ['has a host name that nobody knows', 'Check its spelling, and the name server.'],
@@ -29,7 +29,7 @@ const BY_CODE: Readonly<Record<string, readonly [cause: string, remedy: string]>
   ],
 };
 
-/** For who can mend it. */
+/** Turns a network error into a cause and a remedy for a person to read. */
 export function explainFailure(error: unknown, endpoint: string): Diagnosis {
   const code = error instanceof TransportError ? error.code : undefined;
   const known = code === undefined ? undefined : BY_CODE[code];

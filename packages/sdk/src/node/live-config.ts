@@ -15,22 +15,22 @@ export type ConfigChange<T> = {
   readonly revision: number;
 };
 
-/** What is written, and not used. */
+/** A stored configuration that was rejected. */
 export type InvalidConfig = {
-  /** At which it was written, or deleted. */
+  /** The revision at which the key was written or deleted. */
   readonly revision: number;
-  /** What is wrong with it, and where. */
+  /** Says which field is invalid and why. */
   readonly message: string;
 };
 
-/** Configuration that follows what is written, as long as that fits its schema. */
+/** A configuration that follows its key and ignores invalid values. */
 export interface LiveConfig<T> extends AsyncDisposable {
-  /** The newest that fits. Its objects and lists are frozen, as all parts of the program share them: who changes one gets a `TypeError`. */
+  /** The latest valid value. Its objects and arrays are frozen because the whole program shares them. */
   readonly value: T;
-  /** What is written now, where that does not fit. */
+  /** Describes the stored value while that is invalid. */
   readonly invalid: InvalidConfig | undefined;
   on(event: 'change', listener: (change: ConfigChange<T>) => void): Off;
-  /** Something was written that does not fit. `value` stays. */
+  /** Fires when an invalid value is written. `value` does not change. */
   on(event: 'invalid', listener: (invalid: InvalidConfig) => void): Off;
   close(): Promise<void>;
 }
@@ -39,7 +39,7 @@ type Registry = Pick<Client, 'watch' | 'kv'>;
 type Written = { readonly raw: RawValue | undefined; readonly revision: number };
 type Checked<T> = { readonly value: T } | { readonly message: string };
 
-/** Resolves when there is a value that fits. Rejects where there is none. */
+/** Resolves with the first valid value. Rejects with `INVALID_CONFIG` if there is none. */
 export async function liveConfig<T>(
   registry: Registry,
   name: string,
@@ -72,7 +72,7 @@ class FollowedConfig<T> implements LiveConfig<T> {
   readonly #changes = new Listeners<ConfigChange<T>>();
   readonly #refusals = new Listeners<InvalidConfig>();
   readonly #closed = new AbortController();
-  /** The newest that fits. */
+  /** The latest valid value. */
   #used: { readonly value: T; readonly raw: RawValue | undefined } | undefined;
   #invalid: InvalidConfig | undefined;
   #watch: Watch<RawValue> | undefined;
@@ -120,7 +120,7 @@ class FollowedConfig<T> implements LiveConfig<T> {
     void this.#follow(states);
   }
 
-  /** Where what is written does not fit, a program that starts goes on with the newest version that does. */
+  /** Loads the first value. If the stored one is invalid, it falls back to the latest valid version in the history. */
   async #start(written: Written): Promise<void> {
     const checked = await this.#check(written.raw);
     if ('value' in checked) {
@@ -149,7 +149,7 @@ class FollowedConfig<T> implements LiveConfig<T> {
         if (version) texts.set(version.number, version.text);
       }
     } catch {
-      // Who may read the configuration need not be one who may read its history.
+      // The user may have permission to read the configuration but not its history.
     }
     for (const [, raw] of [...texts].sort(([a], [b]) => b - a)) {
       const checked = await this.#check(raw);
@@ -209,7 +209,7 @@ class FollowedConfig<T> implements LiveConfig<T> {
     this.#refusals.emit(this.#invalid);
   }
 
-  /** Nothing is `undefined` to the schema, which may have a default for that. */
+  /** A missing key is validated as `undefined`, so that the schema can supply a default. */
   async #check(raw: RawValue | undefined): Promise<Checked<T>> {
     let parsed: unknown;
     try {
@@ -229,7 +229,7 @@ class FollowedConfig<T> implements LiveConfig<T> {
   }
 }
 
-/** Plain objects and lists, with all that is in them. What else a schema makes, such as a `Map`, looks after itself. */
+/** Freezes plain objects and arrays recursively. Class instances, such as a `Map`, are left alone. */
 function freeze(value: unknown, seen = new Set<unknown>()): void {
   if (typeof value !== 'object' || value === null || seen.has(value)) return;
   const prototype = Object.getPrototypeOf(value);

@@ -6,7 +6,7 @@ import type { Client as CallingClient } from './calls/calls.ts';
 import { nodeClock } from './node-clock.ts';
 import { beforeEnd, onShutdown } from './shutdown.ts';
 
-/** A connection to a Muster cluster. Nothing is dialled before it is needed. */
+/** A client of a Muster cluster. It connects on first use. */
 export interface Client extends CallingClient, Locks {}
 
 type Options = Omit<CompetitionOptions, 'client' | 'clock' | 'whileBusy'>;
@@ -16,7 +16,7 @@ const TOLD_TO_STOP = 'this process was told to stop';
 
 /** Adds locks and leaders to a client. */
 export function withLocks(client: CallingClient, options: Options): Client {
-  // Else the others would wait for their ttl.
+  // Locks are released before the process exits, so that others need not wait for the ttl.
   const whileBusy = () =>
     beforeEnd(SIGNALS, async (cut) => {
       const isOver = new AbortController();
@@ -37,7 +37,7 @@ export function withLocks(client: CallingClient, options: Options): Client {
   return Object.assign(client, { ...locks, leader, close: () => (closing ??= closeAll()) });
 }
 
-/** A process that is told to stop resigns, so that the next one need not wait for its ttl. */
+/** Resigns on a shutdown signal, so that the next leader need not wait for the ttl. */
 async function untilShutdown<T>(
   options: LeaderOptions,
   lead: (options: LeaderOptions) => Promise<T>,
@@ -45,7 +45,7 @@ async function untilShutdown<T>(
   const stop = new AbortController();
   const signal = options.signal ? AbortSignal.any([options.signal, stop.signal]) : stop.signal;
   const led = lead({ ...options, signal });
-  // Its function gets its time to end when the locks are given back.
+  // This hook does not wait. The hook that releases all locks gives the function time to return.
   const off = onShutdown(SIGNALS, async () => stop.abort(TOLD_TO_STOP));
   try {
     return await led;

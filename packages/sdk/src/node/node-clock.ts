@@ -1,6 +1,6 @@
 import { type Clock, longTimers } from '@muster/base';
 
-/** The process's own time. `nowMs` does not follow changes of the wall clock. */
+/** The real clock of the process. `nowMs` is monotonic. */
 export const nodeClock: Clock = {
   nowMs: () => performance.now(),
   wallMs: () => Date.now(),

@@ -1,4 +1,4 @@
-/** A server of this process as an instance: where others reach it, how it is, and how it ends. */
+/** Derives an instance's URL, health check and shutdown from a server of this process. */
 import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import http, { type IncomingMessage, type ServerResponse } from 'node:http';
@@ -11,10 +11,10 @@ import { CHECK_TIMEOUT_MS, IDLE_LOOK_MS } from '../core/limits.ts';
 import type { Health } from '../core/registration.ts';
 import type { RegisterOptions } from '../core/services.ts';
 
-/** Bound to every address of the machine. */
+/** Matches the wildcard addresses. */
 const EVERYWHERE = /^(0\.0\.0\.0|::)$/;
 
-/** A `Server` of `node:net`, `node:http` or `node:https`. Their own types are not in every program. */
+/** A `Server` of `node:net`, `node:http` or `node:https`. The type is structural because some programs lack Node's types. */
 export type NodeServer = {
   readonly listening: boolean;
   address(): object | string | null;
@@ -36,8 +36,8 @@ export class OwnServer {
   }
 
   /**
-   * Where others reach it: where it listens, and if that is everywhere, at the address that this machine has towards the
-   * registry.
+   * Returns the URL to register. For a wildcard listener it uses the local address that routes to the registry.
+   * `address` and `port` override what the server reports.
    */
   async url(
     registry: string,
@@ -49,14 +49,14 @@ export class OwnServer {
     return this.#urlAt(host, port ?? bound.port);
   }
 
-  /** For calls of this process itself. */
+  /** Returns the URL at which this process reaches its own server. */
   async ownUrl(): Promise<string> {
     const bound = await this.#bound();
     const loopback = bound.family === 'IPv6' && hasIpv6Loopback() ? '::1' : '127.0.0.1';
     return this.#urlAt(EVERYWHERE.test(bound.address) ? loopback : bound.address, bound.port);
   }
 
-  /** Whoever keeps a connection is told with each answer that it was the last one. */
+  /** Adds `Connection: close` to further responses, so that keep-alive clients reconnect elsewhere. */
   announceEnd(): void {
     const tell = ({ httpVersionMajor }: IncomingMessage, response: ServerResponse) => {
       if (httpVersionMajor === 1) response.setHeader('connection', 'close');
@@ -64,12 +64,12 @@ export class OwnServer {
     this.#server.prependListener('request', tell);
   }
 
-  /** Stops accepting, and resolves when what is in flight is answered, or after `patienceMs`. */
+  /** Stops accepting connections. Resolves when the requests in flight have finished, or after `patienceMs`. */
   async finish(patienceMs: number): Promise<void> {
     const server = this.#server;
     const closed = deferred<void>();
     this.#close(() => closed.resolve());
-    // A connection that is kept alive is idle after its last answer, and would stay.
+    // A keep-alive connection would otherwise stay open after its last response.
     const idle = setInterval(() => server.closeIdleConnections?.(), IDLE_LOOK_MS);
     const late = setTimeout(() => {
       server.closeAllConnections?.();
@@ -80,7 +80,7 @@ export class OwnServer {
     clearTimeout(late);
   }
 
-  /** Many programs close their server as soon as they are told to stop. Its callers are to hear of it first. */
+  /** Makes `server.close()` drain first, because many programs call it as soon as they get SIGTERM. */
   beforeClose(leave: () => Promise<void>): void {
     const server = this.#server;
     server.close = (done) => {
@@ -94,7 +94,7 @@ export class OwnServer {
     else done();
   }
 
-  /** Resolves when it listens. */
+  /** Resolves with the server's address once it listens. */
   async #bound(signal?: AbortSignal): Promise<AddressInfo> {
     const server = this.#server;
     if (!server.listening) await untilListening(server, signal);
@@ -129,7 +129,7 @@ function hasIpv6Loopback(): boolean {
   return Object.values(os.networkInterfaces()).some((all) => all?.some(({ address }) => address === '::1'));
 }
 
-/** Connecting a socket of UDP sends nothing: the system only says which way it would go. */
+/** Returns the local address that routes to `url`. Connecting a UDP socket selects the route without sending anything. */
 async function addressTowards(url: string, { family }: AddressInfo): Promise<string> {
   const { hostname, port } = new URL(url);
   const host = hostname.replace(/^\[(.*)\]$/, '$1');
@@ -147,13 +147,13 @@ async function addressTowards(url: string, { family }: AddressInfo): Promise<str
   }
 }
 
-/** How an instance is, by what it answers at a path of its own. */
+/** Returns a health check that requests `path` from the instance. */
 export function healthAt(path: string, base: () => string | Promise<string>): () => Promise<Health> {
   return async () => {
     const url = new URL(path, await base());
     const { get } = url.protocol === 'https:' ? https : http;
     const answered = deferred<IncomingMessage>();
-    // Certificates are for others: here a process asks itself.
+    // The process is calling itself, usually at an address that its certificate does not name.
     const how = { agent: false, rejectUnauthorized: false, signal: AbortSignal.timeout(CHECK_TIMEOUT_MS) };
     get(url, how, answered.resolve).on('error', answered.reject);
     const { statusCode = 500 } = (await answered.promise).resume();

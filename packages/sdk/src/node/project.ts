@@ -1,31 +1,31 @@
-/** The registry that `musterd` runs for a project, as programs of the project find it. */
+/** Finds the registry that `musterd` runs for the current project. */
 import { existsSync, lstatSync, readFileSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
 import { homedir, networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
 
-/** What `musterd` writes down for a project. Without a `pid` it has ended, and comes back to these URLs if it can. */
+/** The file that `musterd` writes for a project. Without a `pid`, it has stopped and will try to reuse these URLs. */
 export type Note = { readonly pid?: number; readonly urls: readonly string[] };
 export type Running = Required<Note>;
 
-/** Below the folder of a project. */
+/** The path is relative to the project's folder. */
 export const NOTE_FILE = join('.muster', 'registry.json');
 
 const USUAL_URL = 'http://127.0.0.1:2379';
 
-/** The nearest folder with a `package.json`, from here upwards; without one, this folder itself. */
+/** Returns the nearest folder at or above `from` that has a `package.json`, or `from` if there is none. */
 export function projectDirectory(from = process.cwd()): string {
   return foldersFrom(from).find((folder) => existsSync(join(folder, 'package.json'))) ?? from;
 }
 
-/** What runs for this folder, or for the nearest one above: the packages of a repository share the registry of its root. */
+/** Returns the registry that runs for this folder or its nearest ancestor, so that the packages of a monorepo share one. */
 export function runningFor(from = process.cwd()): Running | undefined {
   return foldersFrom(from)
     .map((folder) => noteIn(folder))
     .find(isRunning);
 }
 
-/** Upwards to the root of the repository, as far as the folders are the user's own. */
+/** Lists `from` and its ancestors up to the repository root, stopping at a folder that the user does not own. */
 function foldersFrom(from: string): readonly string[] {
   const folders = [from];
   for (let at = from; !existsSync(join(at, '.git')); ) {
@@ -37,7 +37,10 @@ function foldersFrom(from: string): readonly string[] {
   return folders;
 }
 
-/** What runs, else what ran last. That was for a project: one that once ran in a home folder says nothing of all below. */
+/**
+ * Prefers a running registry. A stopped one counts only in this folder or a project folder, so that a leftover in the
+ * home folder does not apply to everything below it.
+ */
 function noteOf(folders: readonly string[]): Note | undefined {
   const notes = folders.map((folder, i) => ({ note: noteIn(folder), isHere: i === 0, folder }));
   const isProject = (folder: string) =>
@@ -49,8 +52,8 @@ function noteOf(folders: readonly string[]): Note | undefined {
 }
 
 /**
- * One that somebody else has left, in `/tmp` say, or in a repository that was cloned, does not count: it would have logins
- * sent to him.
+ * Reads a folder's note. A note planted by another user or by a cloned repository is ignored, because it could redirect
+ * the login.
  */
 function noteIn(folder: string): Note | undefined {
   const file = join(folder, NOTE_FILE);
@@ -60,7 +63,10 @@ function noteIn(folder: string): Note | undefined {
     : undefined;
 }
 
-/** Git brings whatever was committed: it may name this machine, or what is written down outside of the folder as well. */
+/**
+ * A note may have come with a repository. Its URL is trusted only if it names this machine or the user's cache confirms
+ * its port.
+ */
 function isOwnUrl(url: string, folder: string): boolean {
   // The URLs are later joined and split at commas, so a comma could smuggle in a second one.
   if (!URL.canParse(url) || String(url).includes(',')) return false;
@@ -87,10 +93,10 @@ function readOwn<T>(file: string): T | undefined {
   }
 }
 
-/** In a container root works in folders that are mounted, and belong to a user outside. */
+/** In a container, root works in mounted folders that belong to a user of the host. */
 const isRoot = () => process.getuid?.() === 0;
 
-/** Windows tells no owners: there everything counts that is not in the root of a drive, where anybody may write. */
+/** Windows reports no owners. There, every path is trusted except the root of a drive, which anyone can write to. */
 function isOwn(path: string): boolean {
   const user = process.getuid?.();
   if (user === undefined) return dirname(path) !== path;
@@ -101,10 +107,10 @@ function isOwn(path: string): boolean {
   }
 }
 
-/** Which project of this user has a port. */
+/** The project of this user that occupies a port. */
 export type Holder = { readonly pid: number; readonly directory: string };
 
-/** Where that is written down; `undefined` for a user without a folder of his own. */
+/** Returns the file that records a port's holder, or `undefined` if the user has no home folder. */
 export function holderFile(port: string | number): string | undefined {
   try {
     const caches = process.env.XDG_CACHE_HOME || join(homedir(), '.cache');
@@ -114,24 +120,27 @@ export function holderFile(port: string | number): string | undefined {
   }
 }
 
-/** The project whose Muster has a port of this machine, as far as one can know. */
+/** Returns the project whose registry is running on a local port, if that is known. */
 export function holderOf(port: string | number): Holder | undefined {
   const file = holderFile(port);
   const holder = file === undefined ? undefined : readOwn<Holder>(file);
   return holder && typeof holder.directory === 'string' && isAlive(holder.pid) ? holder : undefined;
 }
 
-/** Where the registry is for a program that does not name one in its code. */
+/** The registry for a program that passes no `endpoints`. */
 export type Registry = {
-  /** The members, with commas between. Looks again each time, for they may have moved. */
+  /** Returns the members, separated by commas. Each call looks them up again, because they may have moved. */
   readonly members: () => string;
-  /** Why the members are not to be asked at a port: another project has it by now. Follows the URL in a sentence. */
+  /**
+   * Returns a reason not to connect if another project has taken the port. It completes a sentence that starts with the
+   * URL.
+   */
   readonly refusal: (port: string) => string | undefined;
-  /** Says whose registry is used where this project never had one. */
+  /** A warning that another project's registry is used, because this project never had one. */
   readonly notice: string | undefined;
 };
 
-/** What the environment says, else what runs for this project or ran last, else the usual port, whoever has it. */
+/** Uses `MUSTER_ENDPOINTS`, then the project's running or most recent registry, then the default port. */
 export function registryOf(env: NodeJS.ProcessEnv): Registry {
   const folders = foldersHere();
   const found = () => noteOf(folders)?.urls;
@@ -145,7 +154,7 @@ export function registryOf(env: NodeJS.ProcessEnv): Registry {
   };
   const named = env.MUSTER_ENDPOINTS;
   const urls = found();
-  // `musterd run` hands on what it has found.
+  // `musterd run` sets the variable to the project's own registry, which should still be followed if it moves.
   if (named && (named !== urls?.join() || urls.some((url) => refusal(new URL(url).port)))) {
     return { members: () => named, refusal: () => undefined, notice: undefined };
   }
@@ -161,7 +170,7 @@ function foldersHere(): readonly string[] {
   try {
     return foldersFrom(process.cwd());
   } catch {
-    // The folder in which the process was started is gone.
+    // The working directory has been deleted.
     return [];
   }
 }
@@ -171,7 +180,7 @@ function isAlive(pid: number): boolean {
     process.kill(pid, 0);
     return true;
   } catch {
-    // It is gone, or another user's, who has not written the note.
+    // The process has exited, or its pid now belongs to another user.
     return false;
   }
 }

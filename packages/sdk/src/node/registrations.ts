@@ -19,53 +19,49 @@ import { checkDescription, intervalMs, settingMs } from './settings.ts';
 import { onShutdown } from './shutdown.ts';
 
 /**
- * What happens when the process is told to stop. The instance is marked `draining` and serves on until all who call it have
- * seen that; then it stops, and is deregistered.
+ * Controls the shutdown on a signal. The instance is marked as `draining` and keeps serving until its callers have seen
+ * that. Then it stops and is deregistered.
  */
 export type ShutdownOptions = {
-  /** Default SIGTERM and SIGINT. */
+  /** The signals that start the shutdown. Default: SIGTERM and SIGINT. */
   readonly signals?: readonly string[];
-  /** How long to wait for callers at most. Default 5 s. */
+  /** The longest wait for callers to see the drain. Default: 5 s. */
   readonly drain?: Duration;
   /**
-   * How long to go on serving at least, for callers that look at the registry in another way. Default 0; with `server` or `stop`,
-   * where not all callers are known to have seen it, a second.
+   * The minimum time to keep serving, for callers that send no acknowledgements. The default is 0, or 1 s if `server`
+   * or `stop` is given and some callers may not have seen the drain.
    */
   readonly linger?: Duration;
-  /** How long the `server` may take to finish what is in flight. Default 20 s. */
+  /** How long `server` may take to finish its requests in flight. Default: 20 s. */
   readonly finish?: Duration;
-  /**
-   * Called before deregistering, and after the `server` has ended: stop accepting and finish what is in flight. A second signal
-   * cuts it short.
-   */
+  /** Called after `server` has closed and before deregistering. Use it to finish other work. A second signal cuts it short. */
   readonly stop?: () => void | Promise<void>;
 };
 
-/** Asks the instance itself how it is: below 400 is `passing`, 429 `warning`, anything else `critical`. */
+/** An HTTP health check of the instance. A status below 400 is `passing`, 429 is `warning`, and anything else is `critical`. */
 export type Check = {
   /** A path, such as `/healthz`. */
   readonly http: string;
-  /** Default: a third of the ttl. */
+  /** The time between health checks. Default: a third of the ttl. */
   readonly every?: Duration;
 };
 
 export type RegisterOptions = CommonOptions & {
   /**
-   * The server that answers as this instance: of `http`, Express, Fastify, Hono or Nest. It says the port, and `url` is not needed.
-   * One that does not listen yet is waited for. When the process is told to stop, or the server to close, its callers hear of it
-   * first.
+   * The instance's server, from `node:http`, Express, Fastify, Hono or Nest. The URL is derived from it once it
+   * listens. A shutdown signal or `server.close()` drains the instance before the server stops.
    */
   readonly server?: NodeServer;
-  /** Instead of `health`. */
+  /** An alternative to `health`. */
   readonly check?: Check;
   readonly shutdown?: false | ShutdownOptions;
 };
 
-/** A registration that is kept true until it is drained or closed. */
+/** An instance that the client keeps registered until it is drained or closed. */
 export interface Registration extends Omit<CommonRegistration, 'drain'> {
   /**
-   * Marks it `draining`, waits as long as the options say, deregisters. Does not reject: what cannot be deleted ends with its
-   * lease.
+   * Marks the instance as `draining`, waits as the options say, and deregisters it. It never rejects: if the delete
+   * fails, the lease expires instead.
    */
   drain(options?: DrainOptions): Promise<DrainReport>;
 }
@@ -117,7 +113,7 @@ function leavingOf(shutdown: RegisterOptions['shutdown']): Leaving {
   };
 }
 
-/** Resolves with its URL. */
+/** Resolves with the server's URL, and warns if the server is slow to listen. */
 async function listening(
   own: OwnServer,
   what: RegisterOptions,

@@ -1,14 +1,14 @@
-/** What callers without types get wrong, and the registry could not tell. */
+/** Catches mistakes in options that the registry could not detect. */
 import { type Duration, durationMs } from '../core/duration.ts';
 import { MusterError } from '../core/errors.ts';
 import type { InstanceDescription } from '../core/services.ts';
 
-/** No program is set to so few on purpose: they are seconds that somebody meant. */
+/** A smaller number was almost certainly meant as seconds. */
 const NUMBER_MIN_MS = 100;
 
 /**
- * Milliseconds of what is set once, not computed: what is left until a deadline may well be 5 ms. 0 is none, and text such as `5ms`
- * says that it is meant.
+ * Converts a fixed setting to milliseconds, and rejects numbers that look like seconds. 0 and strings such as `5ms` are
+ * accepted. Do not use it for computed timeouts, which can be small.
  */
 export function settingMs(value: Duration, option: string): number {
   const ms = durationMs(value, option);
@@ -17,7 +17,7 @@ export function settingMs(value: Duration, option: string): number {
   throw new MusterError('BAD_REQUEST', `${option}: ${expected}, got ${value}: for seconds write '${value}s'`);
 }
 
-/** How long from one time to the next. */
+/** Works like `settingMs`, but also rejects 0. */
 export function intervalMs(value: Duration, option: string): number {
   const ms = settingMs(value, option);
   if (ms >= 1) return ms;

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 
 const MODULE = new URL('shutdown.ts', import.meta.url).href;
 
-/** Standard output and how it ended, of a program that gets SIGTERM when it is ready. */
+/** Runs a program, sends it SIGTERM when it is ready, and returns its output and exit status. */
 async function stopped(code: string): Promise<readonly unknown[]> {
   const program = `setInterval(() => {}, 1_000);\n${code}\nconsole.log('ready');`;
   const child = spawn(process.execPath, ['--input-type=module', '-e', program], {

@@ -2,13 +2,13 @@ import type { Off } from '../core/status.ts';
 
 type Hook = {
   readonly signals: readonly string[];
-  /** `cut` fires when there is no more patience. */
+  /** `cut` fires on a second signal. */
   readonly run: (cut: AbortSignal) => Promise<void>;
-  /** After the others, and only where the signal is about to end the process. */
+  /** Whether the hook runs after the others, and only if the signal is about to end the process. */
   readonly isLast: boolean;
 };
 
-/** On our listeners: a process may have several copies of the SDK, none of which is the application. */
+/** Marks the SDK's listeners, so that several copies of the SDK do not mistake each other for the application. */
 const OURS = Symbol.for('muster.shutdown');
 
 const hooks = new Set<Hook>();
@@ -16,17 +16,16 @@ const installed = new Map<string, () => void>();
 let stopping: { readonly cut: AbortController } | undefined;
 
 /**
- * Runs every hook when the process is told to stop, all at once, and then lets the signal do what it does by itself
- * (unless the application listens to it too: then the end is the application's). A second signal cuts the hooks short,
- * a third ends the process without waiting for them.
+ * Adds a hook for a shutdown signal. All hooks run concurrently, and then the signal ends the process, unless the
+ * application listens for it too. A second signal cuts the hooks short, and a third stops waiting for them.
  */
 export function onShutdown(signals: Hook['signals'], run: Hook['run']): Off {
   return add({ signals, run, isLast: false });
 }
 
 /**
- * Runs once all those are done and the process has nothing more to finish: the signal ends it next. Where the application listens to
- * the signal too, the end is the application's, and this does not run.
+ * Adds a hook that runs after the `onShutdown` hooks, just before the signal ends the process. It does not run if the
+ * application listens for the signal too.
  */
 export function beforeEnd(signals: Hook['signals'], run: Hook['run']): Off {
   return add({ signals, run, isLast: true });
@@ -39,12 +38,12 @@ function add(hook: Hook): Off {
     if (installed.has(signal)) continue;
     const listener = Object.assign(() => void onSignal(signal), { [OURS]: true });
     installed.set(signal, listener);
-    // Before those of the application: what they close is to wait for the hooks.
+    // This listener runs first, so that the drain has begun when the application closes its server or client.
     process.prependListener(signal as NodeJS.Signals, listener);
   }
   return () => {
     hooks.delete(hook);
-    // While stopping, our listeners stay: without any, a second signal would kill at once.
+    // The listeners stay during a shutdown, because a second signal would otherwise kill the process at once.
     if (!stopping) removeUnused();
   };
 }
@@ -56,7 +55,7 @@ async function onSignal(signal: string): Promise<void> {
     return;
   }
   stopping = { cut: new AbortController() };
-  // Now, as listeners that hear it once are gone when the hooks are done. Ours comes first.
+  // This is checked now, because the application's `once` listeners are gone when the hooks have finished.
   const endsHere = process.listeners(signal as NodeJS.Signals).every((listener) => OURS in listener);
   const { cut } = stopping;
   const runAll = (isLast: boolean) => {

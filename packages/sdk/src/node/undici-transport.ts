@@ -11,7 +11,7 @@ import {
 } from '../core/transport.ts';
 import type { Tls } from './environment.ts';
 
-/** The code of an error that kept a connection from being opened. */
+/** The error code for a port that another project's registry has taken. */
 export const OTHER_PROJECT = 'OTHER_PROJECT';
 
 /** Failures after which the server cannot have seen the request. */
@@ -26,16 +26,16 @@ const NOT_SENT: ReadonlySet<string> = new Set([
   OTHER_PROJECT,
 ]);
 
-/** The server's certificate was refused, before anything else was said. */
+/** These codes mean that the server's certificate was rejected, so no request was sent. */
 const NOT_TRUSTED = /^(CERT_|DEPTH_ZERO_|SELF_SIGNED_|UNABLE_TO_|ERR_TLS_CERT_)/;
 
-/** Connections kept to each member for plain calls. */
+/** The size of the connection pool for each member. */
 const CONNECTIONS_PER_ENDPOINT = 16;
 
-/** Says why nothing is to be sent to a port. Asked before each connection. */
+/** Called before each connection. It returns a reason if the port must not be used. */
 type Refusal = (port: string) => string | undefined;
 
-/** HTTP and WebSocket over undici, with an agent of its own: what the application does to its own agents is its own. */
+/** Creates a transport over undici. It has its own agent, so the application's global dispatcher does not affect it. */
 export function createUndiciTransport(tls: Tls = {}, refusal: Refusal = () => undefined): Transport {
   const dial = buildConnector({ ...tls, timeout: SOCKET_OPEN_TIMEOUT_MS } as buildConnector.BuildOptions);
   const connect: buildConnector.connector = (to, callback) => {
@@ -47,11 +47,11 @@ export function createUndiciTransport(tls: Tls = {}, refusal: Refusal = () => un
     connect,
     connections: CONNECTIONS_PER_ENDPOINT,
     maxResponseSize: RESPONSE_BYTES_MAX,
-    // Deadlines are the caller's.
+    // `Caller` enforces the deadlines.
     headersTimeout: 0,
     bodyTimeout: 0,
   });
-  /** Streams stay open and have no end: each has a connection of its own. */
+  /** Event streams stay open indefinitely, so they must not occupy the pool. */
   let streams: Agent | undefined;
   return {
     request: (what) => send(agent, what),

@@ -2,24 +2,27 @@ import type { Balancer } from '../../balancer/balancer.ts';
 import type { Target } from '../../balancer/target.ts';
 import { nodeClock } from '../node-clock.ts';
 
-/** The caller's own doing: another instance would get no further. */
+/** These errors mean that the request is invalid, so a retry on another instance would fail too. */
 const OWN_MISTAKES: ReadonlySet<unknown> = new Set([
   'UND_ERR_INVALID_ARG',
   'UND_ERR_NOT_SUPPORTED',
   'UND_ERR_REQ_CONTENT_LENGTH_MISMATCH',
 ]);
-/** This machine has no more descriptors or ports: that says nothing of the instance. */
+/** These errors mean that this machine is out of descriptors or ports, so they do not count against the instance. */
 const OWN_TROUBLE: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 'EADDRNOTAVAIL', 'ENOBUFS']);
 
-/** Whose attempt it is. */
+/** The call that an attempt belongs to. */
 type Owner = {
-  /** After a failure without an answer. Returns whether another instance has the call now: its caller hears nothing then. */
+  /**
+   * Called after a failure without a response. Returns whether the request was retried, in which case the error is not
+   * reported.
+   */
   sendAgain(failed: Target, wasSent: boolean): boolean;
-  /** There will be no other attempt. */
+  /** Called when no further attempt can follow. */
   settled(): void;
 };
 
-/** A call at one instance. It tells the balancer how that went. */
+/** One request to one instance. It reports its outcome to the balancer. */
 export class Attempt {
   readonly #balancer: Balancer;
   readonly #target: Target;
@@ -35,25 +38,25 @@ export class Attempt {
     target.inFlight++;
   }
 
-  /** There is a connection, and the request goes out on it. */
+  /** Records that the request is being written to a connection. */
   sent(): void {
     this.#wasSent = true;
   }
 
   answered(status: number): void {
-    // Others follow the informational ones.
+    // An informational response is followed by the final one.
     if (this.#hasAnswer || (status < 200 && status !== 101)) return;
     this.#hasAnswer = true;
     this.#balancer.heard(this.#target, status < 500 ? 'answered' : 'failed', this.#sinceMs);
     this.#owner.settled();
   }
 
-  /** The answer is whole. */
+  /** Records that the response is complete. */
   finished(): void {
     this.#target.inFlight--;
   }
 
-  /** Instead of `finished`. Returns whether another instance has the call now. */
+  /** Called instead of `finished`. Returns whether the request was retried on another instance. */
   failed(error: unknown, isAborted: boolean): boolean {
     this.#target.inFlight--;
     const code = (error as { code?: unknown } | undefined)?.code;

@@ -6,7 +6,7 @@ import { fail, relay } from './relay.ts';
 import { RepeatableBody } from './repeatable-body.ts';
 import type { CallOptions, ServiceCalls } from './service-calls.ts';
 
-/** Carrying these out twice has the effect of once (RFC 9110, 9.2.2). */
+/** These methods are idempotent (RFC 9110, 9.2.2). */
 const IDEMPOTENT: ReadonlySet<string> = new Set([
   'GET',
   'HEAD',
@@ -17,7 +17,7 @@ const IDEMPOTENT: ReadonlySet<string> = new Set([
   'QUERY',
 ]);
 
-/** One call of a service: a second instance gets it where the first has failed and that does no harm. */
+/** One request to a service. If the first instance fails and a retry is safe, the request goes to a second one. */
 export class Call {
   readonly #service: ServiceCalls;
   readonly #options: CallOptions;
@@ -38,7 +38,7 @@ export class Call {
     try {
       this.#send(target);
     } catch (error) {
-      // It was registered with something that nobody can call: another instance may be better.
+      // The instance's URL or TLS settings are unusable, but another instance may work.
       if (!this.sendAgain(target, false)) fail(this.#handler, errorOf(error));
     }
   }
@@ -74,7 +74,7 @@ function notEncrypted({ origin }: CallOptions, { instance }: Target): MusterErro
   return new MusterError('BAD_REQUEST', `${origin}: ${service}/${id} is registered with ${url}; ${remedy}`);
 }
 
-/** By which a server recognizes a request that it has carried out already. */
+/** An idempotency key lets the server recognize a duplicate, which makes a retry safe. */
 function hasIdempotencyKey({ headers }: CallOptions): boolean {
   const names = Array.isArray(headers) ? headers.flat() : Object.keys(headers ?? {});
   return names.some((name) => typeof name === 'string' && /^(x-)?idempotency-key$/i.test(name));

@@ -5,15 +5,15 @@ import { globalDispatch } from './global-dispatcher.ts';
 import { fail } from './relay.ts';
 import type { CallOptions, ServiceCalls } from './service-calls.ts';
 
-/** The service that a URL means: `orders` of `http://orders.muster`. A port says nothing, for each instance has its own. */
+/** Extracts `orders` from `http://orders.muster`. A port is ignored, because each instance has its own. */
 export function serviceIn(origin: unknown): string | undefined {
   return /^https?:\/\/([^/:*]+)\.muster(?::\d+)?\/?$/i.exec(String(origin))?.[1];
 }
 
 type Named = {
-  /** The number of the last call to it, of all that there were. */
+  /** The sequence number of the last request to this service, for eviction. */
   lastCall: number;
-  /** Absent until its instances are known. */
+  /** This is absent until the instances are known. */
   calls?: ServiceCalls;
   readonly opened: Promise<ServiceCalls>;
 };
@@ -21,19 +21,19 @@ type Named = {
 type CallsByNameOptions = {
   /** Resolves when the instances are known. */
   readonly open: (service: string, signal: AbortSignal) => Promise<ServiceCalls>;
-  /** The same out of one view of all services. */
+  /** Works like `open`, but uses the shared view of all services. */
   readonly openShared: (service: string, signal: AbortSignal) => Promise<ServiceCalls>;
-  /** Why no member of the registry answers, where that is known. */
+  /** Returns why the registry is unreachable, if that is known. */
   readonly trouble: () => string;
 };
 
-/** Requests to `http://<service>.muster/…` go to an instance of the service, all others where they would have gone. */
+/** Routes requests for `http://<service>.muster/…` to an instance, and all other requests to the global dispatcher. */
 export class CallsByName extends Dispatcher {
   readonly #options: CallsByNameOptions;
   readonly #others = globalDispatch();
   readonly #services = new Map<string, Named>();
   #calls = 0;
-  /** Until the registry refuses it. */
+  /** This becomes false if the user lacks permission to watch all services. */
   #maySeeAll = true;
   #isEnded = false;
 
@@ -55,7 +55,7 @@ export class CallsByName extends Dispatcher {
     return true;
   }
 
-  /** For those who close each dispatcher that they were given. This one ends with its client. */
+  /** Does nothing. Some libraries close any dispatcher that they are given, but this one lives as long as its client. */
   override close(): Promise<void>;
   override close(done: () => void): void;
   override close(done?: () => void): Promise<void> | void {
@@ -116,7 +116,7 @@ export class CallsByName extends Dispatcher {
     return open(name, signal);
   }
 
-  /** Names may come from outside, such as those that a proxy is asked for. */
+  /** Evicts the least recently used services. The bound matters because names may come from untrusted input, as in a proxy. */
   #makeRoom(): void {
     const surplus = this.#services.size + 1 - (this.#maySeeAll ? NAMES_IN_VIEW_MAX : NAMES_ALONE_MAX);
     if (surplus <= 0) return;

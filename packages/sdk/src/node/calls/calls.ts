@@ -1,4 +1,4 @@
-/** The part of a client that calls services: `fetch` by name, and what else takes one to an instance. */
+/** Adds calls by name to a client: `fetch`, the dispatcher, and load balancing on views. */
 import type { Chance } from '@muster/base';
 import type { Dispatcher } from 'undici';
 import type { Explanation } from '../../balancer/balancer.ts';
@@ -20,53 +20,56 @@ import { SharedView } from './shared-view.ts';
 
 export type Affinity = {
   /**
-   * Calls with the same text, such as a customer's number, go to the same instance for as long as it serves, whoever makes
-   * them.
+   * Requests with the same key, such as a customer id, go to the same instance from every client while that instance is
+   * serving.
    */
   readonly affinity?: string;
 };
 
-/** As the `fetch` of the platform, which it uses. */
+/** The platform's `fetch`, with the extra option `affinity`. */
 export type Fetch = (input: string | URL | Request, init?: RequestInit & Affinity) => Promise<Response>;
 
-/** The live instances of a service, and calls to them. */
+/** The live instances of a service, with methods to call them. */
 export interface ServiceView extends CommonView {
   /**
-   * `fetch` with a path: `orders.fetch('/orders/7')` goes to one of the instances that the view shows. Where a whole URL leads
-   * anywhere else, it is refused: paths are often those that somebody has asked a server for.
+   * Fetches a path from one of the view's instances: `orders.fetch('/orders/7')`. A URL for any other host rejects with
+   * `BAD_REQUEST`, because paths often come from untrusted input.
    */
   readonly fetch: Fetch;
-  /** The instance for the next call, for clients that are not `fetch`. Throws `NO_INSTANCE` where none can be called. */
+  /** Chooses an instance for a client that does not use `fetch`. Throws `NO_INSTANCE` if none can be called. */
   pick(options?: Affinity): Instance;
-  /** Which instances get calls, which do not, why, and where the last call went. */
+  /** Explains which instances get requests and why, and where the last request went. */
   explain(): Explanation;
 }
 
 export interface Services extends Omit<CommonServices, 'register'> {
-  /** Resolves when the registry has confirmed it for the first time; rejects only when it refuses what is asked. */
+  /**
+   * Registers an instance and resolves at the first confirmation. It retries through outages, and rejects if the
+   * registry refuses.
+   */
   register(options: RegisterOptions): Promise<Registration>;
-  /** Of all services that have instances. */
+  /** Lists the names of all services that have instances. */
   names(): Promise<readonly string[]>;
-  /** Resolves with the first whole snapshot. `*` is every service. */
+  /** Returns a live view of a service once the first snapshot is complete. `*` selects all services. */
   discover(name: string, options?: DiscoverOptions): Promise<ServiceView>;
 }
 
-/** A connection to a Muster cluster. Nothing is dialled before it is needed. */
+/** A client of a Muster cluster. It connects on first use. */
 export interface Client extends Omit<CommonClient, 'services'> {
   readonly services: Services;
   /**
-   * `fetch` to services by their names: `http://orders.muster/orders/7` goes to an instance of `orders`. Other URLs are
-   * fetched as ever.
+   * Fetches by service name: `http://orders.muster/orders/7` goes to an instance of `orders`, or rejects with
+   * `NO_INSTANCE`. Other URLs are fetched as usual.
    */
   readonly fetch: Fetch;
-  /** The same for whoever takes a `Dispatcher` of undici, of any version from 6 on. */
+  /** An undici `Dispatcher` that routes by service name. It works with undici 6 and later. */
   // biome-ignore lint/suspicious/noExplicitAny: each version of undici has a type of its own for it.
   readonly dispatcher: any;
-  /** The same for each `fetch` of the process, until the client is closed or the function that it returns is called. */
+  /** Makes the global `fetch` route by service name, until the client is closed or the returned function is called. */
   install(): Off;
   /**
-   * The JSON at `config/<name>`, checked with a schema of zod, valibot, arktype or any other that follows standardschema.dev,
-   * and kept up to date. Rejects where neither what is written nor any version before it fits.
+   * Follows the JSON at `config/<name>` and validates it with any Standard Schema (zod, valibot, arktype). Rejects with
+   * `INVALID_CONFIG` if neither the current value nor an earlier version is valid.
    */
   config<T>(name: string, schema: StandardSchema<T>): Promise<LiveConfig<T>>;
 }
@@ -79,7 +82,7 @@ type Options = {
   readonly logger: Logger;
 };
 
-/** Adds to a client what calls services, and to the views that it gives. */
+/** Extends a client and its views with calls to services. */
 export function withCalls(client: OwnClient, { caller, prng, zone, tlsOf, logger }: Options): Client {
   const options: ServiceCallsOptions = { prng, zone, tlsOf, names: new ServiceNames(caller) };
   const { discover } = client.services;
@@ -124,13 +127,13 @@ export function withCalls(client: OwnClient, { caller, prng, zone, tlsOf, logger
     },
     config: <T>(name: string, schema: StandardSchema<T>) => liveConfig(client, name, schema, logger),
     close: async () => {
-      // What a server still has to finish may call others.
+      // Calls by name end last, because a draining server may still need them.
       await close();
       for (const off of installed) off();
       made?.end();
     },
   });
-  // Made when it is asked for: it keeps to the dispatcher that the process has then.
+  // The dispatcher is created on first use, because it captures the global dispatcher at that moment.
   return Object.defineProperty(called, 'dispatcher', { get: byName, enumerable: true }) as Client;
 }
 
@@ -142,13 +145,13 @@ function callable(
   calls: ServiceCalls,
   byName: () => Dispatcher,
 ): ServiceView {
-  // A URL has no capitals, and not every character.
+  // Host names are lowercase and allow fewer characters than service names.
   const host = /^[a-z0-9._-]+$/.test(name) ? name : 'service';
   const dispatch: Dispatcher['dispatch'] = (request, handler) =>
     (serviceIn(request.origin) === host ? calls : byName()).dispatch(request, handler);
   const toUrl = (input: string | URL | Request) => {
     const own = `http://${host}.muster`;
-    // A path may begin with two slashes. Alone, such a text would name a host.
+    // A path is appended rather than resolved, because `//host/x` would resolve to another host.
     const url = typeof input !== 'string' ? input : new URL(input.startsWith('/') ? own + input : input, own);
     const { origin } = new URL(url instanceof Request ? url.url : url);
     if (serviceIn(origin) === host) return url;
@@ -181,7 +184,7 @@ function fetchThrough(
     try {
       return await fetch(toUrl(input), withDispatcher(init, dispatcher));
     } catch (error) {
-      // `fetch` says no more than that it failed.
+      // `fetch` hides the useful error behind "fetch failed".
       const cause = (error as Error | null | undefined)?.cause;
       throw cause instanceof MusterError ? cause : error;
     }

@@ -5,10 +5,10 @@ import { MusterError } from '../../core/errors.ts';
 import { NAMES_KNOWN_MS } from '../../core/limits.ts';
 import { nodeClock } from '../node-clock.ts';
 
-/** So many instances or names an error lists. */
+/** An error message lists at most this many instances or names. */
 const LISTED_MAX = 20;
 
-/** For a call that no instance can get. `names` are the services that there are, where it is known. */
+/** Builds the `NO_INSTANCE` error. `names` lists the registered services, if they are known. */
 export function nobodyToCall(
   service: string,
   { instances }: Explanation,
@@ -32,7 +32,7 @@ function listed(items: readonly string[]): string {
   return `${items.slice(0, LISTED_MAX).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
-/** The names of all services, for errors. Many calls that fail at once ask for them once. */
+/** Caches the names of all services for error messages, so that a burst of failures causes only one request. */
 export class ServiceNames {
   readonly #caller: Caller;
   #asked: { readonly atMs: number; readonly names: Promise<readonly string[] | undefined> } | undefined;
@@ -41,7 +41,7 @@ export class ServiceNames {
     this.#caller = caller;
   }
 
-  /** `undefined` where no member says it. */
+  /** Resolves with `undefined` if the request fails. */
   list(): Promise<readonly string[] | undefined> {
     const nowMs = nodeClock.nowMs();
     if (!this.#asked || nowMs - this.#asked.atMs > NAMES_KNOWN_MS) {

@@ -1,7 +1,7 @@
 /**
- * Between a pool and whoever made the request. Handlers have one set of methods up to undici 7 and the `fetch` of Node 24,
- * and another from undici 8 and Node 26 on. undici 7, which has the pools, takes both, and each is passed on as it is:
- * translated, an answer would lose how its headers were written.
+ * Relays events from a pool to the request's handler. Handlers have one interface up to undici 7 (Node 24) and another
+ * from undici 8 (Node 26). The pools of undici 7 accept both. Each kind has its own relay, because translating would
+ * lose the raw headers.
  */
 import type { Duplex } from 'node:stream';
 import type { Dispatcher } from 'undici';
@@ -17,7 +17,7 @@ export function relay(handler: Handler, attempt: Attempt): Handler {
   return handler.onRequestStart ? new Relay(handler, attempt) : new OldRelay(handler as OldHandler, attempt);
 }
 
-/** To a handler of any kind that has been told nothing yet. */
+/** Reports an error to a handler of either kind that has received no event yet. */
 export function fail(handler: Handler, error: Error): void {
   if (handler.onRequestStart) handler.onResponseError?.(NOTHING_TO_CONTROL, error);
   else handler.onError?.(error);
@@ -56,7 +56,7 @@ class Relay implements Handler {
     this.#to.onRequestUpgrade?.(controller, status, headers, socket);
   }
 
-  /** Not in the types. */
+  /** undici calls this method, although its types omit it. */
   onResponseStarted(): void {
     (this.#to as OldHandler).onResponseStarted?.();
   }
@@ -86,7 +86,7 @@ class Relay implements Handler {
   }
 }
 
-/** What undici 6 and 7 call. Their types know only some of it. */
+/** The handler interface of undici 6 and 7, whose own types are incomplete. */
 type OldHandler = {
   onConnect(abort: (reason?: Error) => void, context?: unknown): void;
   onResponseStarted?(): void;
@@ -154,7 +154,7 @@ class OldRelay implements OldHandler {
   }
 }
 
-/** A WebSocket counts as a call under way for as long as it is open. */
+/** A WebSocket counts as a request in flight until it closes. */
 function upgraded(attempt: Attempt, status: number, socket: Duplex): void {
   attempt.answered(status);
   socket.once('close', () => attempt.finished());

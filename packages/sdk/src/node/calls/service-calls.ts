@@ -16,14 +16,14 @@ import { fail } from './relay.ts';
 import type { Shown } from './shared-view.ts';
 
 export type CallOptions = Dispatcher.DispatchOptions & {
-  /** Calls with the same text go to the same instance while it serves. */
+  /** Requests with the same key go to the same instance while it is serving. */
   readonly affinity?: string | undefined;
 };
 
 type Connections = {
   readonly url: string;
   readonly origin: string;
-  /** The path below which the instance serves, without a slash at the end. */
+  /** The path of the instance's URL, without a trailing slash. */
   readonly prefix: string;
   readonly pool: Pool;
 };
@@ -43,7 +43,7 @@ export class ServiceCalls {
   readonly #view: Shown;
   readonly #names: ServiceNames;
   readonly #tlsOf: TlsOfInstance;
-  /** By the identity of an instance. */
+  /** The connection pools, by instance identity. */
   readonly #connections = new Map<string, Connections>();
   readonly #off: Off;
   #isEnded = false;
@@ -59,7 +59,7 @@ export class ServiceCalls {
       for (const { after } of changed) if (after.status !== 'up') this.#leave(after);
     });
     const closeView = view.close.bind(view);
-    // However it comes about: with the client, or with `await using`.
+    // Closing the client and `await using` both end up here.
     view.close = () => {
       this.#end();
       return closeView();
@@ -102,7 +102,7 @@ export class ServiceCalls {
     if (known?.url === url) return known;
     this.#leave(instance);
     if (!/^https?:/i.test(url)) {
-      // Else each call that draws it would cost a second attempt.
+      // Ejecting the instance keeps it from using up the retry budget.
       this.balancer.heard(target, 'unreachable', nodeClock.nowMs());
       throw notHttp(instance);
     }
@@ -118,7 +118,7 @@ export class ServiceCalls {
     void this.#view.close();
   }
 
-  /** What is under way goes on to its end. */
+  /** Closes all pools. Requests in flight still complete. */
   #end(): void {
     this.#isEnded = true;
     this.#off();
@@ -126,7 +126,7 @@ export class ServiceCalls {
     this.#connections.clear();
   }
 
-  /** Its connections end when they have nothing more to do. */
+  /** Closes the instance's connections once they are idle. */
   #leave(instance: Instance): void {
     const identity = instanceIdentity(instance);
     void this.#connections.get(identity)?.pool.close();

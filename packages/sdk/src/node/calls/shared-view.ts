@@ -3,14 +3,14 @@ import type { Off } from '../../core/status.ts';
 
 type Change = Pick<Diff, 'changed' | 'removed'>;
 
-/** What calls need of a view of one service. */
+/** The part of a service view that calls need. */
 export type Shown = Pick<ServiceView, 'all' | 'close'> & {
   on(event: 'change', listener: (change: Change) => void): Off;
 };
 
 /**
- * The view of every service, as views of one each. For clients that call more services than they may have subscriptions. A
- * change costs what has changed, however many there are.
+ * Splits the view of all services into one view per service, for clients that call more services than they can
+ * subscribe to. The cost of a change does not depend on the number of services.
  */
 export class SharedView {
   readonly #services = new Map<string, Part>();
@@ -59,7 +59,7 @@ class Part {
   readonly #instances = new Map<string, Instance>();
   #all: readonly Instance[] | undefined;
 
-  /** Another array after each change. */
+  /** Each change creates a new array. */
   get all(): readonly Instance[] {
     this.#all ??= [...this.#instances.values()];
     return this.#all;
