@@ -242,7 +242,7 @@ describe('gRPC by name', { timeout: 60_000 }, () => {
     for (let i = 0; i < 50; i++) assert.equal(await who(), 'a');
     await assert.rejects(client('muster:///unheard').who(), {
       code: status.UNAVAILABLE,
-      details: /no member of the registry has said within 10000 ms where unheard is: closed/,
+      details: /the registry did not list the instances of unheard within 10000 ms: closed/,
     });
   });
 });

@@ -131,7 +131,7 @@ describe('calls by name', () => {
       message: /^no instance of biling is registered; there are .*billing/,
     });
     await assert.rejects(muster.fetch('http://userService.muster/'), {
-      message: /userService.*: URLs have no capitals, so call it as .*discover\('userService'\)/,
+      message: /userService.*: host names are lowercase, so call it as .*discover\('userService'\)/,
     });
     // A name that cannot be one is refused, and nothing else of this client hears of it.
     await assert.rejects(muster.fetch('http://_x.muster/'), {

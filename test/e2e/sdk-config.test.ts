@@ -114,10 +114,10 @@ describe('live configuration', { timeout: 60_000 }, () => {
     await assert.rejects(muster.config('none', z.number()), {
       code: 'INVALID_CONFIG',
       message:
-        /^config\/none is not there \(.*expected number.*\); write .*: npx musterd ctl config set none '\{…\}'$/,
+        /^config\/none does not exist \(.*expected number.*\); write .*: npx musterd ctl config set none '\{…\}'$/,
     });
     await write('wrong', '{}');
-    await assert.rejects(muster.config('wrong', z.number()), /config\/wrong does not fit its schema/);
+    await assert.rejects(muster.config('wrong', z.number()), /config\/wrong does not match its schema/);
     for (const name of ['', 'a@1', '/a']) {
       await assert.rejects(muster.config(name, z.number()), /expected a name such as orders/);
     }

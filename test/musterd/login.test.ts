@@ -126,7 +126,7 @@ describe('a registry with users', () => {
         /user bob has no role with the permission (read|readwrite) on \/muster\/default\/services\/orders\/.*grant-permission ROLE \1 /,
       ],
       [{ MUSTER_USER: 'ann' }, /^user ann has no password: set MUSTER_PASSWORD or MUSTER_PASSWORD_FILE$/m],
-      [{ MUSTER_PASSWORD: 'x' }, /MUSTER_USER says whose it is/],
+      [{ MUSTER_PASSWORD: 'x' }, /without a user name: set MUSTER_USER/],
     ] as const;
     for (const [i, [login, expected]] of refusals.entries()) {
       const { how, output } = await musterd(i % 2 === 0 ? RUN : 'url orders', { ...tls, ...login });

@@ -73,7 +73,7 @@ describe('behind a proxy', { skip: isMissing }, () => {
     const logger = { info() {}, warn: (text: string) => said.push(text) };
     await using client = createWatchClient({ endpoints: bare, logger, fallback: eventStreams });
     assert.equal((await get(client, 'small'))?.value, 'one');
-    assert.match(said.join(), /opens no WebSocket/);
+    assert.match(said.join(), /refuses WebSockets/);
   });
 
   test('event streams come as they happen', async () => {

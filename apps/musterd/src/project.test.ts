@@ -185,7 +185,10 @@ it('is found by programs that are started along with it, before it serves', asyn
   const warned = deferred<string>();
   const muster = connect({ logger: { info() {}, warn: warned.resolve } });
   muster.services.discover('orders').catch(() => {});
-  assert.match(await warned.promise, /is there, but its cluster has no leader\. A majority of the members/);
+  assert.match(
+    await warned.promise,
+    /is reachable, but its cluster has no leader\. A majority of the members/,
+  );
   await muster.close();
   await musterd.stop('SIGINT');
   assert.equal(await new Project().running(), undefined);

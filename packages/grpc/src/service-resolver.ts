@@ -141,7 +141,7 @@ export class ServiceResolver implements experimental.Resolver {
   #lateness(): string {
     const now = this.#registry.status();
     const cause = 'cause' in now ? `: ${now.cause}` : '';
-    return `no member of the registry has said within ${FIRST_VIEW_MS} ms where ${this.#service} is${cause}`;
+    return `the registry did not list the instances of ${this.#service} within ${FIRST_VIEW_MS} ms${cause}`;
   }
 
   #fail(details: string): void {
@@ -154,7 +154,7 @@ export class ServiceResolver implements experimental.Resolver {
 }
 
 function thereAre(names: readonly string[]): string {
-  if (names.length === 0) return 'no service is';
+  if (names.length === 0) return 'there are no services';
   const more = names.length - LISTED_MAX;
   return `there are ${names.slice(0, LISTED_MAX).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }

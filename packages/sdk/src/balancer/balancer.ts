@@ -133,7 +133,7 @@ export class Balancer {
     const [target, other] = isSecond ? [second, first] : [first, second];
     const [busy, otherBusy] = [target.inFlight, other.inFlight];
     const why = () =>
-      `of two drawn by weight${among(group)}, with ${busy} calls in flight; ${other.instance.id} had ${otherBusy}`;
+      `the less loaded of two drawn by weight${among(group)}, with ${busy} calls in flight; ${other.instance.id} had ${otherBusy}`;
     this.#last = { target, why };
     return target;
   }
@@ -148,7 +148,7 @@ export class Balancer {
     if (!plan.near || !plan.far) return 'serving';
     const percent = Math.round(plan.nearPart * 100);
     return target.instance.zone === zone
-      ? `serving, in the own zone, which gets ${percent} % of the calls`
+      ? `serving, in the local zone, which gets ${percent} % of the calls`
       : `serving, in another zone: those get ${100 - percent} % of the calls`;
   }
 }

@@ -24,7 +24,7 @@ export function exclusion({ status, weight, url }: Instance): string | undefined
   if (weight <= 0) return 'its weight is 0';
   if (url === undefined) return 'it has no url';
   // A direct write to the store bypasses the registry's validation.
-  return URL.canParse(url) ? undefined : `${url} is no url`;
+  return URL.canParse(url) ? undefined : `${url} is not a valid url`;
 }
 
 export function planOf(targets: readonly Target[], zone: string | undefined, nowMs: number): Plan {

@@ -32,7 +32,7 @@ async function send(what: HttpRequest): Promise<HttpResponse> {
   try {
     const response = await fetched(what);
     const body = new Uint8Array(await response.arrayBuffer());
-    if (body.length > RESPONSE_BYTES_MAX) throw new Error(`answer of ${body.length} bytes`);
+    if (body.length > RESPONSE_BYTES_MAX) throw new Error(`response too large: ${body.length} bytes`);
     return { status: response.status, body, header: (name) => response.headers.get(name) ?? undefined };
   } catch (error) {
     throw new TransportError(error instanceof Error ? error.message : String(error), true, error);

@@ -119,7 +119,7 @@ test('a call that waits says for whom and why after three seconds, once a minute
   await pass(200);
   const why = 'http://a:1 refuses connections: nothing listens there (ECONNREFUSED)';
   const mend =
-    'Start a registry there, such as `npx musterd`, or name one that runs in MUSTER_ENDPOINTS (in code: `endpoints`).';
+    'Start a registry there, such as `npx musterd`, or point MUSTER_ENDPOINTS at a running one (in code: `endpoints`).';
   assert.deepEqual(lines, [`discover("orders") has been waiting for 3 s: ${why}. ${mend}`]);
   const questions = transport.requests.filter(({ url }) => url.endsWith('/version'));
   assert.equal(questions.length, 1, 'one question for a warning, however often sockets are tried');
@@ -237,7 +237,7 @@ test('a page that nobody sees blames no member for what waits', async () => {
   client.watch('app/').ready.catch(() => {});
   await pass(3_000);
   assert.equal(transport.requests.length, 0);
-  assert.match(lines.join(), /is not asked while nobody sees the page/);
+  assert.match(lines.join(), /is not contacted while the page is hidden/);
   await client.close();
 });
 

@@ -101,7 +101,7 @@ export function createClient(options: ConnectOptions, platform: Platform): OwnCl
     transport,
     clock,
     onRefused: (endpoint, cause) => {
-      const text = `${endpoint} opens no WebSocket (${cause}): watches go on over event streams. ${PASS_UPGRADES}`;
+      const text = `${endpoint} refuses WebSockets (${cause}): watches use event streams instead. ${PASS_UPGRADES}`;
       (options.logger ?? CONSOLE).warn(`Muster: ${text}.`, { endpoint });
     },
   });
@@ -114,8 +114,8 @@ export function createClient(options: ConnectOptions, platform: Platform): OwnCl
       const current = 'endpoint' in status ? status.endpoint : undefined;
       const endpoint = trouble?.endpoint ?? current ?? error?.endpoint ?? endpoints.pick();
       if (status.state === 'paused') {
-        const cause = 'is not asked while nobody sees the page';
-        return { endpoint, cause, remedy: 'It goes on when somebody does.' };
+        const cause = 'is not contacted while the page is hidden';
+        return { endpoint, cause, remedy: 'Show the page to resume.' };
       }
       return {
         endpoint,

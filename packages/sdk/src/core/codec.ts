@@ -61,7 +61,7 @@ export function jsonCodec<T>(schema?: StandardSchema<T>, format: JsonFormat = JS
     encode(value) {
       const text = format.stringify(value);
       if (text !== undefined) return text;
-      throw new MusterError('BAD_REQUEST', `jsonCodec: expected a value that JSON has, got ${typeof value}`);
+      throw new MusterError('BAD_REQUEST', `jsonCodec: expected a JSON value, got ${typeof value}`);
     },
     decode(raw, key) {
       const parsed = parseJson(raw, key, format);
@@ -86,7 +86,7 @@ function validated<T>(schema: StandardSchema<T>, value: unknown, key: string): T
   }
   if (result.issues) {
     const issues = result.issues.map((issue) => issue.message).join('; ');
-    throw new MusterError('BAD_RESPONSE', `the value of ${key} does not fit its schema: ${issues}`);
+    throw new MusterError('BAD_RESPONSE', `the value of ${key} does not match its schema: ${issues}`);
   }
   return result.value;
 }

@@ -307,7 +307,7 @@ test('a subscription whose token ran out while there is no login is taken up aga
   const { id } = transport.socket.subs[0] as SubFrame;
   transport.socket.say({ t: 'end', id, problem: { ...problem, grpcCode: 16, retryable: false } });
   await new Promise((resolve) => setImmediate(resolve));
-  assert.deepEqual(recorder.causes, ['no login: no answer']);
+  assert.deepEqual(recorder.causes, ['login failed: no answer']);
   clock.advance(1000);
   assert.equal(transport.socket.subs.length, 2);
   assert.deepEqual(recorder.frames, []);

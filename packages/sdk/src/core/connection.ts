@@ -294,7 +294,7 @@ export class Connection {
       if (error?.status === 401) subscriber?.refused?.(error);
       const slot = subscriber && this.#slots.get(subscriber);
       if (!slot || link !== this.#liveLink()) return;
-      if (error) subscriber.detached(`no login: ${error.message}`);
+      if (error) subscriber.detached(`login failed: ${error.message}`);
       this.#again(subscriber, slot, id);
     };
     link.authorize().then(() => again(), again);

@@ -13,5 +13,5 @@ export function cursorOf(position: Position): Cursor {
 export function positionOf(cursor: Cursor): Position {
   const [, epoch, rev] = /^(.+)\.(\d{1,15})$/.exec(cursor) ?? [];
   if (epoch && rev) return { epoch, rev: Number(rev) };
-  throw new MusterError('BAD_REQUEST', `expected a cursor as a watch gave it, got ${JSON.stringify(cursor)}`);
+  throw new MusterError('BAD_REQUEST', `expected a cursor from a watch, got ${JSON.stringify(cursor)}`);
 }

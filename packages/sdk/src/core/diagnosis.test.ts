@@ -64,23 +64,23 @@ test('what keeps a call waiting is told in words, with its code and what mends i
   });
   const cases: readonly [Case, RegExp][] = [
     [{ answer: 'ECONNREFUSED' }, /^refuses connections.*\(ECONNREFUSED\)\. Start a registry/],
-    [{ answer: 'ENOTFOUND' }, /^has a host name that nobody knows \(ENOTFOUND\)/],
+    [{ answer: 'ENOTFOUND' }, /^has an unknown host name \(ENOTFOUND\)/],
     [{ answer: 'UND_ERR_SOCKET' }, /^hangs up on plain HTTP.*begin the endpoint with https:/],
     [{ endpoint: 'https://a:1', answer: 'ERR_SSL_WRONG_VERSION_NUMBER' }, /^does not speak TLS .*with http:/],
     [{ endpoint: 'https://a:1', answer: 'SELF_SIGNED_CERT_IN_CHAIN' }, /not trusted.*NODE_EXTRA_CA_CERTS/],
     [{ answer: 'EODD' }, /^cannot be used: broken \(EODD\)/],
-    [{ answer: '', page }, /^cannot be reached, or does not let this page in.*--cors=http:\/\/page/],
+    [{ answer: '', page }, /^cannot be reached, or does not allow this origin.*--cors=http:\/\/page/],
     [{ answer: [403, '--cors=http://b allows them\n'] }, /^refuses this client \(403\)\. --cors=http:\/\/b/],
     [{ answer: [502, '<html>'] }, /^is not ready to serve \(502\)\./],
-    [{ answer: [200, '<html>'] }, /^answers, but not as a member does \(200\)/],
-    [{ trouble: UNOPENED }, /^answers now, and did not before\./],
+    [{ answer: [200, '<html>'] }, /^answers, but is not a member \(200\)/],
+    [{ trouble: UNOPENED }, /^is reachable again\./],
     [{ trouble: UNOPENED, also: ill('RAFT NO LEADER') }, /has no leader\. A majority/],
-    [{ trouble: UNOPENED, also: { '/v1/status': [404, ''] } }, /^is etcd.*needs Muster's gateway/],
+    [{ trouble: UNOPENED, also: { '/v1/status': [404, ''] } }, /^is etcd.*Put Muster's gateway/],
     [{ also: ill('ALARM CORRUPT') }, /not healthy: ALARM CORRUPT\./],
     [{ trouble: { ...UNOPENED, problem: problem('USER_EMPTY', 401) } }, /\(USER_EMPTY\).*auth/],
     [{ trouble: { ...UNOPENED, problem: problem('AUTH_FAILED', 401) } }, /\(AUTH_FAILED\)\. Check name/],
     [{ error: MusterError.fromProblem(problem('NO_LEADER', 503), 503) }, /no \(NO_LEADER\)\. A majority/],
-    [{}, /^is there, and has not answered yet/],
+    [{}, /^is reachable, but has not answered yet/],
   ];
   for (const [given, expected] of cases) assert.match(await ask(given), expected);
 });
@@ -100,5 +100,5 @@ test('a member that stands still is told from one that is away', async () => {
   const toldOfStore = diagnose(symptoms, transport, clock, explainFailure);
   await settle();
   clock.advance(1_000);
-  assert.match((await toldOfStore).cause, /^is there, but cannot read its store within 1 s/);
+  assert.match((await toldOfStore).cause, /^is reachable, but cannot read its store within 1 s/);
 });

@@ -27,16 +27,16 @@ export type Explain = (error: unknown, endpoint: string) => Diagnosis;
 const QUOTED_MAX = 300;
 
 export const PASS_UPGRADES =
-  'A proxy between has to pass upgrades on (nginx: proxy_http_version 1.1 and the headers Upgrade and Connection)';
+  'The proxy must forward upgrades (nginx: proxy_http_version 1.1 and the headers Upgrade and Connection)';
 
-const MAJORITY = 'A majority of the members has to run, and to reach each other.';
+const MAJORITY = 'A majority of the members must be running and connected.';
 
 /** The remedies for problems that a member reports, by code. */
 const BY_PROBLEM: Readonly<Record<string, string>> = {
   AUTH_FAILED: 'Check name and password in `auth`, or in MUSTER_USER and MUSTER_PASSWORD.',
-  USER_EMPTY: 'connect({ auth: { name, password } }) logs in, or MUSTER_USER and MUSTER_PASSWORD.',
-  INVALID_AUTH_TOKEN: 'The token in `auth` has run out: a name and a password get new ones.',
-  PERMISSION_DENIED: 'The user needs a role that may do this.',
+  USER_EMPTY: 'Use connect({ auth: { name, password } }), or MUSTER_USER and MUSTER_PASSWORD.',
+  INVALID_AUTH_TOKEN: 'The token in `auth` has expired: use a name and password instead.',
+  PERMISSION_DENIED: 'The user needs a role that permits this.',
   NO_LEADER: MAJORITY,
 };
 
@@ -68,10 +68,10 @@ export async function diagnose(
     if (signal.aborted) {
       const within = `within ${PROBE_TIMEOUT_MS / 1000} s (ETIMEDOUT)`;
       return isThere
-        ? { cause: `is there, but cannot read its store ${within}`, remedy: MAJORITY }
+        ? { cause: `is reachable, but cannot read its store ${within}`, remedy: MAJORITY }
         : {
             cause: `does not answer ${within}`,
-            remedy: 'Its process may stand still, or a firewall may be between.',
+            remedy: 'Its process may be frozen, or a firewall may block it.',
           };
     }
     return explain(error, symptoms.endpoint);
@@ -86,15 +86,15 @@ function ofAnswer({ status, body }: HttpResponse): Diagnosis | undefined {
   if (status >= 200 && status < 300 && text.includes('"etcdserver"')) return undefined;
   // A member's refusal names the flag that fixes it.
   if (status === 403 || status === 421)
-    return { cause: `refuses this client (${status})`, remedy: text || 'A proxy between may do that.' };
+    return { cause: `refuses this client (${status})`, remedy: text || 'Check the proxy.' };
   if (status >= 500) {
     return {
       cause: `is not ready to serve (${status}${text.startsWith('<') || text === '' ? '' : `: ${text}`})`,
-      remedy: 'See the log of the member; a proxy between may have lost it.',
+      remedy: 'See the log of the member, or of the proxy.',
     };
   }
   return {
-    cause: `answers, but not as a member does (${status})`,
+    cause: `answers, but is not a member (${status})`,
     remedy: 'Name a member with `endpoints`.',
   };
 }
@@ -104,8 +104,8 @@ function ofHealth({ status, body }: HttpResponse): Diagnosis | undefined {
   if (status !== 503) return undefined;
   const [, reason = ''] = /"reason":"([^"]*)/.exec(utf8Text(body.subarray(0, QUOTED_MAX))) ?? [];
   if (reason === 'RAFT NO LEADER')
-    return { cause: 'is there, but its cluster has no leader', remedy: MAJORITY };
-  return { cause: `is there, but not healthy: ${reason}`, remedy: 'See the log of the member.' };
+    return { cause: 'is reachable, but its cluster has no leader', remedy: MAJORITY };
+  return { cause: `is reachable, but not healthy: ${reason}`, remedy: 'See the log of the member.' };
 }
 
 /** Diagnoses from the client's last errors, because the member itself is healthy. */
@@ -117,21 +117,21 @@ async function ofSymptoms(
     if ((await get('/v1/status')).status === 404) {
       return {
         cause: 'is etcd, or hides /v1 (404)',
-        remedy: "etcd itself needs Muster's gateway before it; a proxy has to pass /v1 on.",
+        remedy: "Put Muster's gateway in front of etcd; a proxy must forward /v1.",
       };
     }
     // A proxy that blocks WebSockets cannot be the cause, because event streams would have taken over.
-    return { cause: 'answers now, and did not before', remedy: 'It is asked again within seconds.' };
+    return { cause: 'is reachable again', remedy: 'The client retries within seconds.' };
   }
   const text = error?.message ?? trouble?.cause;
   return {
-    cause: text === undefined ? 'is there, and has not answered yet' : `is there, but: ${text}`,
+    cause: text === undefined ? 'is reachable, but has not answered yet' : `is reachable, but: ${text}`,
     remedy: 'See the log of the member.',
   };
 }
 
 function ofProblem({ title, detail, code }: ProblemLike): Diagnosis {
   const text = [title, detail].filter((part) => typeof part === 'string' && part !== '').join(': ');
-  const cause = `cannot do it now: ${text || 'no reason given'} (${code})`;
+  const cause = `refuses the request: ${text || 'no reason given'} (${code})`;
   return { cause, remedy: BY_PROBLEM[String(code)] ?? 'See the log of the member.' };
 }

@@ -384,7 +384,7 @@ function requireCharacters(text: RawValue, name: string): void {
   if (typeof text !== 'string' || text.isWellFormed()) return;
   throw new MusterError(
     'BAD_REQUEST',
-    `${name}: expected text, got half of a surrogate pair; bytes go as Uint8Array`,
+    `${name}: expected text, got half of a surrogate pair; pass bytes as a Uint8Array`,
   );
 }
 

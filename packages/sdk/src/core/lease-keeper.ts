@@ -93,8 +93,7 @@ export class LeaseKeeper {
       const stalled = stalledMs >= lease.session.ttlMs / 2;
       if (lease.session.check(now + suspendedMs, stalled)) lost.push(lease);
     }
-    if (lost.length > 0)
-      logger.warn('leases given up', { count: lost.length, stalledMs: Math.round(stalledMs) });
+    if (lost.length > 0) logger.warn('leases lost', { count: lost.length, stalledMs: Math.round(stalledMs) });
     for (const lease of lost) this.#lose(lease, lease.session.lost ?? 'unconfirmed');
     this.#maybeRenew();
     this.#schedule();
@@ -138,7 +137,7 @@ export class LeaseKeeper {
       this.#onRenewed(leases, jsonOf<KeepAliveResult>(response), sentAtMs);
     } catch (error) {
       if (this.#closed) return;
-      if (this.#failures === 0) logger.warn('renewing leases failed; trying on', { error: String(error) });
+      if (this.#failures === 0) logger.warn('renewing leases failed; retrying', { error: String(error) });
       this.#notBeforeMs = clock.nowMs() + backoffDelayMs(KEEPALIVE_BACKOFF, this.#failures++, prng);
     } finally {
       for (const lease of leases) if (this.#sentAtMs.get(lease) === sentAtMs) this.#sentAtMs.delete(lease);

@@ -81,7 +81,7 @@ export async function requestLease(
     callOptions,
   );
   if (response.status === 409 && !response.repeated) {
-    throw new MusterError('LEASE_EXISTS', `there is a lease ${id} already`, { status: 409, retryable: true });
+    throw new MusterError('LEASE_EXISTS', `lease ${id} already exists`, { status: 409, retryable: true });
   }
   const granted = response.status === 409 ? seconds : jsonOf<LeaseResource>(response).grantedTtl;
   return { id, ttlMs: granted * 1000, sentAtMs };

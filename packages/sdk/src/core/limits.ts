@@ -154,16 +154,13 @@ export const NAMES_KNOWN_MS = 1_000;
 );
 /* @__PURE__ */ assert(
   OBSERVERS_HELD_MS + OBSERVERS_LATE_MS < PATIENCE_MS,
-  'no other member is asked while one holds its answer',
+  'a long poll ends before it would be hedged',
 );
-/* @__PURE__ */ assert(DRAIN_MS + FINISH_MS < 30_000, 'Kubernetes has not killed it by then');
+/* @__PURE__ */ assert(DRAIN_MS + FINISH_MS < 30_000, 'a shutdown fits the grace period of Kubernetes');
 /* @__PURE__ */ assert(2 * LEAVE_WAIT_MS < DEREGISTER_TIMEOUT_MS, 'there must be time left to delete it');
 /* @__PURE__ */ assert(LEASE_TTL_MIN_MS <= REGISTRATION_TTL_MS, 'the default ttl is one that is allowed');
-/* @__PURE__ */ assert(
-  MASS_LOSS_WINDOW_MS < SUSPECT_MAX_MS,
-  'a suspect outlives the window that made it one',
-);
+/* @__PURE__ */ assert(MASS_LOSS_WINDOW_MS < SUSPECT_MAX_MS, 'a suspect outlives the mass-loss window');
 /* @__PURE__ */ assert(
   REGISTRATION_TTL_MS < LEFT_OUT.firstMs,
-  'what died is gone from the registry before it is tried again',
+  'a dead instance expires before its ejection ends',
 );

@@ -307,8 +307,7 @@ export class LiveServiceView implements ServiceView {
 
   #onStatus(status: SessionStatus, cause: string | undefined): void {
     if (status.state === 'live') this.#setStale(undefined);
-    else if (status.state === 'snapshot' && status.repair)
-      this.#setStale('history is gone: comparing with the whole');
+    else if (status.state === 'snapshot' && status.repair) this.#setStale('history is gone: reloading');
     else if (cause !== undefined) this.#setStale(cause);
   }
 

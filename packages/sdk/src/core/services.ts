@@ -152,7 +152,7 @@ async function register(
   checkName(name);
   checkOptions('services.register', what, REGISTER_OPTIONS);
   if (what.url === undefined && (what.address === undefined || what.port === undefined)) {
-    const expected = 'expected url, or address and port: nobody could call the instance without';
+    const expected = 'expected url, or address and port, so that the instance can be called';
     throw new MusterError('BAD_REQUEST', `register ${name}: ${expected}`);
   }
   const reconciler = new Reconciler(

@@ -116,7 +116,7 @@ export class SocketLink {
       this.authorize().then(hello, (error: MusterError) => {
         this.#problem = error.problem;
         if (error.status === 401) this.#handlers.onRefused(error);
-        this.fail(`no login: ${error.message}`);
+        this.fail(`login failed: ${error.message}`);
       });
   }
 
@@ -138,7 +138,7 @@ export class SocketLink {
     this.#lastHeardMs = this.#clock.nowMs();
     this.#asked = false;
     const parsed = parseServerFrame(text);
-    if (!parsed.ok) return this.fail(`sent what is no frame: ${parsed.pointer} ${parsed.expected} expected`);
+    if (!parsed.ok) return this.fail(`sent an invalid frame: ${parsed.pointer} ${parsed.expected} expected`);
     const { frame } = parsed;
     if (!frame || frame.t === 'pong') return;
     if (frame.t === 'err') {

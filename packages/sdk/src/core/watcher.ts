@@ -120,7 +120,7 @@ export class KvWatch<T> implements Watch<T> {
     options.signal?.addEventListener('abort', this.#onAbort, { once: true });
     const snapshot = options.snapshot ?? (from === undefined && options.repair !== false);
     if (snapshot && options.repair === false) {
-      throw new MusterError('BAD_REQUEST', 'watch: a snapshot cannot go with repair: false');
+      throw new MusterError('BAD_REQUEST', 'watch: snapshot requires repair');
     }
     const kv: KvSelection = {
       ...(typeof selector === 'string' ? { prefix: selector } : selector),

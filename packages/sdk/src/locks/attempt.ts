@@ -228,10 +228,9 @@ function lossError(name: string, reason: LossReason, ttlMs: number, told: string
   const ttl = `its ttl of ${ttlMs / 1000} s`;
   const why = {
     revoked: told === '' ? 'was released' : `was released: ${told}`,
-    expired:
-      'was lost: the registry has ended it, because somebody revoked its lease or deleted its key, or no renewal came in time',
+    expired: 'was lost: its lease expired or was revoked, or somebody deleted its key',
     unconfirmed: `was lost: the registry confirmed no renewal for ${ttl}`,
-    stalled: `was lost: this process stood still for longer than ${ttl}. With a longer one it would hold on`,
+    stalled: `was lost: this process was paused for longer than ${ttl}. Raise \`ttl\` to survive such pauses`,
   }[reason];
   return new MusterError('LOCK_LOST', `the lock ${name} ${why}`, { retryable: true });
 }

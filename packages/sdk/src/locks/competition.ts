@@ -91,7 +91,7 @@ export class Competition {
     if (typeof name !== 'string' || name === '' || !name.isWellFormed()) {
       throw new MusterError(
         'BAD_REQUEST',
-        `expected text for the name of a lock, got ${JSON.stringify(name)}`,
+        `expected a non-empty string as the name of a lock, got ${JSON.stringify(name)}`,
       );
     }
     const waitMs = wait === undefined ? Number.POSITIVE_INFINITY : durationMs(wait, 'wait');
@@ -228,9 +228,9 @@ export class Competition {
       if (!what) continue;
       this.#silentUntilMs = nowMs + WAIT_REPEAT_MS;
       const waiting = `a call has been waiting for ${what} for ${Math.round((nowMs - sinceMs) / 1000)} s`;
-      const remedy = 'Take it once, outside; `wait` or `signal` limits how long a call waits';
+      const remedy = 'Take the lock only once, or limit the wait with `wait` or `signal`';
       this.options.logger.warn(
-        `Muster: ${waiting}, and this same client has it. Within the function that has it, that never ends. ${remedy}`,
+        `Muster: ${waiting}, and this same client holds it. Locks are not reentrant, so a nested call waits forever. ${remedy}`,
       );
       return;
     }
@@ -239,11 +239,11 @@ export class Competition {
   async #lockedError({ name, places, wait = 0 }: Wanted): Promise<MusterError> {
     const calls = { timeout: LOCK_CALL_MS };
     const holder = await this.registry.holder({ name, places }, calls).catch(() => undefined);
-    const who = holder && (textOf(holder.value) || `whoever has the lease ${holder.leaseId}`);
+    const who = holder && (textOf(holder.value) || `the holder of lease ${holder.leaseId}`);
     const what =
       places === undefined ? `the lock ${name} is taken` : `all ${places} places of ${name} are taken`;
     const by = who ? `, by ${who}` : '';
-    const text = `${what}${by}: it did not come free within ${durationMs(wait, 'wait')} ms. \`wait\` says how long to wait`;
+    const text = `${what}${by}: it was not released within ${durationMs(wait, 'wait')} ms. Raise \`wait\` to wait longer`;
     return new MusterError('LOCKED', text, { retryable: true });
   }
 }

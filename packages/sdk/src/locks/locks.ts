@@ -169,7 +169,7 @@ async function campaign(competition: Competition, who: Candidate): Promise<Attem
       if (competition.isClosed || who.signal?.aborted) return undefined;
       if (!error.retryable) throw error;
       if (failures === 0)
-        logger.warn(`Muster: leader ${who.name}: this process is no candidate yet, and tries on: ${error}`);
+        logger.warn(`Muster: leader ${who.name}: cannot join the election yet; retrying: ${error}`);
       await pause(clock, backoffDelayMs(QUEUE_BACKOFF, failures, prng), who.signal);
     }
   }

@@ -48,7 +48,7 @@ test('what waits ends with the client, and a client of another kind is refused',
   await client.close();
   await assert.rejects(waiting, failed('CLOSED'));
   await using other = connect({ endpoints: at(server) });
-  assert.throws(() => watch(other, 'app/'), /expected a client of createWatchClient\(\)/);
+  assert.throws(() => watch(other, 'app/'), /expected a client from createWatchClient\(\)/);
 });
 
 test('a refused token is asked for again, and the same one is not shown twice', async () => {
@@ -63,9 +63,9 @@ test('a refused token is asked for again, and the same one is not shown twice', 
   await using stale = createWatchClient({ endpoints: at(guarded), auth: bearer(() => 'stale.1') });
   const cause = new Promise<string>((resolve) =>
     stale.on('status', (status) => {
-      if (status.state === 'backoff' && status.cause.startsWith('no login')) resolve(status.cause);
+      if (status.state === 'backoff' && status.cause.startsWith('login failed')) resolve(status.cause);
     }),
   );
   get(stale, 'app/a').catch(() => {});
-  assert.match(await cause, /expected another one than that which was refused/);
+  assert.match(await cause, /expected a new one, got the refused one/);
 });

@@ -52,7 +52,7 @@ const parts = new WeakMap<WatchClient, Parts>();
 function partsOf(client: WatchClient): Parts {
   const found = parts.get(client);
   if (found) return found;
-  throw new MusterError('BAD_REQUEST', 'expected a client of createWatchClient()');
+  throw new MusterError('BAD_REQUEST', 'expected a client from createWatchClient()');
 }
 
 /** Creates a small client that only reads and watches. Use `connect()` for the full API. */
@@ -104,7 +104,7 @@ export function bearer(ask: () => string | Promise<string>): Tokens {
     async token() {
       const token = await ask();
       if (token !== refused) return token;
-      throw new MusterError('INVALID_AUTH_TOKEN', 'token: expected another one than that which was refused');
+      throw new MusterError('INVALID_AUTH_TOKEN', 'token: expected a new one, got the refused one');
     },
     refused(token) {
       refused = token;
@@ -118,7 +118,7 @@ export function eventStreams(logger: Logger): Sockets {
   return new SocketsOrStreams({
     transport: createBrowserTransport(),
     clock: browserClock,
-    onRefused: (endpoint, cause) => logger.warn(`Muster: ${endpoint} opens no WebSocket (${cause})`),
+    onRefused: (endpoint, cause) => logger.warn(`Muster: ${endpoint} refuses WebSockets (${cause})`),
   });
 }
 

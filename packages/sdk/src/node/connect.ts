@@ -39,7 +39,7 @@ export type ConnectOptions = CommonOptions & {
  */
 export function connect(options: ConnectOptions = {}): Client {
   if (typeof options === 'string') {
-    throw new MusterError('BAD_REQUEST', `expected connect({ endpoints: '${options}' }), got the text alone`);
+    throw new MusterError('BAD_REQUEST', `expected connect({ endpoints: '${options}' }), got a string`);
   }
   const { zone, instanceTls, ...common } = options;
   checkConnectOptions(options, { zone: 1, instanceTls: 1 });

@@ -97,7 +97,7 @@ export class Departure {
   }
 
   async #depart(meanwhile: (cut: AbortSignal) => Promise<DrainReport>): Promise<DrainReport> {
-    let report = nothingKnown('nobody was asked');
+    let report = nothingKnown('the observers were not queried');
     await this.#leave(async (cut) => {
       report = await meanwhile(cut);
     });
@@ -119,7 +119,7 @@ export class Departure {
   async #observers(patienceMs: number, cut: AbortSignal): Promise<DrainReport> {
     const endMs = nodeClock.nowMs() + patienceMs;
     const path = `/v1/services/${encodeURIComponent(this.#registration.name)}/observers`;
-    let report = nothingKnown('nobody was asked');
+    let report = nothingKnown('the observers were not queried');
     let revision = '';
     for (let leftMs = patienceMs; leftMs > 0 && !cut.aborted; leftMs = endMs - nodeClock.nowMs()) {
       const heldMs = Math.ceil(Math.min(leftMs, OBSERVERS_HELD_MS));
@@ -157,7 +157,7 @@ async function ended(stop: () => void | Promise<void>, cut?: AbortSignal): Promi
   await Promise.race([stopped, over.promise]);
 }
 
-const UNCONFIRMED = 'the registry has not confirmed that this instance drains';
+const UNCONFIRMED = 'the registry has not confirmed that this instance is draining';
 
 const nothingKnown = (why: string): DrainReport => ({
   allSeen: false,

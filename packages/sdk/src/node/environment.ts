@@ -24,7 +24,7 @@ export function authOf(env: Environment): Auth | undefined {
     return { token };
   }
   if (!user) {
-    if (password) throw wrong('there is a password without a name: MUSTER_USER says whose it is');
+    if (password) throw wrong('a password is set without a user name: set MUSTER_USER');
     return undefined;
   }
   if (password) return { name: user, password };

@@ -3,15 +3,15 @@ import { TransportError } from '../core/transport.ts';
 import { OTHER_PROJECT } from './undici-transport.ts';
 
 const RUN_ONE =
-  'Start a registry there, such as `npx musterd`, or name one that runs in MUSTER_ENDPOINTS (in code: `endpoints`).';
-const REACH_IT = 'Check the address, and whether a firewall is between.';
-const TRUST_IT = 'MUSTER_CACERT=FILE, or NODE_EXTRA_CA_CERTS=FILE, names the authority that signed it.';
+  'Start a registry there, such as `npx musterd`, or point MUSTER_ENDPOINTS at a running one (in code: `endpoints`).';
+const REACH_IT = 'Check the address, and whether a firewall blocks it.';
+const TRUST_IT = 'Trust its authority with MUSTER_CACERT=FILE or NODE_EXTRA_CA_CERTS=FILE.';
 
 /** The diagnoses for error codes of the system, Node and undici. */
 const BY_CODE: Readonly<Record<string, readonly [cause: string, remedy: string]>> = {
   ECONNREFUSED: ['refuses connections: nothing listens there', RUN_ONE],
-  ENOTFOUND: ['has a host name that nobody knows', 'Check its spelling, and the name server.'],
-  EAI_AGAIN: ['has a host name that no name server answers for', 'Check its spelling, and the name server.'],
+  ENOTFOUND: ['has an unknown host name', 'Check its spelling, and the name server.'],
+  EAI_AGAIN: ['cannot be resolved: no name server responds', 'Check its spelling, and the name server.'],
   ETIMEDOUT: ['cannot be reached', REACH_IT],
   UND_ERR_CONNECT_TIMEOUT: ['cannot be reached', REACH_IT],
   EHOSTUNREACH: ['cannot be reached', REACH_IT],
@@ -25,7 +25,7 @@ const BY_CODE: Readonly<Record<string, readonly [cause: string, remedy: string]>
   CERT_NOT_YET_VALID: ['has a certificate that is not valid yet', 'Check the clocks.'],
   ERR_TLS_CERT_ALTNAME_INVALID: [
     'has a certificate for other names',
-    'Call it by one of those that the certificate has.',
+    'Use a host name that the certificate lists.',
   ],
 };
 
@@ -35,7 +35,7 @@ export function explainFailure(error: unknown, endpoint: string): Diagnosis {
   const known = code === undefined ? undefined : BY_CODE[code];
   if (known) return { cause: `${known[0]} (${code})`, remedy: known[1] };
   if (code === OTHER_PROJECT) {
-    const remedy = 'Start it with `npx musterd`, or name the one that is meant in MUSTER_ENDPOINTS.';
+    const remedy = 'Start it with `npx musterd`, or set MUSTER_ENDPOINTS to the registry that you want.';
     return { cause: (error as Error).message, remedy };
   }
   const isTls = endpoint.startsWith('https:');
@@ -50,12 +50,12 @@ export function explainFailure(error: unknown, endpoint: string): Diagnosis {
     return {
       cause: `hangs up on ${isTls ? 'TLS' : 'plain HTTP'} (${code}: ${text})`,
       remedy: isTls
-        ? 'See the log of the member, or of a proxy between.'
+        ? 'See the log of the member, or of the proxy.'
         : 'If the member has TLS, begin the endpoint with https://.',
     };
   }
   return {
     cause: `cannot be used: ${text}${code === undefined || text.includes(code) ? '' : ` (${code})`}`,
-    remedy: 'See the log of the member, or of a proxy between.',
+    remedy: 'See the log of the member, or of the proxy.',
   };
 }

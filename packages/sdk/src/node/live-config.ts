@@ -133,9 +133,9 @@ class FollowedConfig<T> implements LiveConfig<T> {
       this.#refuse(written, checked.message);
       return;
     }
-    const remedy = `write one that does, such as with: npx musterd ctl config set ${this.#name} '{…}'`;
+    const remedy = `write a valid value, for example with: npx musterd ctl config set ${this.#name} '{…}'`;
     const what =
-      written.raw === undefined ? `${this.#key} is not there` : `${this.#key} does not fit its schema`;
+      written.raw === undefined ? `${this.#key} does not exist` : `${this.#key} does not match its schema`;
     throw new MusterError('INVALID_CONFIG', `${what} (${checked.message}); ${remedy}`);
   }
 
@@ -166,7 +166,7 @@ class FollowedConfig<T> implements LiveConfig<T> {
       } catch (thrown) {
         const error = errorOf(thrown);
         if (error.code === 'CLOSED') return;
-        this.#logger.warn(`Muster: ${this.#key} cannot be followed, its value stays: ${error.message}`);
+        this.#logger.warn(`Muster: ${this.#key} cannot be watched; keeping its last value: ${error.message}`);
         await pause(nodeClock, CONFIG_RETRY_MS, this.#closed.signal);
       }
     }
@@ -203,7 +203,7 @@ class FollowedConfig<T> implements LiveConfig<T> {
     this.#invalid = { revision, message };
     const fields = { key: this.#key, revision };
     this.#logger.warn(
-      `Muster: ${this.#key} is not used as it was written at revision ${revision}, and the last value that fits stays: ${message}`,
+      `Muster: ${this.#key} is invalid at revision ${revision}; keeping the last valid value: ${message}`,
       fields,
     );
     this.#refusals.emit(this.#invalid);

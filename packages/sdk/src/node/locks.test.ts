@@ -19,7 +19,7 @@ test('a call that waits for a lock of its own client says so', async (t) => {
       logger: { info() {}, warn: warned.resolve },
     });
     const ended = call(muster).catch(() => {});
-    const expected = new RegExp(`waiting for ${what} for [34] s, and this same client has it.*\`wait\``);
+    const expected = new RegExp(`waiting for ${what} for [34] s, and this same client holds it.*\`wait\``);
     assert.match(await warned.promise, expected);
     await muster.close();
     await ended;

@@ -28,7 +28,7 @@ export class OwnServer {
   constructor(given: NodeServer) {
     const server = given as Server;
     if (typeof server?.address !== 'function' || typeof server.close !== 'function') {
-      const example = 'such as createServer() or app.listen() returns';
+      const example = 'such as the result of createServer() or app.listen()';
       throw new MusterError('BAD_REQUEST', `server: expected a server of node:http, ${example}`);
     }
     this.#server = server;
@@ -142,8 +142,8 @@ async function addressTowards(url: string, { family }: AddressInfo): Promise<str
     socket.connect(Number(port) || 1, found.address);
     return await connected.promise.then(() => socket.address().address).finally(() => socket.close());
   } catch (cause) {
-    const why = `no address of this machine was found towards ${host} (${(cause as Error).message})`;
-    throw new MusterError('BAD_REQUEST', `server: ${why}: expected address or url`, { cause });
+    const why = `found no local address with a route to ${host} (${(cause as Error).message})`;
+    throw new MusterError('BAD_REQUEST', `server: ${why}: pass address or url`, { cause });
   }
 }
 

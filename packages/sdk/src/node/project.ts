@@ -161,8 +161,8 @@ export function registryOf(env: NodeJS.ProcessEnv): Registry {
   const stranger = urls ? undefined : strangerAt(new URL(USUAL_URL).port);
   const notice =
     stranger &&
-    `${USUAL_URL} is the registry of another project, ${stranger}. It is used, for ${folders[0]} never had one: ` +
-      '`npx musterd` starts one there, and MUSTER_ENDPOINTS names the one that is meant';
+    `${USUAL_URL} is the registry of another project, ${stranger}. It is used because ${folders[0]} never had one: ` +
+      '`npx musterd` starts one there, and MUSTER_ENDPOINTS selects another';
   return { members: () => found()?.join() ?? USUAL_URL, refusal, notice };
 }
 

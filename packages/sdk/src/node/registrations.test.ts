@@ -56,7 +56,7 @@ test('who waits for a server to listen says so', async (t) => {
   await using client = connect({ endpoints: '127.0.0.1:1', logger });
   void client.services.register({ name: 'never', server: createServer() });
   t.mock.timers.tick(3_000);
-  assert.deepEqual(lines, ['Muster: register("never") waits for its server to listen']);
+  assert.deepEqual(lines, ['Muster: register("never") is waiting for its server to listen']);
 });
 
 test('what is no server, or listens on no port, is refused with what was expected', async (t) => {
@@ -153,14 +153,14 @@ test('what would be taken for something else is refused, and what was expected i
   await refused({ health: () => 'passing', healthEvery: 5 }, seconds('healthEvery'));
   for (const option of ['drain', 'linger', 'finish'])
     await refused({ shutdown: { [option]: 5 } }, seconds(option));
-  await refused({ check: '/h' }, /check: expected such as \{ http: '.healthz'.*got "\/h"/);
-  await refused({ tags: 'blue' }, /tags: expected such as \['blue'\], got "blue"/);
-  await refused({ metadata: 'blue' }, /metadata: expected such as \{ team: 'blue' \}, got "blue"/);
+  await refused({ check: '/h' }, /check: expected a value such as \{ http: '.healthz'.*got "\/h"/);
+  await refused({ tags: 'blue' }, /tags: expected a value such as \['blue'\], got "blue"/);
+  await refused({ metadata: 'blue' }, /metadata: expected a value such as \{ team: 'blue' \}, got "blue"/);
 
   await using odd = await muster.services.register({ name: 'odd', url: 'http://127.0.0.1:1' });
   await assert.rejects(odd.update({ tags: 'blue' as unknown as string[] }), /update: tags: expected/);
   const from = 5 as unknown as string;
-  assert.throws(() => muster.watch('app/', { from }), /expected a cursor as a watch gave it, got 5/);
+  assert.throws(() => muster.watch('app/', { from }), /expected a cursor from a watch, got 5/);
 });
 
 test('a key is not emptied by a value that is none', async () => {

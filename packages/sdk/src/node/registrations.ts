@@ -120,7 +120,7 @@ async function listening(
   caller: Caller,
   logger: Logger,
 ): Promise<string> {
-  const text = `Muster: register(${JSON.stringify(what.name)}) waits for its server to listen`;
+  const text = `Muster: register(${JSON.stringify(what.name)}) is waiting for its server to listen`;
   const late = setTimeout(() => logger.warn(text), WAIT_WARN_MS);
   try {
     return await own.url(caller.endpoint, what);
@@ -131,7 +131,7 @@ async function listening(
 
 function checked(check: Check, { name, url, health }: RegisterOptions, own: OwnServer | undefined) {
   if (typeof check !== 'object') {
-    const expected = "expected such as { http: '/healthz', every: '5s' }";
+    const expected = "expected a value such as { http: '/healthz', every: '5s' }";
     throw new MusterError('BAD_REQUEST', `check: ${expected}, got ${JSON.stringify(check)}`);
   }
   checkOptions('check', check, { http: 1, every: 1 });

@@ -34,6 +34,6 @@ export function checkDescription(call: string, { tags, metadata }: InstanceDescr
   const [option, example, got] = isList
     ? ['metadata', "{ team: 'blue' }", metadata]
     : ['tags', "['blue']", tags];
-  const text = `${call}: ${option}: expected such as ${example}, got ${JSON.stringify(got)}`;
+  const text = `${call}: ${option}: expected a value such as ${example}, got ${JSON.stringify(got)}`;
   throw new MusterError('BAD_REQUEST', text);
 }

@@ -70,7 +70,7 @@ export class Call {
 
 function notEncrypted({ origin }: CallOptions, { instance }: Target): MusterError {
   const { service, id, url } = instance;
-  const remedy = 'with http instead of https, each instance is called as it is registered';
+  const remedy = 'use http:// in the request to allow unencrypted instances';
   return new MusterError('BAD_REQUEST', `${origin}: ${service}/${id} is registered with ${url}; ${remedy}`);
 }
 

@@ -98,7 +98,7 @@ export class CallsByName extends Dispatcher {
       return await this.#instancesOf(name, signal);
     } catch (cause) {
       if (!signal.aborted) throw cause;
-      const text = `no member of the registry has said within ${CALL_TIMEOUT_MS} ms where ${name} is`;
+      const text = `the registry did not list the instances of ${name} within ${CALL_TIMEOUT_MS} ms`;
       throw new MusterError('DEADLINE', `${text}${this.#options.trouble()}`, { retryable: true, cause });
     }
   }

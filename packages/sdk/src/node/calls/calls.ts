@@ -156,7 +156,7 @@ function callable(
     const { origin } = new URL(url instanceof Request ? url.url : url);
     if (serviceIn(origin) === host) return url;
     const expected = `expected a path, such as /orders/7; muster.fetch takes whole URLs`;
-    throw new MusterError('BAD_REQUEST', `${name}: ${origin} is not an instance of it: ${expected}`);
+    throw new MusterError('BAD_REQUEST', `${name}: ${origin} is not this service: ${expected}`);
   };
   return Object.assign(view, {
     fetch: fetchThrough(toUrl, dispatch),

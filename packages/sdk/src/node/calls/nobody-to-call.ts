@@ -15,11 +15,11 @@ export function nobodyToCall(
   names?: readonly string[],
 ): MusterError {
   const reasons = instances.map(({ instance, why }) => `${instance.id}: ${why}`);
-  const there = names?.length === 0 ? 'no service is' : `there are ${listed(names ?? [])}`;
+  const there = names?.length === 0 ? 'there are no services' : `there are ${listed(names ?? [])}`;
   const capital = names?.find((name) => name !== service && name.toLowerCase() === service);
   const how =
     capital &&
-    `: URLs have no capitals, so call it as (await muster.services.discover('${capital}')).fetch('/')`;
+    `: host names are lowercase, so call it as (await muster.services.discover('${capital}')).fetch('/')`;
   const message =
     reasons.length > 0
       ? `no instance of ${service} can be called (${listed(reasons)})`
