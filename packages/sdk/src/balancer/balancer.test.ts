@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { describe, test } from 'node:test';
+import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import fc from 'fast-check';
 import { FAILURES_IN_ROW, LEFT_OUT } from '../core/limits.ts';
@@ -57,138 +57,136 @@ function balancerWith(zone?: string) {
 const near = (count: number | undefined, expected: number) =>
   assert.ok(Math.abs((count ?? 0) - expected) < expected * 0.15 + 1, `${count}, expected about ${expected}`);
 
-describe('a balancer', () => {
-  test('gives each instance calls by its weight', () => {
-    const view = [instance('a'), instance('b', { weight: 3 }), instance('none', { weight: 0 })];
-    const { a, b, none } = balancerWith().spread(view);
-    near(a, 500);
-    near(b, 1_500);
-    assert.equal(none, undefined);
-  });
+test('a balancer gives each instance calls by its weight', () => {
+  const view = [instance('a'), instance('b', { weight: 3 }), instance('none', { weight: 0 })];
+  const { a, b, none } = balancerWith().spread(view);
+  near(a, 500);
+  near(b, 1_500);
+  assert.equal(none, undefined);
+});
 
-  test('keeps the work in flight even', () => {
-    const view = many(10);
-    const { balancer, choose } = balancerWith();
-    for (let i = 0; i < 1_000; i++) choose(view).inFlight++;
-    const busy = balancer.explain(view).instances.map(({ inFlight }) => inFlight);
-    assert.ok(Math.max(...busy) - Math.min(...busy) <= 5, String(busy));
-  });
+test('a balancer keeps the work in flight even', () => {
+  const view = many(10);
+  const { balancer, choose } = balancerWith();
+  for (let i = 0; i < 1_000; i++) choose(view).inFlight++;
+  const busy = balancer.explain(view).instances.map(({ inFlight }) => inFlight);
+  assert.ok(Math.max(...busy) - Math.min(...busy) <= 5, String(busy));
+});
 
-  test('gives a slow instance less', () => {
-    const two = many(2);
-    const { choose, hear, targetOf } = balancerWith();
-    const slow = targetOf(two, 'i-0');
-    hear(slow, 'answered', 500);
-    hear(targetOf(two, 'i-1'), 'answered', 5);
-    assert.equal(choose(two).instance.id, 'i-1');
-  });
+test('a balancer gives a slow instance less', () => {
+  const two = many(2);
+  const { choose, hear, targetOf } = balancerWith();
+  const slow = targetOf(two, 'i-0');
+  hear(slow, 'answered', 500);
+  hear(targetOf(two, 'i-1'), 'answered', 5);
+  assert.equal(choose(two).instance.id, 'i-1');
+});
 
-  test('tries one that was slow again after a while', () => {
-    const view = many(2);
-    const { clock, choose, hear, targetOf } = balancerWith();
-    hear(targetOf(view, 'i-0'), 'answered', 500);
-    hear(targetOf(view, 'i-1'), 'answered', 5);
-    let last = '';
-    for (let i = 0; i < 60 && last !== 'i-0'; i++) {
-      clock.advance(1_000);
-      const target = choose(view);
-      last = target.instance.id;
-      hear(target, 'answered', 5);
-    }
-    assert.equal(last, 'i-0');
-  });
+test('a balancer tries one that was slow again after a while', () => {
+  const view = many(2);
+  const { clock, choose, hear, targetOf } = balancerWith();
+  hear(targetOf(view, 'i-0'), 'answered', 500);
+  hear(targetOf(view, 'i-1'), 'answered', 5);
+  let last = '';
+  for (let i = 0; i < 60 && last !== 'i-0'; i++) {
+    clock.advance(1_000);
+    const target = choose(view);
+    last = target.instance.id;
+    hear(target, 'answered', 5);
+  }
+  assert.equal(last, 'i-0');
+});
 
-  test('stays in its own zone while that can carry its share, and gives the rest away when it is thin', () => {
-    const even = [...many(3, { zone: 'east' }), ...many(3, { zone: 'west' })];
-    const { spread } = balancerWith('east');
-    assert.deepEqual(Object.keys(spread(even)).sort(), ['east-0', 'east-1', 'east-2']);
-    const thin = [...many(1, { zone: 'east' }), ...many(3, { zone: 'west' })];
-    near(spread(thin)['east-0'], 1_000);
-    const west = many(3, { zone: 'west' });
-    near(spread(west)['west-0'], 667);
-    near(balancerWith().spread(even)['west-1'], 333);
-  });
+test('a balancer stays in its own zone while that can carry its share, and gives the rest away when it is thin', () => {
+  const even = [...many(3, { zone: 'east' }), ...many(3, { zone: 'west' })];
+  const { spread } = balancerWith('east');
+  assert.deepEqual(Object.keys(spread(even)).sort(), ['east-0', 'east-1', 'east-2']);
+  const thin = [...many(1, { zone: 'east' }), ...many(3, { zone: 'west' })];
+  near(spread(thin)['east-0'], 1_000);
+  const west = many(3, { zone: 'west' });
+  near(spread(west)['west-0'], 667);
+  near(balancerWith().spread(even)['west-1'], 333);
+});
 
-  test('leaves out at once whoever cannot be reached, and after failures in a row whoever answers with them', () => {
-    const view = many(4);
-    const { clock, hear, spread, targetOf } = balancerWith();
-    hear(targetOf(view, 'i-0'), 'unreachable');
-    const failing = targetOf(view, 'i-1');
-    for (let i = 1; i < FAILURES_IN_ROW; i++) hear(failing, 'failed');
-    assert.deepEqual(Object.keys(spread(view)).sort(), ['i-1', 'i-2', 'i-3']);
-    hear(failing, 'failed');
-    assert.deepEqual(Object.keys(spread(view)).sort(), ['i-2', 'i-3']);
-    clock.advance(LEFT_OUT.firstMs);
-    assert.equal(Object.keys(spread(view)).length, 4);
-    // The instance fails again after its ejection, so the next ejection lasts longer.
-    hear(targetOf(view, 'i-0'), 'unreachable');
-    clock.advance(LEFT_OUT.firstMs);
-    assert.equal(spread(view)['i-0'], undefined);
-  });
+test('a balancer leaves out at once whoever cannot be reached, and after failures in a row whoever answers with them', () => {
+  const view = many(4);
+  const { clock, hear, spread, targetOf } = balancerWith();
+  hear(targetOf(view, 'i-0'), 'unreachable');
+  const failing = targetOf(view, 'i-1');
+  for (let i = 1; i < FAILURES_IN_ROW; i++) hear(failing, 'failed');
+  assert.deepEqual(Object.keys(spread(view)).sort(), ['i-1', 'i-2', 'i-3']);
+  hear(failing, 'failed');
+  assert.deepEqual(Object.keys(spread(view)).sort(), ['i-2', 'i-3']);
+  clock.advance(LEFT_OUT.firstMs);
+  assert.equal(Object.keys(spread(view)).length, 4);
+  // The instance fails again after its ejection, so the next ejection lasts longer.
+  hear(targetOf(view, 'i-0'), 'unreachable');
+  clock.advance(LEFT_OUT.firstMs);
+  assert.equal(spread(view)['i-0'], undefined);
+});
 
-  test('takes back whoever was registered anew, and forgives for an answer, but not for an old one', () => {
-    const view = many(4);
-    const { balancer, clock, hear, spread, targetOf } = balancerWith();
-    const target = targetOf(view, 'i-0');
-    const longAgo = clock.nowMs();
-    clock.advance(100);
-    hear(target, 'unreachable');
-    balancer.heard(target, 'answered', longAgo);
-    assert.equal(spread(view)['i-0'], undefined);
-    clock.advance(1);
-    hear(target, 'answered');
-    assert.ok(spread(view)['i-0']);
-    hear(target, 'unreachable');
-    assert.equal(spread(view)['i-0'], undefined);
-    assert.ok(spread([instance('i-0', { createRevision: 9 }), ...view.slice(1)])['i-0']);
-  });
+test('a balancer takes back whoever was registered anew, and forgives for an answer, but not for an old one', () => {
+  const view = many(4);
+  const { balancer, clock, hear, spread, targetOf } = balancerWith();
+  const target = targetOf(view, 'i-0');
+  const longAgo = clock.nowMs();
+  clock.advance(100);
+  hear(target, 'unreachable');
+  balancer.heard(target, 'answered', longAgo);
+  assert.equal(spread(view)['i-0'], undefined);
+  clock.advance(1);
+  hear(target, 'answered');
+  assert.ok(spread(view)['i-0']);
+  hear(target, 'unreachable');
+  assert.equal(spread(view)['i-0'], undefined);
+  assert.ok(spread([instance('i-0', { createRevision: 9 }), ...view.slice(1)])['i-0']);
+});
 
-  test('prefers those that work even where half are left out already', () => {
-    const view = many(3);
-    const { hear, spread, targetOf } = balancerWith();
-    const dead = [targetOf(view, 'i-0'), targetOf(view, 'i-1')];
-    for (const target of dead) hear(target, 'unreachable');
-    assert.deepEqual(Object.keys(spread(view)), ['i-2']);
-  });
+test('a balancer prefers those that work even where half are left out already', () => {
+  const view = many(3);
+  const { hear, spread, targetOf } = balancerWith();
+  const dead = [targetOf(view, 'i-0'), targetOf(view, 'i-1')];
+  for (const target of dead) hear(target, 'unreachable');
+  assert.deepEqual(Object.keys(spread(view)), ['i-2']);
+});
 
-  test('calls suspect and draining instances only when nobody else is left', () => {
-    const draining = instance('draining', { status: 'draining' });
-    const suspect = instance('suspect', { suspect: true });
-    const critical = instance('critical', { health: 'critical' });
-    const never = instance('starting', { status: 'starting' });
-    const { balancer, choose, spread } = balancerWith();
-    const order = [instance('up'), critical, suspect, draining];
-    for (const [i, { id }] of order.entries()) {
-      assert.deepEqual(Object.keys(spread([never, ...order.slice(i)], 50)), [id]);
-    }
-    assert.equal(balancer.choose([never]), undefined);
-    const up = choose(order);
-    assert.equal(choose(order, { not: up }).instance.id, 'critical');
-  });
+test('a balancer calls suspect and draining instances only when nobody else is left', () => {
+  const draining = instance('draining', { status: 'draining' });
+  const suspect = instance('suspect', { suspect: true });
+  const critical = instance('critical', { health: 'critical' });
+  const never = instance('starting', { status: 'starting' });
+  const { balancer, choose, spread } = balancerWith();
+  const order = [instance('up'), critical, suspect, draining];
+  for (const [i, { id }] of order.entries()) {
+    assert.deepEqual(Object.keys(spread([never, ...order.slice(i)], 50)), [id]);
+  }
+  assert.equal(balancer.choose([never]), undefined);
+  const up = choose(order);
+  assert.equal(choose(order, { not: up }).instance.id, 'critical');
+});
 
-  test('says why an instance was chosen, and which get nothing', () => {
-    const view = [
-      ...many(3),
-      instance('late', { status: 'starting' }),
-      instance('old', { status: 'draining' }),
-    ];
-    const { balancer, choose, hear, targetOf } = balancerWith();
-    hear(targetOf(view, 'i-1'), 'unreachable');
-    const { instance: chosen } = choose(view);
-    const { instances, last } = balancer.explain(view);
-    assert.equal(last?.instance, chosen);
-    assert.match(last?.why ?? '', /^of two drawn by weight, with 0 calls in flight; i-\d had 0$/);
-    assert.deepEqual(
-      instances.map(({ instance, called, why }) => [instance.id, called, why]),
-      [
-        ['i-0', true, 'serving'],
-        ['i-1', false, 'left out after no connection, for 30 s more'],
-        ['i-2', true, 'serving'],
-        ['late', false, 'its status is starting'],
-        ['old', false, 'draining: called when no other is left'],
-      ],
-    );
-  });
+test('a balancer says why an instance was chosen, and which get nothing', () => {
+  const view = [
+    ...many(3),
+    instance('late', { status: 'starting' }),
+    instance('old', { status: 'draining' }),
+  ];
+  const { balancer, choose, hear, targetOf } = balancerWith();
+  hear(targetOf(view, 'i-1'), 'unreachable');
+  const { instance: chosen } = choose(view);
+  const { instances, last } = balancer.explain(view);
+  assert.equal(last?.instance, chosen);
+  assert.match(last?.why ?? '', /^of two drawn by weight, with 0 calls in flight; i-\d had 0$/);
+  assert.deepEqual(
+    instances.map(({ instance, called, why }) => [instance.id, called, why]),
+    [
+      ['i-0', true, 'serving'],
+      ['i-1', false, 'left out after no connection, for 30 s more'],
+      ['i-2', true, 'serving'],
+      ['late', false, 'its status is starting'],
+      ['old', false, 'draining: called when no other is left'],
+    ],
+  );
 });
 
 const instances = fc.uniqueArray(

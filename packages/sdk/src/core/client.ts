@@ -87,42 +87,8 @@ export function createClient(options: ConnectOptions, platform: Platform): OwnCl
   const { clock, prng, transport, randomId } = platform;
   const logger = options.logger ?? SILENT_LOGGER;
   const { namespace } = options;
-  const headers: Record<string, string> = namespace === undefined ? {} : { 'x-namespace': namespace };
-  const { endpoints: named } = options;
-  const found = () => listOf(named ?? platform.defaultEndpoints());
-  const urls = platform.endpointsInOrder ? found() : shuffled(found(), prng);
-  const endpoints = new Endpoints(urls, clock, prng, named === undefined ? found : undefined);
-  const callerOptions = { endpoints, transport, clock, prng, headers };
-  const loginCaller = new Caller(callerOptions);
-  const login = options.auth && new Login(options.auth, loginCaller);
-  const caller = new Caller({ ...callerOptions, login });
-  const clientName = options.clientName ?? 'muster-sdk';
-  const sockets = new SocketsOrStreams({
-    transport,
-    clock,
-    onRefused: (endpoint, cause) => {
-      const text = `${endpoint} refuses WebSockets (${cause}): watches use event streams instead. ${PASS_UPGRADES}`;
-      (options.logger ?? CONSOLE).warn(`Muster: ${text}.`, { endpoint });
-    },
-  });
-  const connection = new Connection({ ...callerOptions, transport: sockets, logger, clientName, login });
-  const waits = new Waits({
-    clock,
-    logger: options.logger ?? CONSOLE,
-    diagnose: async (error) => {
-      const { trouble, status } = connection;
-      const current = 'endpoint' in status ? status.endpoint : undefined;
-      const endpoint = trouble?.endpoint ?? current ?? error?.endpoint ?? endpoints.pick();
-      if (status.state === 'paused') {
-        const cause = 'is not contacted while the page is hidden';
-        return { endpoint, cause, remedy: 'Show the page to resume.' };
-      }
-      return {
-        endpoint,
-        ...(await diagnose({ endpoint, trouble, error }, transport, clock, platform.explain)),
-      };
-    },
-  });
+  const { endpoints, caller, loginCaller, connection } = createChannels(options, platform);
+  const waits = createWaits(connection, endpoints, options.logger ?? CONSOLE, platform);
   sayLosses(connection, waits);
   const keeper = new LeaseKeeper({ caller, clock, prng, logger });
   const closers = new Set<() => Promise<void>>();
@@ -178,6 +144,59 @@ export function createClient(options: ConnectOptions, platform: Platform): OwnCl
     [Symbol.asyncDispose]: () => client.close(),
   };
   return client;
+}
+
+/** Creates the ways to reach the registry: HTTP calls, logins, and the shared socket. */
+function createChannels(options: ConnectOptions, platform: Platform) {
+  const { clock, prng, transport } = platform;
+  const { namespace } = options;
+  const logger = options.logger ?? SILENT_LOGGER;
+  const headers: Record<string, string> = namespace === undefined ? {} : { 'x-namespace': namespace };
+  const { endpoints: named } = options;
+  const found = () => listOf(named ?? platform.defaultEndpoints());
+  const urls = platform.endpointsInOrder ? found() : shuffled(found(), prng);
+  const endpoints = new Endpoints(urls, clock, prng, named === undefined ? found : undefined);
+  const callerOptions = { endpoints, transport, clock, prng, headers };
+  const loginCaller = new Caller(callerOptions);
+  const login = options.auth && new Login(options.auth, loginCaller);
+  const caller = new Caller({ ...callerOptions, login });
+  const clientName = options.clientName ?? 'muster-sdk';
+  const sockets = new SocketsOrStreams({
+    transport,
+    clock,
+    onRefused: (endpoint, cause) => {
+      const text = `${endpoint} refuses WebSockets (${cause}): watches use event streams instead. ${PASS_UPGRADES}`;
+      (options.logger ?? CONSOLE).warn(`Muster: ${text}.`, { endpoint });
+    },
+  });
+  const connection = new Connection({ ...callerOptions, transport: sockets, logger, clientName, login });
+  return { endpoints, caller, loginCaller, connection };
+}
+
+function createWaits(
+  connection: Connection,
+  endpoints: Endpoints,
+  logger: Logger,
+  platform: Platform,
+): Waits {
+  const { clock, transport } = platform;
+  return new Waits({
+    clock,
+    logger,
+    diagnose: async (error) => {
+      const { trouble, status } = connection;
+      const current = 'endpoint' in status ? status.endpoint : undefined;
+      const endpoint = trouble?.endpoint ?? current ?? error?.endpoint ?? endpoints.pick();
+      if (status.state === 'paused') {
+        const cause = 'is not contacted while the page is hidden';
+        return { endpoint, cause, remedy: 'Show the page to resume.' };
+      }
+      return {
+        endpoint,
+        ...(await diagnose({ endpoint, trouble, error }, transport, clock, platform.explain)),
+      };
+    },
+  });
 }
 
 /** Watches reconnect by themselves. If that takes long, this logs the same warning as for a waiting call. */

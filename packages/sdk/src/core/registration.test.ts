@@ -13,30 +13,14 @@ import { TransportError } from './transport.ts';
 
 const KEY = '/muster/default/services/orders/o1';
 
-/** A registration and a registry that the test can make forget, refuse and fall silent. */
-function setup() {
-  const clock = new ManualClock();
-  const prng = new Prng(1);
-  const transport = new FakeTransport();
-  const endpoints = new Endpoints(['a:1', 'b:1'], clock, prng);
-  const caller = new Caller({ endpoints, transport, clock, prng, headers: {} });
-  const logger = SILENT_LOGGER;
-  const connection = new Connection({
-    endpoints,
-    transport,
-    clock,
-    prng,
-    logger,
-    headers: {},
-    clientName: 't',
-  });
-  const keeper = new LeaseKeeper({ caller, clock, prng, logger });
+/** A registry that the test can make forget leases, refuse puts and fall silent. */
+function fakeRegistry(transport: FakeTransport) {
   const puts: { leaseId: string; status: string; health?: string; weight?: number }[] = [];
   const alive = new Set<string>();
-  let rev = 1;
   const registry = {
     put: undefined as (() => Answer | Promise<Answer>) | undefined,
     silent: false,
+    rev: 1,
     puts,
     alive,
     deletes: [] as string[],
@@ -60,8 +44,32 @@ function setup() {
     puts.push(sent);
     if (registry.put) return registry.put();
     alive.add(sent.leaseId);
-    return { status: 201, body: { leaseId: sent.leaseId, modRevision: ++rev, revision: rev, ttl: 15 } };
+    return {
+      status: 201,
+      body: { leaseId: sent.leaseId, modRevision: ++registry.rev, revision: registry.rev, ttl: 15 },
+    };
   };
+  return registry;
+}
+
+function setup() {
+  const clock = new ManualClock();
+  const prng = new Prng(1);
+  const transport = new FakeTransport();
+  const endpoints = new Endpoints(['a:1', 'b:1'], clock, prng);
+  const caller = new Caller({ endpoints, transport, clock, prng, headers: {} });
+  const logger = SILENT_LOGGER;
+  const connection = new Connection({
+    endpoints,
+    transport,
+    clock,
+    prng,
+    logger,
+    headers: {},
+    clientName: 't',
+  });
+  const keeper = new LeaseKeeper({ caller, clock, prng, logger });
+  const registry = fakeRegistry(transport);
   let ids = 0n;
   type Answered = 'passing' | 'critical';
   let health: Answered | Promise<Answered> = 'passing';
@@ -82,31 +90,29 @@ function setup() {
   };
   const socket = () => transport.socket;
   const sub = () => socket().subs.at(-1)?.id ?? '';
+  const welcome = (epoch: string) => {
+    const { rev } = registry;
+    socket().welcome(epoch, rev);
+    socket().say({ t: 'subd', id: sub(), mode: 'snapshot', rev });
+    socket().say({ t: 'snap', id: sub(), rev, items: [], more: false });
+  };
   return {
     reconciler,
+    welcome,
+    watch: () => welcome('e1'),
     registry,
     states,
     pass,
     setHealth: (next: typeof health) => {
       health = next;
     },
-    watch: () => {
-      socket().welcome('e1', rev);
-      socket().say({ t: 'subd', id: sub(), mode: 'snapshot', rev });
-      socket().say({ t: 'snap', id: sub(), rev, items: [], more: false });
-    },
     /** Wipes the registry, which restarts at revision 1. */
     wipe: () => {
-      rev = 1;
+      registry.rev = 1;
       socket().lose();
     },
-    welcome: (epoch: string) => {
-      socket().welcome(epoch, rev);
-      socket().say({ t: 'subd', id: sub(), mode: 'snapshot', rev });
-      socket().say({ t: 'snap', id: sub(), rev, items: [], more: false });
-    },
     see: (make: (rev: number) => KvEvent) => {
-      rev++;
+      const rev = ++registry.rev;
       socket().say({ t: 'ev', id: sub(), rev, events: [make(rev)] });
     },
   };
