@@ -1,4 +1,4 @@
-import { longTimers, Prng } from '@muster/base';
+import { longTimers } from '@muster/base';
 import { type Client, type ConnectOptions, checkConnectOptions, createClient } from '../core/client.ts';
 import { randomId } from '../core/random.ts';
 import { browserClock } from './browser-clock.ts';
@@ -19,13 +19,11 @@ export function connect(options: ConnectOptions = {}): Client {
   );
   return createClient(options, {
     clock: { ...browserClock, ...timers },
-    prng: new Prng(String(randomId())),
+    prng: { float: Math.random },
     randomId,
     transport: createBrowserTransport(),
     defaultEndpoints: () => location.origin,
     explain: explainTo(location.origin),
-    // A page lists the origin that served it first.
-    endpointsInOrder: true,
     supervise: (connection) => followVisibility(connection, browserClock),
   });
 }

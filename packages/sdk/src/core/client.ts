@@ -77,8 +77,8 @@ type Platform = {
   /** Supplies endpoints if the application gives none. It is called again when they fail. */
   readonly defaultEndpoints: () => string;
   readonly explain: Explain;
-  /** By default the endpoints are shuffled, so that clients spread over the members. */
-  readonly endpointsInOrder?: boolean;
+  /** Reorders the endpoints, so that clients spread over the members. Without it, the first endpoint is preferred. */
+  readonly shuffle?: (urls: string[]) => string[];
   /** Lets the platform pause and wake the connection, and make calls of its own. The returned function runs on close. */
   readonly supervise?: (connection: Connection, caller: Caller) => Off;
 };
@@ -121,7 +121,7 @@ export function createClient(options: ConnectOptions, platform: Platform): OwnCl
   };
   const client: OwnClient = {
     kv: createKv(caller),
-    leases: createLeases({ caller, keeper, clock, randomId }),
+    leases: createLeases(shared),
     services: createServices(shared),
     watch: (selector, watchOptions = {}) => {
       open();
@@ -154,7 +154,7 @@ function createChannels(options: ConnectOptions, platform: Platform) {
   const headers: Record<string, string> = namespace === undefined ? {} : { 'x-namespace': namespace };
   const { endpoints: named } = options;
   const found = () => listOf(named ?? platform.defaultEndpoints());
-  const urls = platform.endpointsInOrder ? found() : shuffled(found(), prng);
+  const urls = platform.shuffle?.([...found()]) ?? found();
   const endpoints = new Endpoints(urls, clock, prng, named === undefined ? found : undefined);
   const callerOptions = { endpoints, transport, clock, prng, headers };
   const loginCaller = new Caller(callerOptions);
@@ -214,14 +214,4 @@ function sayLosses(connection: Connection, waits: Waits): void {
     lost = undefined;
     wasOpen = state === 'open' || state === 'draining';
   });
-}
-
-/** Returns a shuffled copy (Fisher-Yates). */
-function shuffled<T>(list: readonly T[], prng: Chance): T[] {
-  const items = [...list];
-  for (let i = items.length - 1; i > 0; i--) {
-    const j = Math.floor(prng.float() * (i + 1));
-    [items[i], items[j]] = [items[j] as T, items[i] as T];
-  }
-  return items;
 }

@@ -181,7 +181,7 @@ export class RegistrationSession {
 
   #takePut(): Put {
     const put = this.#put;
-    assert(put !== undefined, 'a put is in flight');
+    /* @__PURE__ */ assert(put !== undefined, 'a put is in flight');
     this.#put = undefined;
     return put;
   }

@@ -59,6 +59,7 @@ export function connect(options: ConnectOptions = {}): Client {
         prng,
         randomId,
         transport: createUndiciTransport(options.tls ?? tlsOf(env), registry?.refusal),
+        shuffle: (urls) => prng.shuffle(urls),
         explain: explainFailure,
         defaultEndpoints: registry?.members ?? (() => ''),
         supervise: (_connection, caller) => {
