@@ -49,7 +49,9 @@ export class Call {
     if (String(this.#options.origin).startsWith('https:') && !origin.startsWith('https:')) {
       throw notEncrypted(this.#options, target);
     }
-    const options = { ...this.#options, origin, path: prefix + path, body: this.#body.forAttempt() };
+    // The copy keeps the shape of the original, because adding a property to a spread object is slow in V8.
+    const options = { ...this.#options, origin, path: prefix + path };
+    if (options.body) options.body = this.#body.forAttempt() ?? null;
     const attempt = new Attempt(this.#service.balancer, target, this);
     pool.dispatch(options as Dispatcher.DispatchOptions, relay(this.#handler, attempt));
   }

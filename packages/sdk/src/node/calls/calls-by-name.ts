@@ -33,6 +33,8 @@ export class CallsByName extends Dispatcher {
   readonly #others = globalDispatch();
   readonly #services = new Map<string, Named>();
   #calls = 0;
+  /** Consecutive requests often share an origin, which is then parsed only once. */
+  #last: { readonly origin: string; readonly name: string | undefined } = { origin: '', name: undefined };
   /** This becomes false if the user lacks permission to watch all services. */
   #maySeeAll = true;
   #isEnded = false;
@@ -43,7 +45,9 @@ export class CallsByName extends Dispatcher {
   }
 
   override dispatch(options: CallOptions, handler: Dispatcher.DispatchHandler): boolean {
-    const name = serviceIn(options.origin);
+    const origin = String(options.origin);
+    if (origin !== this.#last.origin) this.#last = { origin, name: serviceIn(origin) };
+    const { name } = this.#last;
     if (name === undefined) return this.#others(options, handler);
     const service = this.#services.get(name) ?? this.#open(name);
     service.lastCall = ++this.#calls;

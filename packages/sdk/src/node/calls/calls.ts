@@ -193,7 +193,7 @@ function fetchThrough(
 
 /** Proxies often pass a `Request` as `init`. Its fields are inherited getters, which a spread would lose. */
 function withDispatcher(init: RequestInit | undefined, dispatcher: object): RequestInit {
-  if (!init || Object.getPrototypeOf(init) === Object.prototype)
-    return { ...init, dispatcher } as RequestInit;
+  if (!init) return { dispatcher } as RequestInit;
+  if (Object.getPrototypeOf(init) === Object.prototype) return { ...init, dispatcher } as RequestInit;
   return new Proxy(init, { get: (_, key) => (key === 'dispatcher' ? dispatcher : Reflect.get(init, key)) });
 }
