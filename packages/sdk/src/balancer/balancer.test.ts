@@ -176,7 +176,10 @@ test('a balancer says why an instance was chosen, and which get nothing', () => 
   const { instance: chosen } = choose(view);
   const { instances, last } = balancer.explain(view);
   assert.equal(last?.instance, chosen);
-  assert.match(last?.why ?? '', /^of two drawn by weight, with 0 calls in flight; i-\d had 0$/);
+  assert.match(
+    last?.why ?? '',
+    /^the less loaded of two drawn by weight, with 0 calls in flight; i-\d had 0$/,
+  );
   assert.deepEqual(
     instances.map(({ instance, called, why }) => [instance.id, called, why]),
     [

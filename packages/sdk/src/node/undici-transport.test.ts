@@ -47,7 +47,7 @@ test('a wrong scheme and a dead port are told apart', async (t) => {
     const symptoms = { endpoint, trouble: undefined, error: undefined };
     return (await diagnose(symptoms, transport, nodeClock, explainFailure)).cause;
   };
-  assert.match(await ask(`http://127.0.0.1:${plain}`), /^is there/);
+  assert.match(await ask(`http://127.0.0.1:${plain}`), /^is reachable/);
   assert.match(await ask(`https://127.0.0.1:${plain}`), /^does not speak TLS/);
   assert.match(await ask(`http://127.0.0.1:${encrypted}`), /^hangs up on plain HTTP/);
   assert.match(await ask('http://127.0.0.1:1'), /^refuses connections.*ECONNREFUSED/);
