@@ -3,15 +3,12 @@
  *
  * Measures Muster and etcd in turn and prints the table; a full run also writes docs/benchmarks.md.
  */
-import { writeFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { debianProgram } from '../support/debian.ts';
+import { writePart } from './page.ts';
 import { notes, page, type Results, table } from './report.ts';
 import { type Figure, FULL, QUICK, ROWS, type Size, STAGES } from './scenarios.ts';
 import { etcdProgram, musterProgram, type Program, startCluster } from './servers.ts';
-
-const PAGE = fileURLToPath(new URL('../../docs/benchmarks.md', import.meta.url));
 
 type BenchOptions = {
   readonly size: Size;
@@ -91,7 +88,7 @@ async function main(): Promise<void> {
   if (values.quick || values['no-write'] || only.length > 0 || programs.length < 2) return;
   const versions = programs.map(({ name, version }) => `${name}: ${version}`);
   const date = new Date().toISOString().slice(0, 10);
-  writeFileSync(PAGE, page({ table: text, notes: remarks, versions, command: 'pnpm bench', date, size }));
+  writePart('store', page({ table: text, notes: remarks, versions, command: 'pnpm bench', date, size }));
 }
 
 if (import.meta.main) await main();

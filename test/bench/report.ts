@@ -96,7 +96,7 @@ ${options.versions.map((version) => `- ${version}`).join('\n')}
 ${options.table}
 
 Ratio is Muster's figure to etcd's. Targets are those of the design: at least or at most so many times etcd's figure, or
-an absolute limit. What calls by name cost has [a page of its own](benchmarks-calls.md).
+an absolute limit.
 
 ${options.notes.map((note) => `- ${note}`).join('\n')}
 `;

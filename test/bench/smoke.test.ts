@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../support/at-exit.ts';
 import { debianProgram } from '../support/debian.ts';
 import { portsInARow } from '../support/ports.ts';
 import { bench } from './main.ts';
+import { CALLS_HEADING, writePart } from './page.ts';
 import { meets, table } from './report.ts';
 import { QUICK, ROWS, STAGES } from './scenarios.ts';
 import { etcdProgram, musterProgram } from './servers.ts';
@@ -41,4 +45,13 @@ test('a target is met, missed or not comparable', () => {
   assert.equal(meets(row('put1.p99'), 11, 10), false);
   assert.equal(meets(row('restart'), 0.4, undefined), true);
   assert.equal(meets(row('put1'), 1, undefined), undefined);
+});
+
+test('each benchmark rewrites only its own part of the page', () => {
+  const file = join(temporaryDirectory('page'), 'benchmarks.md');
+  writeFileSync(file, `old store\n\n${CALLS_HEADING}\nold calls\n`);
+  writePart('store', 'new store\n', file);
+  assert.equal(readFileSync(file, 'utf8'), `new store\n\n${CALLS_HEADING}\nold calls\n`);
+  writePart('calls', `${CALLS_HEADING}\nnew calls\n`, file);
+  assert.equal(readFileSync(file, 'utf8'), `new store\n\n${CALLS_HEADING}\nnew calls\n`);
 });

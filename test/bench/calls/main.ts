@@ -1,48 +1,29 @@
 /**
- * `node test/bench/calls/main.ts [--write]`: what a call by name costs above one to a known address, both through undici to the
- * same two instances, in turn, and what many services cost that are in view. Prints the page `docs/benchmarks-calls.md`, or writes
- * it.
+ * `node --expose-gc test/bench/calls/main.ts [--write | --speed-only]`
+ *
+ * Measures what a call by name costs compared with undici's `Pool`, and what it costs to have many services in view. With `--write`
+ * the result goes into `docs/benchmarks.md`.
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
-import { cpus } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from '@muster/sdk';
 import { type Dispatcher, Pool } from 'undici';
 import { startMuster } from '../../support/muster.ts';
+import { CALLS_HEADING, writePart } from '../page.ts';
+import { machine } from '../report.ts';
+import { compare, type Send } from './compare.ts';
 
-const ROUNDS = 9;
-const ROUND_MS = 700;
-const WIDTHS = [1, 50];
+const CONCURRENT = { inFlight: 50, requests: 400, pairs: 600 };
+const SEQUENTIAL = { inFlight: 1, requests: 10, pairs: 800 };
 const SERVICES = 1_000;
 const INSTANCES_EACH = 10;
 /** For how long the processor is watched while nothing changes. */
 const QUIET_MS = 20_000;
 /** Connections that have been called close by themselves. */
 const KEPT_ALIVE_MS = 6_000;
-const PAGE = new URL('../../../docs/benchmarks-calls.md', import.meta.url);
 
-type Result = { readonly perSecond: number; readonly medianUs: number };
-
-const middle = (values: readonly number[]) =>
-  [...values].sort((a, b) => a - b)[values.length >> 1] ?? Number.NaN;
-
-/** Keeps `width` calls under way. */
-async function load(call: () => Promise<void>, width: number): Promise<Result> {
-  const took: number[] = [];
-  const endMs = performance.now() + ROUND_MS;
-  const work = async () => {
-    for (let atMs = performance.now(); atMs < endMs; ) {
-      await call();
-      const nowMs = performance.now();
-      took.push(nowMs - atMs);
-      atMs = nowMs;
-    }
-  };
-  await Promise.all(Array.from({ length: width }, work));
-  return { perSecond: (took.length / ROUND_MS) * 1000, medianUs: middle(took) * 1000 };
-}
+if (!globalThis.gc) throw new Error('memory cannot be measured without node --expose-gc');
 
 const cluster = await startMuster(1);
 const muster = connect({ endpoints: cluster.endpoints });
@@ -64,28 +45,22 @@ const get = async (dispatcher: Dispatcher, origin: string) => {
   const { body } = await dispatcher.request({ origin, path: '/', method: 'GET' });
   await body.dump();
 };
-const ways = {
-  'known address': () => get(pools[turn++ % pools.length] as Pool, 'http://127.0.0.1'),
-  'by name': () => get(muster.dispatcher, 'http://bench.muster'),
+const nextPool = () => pools[turn++ % pools.length] as Pool;
+const read = async (response: Promise<Response>) => void (await (await response).arrayBuffer());
+const ways: Record<'request' | 'fetch', readonly [Send, Send]> = {
+  request: [() => get(nextPool(), 'http://127.0.0.1'), () => get(muster.dispatcher, 'http://bench.muster')],
+  fetch: [
+    () => read(fetch('http://127.0.0.1/', { dispatcher: nextPool() } as RequestInit)),
+    () => read(muster.fetch('http://bench.muster/')),
+  ],
 };
-for (const call of Object.values(ways)) await load(call, 10);
 const rows: string[] = [];
-for (const width of WIDTHS) {
-  const results = new Map<string, Result[]>();
-  for (let round = 0; round < ROUNDS; round++) {
-    for (const [way, call] of Object.entries(ways)) {
-      results.set(way, [...(results.get(way) ?? []), await load(call, width)]);
-    }
-  }
-  const [known, named] = [...results.values()].map((found) => ({
-    perSecond: middle(found.map((one) => one.perSecond)),
-    medianUs: middle(found.map((one) => one.medianUs)),
-  })) as [Result, Result];
-  const ratio = (named.perSecond / known.perSecond).toFixed(2);
-  const more = (named.medianUs - known.medianUs).toFixed(0);
-  rows.push(
-    `| ${width} | ${known.perSecond.toFixed(0)}/s | ${named.perSecond.toFixed(0)}/s | ${ratio} x | ${more} µs |`,
-  );
+for (const [api, load] of [
+  ['request', CONCURRENT],
+  ['request', SEQUENTIAL],
+  ['fetch', SEQUENTIAL],
+] as const) {
+  rows.push(`| \`${api}\` | ${load.inFlight} | ${(await compare(...ways[api], load)).join(' | ')} |`);
 }
 
 /** Registers them, and resolves with what it costs this process to have them in view. */
@@ -118,22 +93,29 @@ async function inView(): Promise<{ readonly megabytes: number; readonly cpuPerce
   return { megabytes, cpuPercent: (user + system) / QUIET_MS / 10 };
 }
 
-const { megabytes, cpuPercent } = await inView();
-const page = `# Calls by name
+async function section(): Promise<string> {
+  const { megabytes, cpuPercent } = await inView();
+  return `${CALLS_HEADING}
 
-What \`muster.fetch\` and \`muster.dispatcher\` cost above undici's own \`Pool\` to the same two instances, both in turn in one run,
-medians of ${ROUNDS} rounds. Written by \`node --expose-gc test/bench/calls/main.ts --write\` on ${new Date().toISOString().slice(0, 10)}, with Node ${process.versions.node}
-on ${cpus().length} x ${cpus()[0]?.model}.
+This compares calls by name with undici's \`Pool\` to the same two instances. Written by
+\`node --expose-gc test/bench/calls/main.ts --write\` on ${new Date().toISOString().slice(0, 10)}, with Node ${process.versions.node} on
+${machine()}.
 
-| calls under way | known address | by name | ratio | more at the median |
-| --- | --- | --- | --- | --- |
+| API | in flight | \`Pool\`, requests/s | by name, requests/s | ratio | added to the median latency, µs |
+| --- | --- | --- | --- | --- | --- |
 ${rows.join('\n')}
 
-${SERVICES.toLocaleString('en')} services with ${(SERVICES * INSTANCES_EACH).toLocaleString('en')} instances in view take ${megabytes.toFixed(0)} MB of memory, and
-${cpuPercent.toFixed(2)} % of a processor while nothing changes.
+The two alternate in short rounds: ${CONCURRENT.pairs} pairs of ${CONCURRENT.requests} concurrent requests, and ${SEQUENTIAL.pairs} pairs of ${SEQUENTIAL.requests} sequential ones. The last two
+columns are medians over the pairs, with 95 % confidence intervals. The targets are a ratio of at least 0.95 and less than 50 µs per
+request. With ${CONCURRENT.inFlight} in flight, the latency also includes the wait behind the other requests.
+
+${SERVICES.toLocaleString('en')} services with ${(SERVICES * INSTANCES_EACH).toLocaleString('en')} instances in view take ${megabytes.toFixed(0)} MB of heap, and ${cpuPercent.toFixed(2)} % of one core while nothing changes.
 `;
-if (process.argv.includes('--write')) writeFileSync(PAGE, page);
-else console.log(page);
+}
+
+if (process.argv.includes('--speed-only')) console.log(rows.join('\n'));
+else if (process.argv.includes('--write')) writePart('calls', await section());
+else console.log(await section());
 for (const child of children) child.kill();
 await Promise.all(pools.map((pool) => pool.close()));
 await muster.close();
