@@ -12,7 +12,7 @@ import { type MusterCluster, type MusterMember, startMuster } from '../support/m
 
 const SHOP = new URL('shop.child.ts', import.meta.url).pathname;
 const PER_SECOND = 500;
-/** How often all instances are replaced, and how long the registry is away. */
+/** The long form is `CALLS_ROUNDS=10 CALLS_AWAY_MS=60000`: ten rolling restarts, and a minute without the registry. */
 const ROUNDS = Number(process.env.CALLS_ROUNDS ?? 1);
 const AWAY_MS = Number(process.env.CALLS_AWAY_MS ?? 3_000);
 
@@ -56,7 +56,7 @@ async function end(shop: Shop, signal: NodeJS.Signals): Promise<void> {
 type Tally = { calls: number; readonly failures: string[]; readonly byShop: Map<string, number> };
 
 /** Calls the shop at an even pace while `happens` runs, whether answers come or not. */
-async function callWhile(init: () => RequestInit, happens: () => Promise<void>): Promise<Tally> {
+async function callWhile(init: () => RequestInit, happens: () => Promise<void>) {
   const tally: Tally = { calls: 0, failures: [], byShop: new Map() };
   const pending = new Set<Promise<void>>();
   const call = async () => {
@@ -70,20 +70,20 @@ async function callWhile(init: () => RequestInit, happens: () => Promise<void>):
       tally.failures.push(`${one.method ?? 'GET'}: ${message} (${cause})`);
     }
   };
-  let calledAt = performance.now();
+  const startedAt = performance.now();
   const timer = setInterval(() => {
-    // What a pause of this process has missed is not made up for: that would be a burst.
-    const due = Math.min(performance.now() - calledAt, 50) * (PER_SECOND / 1000);
-    calledAt = performance.now();
-    for (let i = 0; i < Math.round(due); i++) {
+    // Requests that fell due while this process was stalled are sent now, as real clients would have sent them.
+    const due = ((performance.now() - startedAt) * PER_SECOND) / 1000;
+    while (tally.calls < due) {
       tally.calls++;
       const one = call().finally(() => pending.delete(one));
       pending.add(one);
     }
   }, 10);
   await happens().finally(() => clearInterval(timer));
+  const perSecond = Math.round((tally.calls / (performance.now() - startedAt)) * 1000);
   await Promise.all(pending);
-  return tally;
+  return { ...tally, perSecond };
 }
 
 const halfPosts = () => (Math.random() < 0.5 ? {} : { method: 'POST', body: 'x' });
@@ -92,8 +92,7 @@ for (let round = 1; round <= ROUNDS; round++)
   test(`rolling restart ${round} of three instances fails no call`, async (t) => {
     const stalls = monitorEventLoopDelay({ resolution: 5 });
     stalls.enable();
-    const startedAt = performance.now();
-    const { calls, failures, byShop } = await callWhile(halfPosts, async () => {
+    const { calls, perSecond, failures, byShop } = await callWhile(halfPosts, async () => {
       for (const [i, shop] of [...shops].entries()) {
         // Each is restarted twice: the second time it has a way of its own to end.
         const heir = await open(i === 1 ? 'client' : 'server');
@@ -103,8 +102,8 @@ for (let round = 1; round <= ROUNDS; round++)
       }
       await delay(200);
     });
+    stalls.disable();
     const stalledMs = stalls.max / 1e6;
-    const perSecond = Math.round((calls / (performance.now() - startedAt)) * 1000);
     t.diagnostic(
       `${calls} calls, ${perSecond} a second, the longest pause of their process took ${Math.round(stalledMs)} ms`,
     );
@@ -114,20 +113,20 @@ for (let round = 1; round <= ROUNDS; round++)
 
 test('calls go on while the registry is away', async (t) => {
   const [member] = cluster.members as [MusterMember];
-  const { calls, failures } = await callWhile(halfPosts, async () => {
+  const { calls, perSecond, failures } = await callWhile(halfPosts, async () => {
     await member.stop('SIGKILL');
     await delay(AWAY_MS);
     await member.start();
     await delay(1_000);
   });
-  t.diagnostic(`${calls} calls`);
+  t.diagnostic(`${calls} calls, ${perSecond} a second`);
   assert.deepEqual(failures, []);
 });
 
 test('of an instance that is killed only calls that must not be repeated fail, and nobody asks it again', async (t) => {
   const [killed] = shops as [Shop];
   let asked = 0;
-  const { calls, failures } = await callWhile(halfPosts, async () => {
+  const { calls, perSecond, failures } = await callWhile(halfPosts, async () => {
     await delay(1_000);
     await end(killed, 'SIGKILL');
     await delay(200);
@@ -139,7 +138,9 @@ test('of an instance that is killed only calls that must not be repeated fail, a
     await delay(2_000);
     ghost.close();
   });
-  t.diagnostic(`${calls} calls, ${failures.length} were under way and must not be repeated`);
+  t.diagnostic(
+    `${calls} calls, ${perSecond} a second, ${failures.length} were under way and must not be repeated`,
+  );
   assert.deepEqual(
     failures.filter((text) => !text.startsWith('POST')),
     [],
