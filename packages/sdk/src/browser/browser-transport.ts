@@ -9,7 +9,7 @@ import {
   TransportError,
 } from '../core/transport.ts';
 
-/** HTTP over `fetch` and sockets over `WebSocket`. A browser does not tell why a connection failed. */
+/** Creates a transport over `fetch` and `WebSocket`. Browsers do not reveal why a connection failed. */
 export function createBrowserTransport(): Transport {
   return { request: send, stream, openSocket, close: async () => {} };
 }
@@ -32,14 +32,14 @@ async function send(what: HttpRequest): Promise<HttpResponse> {
   try {
     const response = await fetched(what);
     const body = new Uint8Array(await response.arrayBuffer());
-    if (body.length > RESPONSE_BYTES_MAX) throw new Error(`answer of ${body.length} bytes`);
+    if (body.length > RESPONSE_BYTES_MAX) throw new Error(`response too large: ${body.length} bytes`);
     return { status: response.status, body, header: (name) => response.headers.get(name) ?? undefined };
   } catch (error) {
     throw new TransportError(error instanceof Error ? error.message : String(error), true, error);
   }
 }
 
-/** Headers cannot be set on a browser's socket: what must reach the server travels in frames. */
+/** Browsers cannot set headers on a WebSocket, so the token and the namespace travel in frames. */
 export function openSocket(
   url: string,
   protocols: readonly string[],

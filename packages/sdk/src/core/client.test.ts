@@ -26,7 +26,7 @@ function setup(options: ConnectOptions = {}, supervise?: (connection: Connection
       ...(supervise && { supervise }),
     },
   );
-  /** A registry that does what it is asked. */
+  /** Responds like a healthy registry. */
   const serve = ({ method, url, body }: FakeTransport['requests'][number]): Answer => {
     if (url.endsWith('/login')) return { status: 200, body: { token: 't' } };
     if (method === 'DELETE') return { status: 204 };
@@ -34,7 +34,7 @@ function setup(options: ConnectOptions = {}, supervise?: (connection: Connection
     return { status: 201, body: { leaseId, modRevision: 2, revision: 2, ttl: 15 } };
   };
   transport.respond = serve;
-  /** How long it takes until `promise` is settled. */
+  /** Advances the clock until `promise` settles, and returns the elapsed milliseconds. */
   const time = async (promise: Promise<unknown>): Promise<number> => {
     const sinceMs = clock.nowMs();
     let done = false;
@@ -93,7 +93,7 @@ test('closing deregisters at once where the registry answers, and past a member 
   assert.deepEqual(past, ['gone: deregistered']);
 });
 
-/** A client of one member that nobody listens for, and what it logs. */
+/** Creates a client whose only member refuses connections, and records its log. */
 function setupRefused(options: ConnectOptions = {}) {
   const lines: string[] = [];
   const log = (line: string) => lines.push(line.replace(/^Muster: /, ''));
@@ -119,7 +119,7 @@ test('a call that waits says for whom and why after three seconds, once a minute
   await pass(200);
   const why = 'http://a:1 refuses connections: nothing listens there (ECONNREFUSED)';
   const mend =
-    'Start a registry there, such as `npx musterd`, or name one that runs in MUSTER_ENDPOINTS (in code: `endpoints`).';
+    'Start a registry there, such as `npx musterd`, or point MUSTER_ENDPOINTS at a running one (in code: `endpoints`).';
   assert.deepEqual(lines, [`discover("orders") has been waiting for 3 s: ${why}. ${mend}`]);
   const questions = transport.requests.filter(({ url }) => url.endsWith('/version'));
   assert.equal(questions.length, 1, 'one question for a warning, however often sockets are tried');
@@ -237,7 +237,7 @@ test('a page that nobody sees blames no member for what waits', async () => {
   client.watch('app/').ready.catch(() => {});
   await pass(3_000);
   assert.equal(transport.requests.length, 0);
-  assert.match(lines.join(), /is not asked while nobody sees the page/);
+  assert.match(lines.join(), /is not contacted while the page is hidden/);
   await client.close();
 });
 
@@ -256,4 +256,19 @@ test('without a logger a wait is said on standard error', async (t) => {
   const closed = client.close();
   await pass(5_000);
   await closed;
+});
+
+test('an instance that drains while its registration is lost comes back as draining', async () => {
+  const { transport, client, serve, pass, time } = setup();
+  const registration = await client.services.register({ name: 'orders', url: 'http://a/' });
+  transport.respond = () => Promise.reject(new TransportError('refused', false));
+  await pass(16_000);
+  assert.equal(registration.state, 'lost');
+  const finished = deferred<void>();
+  const drained = registration.drain(() => finished.promise);
+  transport.respond = serve;
+  await pass(3_000);
+  assert.equal(registration.state, 'draining');
+  finished.resolve();
+  await time(drained);
 });

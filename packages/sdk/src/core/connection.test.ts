@@ -137,7 +137,7 @@ test('frames that waited while the process stood still count before silence is j
   connection.attach(new Recorder());
   const { socket } = transport;
   socket.welcome();
-  // What is deferred runs after input that is ready: here the member's bookmark.
+  // Deferred work runs after pending input, which here is the member's bookmark.
   const { defer } = clock;
   clock.defer = (run) => {
     socket.say({ t: 'bm', rev: 9 });
@@ -276,7 +276,7 @@ test('a member that cannot serve is left for another at once, with everything th
   assert.equal(transport.socket.subs.length, 2);
   assert.deepEqual([alone.closed, two.causes], [1000, []]);
   assert.deepEqual(states, ['connecting', 'open', 'draining', 'open']);
-  // Where none can serve, it is tried more and more slowly.
+  // While no member can serve, the client backs off.
   let sockets = 0;
   for (let at = 0; at < 10_000; at += 10) {
     const { socket } = transport;
@@ -307,7 +307,7 @@ test('a subscription whose token ran out while there is no login is taken up aga
   const { id } = transport.socket.subs[0] as SubFrame;
   transport.socket.say({ t: 'end', id, problem: { ...problem, grpcCode: 16, retryable: false } });
   await new Promise((resolve) => setImmediate(resolve));
-  assert.deepEqual(recorder.causes, ['no login: no answer']);
+  assert.deepEqual(recorder.causes, ['login failed: no answer']);
   clock.advance(1000);
   assert.equal(transport.socket.subs.length, 2);
   assert.deepEqual(recorder.frames, []);

@@ -6,8 +6,10 @@ import { type ConnectOptions as CommonOptions, checkConnectOptions, createClient
 import { MusterError } from '../core/errors.ts';
 import { checkOptions } from '../core/options.ts';
 import { randomId } from '../core/random.ts';
+import type { Instance } from '../core/service-view.ts';
 import { CONSOLE } from '../core/waits.ts';
 import { withCalls } from './calls/calls.ts';
+import { type InstanceTls, tlsOfInstances } from './calls/instance-tls.ts';
 import { authOf, type Tls, tlsOf } from './environment.ts';
 import { explainFailure } from './failures.ts';
 import { type Client, withLocks } from './locks.ts';
@@ -15,27 +17,33 @@ import { nodeClock } from './node-clock.ts';
 import { registryOf } from './project.ts';
 import { createUndiciTransport } from './undici-transport.ts';
 
-/** Characters that a member takes. */
+/** The longest client name that a member accepts, in characters. */
 const CLIENT_NAME_MAX = 200;
 
 export type ConnectOptions = CommonOptions & {
-  /** For `https` members whose certificates Node does not trust by itself, or that want one of the client. */
+  /** TLS settings for connections to the registry's members. They are not used for instances. */
   readonly tls?: Tls;
-  /** Where this program runs. Calls stay among the instances of this zone while those can carry them. */
+  /**
+   * TLS settings for calls to `https` instances. A function is called before the first connection to each instance, and may return
+   * `undefined` for Node's defaults.
+   */
+  readonly instanceTls?: InstanceTls | ((instance: Instance) => InstanceTls | undefined);
+  /** The zone that this program runs in. Calls by name prefer instances in this zone while those have capacity. */
   readonly zone?: string;
 };
 
 /**
- * A client for Node. Returns at once: members are dialled when something is asked of them. Where `endpoints` are left out
- * the environment names them, or `musterd` that runs for the project, and the environment says who asks. With `endpoints`
- * it does not, so that a password goes to no stranger.
+ * Creates a client for Node. It returns at once and connects on first use. Without `endpoints`, it finds the registry
+ * through the environment or the project's `musterd`, and takes credentials from the environment. With `endpoints` it
+ * ignores the environment, so that a password never goes to an unintended server.
  */
 export function connect(options: ConnectOptions = {}): Client {
   if (typeof options === 'string') {
-    throw new MusterError('BAD_REQUEST', `expected connect({ endpoints: '${options}' }), got the text alone`);
+    throw new MusterError('BAD_REQUEST', `expected connect({ endpoints: '${options}' }), got a string`);
   }
-  const { zone, ...common } = options;
-  checkConnectOptions(options, { zone: 1 });
+  const { zone, instanceTls, ...common } = options;
+  checkConnectOptions(options, { zone: 1, instanceTls: 1 });
+  const calls = { zone, tlsOf: tlsOfInstances(instanceTls) };
   if (options.tls) checkOptions('tls', options.tls, { ca: 1, cert: 1, key: 1 });
   const isNamed = options.endpoints !== undefined;
   const env = isNamed ? {} : process.env;
@@ -51,6 +59,7 @@ export function connect(options: ConnectOptions = {}): Client {
         prng,
         randomId,
         transport: createUndiciTransport(options.tls ?? tlsOf(env), registry?.refusal),
+        shuffle: (urls) => prng.shuffle(urls),
         explain: explainFailure,
         defaultEndpoints: registry?.members ?? (() => ''),
         supervise: (_connection, caller) => {
@@ -65,10 +74,15 @@ export function connect(options: ConnectOptions = {}): Client {
   });
   const { logger = CONSOLE, clientName: self = programName() } = options;
   const parts = { caller: caller as unknown as Caller, prng, logger };
-  return withLocks(withCalls(client, { ...parts, zone }), { ...parts, randomId, self, open: () => open() });
+  return withLocks(withCalls(client, { ...parts, ...calls }), {
+    ...parts,
+    randomId,
+    self,
+    open: () => open(),
+  });
 }
 
-/** For people who look for the process that a report names. */
+/** Returns a name by which a person can find this process from a drain report. */
 function programName(): string {
   const program = basename(process.argv[1] ?? process.execPath);
   return `${program} on ${hostname()}, process ${process.pid}`.slice(-CLIENT_NAME_MAX);

@@ -1,18 +1,20 @@
-/** A server of this process as an instance: where others reach it, how it is, and how it ends. */
+/** Derives an instance's URL, health check and shutdown from a server of this process. */
 import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import http, { type IncomingMessage, type ServerResponse } from 'node:http';
 import https from 'node:https';
 import type { AddressInfo, Server } from 'node:net';
+import os from 'node:os';
 import { deferred } from '@muster/base';
-import { MusterError } from '../core/errors.ts';
+import { abortedError, MusterError } from '../core/errors.ts';
 import { CHECK_TIMEOUT_MS, IDLE_LOOK_MS } from '../core/limits.ts';
 import type { Health } from '../core/registration.ts';
+import type { RegisterOptions } from '../core/services.ts';
 
-/** Bound to every address of the machine. */
+/** Matches the wildcard addresses. */
 const EVERYWHERE = /^(0\.0\.0\.0|::)$/;
 
-/** A `Server` of `node:net`, `node:http` or `node:https`. Their own types are not in every program. */
+/** A `Server` of `node:net`, `node:http` or `node:https`. The type is structural because some programs lack Node's types. */
 export type NodeServer = {
   readonly listening: boolean;
   address(): object | string | null;
@@ -26,7 +28,7 @@ export class OwnServer {
   constructor(given: NodeServer) {
     const server = given as Server;
     if (typeof server?.address !== 'function' || typeof server.close !== 'function') {
-      const example = 'such as createServer() or app.listen() returns';
+      const example = 'such as the result of createServer() or app.listen()';
       throw new MusterError('BAD_REQUEST', `server: expected a server of node:http, ${example}`);
     }
     this.#server = server;
@@ -34,23 +36,27 @@ export class OwnServer {
   }
 
   /**
-   * Where others reach it: where it listens, and if that is everywhere, at the address that this machine has towards the
-   * registry.
+   * Returns the URL to register. For a wildcard listener it uses the local address that routes to the registry.
+   * `address` and `port` override what the server reports.
    */
-  async url(registry: string, host?: string): Promise<string> {
-    const bound = await this.#bound();
+  async url(
+    registry: string,
+    { address, port, signal }: Pick<RegisterOptions, 'address' | 'port' | 'signal'>,
+  ): Promise<string> {
+    const bound = await this.#bound(signal);
     const isEverywhere = EVERYWHERE.test(bound.address);
-    return this.#urlAt(host ?? (isEverywhere ? await addressTowards(registry, bound) : bound.address), bound);
+    const host = address ?? (isEverywhere ? await addressTowards(registry, bound) : bound.address);
+    return this.#urlAt(host, port ?? bound.port);
   }
 
-  /** For calls of this process itself. */
+  /** Returns the URL at which this process reaches its own server. */
   async ownUrl(): Promise<string> {
     const bound = await this.#bound();
-    const loopback = bound.family === 'IPv4' ? '127.0.0.1' : '::1';
-    return this.#urlAt(EVERYWHERE.test(bound.address) ? loopback : bound.address, bound);
+    const loopback = bound.family === 'IPv6' && hasIpv6Loopback() ? '::1' : '127.0.0.1';
+    return this.#urlAt(EVERYWHERE.test(bound.address) ? loopback : bound.address, bound.port);
   }
 
-  /** Whoever keeps a connection is told with each answer that it was the last one. */
+  /** Adds `Connection: close` to further responses, so that keep-alive clients reconnect elsewhere. */
   announceEnd(): void {
     const tell = ({ httpVersionMajor }: IncomingMessage, response: ServerResponse) => {
       if (httpVersionMajor === 1) response.setHeader('connection', 'close');
@@ -58,12 +64,12 @@ export class OwnServer {
     this.#server.prependListener('request', tell);
   }
 
-  /** Stops accepting, and resolves when what is in flight is answered, or after `patienceMs`. */
+  /** Stops accepting connections. Resolves when the requests in flight have finished, or after `patienceMs`. */
   async finish(patienceMs: number): Promise<void> {
     const server = this.#server;
     const closed = deferred<void>();
     this.#close(() => closed.resolve());
-    // A connection that is kept alive is idle after its last answer, and would stay.
+    // A keep-alive connection would otherwise stay open after its last response.
     const idle = setInterval(() => server.closeIdleConnections?.(), IDLE_LOOK_MS);
     const late = setTimeout(() => {
       server.closeAllConnections?.();
@@ -74,7 +80,7 @@ export class OwnServer {
     clearTimeout(late);
   }
 
-  /** Many programs close their server as soon as they are told to stop. Its callers are to hear of it first. */
+  /** Makes `server.close()` drain first, because many programs call it as soon as they get SIGTERM. */
   beforeClose(leave: () => Promise<void>): void {
     const server = this.#server;
     server.close = (done) => {
@@ -88,10 +94,10 @@ export class OwnServer {
     else done();
   }
 
-  /** Resolves when it listens. */
-  async #bound(): Promise<AddressInfo> {
+  /** Resolves with the server's address once it listens. */
+  async #bound(signal?: AbortSignal): Promise<AddressInfo> {
     const server = this.#server;
-    if (!server.listening) await new Promise<void>((resolve) => server.once('listening', () => resolve()));
+    if (!server.listening) await untilListening(server, signal);
     const address = server.address();
     if (typeof address === 'object' && address !== null) return address;
     throw new MusterError(
@@ -100,13 +106,30 @@ export class OwnServer {
     );
   }
 
-  #urlAt(host: string, { port }: AddressInfo): string {
+  #urlAt(host: string, port: number): string {
     const scheme = 'setSecureContext' in this.#server ? 'https' : 'http';
     return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`;
   }
 }
 
-/** Connecting a socket of UDP sends nothing: the system only says which way it would go. */
+/** Unlike `events.once`, this leaves the server's `error` event to the application. */
+async function untilListening(server: Server, signal: AbortSignal | undefined): Promise<void> {
+  const woken = deferred<void>();
+  const wake = () => woken.resolve();
+  server.on('listening', wake);
+  signal?.addEventListener('abort', wake);
+  if (!signal?.aborted) await woken.promise;
+  server.off('listening', wake);
+  signal?.removeEventListener('abort', wake);
+  if (signal?.aborted) throw abortedError(signal);
+}
+
+/** In a container with IPv6 disabled, a server can listen on `::` although `::1` is unreachable. */
+function hasIpv6Loopback(): boolean {
+  return Object.values(os.networkInterfaces()).some((all) => all?.some(({ address }) => address === '::1'));
+}
+
+/** Returns the local address that routes to `url`. Connecting a UDP socket selects the route without sending anything. */
 async function addressTowards(url: string, { family }: AddressInfo): Promise<string> {
   const { hostname, port } = new URL(url);
   const host = hostname.replace(/^\[(.*)\]$/, '$1');
@@ -119,18 +142,18 @@ async function addressTowards(url: string, { family }: AddressInfo): Promise<str
     socket.connect(Number(port) || 1, found.address);
     return await connected.promise.then(() => socket.address().address).finally(() => socket.close());
   } catch (cause) {
-    const why = `no address of this machine was found towards ${host} (${(cause as Error).message})`;
-    throw new MusterError('BAD_REQUEST', `server: ${why}: expected address or url`, { cause });
+    const why = `found no local address with a route to ${host} (${(cause as Error).message})`;
+    throw new MusterError('BAD_REQUEST', `server: ${why}: pass address or url`, { cause });
   }
 }
 
-/** How an instance is, by what it answers at a path of its own. */
+/** Returns a health check that requests `path` from the instance. */
 export function healthAt(path: string, base: () => string | Promise<string>): () => Promise<Health> {
   return async () => {
     const url = new URL(path, await base());
     const { get } = url.protocol === 'https:' ? https : http;
     const answered = deferred<IncomingMessage>();
-    // Certificates are for others: here a process asks itself.
+    // The process is calling itself, usually at an address that its certificate does not name.
     const how = { agent: false, rejectUnauthorized: false, signal: AbortSignal.timeout(CHECK_TIMEOUT_MS) };
     get(url, how, answered.resolve).on('error', answered.reject);
     const { statusCode = 500 } = (await answered.promise).resume();

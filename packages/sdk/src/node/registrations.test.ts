@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { Agent, createServer, get, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import os from 'node:os';
 import { after, before, test } from 'node:test';
 import { serveV1, type TestServer } from '../../../gateway/test/v1-harness.ts';
 import { type Client, connect, type ServiceView, textCodec } from './index.ts';
@@ -55,7 +56,7 @@ test('who waits for a server to listen says so', async (t) => {
   await using client = connect({ endpoints: '127.0.0.1:1', logger });
   void client.services.register({ name: 'never', server: createServer() });
   t.mock.timers.tick(3_000);
-  assert.deepEqual(lines, ['Muster: register("never") waits for its server to listen']);
+  assert.deepEqual(lines, ['Muster: register("never") is waiting for its server to listen']);
 });
 
 test('what is no server, or listens on no port, is refused with what was expected', async (t) => {
@@ -152,14 +153,14 @@ test('what would be taken for something else is refused, and what was expected i
   await refused({ health: () => 'passing', healthEvery: 5 }, seconds('healthEvery'));
   for (const option of ['drain', 'linger', 'finish'])
     await refused({ shutdown: { [option]: 5 } }, seconds(option));
-  await refused({ check: '/h' }, /check: expected such as \{ http: '.healthz'.*got "\/h"/);
-  await refused({ tags: 'blue' }, /tags: expected such as \['blue'\], got "blue"/);
-  await refused({ metadata: 'blue' }, /metadata: expected such as \{ team: 'blue' \}, got "blue"/);
+  await refused({ check: '/h' }, /check: expected a value such as \{ http: '.healthz'.*got "\/h"/);
+  await refused({ tags: 'blue' }, /tags: expected a value such as \['blue'\], got "blue"/);
+  await refused({ metadata: 'blue' }, /metadata: expected a value such as \{ team: 'blue' \}, got "blue"/);
 
   await using odd = await muster.services.register({ name: 'odd', url: 'http://127.0.0.1:1' });
   await assert.rejects(odd.update({ tags: 'blue' as unknown as string[] }), /update: tags: expected/);
   const from = 5 as unknown as string;
-  assert.throws(() => muster.watch('app/', { from }), /expected a cursor as a watch gave it, got 5/);
+  assert.throws(() => muster.watch('app/', { from }), /expected a cursor from a watch, got 5/);
 });
 
 test('a key is not emptied by a value that is none', async () => {
@@ -170,4 +171,40 @@ test('a key is not emptied by a value that is none', async () => {
   await assert.rejects(muster.kv.put('kept', null as unknown as string, asText), /got null/);
   await assert.rejects(muster.kv.txn({ then: [{ put: { key: 'kept', value: nothing } }] }), /then.0.put/);
   assert.equal((await muster.kv.get('kept'))?.value, 'as it is');
+});
+
+test('a server behind a port mapping registers the port that it is given', async (t) => {
+  const server = createServer(hello).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  const mapped = { address: 'host.internal', port: 8080, shutdown: false } as const;
+  await using _registration = await muster.services.register({ name: 'mapped', server, ...mapped });
+  await using view = await muster.services.discover('mapped');
+  assert.equal(view.instances[0]?.url, 'http://host.internal:8080');
+});
+
+test('a signal ends the wait for a server that never listens', { timeout: 20_000 }, async () => {
+  const controller = new AbortController();
+  const options = { name: 'never', server: createServer(), signal: controller.signal };
+  const registered = muster.services.register(options);
+  controller.abort();
+  await assert.rejects(registered, { code: 'ABORTED' });
+});
+
+test('the health check uses IPv4 in a container that has no IPv6 loopback address', async (t) => {
+  t.mock.method(os, 'networkInterfaces', () => ({ lo: [{ address: '127.0.0.1' }] }));
+  const server = createServer(hello).listen(0);
+  t.after(() => server.close());
+  const checked = once(server, 'request');
+  const options = { name: 'v4', server, check: { http: '/' }, shutdown: false } as const;
+  await using _registration = await muster.services.register(options);
+  const [request] = (await checked) as [IncomingMessage];
+  assert.equal(request.headers.host, `127.0.0.1:${portOf(server)}`);
+});
+
+test('kv.update keeps the lease of the key', async () => {
+  await using lease = await muster.leases.grant('60s');
+  await muster.kv.put('session', 'one', { lease });
+  const updated = await muster.kv.update('session', () => 'two');
+  assert.equal(updated?.leaseId, lease.id);
+  assert.deepEqual(await muster.kv.get('session'), updated);
 });

@@ -5,15 +5,15 @@ import { globalDispatch } from './global-dispatcher.ts';
 import { fail } from './relay.ts';
 import type { CallOptions, ServiceCalls } from './service-calls.ts';
 
-/** The service that a URL means: `orders` of `http://orders.muster`. A port says nothing, for each instance has its own. */
+/** Extracts `orders` from `http://orders.muster`. A port is ignored, because each instance has its own. */
 export function serviceIn(origin: unknown): string | undefined {
   return /^https?:\/\/([^/:*]+)\.muster(?::\d+)?\/?$/i.exec(String(origin))?.[1];
 }
 
 type Named = {
-  /** The number of the last call to it, of all that there were. */
+  /** The sequence number of the last request to this service, for eviction. */
   lastCall: number;
-  /** Absent until its instances are known. */
+  /** This is absent until the instances are known. */
   calls?: ServiceCalls;
   readonly opened: Promise<ServiceCalls>;
 };
@@ -21,19 +21,21 @@ type Named = {
 type CallsByNameOptions = {
   /** Resolves when the instances are known. */
   readonly open: (service: string, signal: AbortSignal) => Promise<ServiceCalls>;
-  /** The same out of one view of all services. */
+  /** Works like `open`, but uses the shared view of all services. */
   readonly openShared: (service: string, signal: AbortSignal) => Promise<ServiceCalls>;
-  /** Why no member of the registry answers, where that is known. */
+  /** Returns why the registry is unreachable, if that is known. */
   readonly trouble: () => string;
 };
 
-/** Requests to `http://<service>.muster/…` go to an instance of the service, all others where they would have gone. */
+/** Routes requests for `http://<service>.muster/…` to an instance, and all other requests to the global dispatcher. */
 export class CallsByName extends Dispatcher {
   readonly #options: CallsByNameOptions;
   readonly #others = globalDispatch();
   readonly #services = new Map<string, Named>();
   #calls = 0;
-  /** Until the registry refuses it. */
+  /** Consecutive requests often share an origin, which is then parsed only once. */
+  #last: { readonly origin: string; readonly name: string | undefined } = { origin: '', name: undefined };
+  /** This becomes false if the user lacks permission to watch all services. */
   #maySeeAll = true;
   #isEnded = false;
 
@@ -43,7 +45,9 @@ export class CallsByName extends Dispatcher {
   }
 
   override dispatch(options: CallOptions, handler: Dispatcher.DispatchHandler): boolean {
-    const name = serviceIn(options.origin);
+    const origin = String(options.origin);
+    if (origin !== this.#last.origin) this.#last = { origin, name: serviceIn(origin) };
+    const { name } = this.#last;
     if (name === undefined) return this.#others(options, handler);
     const service = this.#services.get(name) ?? this.#open(name);
     service.lastCall = ++this.#calls;
@@ -55,11 +59,20 @@ export class CallsByName extends Dispatcher {
     return true;
   }
 
-  /** For those who close each dispatcher that they were given. This one ends with its client. */
+  /** Does nothing. Some libraries close any dispatcher that they are given, but this one lives as long as its client. */
   override close(): Promise<void>;
   override close(done: () => void): void;
   override close(done?: () => void): Promise<void> | void {
     return done ? queueMicrotask(done) : Promise.resolve();
+  }
+
+  /** Does nothing, like `close`. */
+  override destroy(error?: Error | null): Promise<void>;
+  override destroy(done: () => void): void;
+  override destroy(error: Error | null, done: () => void): void;
+  override destroy(first?: Error | null | (() => void), second?: () => void): Promise<void> | void {
+    const done = typeof first === 'function' ? first : second;
+    return done ? this.close(done) : this.close();
   }
 
   end(): void {
@@ -89,7 +102,7 @@ export class CallsByName extends Dispatcher {
       return await this.#instancesOf(name, signal);
     } catch (cause) {
       if (!signal.aborted) throw cause;
-      const text = `no member of the registry has said within ${CALL_TIMEOUT_MS} ms where ${name} is`;
+      const text = `the registry did not list the instances of ${name} within ${CALL_TIMEOUT_MS} ms`;
       throw new MusterError('DEADLINE', `${text}${this.#options.trouble()}`, { retryable: true, cause });
     }
   }
@@ -107,7 +120,7 @@ export class CallsByName extends Dispatcher {
     return open(name, signal);
   }
 
-  /** Names may come from outside, such as those that a proxy is asked for. */
+  /** Evicts the least recently used services. The bound matters because names may come from untrusted input, as in a proxy. */
   #makeRoom(): void {
     const surplus = this.#services.size + 1 - (this.#maySeeAll ? NAMES_IN_VIEW_MAX : NAMES_ALONE_MAX);
     if (surplus <= 0) return;

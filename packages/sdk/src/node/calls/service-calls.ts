@@ -10,19 +10,20 @@ import type { Instance } from '../../core/service-view.ts';
 import type { Off } from '../../core/status.ts';
 import { nodeClock } from '../node-clock.ts';
 import { Call } from './call.ts';
+import type { TlsOfInstance } from './instance-tls.ts';
 import { nobodyToCall, type ServiceNames } from './nobody-to-call.ts';
 import { fail } from './relay.ts';
 import type { Shown } from './shared-view.ts';
 
 export type CallOptions = Dispatcher.DispatchOptions & {
-  /** Calls with the same text go to the same instance while it serves. */
+  /** Requests with the same key go to the same instance while it is serving. */
   readonly affinity?: string | undefined;
 };
 
 type Connections = {
   readonly url: string;
   readonly origin: string;
-  /** The path below which the instance serves, without a slash at the end. */
+  /** The path of the instance's URL, without a trailing slash. */
   readonly prefix: string;
   readonly pool: Pool;
 };
@@ -31,6 +32,7 @@ export type ServiceCallsOptions = {
   readonly prng: Chance;
   readonly zone: string | undefined;
   readonly names: ServiceNames;
+  readonly tlsOf: TlsOfInstance;
 };
 
 /** Sends calls to the instances of a view, and holds the connections to them. */
@@ -40,22 +42,24 @@ export class ServiceCalls {
   readonly #name: string;
   readonly #view: Shown;
   readonly #names: ServiceNames;
-  /** By the identity of an instance. */
+  readonly #tlsOf: TlsOfInstance;
+  /** The connection pools, by instance identity. */
   readonly #connections = new Map<string, Connections>();
   readonly #off: Off;
   #isEnded = false;
 
-  constructor(name: string, view: Shown, { prng, zone, names }: ServiceCallsOptions) {
+  constructor(name: string, view: Shown, { prng, zone, names, tlsOf }: ServiceCallsOptions) {
     this.balancer = new Balancer({ clock: nodeClock, prng, zone });
     this.#name = name;
     this.#view = view;
     this.#names = names;
+    this.#tlsOf = tlsOf;
     this.#off = view.on('change', ({ changed, removed }) => {
       for (const { instance } of removed) this.#leave(instance);
       for (const { after } of changed) if (after.status !== 'up') this.#leave(after);
     });
     const closeView = view.close.bind(view);
-    // However it comes about: with the client, or with `await using`.
+    // Closing the client and `await using` both end up here.
     view.close = () => {
       this.#end();
       return closeView();
@@ -98,12 +102,13 @@ export class ServiceCalls {
     if (known?.url === url) return known;
     this.#leave(instance);
     if (!/^https?:/i.test(url)) {
-      // Else each call that draws it would cost a second attempt.
+      // Ejecting the instance keeps it from using up the retry budget.
       this.balancer.heard(target, 'unreachable', nodeClock.nowMs());
       throw notHttp(instance);
     }
     const { origin, pathname } = new URL(url);
-    const connect = { timeout: INSTANCE_CONNECT_TIMEOUT_MS };
+    const tls: object | undefined = origin.startsWith('https:') ? this.#tlsOf(instance) : undefined;
+    const connect = { ...tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS };
     const opened = { url, origin, prefix: pathname.replace(/\/+$/, ''), pool: new Pool(origin, { connect }) };
     this.#connections.set(identity, opened);
     return opened;
@@ -113,7 +118,7 @@ export class ServiceCalls {
     void this.#view.close();
   }
 
-  /** What is under way goes on to its end. */
+  /** Closes all pools. Requests in flight still complete. */
   #end(): void {
     this.#isEnded = true;
     this.#off();
@@ -121,7 +126,7 @@ export class ServiceCalls {
     this.#connections.clear();
   }
 
-  /** Its connections end when they have nothing more to do. */
+  /** Closes the instance's connections once they are idle. */
   #leave(instance: Instance): void {
     const identity = instanceIdentity(instance);
     void this.#connections.get(identity)?.pool.close();
