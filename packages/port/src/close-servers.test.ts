@@ -5,13 +5,14 @@ import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { closeServers, takeWaiting } from './close-servers.ts';
 
-test('who is connected when a server closes is answered, though it has not taken him yet', async () => {
+test('clients in the backlog of a closing server are answered, even if its process stalls', async () => {
   const server = createServer((socket) => socket.end('answer')).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
   const clients = Array.from({ length: 50 }, () => connect(port, '127.0.0.1'));
   const answers = clients.map((client) => text(client).catch((error) => String(error)));
   await Promise.all(clients.map((client) => once(client, 'connect')));
+  server.once('connection', () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 250));
   await takeWaiting([server]);
   await closeServers([server], 5_000, () => {});
   assert.deepEqual(new Set(await Promise.all(answers)), new Set(['answer']));

@@ -7,8 +7,10 @@ const LINGER_MS = 200;
 /** The interval at which idle connections are closed after that. */
 const SWEEP_MS = 10;
 
-/** The time limit for accepting the backlog. */
-const TAKEN_MS = 200;
+/** The time limit for accepting a backlog that never empties. */
+const BACKLOG_MS = 2000;
+/** The time limit for waiting for a short turn, which a busy process may never have. */
+const CALM_MS = 200;
 /** During a longer turn of the event loop, a client may well have connected unseen. */
 const SHORT_TURN_MS = 0.1;
 
@@ -55,11 +57,12 @@ export async function takeWaiting(servers: readonly Server[]): Promise<void> {
   };
   for (const server of servers) server.on('connection', came);
   // The first turn may already be past its poll for connections, so two quiet turns are needed.
-  for (const endMs = performance.now() + TAKEN_MS; quietTurns < 2 && performance.now() < endMs; ) {
+  for (const beganMs = performance.now(); quietTurns < 2 && performance.now() - beganMs < BACKLOG_MS; ) {
     quietTurns++;
     const startMs = performance.now();
     await nextTurn();
-    if (performance.now() - startMs > SHORT_TURN_MS) quietTurns = Math.min(quietTurns, 1);
+    const wasLong = performance.now() - startMs > SHORT_TURN_MS;
+    if (wasLong && startMs - beganMs < CALM_MS) quietTurns = Math.min(quietTurns, 1);
   }
   for (const server of servers) server.off('connection', came);
 }
