@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import { type Answer, FakeTransport, settle } from '../../test/fake-transport.ts';
-import { Caller, type CallOptions, type CallResult } from './caller.ts';
+import { type CallOptions, type CallResult, RestCaller } from './caller.ts';
 import { Endpoints } from './endpoints.ts';
 import { MusterError } from './errors.ts';
 import type { Repeat } from './retry.ts';
@@ -30,7 +30,7 @@ async function call(
   const prng = new Prng(3);
   const transport = new FakeTransport();
   const endpoints = new Endpoints(['a:1', 'b:1', 'c:1'], clock, prng);
-  const caller = new Caller({ endpoints, transport, clock, prng, headers: {} });
+  const caller = new RestCaller({ endpoints, transport, clock, prng, headers: {} });
   let n = 0;
   transport.respond = () => {
     const answer = answers[Math.min(n++, answers.length - 1)] as (typeof answers)[0];
@@ -155,7 +155,7 @@ test('a call goes on where the registry has moved to', async () => {
   const transport = new FakeTransport();
   let urls = ['a:1', 'b:1'];
   const endpoints = new Endpoints(urls, clock, prng, () => urls);
-  const caller = new Caller({ endpoints, transport, clock, prng, headers: {} });
+  const caller = new RestCaller({ endpoints, transport, clock, prng, headers: {} });
   const answerTo = async (repeat: Repeat) => {
     const answer = caller.call({ method: 'GET', path: '/v1/x', repeat });
     for (let i = 0; i < 60; i++) await settle().then(() => clock.advance(100));

@@ -86,7 +86,7 @@ type Course = {
  * attempt is hedged rather than cancelled: the request also goes to another member, and the first response wins. A call
  * therefore survives both a frozen member and a slow cluster.
  */
-export class Caller {
+export class RestCaller {
   readonly #options: CallerOptions;
   /** Each call in flight has a controller here, so that `close` can abort it. */
   readonly #active = new Set<AbortController>();

@@ -1,5 +1,5 @@
 import { type Chance, type Clock, type Deferred, deferred } from '@muster/base';
-import { Caller } from './caller.ts';
+import { RestCaller } from './caller.ts';
 import { type ClusterView, LiveClusterView } from './cluster-view.ts';
 import { Connection } from './connection.ts';
 import { diagnose, type Explain, PASS_UPGRADES } from './diagnosis.ts';
@@ -80,7 +80,7 @@ type Platform = {
   /** Reorders the endpoints, so that clients spread over the members. Without it, the first endpoint is preferred. */
   readonly shuffle?: (urls: string[]) => string[];
   /** Lets the platform pause and wake the connection, and make calls of its own. The returned function runs on close. */
-  readonly supervise?: (connection: Connection, caller: Caller) => Off;
+  readonly supervise?: (connection: Connection, caller: RestCaller) => Off;
 };
 
 export function createClient(options: ConnectOptions, platform: Platform): OwnClient {
@@ -157,9 +157,9 @@ function createChannels(options: ConnectOptions, platform: Platform) {
   const urls = platform.shuffle?.([...found()]) ?? found();
   const endpoints = new Endpoints(urls, clock, prng, named === undefined ? found : undefined);
   const callerOptions = { endpoints, transport, clock, prng, headers };
-  const loginCaller = new Caller(callerOptions);
+  const loginCaller = new RestCaller(callerOptions);
   const login = options.auth && new Login(options.auth, loginCaller);
-  const caller = new Caller({ ...callerOptions, login });
+  const caller = new RestCaller({ ...callerOptions, login });
   const clientName = options.clientName ?? 'muster-sdk';
   const sockets = new SocketsOrStreams({
     transport,

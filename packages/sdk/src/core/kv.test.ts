@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import { FakeTransport } from '../../test/fake-transport.ts';
-import { Caller } from './caller.ts';
+import { RestCaller } from './caller.ts';
 import { Endpoints } from './endpoints.ts';
 import { createKv, type PutOptions } from './kv.ts';
 import { TransportError } from './transport.ts';
@@ -17,7 +17,7 @@ async function putThroughABreak(options: PutOptions<string>) {
       ? Promise.reject(new TransportError('ECONNRESET', true))
       : { status: 200, body: { modRevision: 9 } };
   const endpoints = new Endpoints(['a:1', 'b:1'], clock, prng);
-  const kv = createKv(new Caller({ endpoints, transport, clock, prng, headers: {} }));
+  const kv = createKv(new RestCaller({ endpoints, transport, clock, prng, headers: {} }));
   const outcome = await kv.put('key', 'value', options).then(
     ({ modRevision }) => modRevision,
     ({ ambiguous }) => (ambiguous ? 'ambiguous' : 'failed'),
@@ -40,7 +40,7 @@ test('text with half a character is refused, not sent as another text', async ()
   const transport = new FakeTransport();
   transport.respond = () => ({ status: 200, body: { modRevision: 9, items: [] } });
   const endpoints = new Endpoints(['a:1'], clock, prng);
-  const kv = createKv(new Caller({ endpoints, transport, clock, prng, headers: {} }));
+  const kv = createKv(new RestCaller({ endpoints, transport, clock, prng, headers: {} }));
   const refusal = { code: 'BAD_REQUEST', message: /surrogate/ };
   await assert.rejects(kv.put('key', 'half \ud83d'), refusal);
   await assert.rejects(kv.get('\udc00'), refusal);
@@ -63,7 +63,7 @@ test('a change that others are always faster with ends when its time is over', a
     return method === 'GET' ? { status: 200, body: entry } : { status: 412, body: {} };
   };
   const endpoints = new Endpoints(['a:1'], clock, prng);
-  const kv = createKv(new Caller({ endpoints, transport, clock, prng, headers: {} }));
+  const kv = createKv(new RestCaller({ endpoints, transport, clock, prng, headers: {} }));
   const change = (value: string | null) => `${value}+`;
   await assert.rejects(kv.update('k', change, { timeout: '2s' }), { code: 'PRECONDITION_FAILED' });
   assert.equal(clock.nowMs(), 2000);

@@ -5,7 +5,7 @@ import {
   type TxnResultResource,
   toBase64,
 } from '@muster/contract';
-import { CALL_OPTIONS, type Caller, type CallOptions, type CallResult, jsonOf } from './caller.ts';
+import { CALL_OPTIONS, type CallOptions, type CallResult, jsonOf, type RestCaller } from './caller.ts';
 import { type Codec, type RawValue, rawCodec, textCodec } from './codec.ts';
 import { type Duration, durationMs } from './duration.ts';
 import { type Entry, entryOf, type Key } from './entry.ts';
@@ -149,7 +149,7 @@ const JSON_HEADERS = { accept: 'application/json' } as const;
 const GET_OPTIONS = { ...CALL_OPTIONS, codec: 1, at: 1, consistency: 1 } as const;
 const DEFAULT_CODEC = textCodec as Codec<unknown>;
 
-export function createKv(caller: Caller): Kv {
+export function createKv(caller: RestCaller): Kv {
   const kv: Kv = {
     get: (key, options = {}) => get(caller, key, options),
     put: (key, value, options = {}) => put(caller, key, value, options),
@@ -161,7 +161,7 @@ export function createKv(caller: Caller): Kv {
   return kv;
 }
 
-async function get<T>(caller: Caller, key: Key, options: GetOptions<T>): Promise<Entry<T> | null> {
+async function get<T>(caller: RestCaller, key: Key, options: GetOptions<T>): Promise<Entry<T> | null> {
   checkOptions('kv.get', options, GET_OPTIONS);
   const query = keyQuery(key);
   if (options.at !== undefined) query.set('at', String(options.at));
@@ -176,7 +176,7 @@ async function get<T>(caller: Caller, key: Key, options: GetOptions<T>): Promise
 
 const epochIn = (response: CallResult): string | undefined => response.header('x-store-epoch') ?? undefined;
 
-async function put<T>(caller: Caller, key: Key, value: T, options: PutOptions<T>): Promise<PutResult> {
+async function put<T>(caller: RestCaller, key: Key, value: T, options: PutOptions<T>): Promise<PutResult> {
   checkOptions('kv.put', options, {
     ...CALL_OPTIONS,
     codec: 1,
@@ -217,7 +217,7 @@ async function put<T>(caller: Caller, key: Key, value: T, options: PutOptions<T>
   };
 }
 
-async function remove(caller: Caller, key: Key, options: ConditionOptions): Promise<boolean> {
+async function remove(caller: RestCaller, key: Key, options: ConditionOptions): Promise<boolean> {
   checkOptions('kv.delete', options, { ...CALL_OPTIONS, ifRevision: 1 });
   const response = await caller.call(
     {
@@ -237,7 +237,7 @@ async function remove(caller: Caller, key: Key, options: ConditionOptions): Prom
   return false;
 }
 
-function list<T>(caller: Caller, selection: Selection, options: ListOptions<T>): Listing<T> {
+function list<T>(caller: RestCaller, selection: Selection, options: ListOptions<T>): Listing<T> {
   checkOptions('kv.list', options, { ...GET_OPTIONS, pageSize: 1, keysOnly: 1 });
   const query = selectionQuery(selection);
   if (options.pageSize !== undefined) query.set('limit', String(options.pageSize));
@@ -313,7 +313,7 @@ async function update<T>(
   }
 }
 
-async function commit(caller: Caller, txn: Txn, options: TxnOptions): Promise<TxnResult> {
+async function commit(caller: RestCaller, txn: Txn, options: TxnOptions): Promise<TxnResult> {
   checkOptions('kv.txn', options, { ...CALL_OPTIONS, epoch: 1 });
   const reads = [...(txn.then ?? []), ...(txn.else ?? [])].every((op) => 'get' in op);
   const response: CallResult = await caller.call(

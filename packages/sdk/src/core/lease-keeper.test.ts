@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import { FakeTransport, settle } from '../../test/fake-transport.ts';
-import { Caller } from './caller.ts';
+import { RestCaller } from './caller.ts';
 import { Endpoints } from './endpoints.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import { LeaseSession, type LossReason } from './lease-session.ts';
@@ -14,7 +14,7 @@ function setup(urls: readonly string[] = ['a:1', 'b:1']) {
   const prng = new Prng(1);
   const transport = new FakeTransport();
   const endpoints = new Endpoints(urls, clock, prng);
-  const caller = new Caller({ endpoints, transport, clock, prng, headers: {} });
+  const caller = new RestCaller({ endpoints, transport, clock, prng, headers: {} });
   const keeper = new LeaseKeeper({ caller, clock, prng, logger: SILENT_LOGGER });
   const ttls = new Map<string, number>();
   const lost = new Map<string, LossReason>();

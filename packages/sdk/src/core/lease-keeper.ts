@@ -1,6 +1,6 @@
 import { backoffDelayMs, type Chance, type Clock, type Timer } from '@muster/base';
 import type { KeepAliveResult } from '@muster/contract';
-import { type Caller, jsonOf } from './caller.ts';
+import { jsonOf, type RestCaller } from './caller.ts';
 import type { LeaseSession, LossReason } from './lease-session.ts';
 import { KEEPALIVE_BACKOFF, KEEPALIVE_IDS_MAX, PATIENCE_MS, RENEW_AFTER } from './limits.ts';
 import type { Logger } from './status.ts';
@@ -14,7 +14,7 @@ export type KeptLease = {
 };
 
 type LeaseKeeperOptions = {
-  readonly caller: Caller;
+  readonly caller: RestCaller;
   readonly clock: Clock;
   readonly prng: Chance;
   readonly logger: Logger;

@@ -1,6 +1,6 @@
 import { type Clock, type Deferred, deferred } from '@muster/base';
 import { idToHex, type LeaseResource } from '@muster/contract';
-import { CALL_OPTIONS, type Caller, type CallOptions, jsonOf } from './caller.ts';
+import { CALL_OPTIONS, type CallOptions, jsonOf, type RestCaller } from './caller.ts';
 import { type Duration, durationMs } from './duration.ts';
 import { MusterError } from './errors.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
@@ -30,7 +30,7 @@ export interface Leases {
 }
 
 type LeasesOptions = {
-  readonly caller: Caller;
+  readonly caller: RestCaller;
   readonly keeper: LeaseKeeper;
   readonly clock: Clock;
   readonly randomId: () => bigint;
@@ -90,12 +90,12 @@ export async function requestLease(
 class KeptAliveLease implements Lease {
   readonly id: string;
   readonly session: LeaseSession;
-  readonly #caller: Caller;
+  readonly #caller: RestCaller;
   readonly #keeper: LeaseKeeper;
   readonly #lost: Deferred<LossReason> = deferred();
   readonly #abort = new AbortController();
 
-  constructor(id: string, session: LeaseSession, caller: Caller, keeper: LeaseKeeper) {
+  constructor(id: string, session: LeaseSession, caller: RestCaller, keeper: LeaseKeeper) {
     this.id = id;
     this.session = session;
     this.#caller = caller;
@@ -131,7 +131,7 @@ class KeptAliveLease implements Lease {
   }
 }
 
-export async function revokeLease(caller: Caller, id: string, options: CallOptions): Promise<void> {
+export async function revokeLease(caller: RestCaller, id: string, options: CallOptions): Promise<void> {
   await caller.call(
     { method: 'DELETE', path: `/v1/leases/${id}`, repeat: 'safe', accept: [404, 410] },
     options,

@@ -1,5 +1,5 @@
 import type { LoginRequest, LoginResult } from '@muster/contract';
-import { type Caller, jsonOf } from './caller.ts';
+import { jsonOf, type RestCaller } from './caller.ts';
 import { MusterError } from './errors.ts';
 
 /** A user name and password, with which the client logs in as needed, or a fixed token that it cannot renew. */
@@ -18,14 +18,14 @@ export interface Tokens {
  * share one login.
  */
 export class Login implements Tokens {
-  readonly #caller: Caller;
+  readonly #caller: RestCaller;
   readonly #auth: Auth;
   #token: string | undefined;
   #known: boolean;
   #running: Promise<string | undefined> | undefined;
 
   /** `caller` makes calls without a token. */
-  constructor(auth: Auth, caller: Caller) {
+  constructor(auth: Auth, caller: RestCaller) {
     this.#auth = auth;
     this.#caller = caller;
     this.#token = 'token' in auth ? auth.token : undefined;

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { deferred, ManualClock, Prng } from '@muster/base';
 import type { KvEvent } from '@muster/contract';
 import { type Answer, FakeTransport, settle } from '../../test/fake-transport.ts';
-import { Caller } from './caller.ts';
+import { RestCaller } from './caller.ts';
 import { Connection } from './connection.ts';
 import { Endpoints } from './endpoints.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
@@ -57,7 +57,7 @@ function setup() {
   const prng = new Prng(1);
   const transport = new FakeTransport();
   const endpoints = new Endpoints(['a:1', 'b:1'], clock, prng);
-  const caller = new Caller({ endpoints, transport, clock, prng, headers: {} });
+  const caller = new RestCaller({ endpoints, transport, clock, prng, headers: {} });
   const logger = SILENT_LOGGER;
   const connection = new Connection({
     endpoints,

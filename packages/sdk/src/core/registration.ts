@@ -8,7 +8,7 @@ import {
   type RegistrationResult,
   servicesPrefix,
 } from '@muster/contract';
-import { type Caller, jsonOf } from './caller.ts';
+import { jsonOf, type RestCaller } from './caller.ts';
 import type { Connection } from './connection.ts';
 import { closedError, errorOf, type MusterError } from './errors.ts';
 import { KV_SHAPE } from './kv-shape.ts';
@@ -34,7 +34,7 @@ export type RegistrationEvent = {
 export type Health = 'passing' | 'warning' | 'critical' | 'unknown';
 
 export type RegistrarOptions = {
-  readonly caller: Caller;
+  readonly caller: RestCaller;
   readonly connection: Connection;
   readonly keeper: LeaseKeeper;
   readonly clock: Clock;

@@ -1,5 +1,5 @@
 import { type Clock, type Deferred, deferred, type Timer } from '@muster/base';
-import type { Caller } from '../core/caller.ts';
+import type { RestCaller } from '../core/caller.ts';
 import { MusterError } from '../core/errors.ts';
 import type { LeaseKeeper } from '../core/lease-keeper.ts';
 import type { LossReason } from '../core/lease-session.ts';
@@ -30,7 +30,7 @@ export interface Lock extends AsyncDisposable {
 
 export type AttemptParts = {
   readonly registry: LockRegistry;
-  readonly caller: Caller;
+  readonly caller: RestCaller;
   readonly keeper: LeaseKeeper;
   readonly clock: Clock;
 };

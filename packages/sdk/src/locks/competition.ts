@@ -1,5 +1,5 @@
 import { backoffDelayMs, type Chance, type Clock, type Timer } from '@muster/base';
-import type { Caller } from '../core/caller.ts';
+import type { RestCaller } from '../core/caller.ts';
 import type { Client } from '../core/client.ts';
 import { type Duration, durationMs } from '../core/duration.ts';
 import { abortedError, closedError, MusterError } from '../core/errors.ts';
@@ -26,7 +26,7 @@ export type CompetitionOptions = {
   readonly client: Pick<Client, 'kv' | 'watch'>;
   /** Opens another connection when one socket cannot carry all the watches. */
   readonly open: () => Pick<Client, 'watch' | 'close'>;
-  readonly caller: Caller;
+  readonly caller: RestCaller;
   readonly clock: Clock;
   readonly prng: Chance;
   readonly randomId: () => bigint;

@@ -1,6 +1,6 @@
 import { utf8Text } from '@muster/base';
 import type { KeyPage } from '@muster/contract';
-import { type Caller, type CallOptions, jsonOf } from '../core/caller.ts';
+import { type CallOptions, jsonOf, type RestCaller } from '../core/caller.ts';
 import { type RawValue, rawCodec } from '../core/codec.ts';
 import { type Entry, entryOf } from '../core/entry.ts';
 import type { Kv } from '../core/kv.ts';
@@ -29,10 +29,10 @@ type Present = ReadonlyMap<string, Entry<RawValue>>;
  */
 export class LockRegistry {
   readonly #kv: Kv;
-  readonly #caller: Caller;
+  readonly #caller: RestCaller;
   readonly #watchers: Watchers;
 
-  constructor(kv: Kv, caller: Caller, watchers: Watchers) {
+  constructor(kv: Kv, caller: RestCaller, watchers: Watchers) {
     this.#kv = kv;
     this.#caller = caller;
     this.#watchers = watchers;

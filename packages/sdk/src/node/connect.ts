@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { basename } from 'node:path';
 import { Prng } from '@muster/base';
-import type { Caller } from '../core/caller.ts';
+import type { RestCaller } from '../core/caller.ts';
 import { type ConnectOptions as CommonOptions, checkConnectOptions, createClient } from '../core/client.ts';
 import { MusterError } from '../core/errors.ts';
 import { checkOptions } from '../core/options.ts';
@@ -51,7 +51,7 @@ export function connect(options: ConnectOptions = {}): Client {
   if (registry?.notice) (options.logger ?? CONSOLE).warn(`Muster: ${registry.notice}`);
   const auth = options.auth ?? authOf(env);
   const prng = new Prng(String(randomId()));
-  const open = (supervise: (caller: Caller) => void = () => {}) =>
+  const open = (supervise: (caller: RestCaller) => void = () => {}) =>
     createClient(
       { clientName: programName(), ...common, ...(auth && { auth }) },
       {
@@ -68,12 +68,12 @@ export function connect(options: ConnectOptions = {}): Client {
         },
       },
     );
-  let caller: Caller | undefined;
+  let caller: RestCaller | undefined;
   const client = open((made) => {
     caller = made;
   });
   const { logger = CONSOLE, clientName: self = programName() } = options;
-  const parts = { caller: caller as unknown as Caller, prng, logger };
+  const parts = { caller: caller as unknown as RestCaller, prng, logger };
   return withLocks(withCalls(client, { ...parts, ...calls }), {
     ...parts,
     randomId,

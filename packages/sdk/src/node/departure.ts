@@ -1,6 +1,6 @@
 import { deferred } from '@muster/base';
 import type { ObserverList } from '@muster/contract';
-import { type Caller, jsonOf } from '../core/caller.ts';
+import { jsonOf, type RestCaller } from '../core/caller.ts';
 import { type Duration, durationMs } from '../core/duration.ts';
 import { errorOf } from '../core/errors.ts';
 import {
@@ -51,12 +51,12 @@ type Wait = {
 export class Departure {
   readonly #leave: OwnRegistration['drain'];
   readonly #registration: OwnRegistration;
-  readonly #caller: Caller;
+  readonly #caller: RestCaller;
   readonly #work: Work | undefined;
   #stopped: Promise<void> | undefined;
   #left: Promise<DrainReport> | undefined;
 
-  constructor(registration: OwnRegistration, caller: Caller, work?: Work) {
+  constructor(registration: OwnRegistration, caller: RestCaller, work?: Work) {
     this.#leave = registration.drain.bind(registration);
     this.#registration = registration;
     this.#caller = caller;

@@ -1,4 +1,4 @@
-import type { Caller } from '../core/caller.ts';
+import type { RestCaller } from '../core/caller.ts';
 import type { Duration } from '../core/duration.ts';
 import { MusterError } from '../core/errors.ts';
 import { DRAIN_MS, FINISH_MS, WAIT_WARN_MS } from '../core/limits.ts';
@@ -69,7 +69,7 @@ export interface Registration extends Omit<CommonRegistration, 'drain'> {
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 const SHUTDOWN_OPTIONS = { signals: 1, drain: 1, linger: 1, finish: 1, stop: 1 } as const;
 
-export function registrar(services: OwnServices, caller: Caller, logger: Logger) {
+export function registrar(services: OwnServices, caller: RestCaller, logger: Logger) {
   return async (what: RegisterOptions): Promise<Registration> => {
     const { server, check, shutdown, ...common } = what;
     checkName(what.name);
@@ -117,7 +117,7 @@ function leavingOf(shutdown: RegisterOptions['shutdown']): Leaving {
 async function listening(
   own: OwnServer,
   what: RegisterOptions,
-  caller: Caller,
+  caller: RestCaller,
   logger: Logger,
 ): Promise<string> {
   const text = `Muster: register(${JSON.stringify(what.name)}) is waiting for its server to listen`;
@@ -148,7 +148,7 @@ function checked(check: Check, { name, url, health }: RegisterOptions, own: OwnS
 function departing(
   begun: OwnRegistration,
   options: {
-    readonly caller: Caller;
+    readonly caller: RestCaller;
     readonly shutdown: RegisterOptions['shutdown'];
     readonly leaving: Leaving;
     readonly own: OwnServer | undefined;

@@ -47,7 +47,7 @@ export function createUndiciTransport(tls: Tls = {}, refusal: Refusal = () => un
     connect,
     connections: CONNECTIONS_PER_ENDPOINT,
     maxResponseSize: RESPONSE_BYTES_MAX,
-    // `Caller` enforces the deadlines.
+    // `RestCaller` enforces the deadlines.
     headersTimeout: 0,
     bodyTimeout: 0,
   });

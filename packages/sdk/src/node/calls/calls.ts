@@ -2,7 +2,7 @@
 import type { Chance } from '@muster/base';
 import type { Dispatcher } from 'undici';
 import type { Explanation } from '../../balancer/balancer.ts';
-import type { Caller } from '../../core/caller.ts';
+import type { RestCaller } from '../../core/caller.ts';
 import type { Client as CommonClient, OwnClient } from '../../core/client.ts';
 import type { StandardSchema } from '../../core/codec.ts';
 import { MusterError } from '../../core/errors.ts';
@@ -75,7 +75,7 @@ export interface Client extends Omit<CommonClient, 'services'> {
 }
 
 type Options = {
-  readonly caller: Caller;
+  readonly caller: RestCaller;
   readonly prng: Chance;
   readonly zone: string | undefined;
   readonly tlsOf: TlsOfInstance;

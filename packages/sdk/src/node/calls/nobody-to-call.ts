@@ -1,6 +1,6 @@
 import type { ServiceList } from '@muster/contract';
 import type { Explanation } from '../../balancer/balancer.ts';
-import { type Caller, jsonOf } from '../../core/caller.ts';
+import { jsonOf, type RestCaller } from '../../core/caller.ts';
 import { MusterError } from '../../core/errors.ts';
 import { NAMES_KNOWN_MS } from '../../core/limits.ts';
 import { nodeClock } from '../node-clock.ts';
@@ -34,10 +34,10 @@ function listed(items: readonly string[]): string {
 
 /** Caches the names of all services for error messages, so that a burst of failures causes only one request. */
 export class ServiceNames {
-  readonly #caller: Caller;
+  readonly #caller: RestCaller;
   #asked: { readonly atMs: number; readonly names: Promise<readonly string[] | undefined> } | undefined;
 
-  constructor(caller: Caller) {
+  constructor(caller: RestCaller) {
     this.#caller = caller;
   }
 
