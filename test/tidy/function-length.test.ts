@@ -6,9 +6,6 @@ import { files, read } from './repository.ts';
 
 const MAX_LINES = 70;
 
-/** Files whose long functions are being split. Remove a file when it is done; add none. */
-const NOT_YET = new Set(['packages/sdk/src/core/client.ts']);
-
 const isProduct = (path: string) =>
   /^(packages|apps)\/[^/]+\/src\/.*\.(tsx?|mjs)$/.test(path) && !/(\.test|-suite)\.tsx?$|\/gen\//.test(path);
 
@@ -54,7 +51,7 @@ test('every kind of function is measured, and only tables are exempt', () => {
 });
 
 test(`no function or constructor is longer than ${MAX_LINES} lines`, () => {
-  const product = files.filter(isProduct).filter((path) => !NOT_YET.has(path));
+  const product = files.filter(isProduct);
   assert.ok(product.length > 0);
   assert.deepEqual(
     product.flatMap((path) => longFunctions(path, read(path))),

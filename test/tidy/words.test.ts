@@ -13,9 +13,6 @@ const RULES: readonly (readonly [pattern: RegExp, advice: string])[] = [
   ],
 ];
 
-/** Packages that are still being reworded. Remove one when it is done; add none. */
-const NOT_YET = /^packages\/(sdk|grpc)\//;
-
 const isProduct = (path: string) =>
   /^(packages|apps)\/[^/]+\/src\/.*\.(tsx?|mjs)$/.test(path) && !/\.test\.tsx?$|\/gen\//.test(path);
 
@@ -28,7 +25,7 @@ function problemsIn(source: string): string[] {
 }
 
 test('product code has no retired words and no comments without a subject', () => {
-  const checked = files.filter((path) => isProduct(path) && !NOT_YET.test(path));
+  const checked = files.filter(isProduct);
   assert.ok(checked.length > 0);
   const wrong = checked.flatMap((path) => problemsIn(read(path)).map((problem) => `${path}:${problem}`));
   assert.deepEqual(wrong, []);
