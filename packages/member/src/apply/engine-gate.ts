@@ -16,26 +16,28 @@ export class EngineGate {
 
   /** Returns whether another batch may be applied. The pump calls it in every turn, so at least once per tick. */
   open(): boolean {
-    const bytes = this.#member.engine.pendingBytes;
-    if (bytes > this.#member.limits.engineBacklogBytesMax / 2 || this.#member.engineFailure) this.#ask();
-    if (bytes <= this.#member.limits.engineBacklogBytesMax) return true;
+    const member = this.#member;
+    const bytes = member.engine.pendingBytes;
+    if (bytes > member.limits.engineBacklogBytesMax / 2 || member.engineFailure) this.#ask();
+    if (bytes <= member.limits.engineBacklogBytesMax) return true;
     mark('member: applying-pauses-for-the-engine');
     return false;
   }
 
   #ask(): void {
+    const member = this.#member;
     if (this.#asking) return;
     this.#asking = true;
-    this.#member.engine.flush((error) => {
+    member.engine.flush((error) => {
       this.#asking = false;
-      if (error && !this.#member.engineFailure) {
+      if (error && !member.engineFailure) {
         mark('member: engine-cannot-write');
-        this.#member.options.log('error', 'the engine cannot write', { error: error.message });
+        member.options.log('error', 'the engine cannot write', { error: error.message });
       }
-      if (!error && this.#member.engineFailure) mark('member: engine-writes-again');
-      this.#member.engineFailure = error;
+      if (!error && member.engineFailure) mark('member: engine-writes-again');
+      member.engineFailure = error;
       // After a failure the next tick asks again.
-      if (!error) this.#member.wake();
+      if (!error) member.wake();
     });
   }
 }
