@@ -25,6 +25,8 @@ export const MEMBER: readonly Planted[] = [
       },
     ],
     oracle: ['store-hash', 'linearizability', 'durability'],
+    // With membership changes, the stale configuration is noticed before any entry is applied twice.
+    options: ['--workloads', 'register,caretaker'],
   },
   {
     id: 'applied-index-committed-before-its-data',
@@ -36,7 +38,7 @@ export const MEMBER: readonly Planted[] = [
         file: APPLY_LOOP,
         find: '    let { index, term, confState } = meta;\n',
         replace:
-          "    let { index, term, confState } = meta;\n    const ahead = this.#queue[end - 1] as Entry;\n    const early = { index: ahead.index, term: ahead.term, confState };\n    engine.put('meta', RAFT_META_KEY, encodeRaftMeta(early));\n    engine.commit(ahead.index);\n",
+          "    let { index, term, confState } = meta;\n    const ahead = this.#queue[end - 1] as Entry;\n    const early = { index: ahead.index, term: ahead.term, confState };\n    engine.put('meta', RAFT_META_KEY, encodeRaftMeta(early));\n    engine.commit(index);\n",
       },
     ],
     oracle: ['store-hash', 'linearizability', 'durability'],
