@@ -1,3 +1,4 @@
+import { createSocket } from 'node:dgram';
 import { createServer } from 'node:net';
 
 /** Stay below the ephemeral range, where an outgoing connection could take a port before its server starts. */
@@ -6,7 +7,7 @@ const LAST = 32_000;
 /** Parallel test processes start at different ports, and each moves on after every allocation. */
 let next = FIRST + (process.pid % 1_000) * 20;
 
-/** Ports of 127.0.0.1 that were free a moment ago, all different. */
+/** Ports of 127.0.0.1 that are free, and that no other test gets while this process lives. */
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) ports.push(await portsInARow(1));
@@ -25,7 +26,20 @@ export async function portsInARow(count: number): Promise<number> {
   throw new Error(`no ${count} free ports in a row`);
 }
 
-function isFree(port: number): Promise<boolean> {
+/**
+ * A TCP port looks free while a test has its member stopped. Another test that took it would get the first one's
+ * clients. So the UDP port of the same number serves as a lock, which the system releases when the process ends.
+ */
+function claim(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = createSocket('udp4').unref();
+    socket.once('error', () => socket.close(() => resolve(false)));
+    socket.bind(port, '127.0.0.1', () => resolve(true));
+  });
+}
+
+async function isFree(port: number): Promise<boolean> {
+  if (!(await claim(port))) return false;
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', () => resolve(false));
