@@ -58,7 +58,7 @@ export class Budgets {
     if (!budget.spent && !budget.asking && budget.used - budget.paid >= this.#slice / 2)
       this.#ask(key, budget);
     const left = budget.spent ? 0 : Math.max(0, this.max - budget.elsewhere - budget.used);
-    return { ok, left, resetMs: budget.endMs - now };
+    return { ok, left, resetMs: Math.min(budget.endMs - now, this.#windowMs) };
   }
 
   #begin(key: string, now: number): Budget {

@@ -123,3 +123,8 @@ test('without its ledger a server holds the budget alone, and nobody can fill th
   for (let i = 0; i < 50_000; i++) budgets.take(`token ${i}`);
   assert.ok(budgets.size <= 20_000);
 });
+
+test('rounding does not make the time until a refill longer than the window', () => {
+  const clock = new ManualClock(1048.3);
+  assert.equal(new Budgets(clock, countingLedger(clock, 5, 1000), 5, 1000).take('a').resetMs, 1000);
+});
