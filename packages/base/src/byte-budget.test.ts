@@ -58,3 +58,14 @@ test('cuts are counted and name the flag', () => {
   assert.deepEqual(fields, { reason: 'memory', from: '10.0.0.1', bytes: 2000, limit: 1000 });
   assert.match(text, /--max-client-bytes/);
 });
+
+test('reservations evict shares, and leave room for other addresses', () => {
+  const budget = new ByteBudget(1000);
+  budget.share({ address: 'c', connection: {} }, () => {}).hold(900);
+  const release = budget.reserve('a', 450);
+  assert.equal(budget.used, 450);
+  assert.equal(budget.reserve('a', 10), undefined);
+  assert.ok(budget.reserve('b', 10));
+  release?.();
+  assert.equal(budget.used, 10);
+});

@@ -14,6 +14,10 @@ const DEFAULT_BYTES = 512 * 1024 * 1024;
 const CROWDED = 0.5;
 /** Eviction frees this fraction of the budget, so that the next byte does not trigger another one. */
 const FREED = 1 / 16;
+/** Reservations cannot be evicted, so they get only this fraction of the budget. */
+const RESERVABLE = 0.5;
+/** One address gets this fraction of the reservable bytes that the others leave. */
+const ADDRESS_SHARE = 0.9;
 
 /** Sums up bytes: an address over its connections, or a connection over its shares. */
 class Group<K, T extends { readonly bytes: number }> {
@@ -31,7 +35,7 @@ type ConnectionGroup = Group<BudgetShare, BudgetShare>;
 type AddressGroup = Group<object, ConnectionGroup>;
 
 /**
- * Limits the bytes that a server buffers for all its clients together: partial requests and unread responses. When the
+ * Limits the bytes that a server buffers for all its clients together: their requests and unread responses. When the
  * budget is exceeded, it picks the address that holds most, then that address's largest connection, and aborts the
  * largest requests on it. A client that floods the server therefore hurts only itself.
  */
@@ -39,6 +43,8 @@ export class ByteBudget {
   readonly #max: number;
   readonly #refusals: Refusals | undefined;
   readonly #addresses = new Group<string, AddressGroup>();
+  readonly #reservations = new Map<string, number>();
+  #reserved = 0;
 
   constructor(maxBytes = DEFAULT_BYTES, refusals?: Refusals) {
     this.#max = maxBytes;
@@ -46,7 +52,7 @@ export class ByteBudget {
   }
 
   get used(): number {
-    return this.#addresses.bytes;
+    return this.#addresses.bytes + this.#reserved;
   }
 
   /** True when more than half is used. A stream with a slow client should then buffer as little as it can. */
@@ -60,6 +66,45 @@ export class ByteBudget {
    */
   share(holder: Holder, cut: () => void): BudgetShare {
     return new BudgetShare(this, holder, cut);
+  }
+
+  /** Charges `bytes` until `owner` closes. Returns false if they were evicted at once; `cut` has then been called. */
+  holdUntilClose(
+    owner: { once(event: 'close', listener: () => void): unknown },
+    holder: Holder,
+    bytes: number,
+    cut: () => void,
+  ): boolean {
+    const share = this.share(holder, cut);
+    owner.once('close', () => share.hold(0));
+    return share.hold(bytes);
+  }
+
+  /**
+   * Charges memory that eviction could not free. Returns the function that releases it, or `undefined` if there is no
+   * room. A lone reservation may exceed the reservable part, so that a small budget still admits a large request.
+   */
+  reserve(address: string, bytes: number): (() => void) | undefined {
+    const own = this.#reservations.get(address) ?? 0;
+    const left = this.#max * RESERVABLE - (this.#reserved - own);
+    if (own + bytes > (this.#reserved === 0 ? this.#max : left * ADDRESS_SHARE)) {
+      this.#refusals?.add(
+        'memory',
+        'refused a large request because too many are in progress (see --max-client-bytes)',
+        { from: address, bytes, limit: this.#max },
+      );
+      return undefined;
+    }
+    this.#addReserved(address, bytes);
+    if (this.used > this.#max) this.#makeRoom();
+    return () => this.#addReserved(address, -bytes);
+  }
+
+  #addReserved(address: string, bytes: number): void {
+    const own = (this.#reservations.get(address) ?? 0) + bytes;
+    if (own > 0) this.#reservations.set(address, own);
+    else this.#reservations.delete(address);
+    this.#reserved += bytes;
   }
 
   /** @internal */
@@ -79,7 +124,7 @@ export class ByteBudget {
 
   #makeRoom(): void {
     const enough = this.#max * (1 - FREED);
-    while (this.used > enough) {
+    while (this.used > enough && this.#addresses.bytes > 0) {
       const connection = this.#addresses.largest()?.largest() as ConnectionGroup;
       // Free half of this connection's bytes, then look again: another connection may be the largest by then.
       const half = connection.bytes / 2;

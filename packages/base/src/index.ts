@@ -17,6 +17,7 @@ export {
   utf8Text,
   utf8TextOrUndefined,
 } from './bytes.ts';
+export { headerCharge, keyCharge } from './charges.ts';
 export { type Clock, longTimers, ManualClock, type Timer } from './clock.ts';
 export { Collector } from './collector.ts';
 export { crc32c } from './crc32c.ts';
