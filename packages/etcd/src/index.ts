@@ -1,3 +1,4 @@
+export { chargedRoute } from './charged-route.ts';
 export { JSON_LINES, PROTOBUF_FRAMES } from './encoding.ts';
 export { JSON_PARTS_MAX, passedBound } from './json/bounds.ts';
 export { errorBody, streamErrorBody } from './json/errors.ts';

@@ -14,6 +14,8 @@ export interface CallStream<Out> {
   end(error?: GrpcStatus): void;
   /** Tells the transport that the session has become `ready` again. */
   resumeInput(): void;
+  /** Sets the bytes charged for what the session keeps of its requests. False means that this has ended the call. */
+  retain(bytes: number): boolean;
 }
 
 /** The protocol's side of one streaming call. */

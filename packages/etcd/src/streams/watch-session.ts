@@ -1,6 +1,6 @@
-import { WaitingLine } from '@muster/base';
+import { keyCharge, WaitingLine } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
-import type { CallOptions, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
+import type { CallOptions, ResponseHeader, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
 import type { Encoding } from '../encoding.ts';
 import { METHODS } from '../methods.ts';
 import type { WatchMessage, WatchStreamRequest } from '../protobuf/watch.ts';
@@ -12,6 +12,8 @@ type Watcher = {
   readonly id: bigint;
   readonly fragment: boolean;
   readonly progressNotify: boolean;
+  /** The bytes charged to the client for the watch's range. */
+  readonly charge: number;
   handle: WatchHandle | undefined;
   created: boolean;
   /** True while a progress request waits for this watch. */
@@ -36,6 +38,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   /** The watches that are paused by backpressure. */
   readonly #stalled: WaitingLine<Watcher>;
   #nextId = 0n;
+  #charged = 0;
   #busy = false;
   #full = false;
   #closed = false;
@@ -95,10 +98,13 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   #create(request: CreateRequest): void {
     const refusal = this.#refusal(request);
     if (refusal !== undefined) return this.#refuse(refusal);
+    const charge = keyCharge(request.watch.key.length + (request.watch.rangeEnd?.length ?? 0));
+    if (!this.#charge(charge)) return;
     const watcher: Watcher = {
       id: request.watchId === 0n ? this.#freeId() : request.watchId,
       fragment: request.fragment,
       progressNotify: request.watch.progressNotify === true,
+      charge,
       handle: undefined,
       created: false,
       progressAwaited: false,
@@ -108,7 +114,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     const { api } = this.#backend;
     try {
       watcher.handle = api.watch(
-        request.watch,
+        detached(request.watch),
         (response) => this.#deliver(watcher, response),
         this.#options,
       );
@@ -116,6 +122,13 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
       this.#forgetRefused(watcher);
       this.#refuse(KvError.from(thrown).message);
     }
+  }
+
+  /** Returns false if the stream was ended because the memory budget is full. */
+  #charge(bytes: number): boolean {
+    if (bytes === 0) return true;
+    this.#charged += bytes;
+    return this.#stream.retain(this.#charged);
   }
 
   #refusal({ watchId }: CreateRequest): string | undefined {
@@ -238,7 +251,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   }
 
   #forget(watcher: Watcher): void {
-    this.#watchers.delete(watcher.id);
+    if (this.#watchers.delete(watcher.id)) this.#charge(-watcher.charge);
     this.#stalled.delete(watcher);
     if (watcher.progressAwaited && this.#lastHeader !== undefined) this.#answerProgress(this.#lastHeader);
   }
@@ -274,4 +287,15 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     answer(header);
     this.#answered();
   }
+}
+
+/** Copies what a watch needs. A decoded key is a view, which would keep its whole message in memory. */
+function detached(request: WatchRequest): WatchRequest {
+  const { key, rangeEnd, filters } = request;
+  return {
+    ...request,
+    key: new Uint8Array(key),
+    ...(rangeEnd && { rangeEnd: new Uint8Array(rangeEnd) }),
+    ...(filters && { filters: [...new Set(filters)] }),
+  };
 }

@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ByteBudget, Clock } from '@muster/base';
 import { GrpcCode, httpStatusOfGrpc } from '@muster/contract';
 import {
+  chargedRoute,
   errorBody,
   GrpcStatus,
   type JsonLine,
@@ -112,7 +113,7 @@ export class EtcdHttpHandler {
         const options = { ...known, caller };
         this.#json
           .unary(
-            route,
+            chargedRoute(route, body.length, bodies.budget, caller),
             bufferOf(body),
             route.method.duration === 'blocking' ? untilGone(req, res, options) : options,
           )

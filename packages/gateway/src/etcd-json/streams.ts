@@ -2,7 +2,7 @@
  * Carries streaming calls over HTTP and WebSocket. Requests arrive as a sequence of JSON values; responses leave as
  * lines.
  */
-import { Collector, type Holder, Shares } from '@muster/base';
+import { type BudgetShare, Collector, type Holder, keyCharge, Shares } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import {
   type CallStream,
@@ -86,6 +86,7 @@ export class JsonStream implements CallStream<JsonLine> {
   readonly #scanner = new JsonScanner();
   /** The received bytes that the session has not been given yet. */
   readonly #input: Collector;
+  readonly #retained: BudgetShare;
   #scanned = 0;
   #messages = 0;
   #ended = false;
@@ -103,6 +104,7 @@ export class JsonStream implements CallStream<JsonLine> {
     deps.observer.grpcStarted(route.method);
     const share = deps.budget.share(holder, () => this.end(tooManyRequests()));
     this.#input = new Collector(deps.limits.bodyBytes, share);
+    this.#retained = deps.budget.share(holder, () => this.end(tooManyRequests()));
     this.#session = route.open(this);
   }
 
@@ -136,6 +138,10 @@ export class JsonStream implements CallStream<JsonLine> {
     return this.#output.send(line);
   }
 
+  retain(bytes: number): boolean {
+    return this.#retained.hold(bytes) && !this.#closed;
+  }
+
   end(error?: GrpcStatus): void {
     if (this.#closed) return;
     if (error?.fault !== undefined) this.#deps.onFault(error.fault);
@@ -147,6 +153,7 @@ export class JsonStream implements CallStream<JsonLine> {
     if (this.#closed) return;
     this.#closed = true;
     this.#input.clear();
+    this.#retained.hold(0);
     this.#session.close();
     this.#onClose();
     const { observer, clock } = this.#deps;
@@ -195,6 +202,7 @@ export class JsonStream implements CallStream<JsonLine> {
   }
 
   #deliver(message: Uint8Array): void {
+    if (this.#session.single && !this.retain(keyCharge(message.length))) return;
     try {
       this.#session.message(parseMessage(message));
       this.#messages++;

@@ -74,7 +74,9 @@ export class OpenRequests {
     if (req.socket.destroyed) return this.#remove(res);
     if (++open.looks === COUNTED_FROM) countPieces(open);
     if (ASKED_AT.has(open.looks)) askWhetherThere(open, res);
-    const bytes = (open.stream ? 0 : res.writableLength) + req.readableLength;
+    // `readBody` leaves the body of a request under /v1 here.
+    const { rawBody } = req as { readonly rawBody?: Buffer };
+    const bytes = (open.stream ? 0 : res.writableLength) + req.readableLength + (rawBody?.length ?? 0);
     if (bytes > SHORT_BYTES) open.share ??= this.#budget.share(holderOf(req), () => cutAnswer(req, res));
     open.share?.hold(bytes > SHORT_BYTES ? bytes : 0);
   }

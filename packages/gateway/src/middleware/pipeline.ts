@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { BudgetShare, ByteBudget } from '@muster/base';
+import { type BudgetShare, type ByteBudget, headerCharge } from '@muster/base';
+import { cutAnswer } from './open-requests.ts';
 import { holderOf } from './request-body.ts';
 
 type Listener = (req: IncomingMessage, res: ServerResponse) => void;
@@ -9,37 +10,56 @@ type Listener = (req: IncomingMessage, res: ServerResponse) => void;
 const WAITING_BYTES = 8 * 1024;
 
 /** The requests of one connection. */
-type Line = { latest: ServerResponse; waiting: number; share: BudgetShare | undefined };
+type Line = {
+  latest: ServerResponse;
+  /** The charge for the headers of the request that started last. They stay in memory until the next one starts. */
+  startedBytes: number;
+  waitingBytes: number;
+  share: BudgetShare | undefined;
+};
 
 /**
  * Runs pipelined HTTP/1.1 requests one at a time, as Go's servers do. Node dispatches them all at once, so a client
- * that reads nothing could make the server buffer hundreds of large responses per connection.
+ * that reads nothing could make the server buffer hundreds of large responses per connection. It also
+ * charges large headers to their client, under HTTP/2 too.
  */
 export function oneAtATime(listener: Listener, budget: ByteBudget): Listener {
   const lines = new WeakMap<Socket, Line>();
+  const account = (line: Line, req: IncomingMessage): boolean => {
+    const bytes = line.startedBytes + line.waitingBytes;
+    if (bytes > 0) line.share ??= shareOf(req, budget);
+    return line.share?.hold(bytes) ?? true;
+  };
+  const start = (line: Line, req: IncomingMessage, res: ServerResponse, charge: number): void => {
+    line.startedBytes = charge;
+    if (account(line, req)) listener(req, res);
+  };
   return (req, res) => {
+    const charge = headerCharge(req.rawHeaders, req.url);
     // HTTP/2 has flow control per response, and a limit on open streams.
-    if (req.httpVersionMajor !== 1) return listener(req, res);
-    const { socket } = req;
-    const line = lines.get(socket);
-    if (line === undefined) {
-      lines.set(socket, { latest: res, waiting: 0, share: undefined });
-      return listener(req, res);
+    if (req.httpVersionMajor !== 1) {
+      if (charge === 0 || budget.holdUntilClose(res, holderOf(req), charge, () => cutAnswer(req, res)))
+        listener(req, res);
+      return;
     }
-    const before = line.latest;
+    const { socket } = req;
+    const known = lines.get(socket);
+    const before = known?.latest;
+    const line = known ?? { latest: res, startedBytes: 0, waitingBytes: 0, share: undefined };
+    if (known === undefined) lines.set(socket, line);
     line.latest = res;
-    if (before.closed) return listener(req, res);
-    const share = (line.share ??= shareOf(req, budget));
-    share.hold(++line.waiting * WAITING_BYTES);
+    if (before === undefined || before.closed) return start(line, req, res, charge);
+    line.waitingBytes += WAITING_BYTES + charge;
+    account(line, req);
     before.once('close', () => {
       if (socket.destroyed) return;
-      share.hold(--line.waiting * WAITING_BYTES);
-      listener(req, res);
+      line.waitingBytes -= WAITING_BYTES + charge;
+      start(line, req, res, charge);
     });
   };
 }
 
-/** Accounts for a connection's queued requests until it closes. */
+/** Accounts for a connection's requests until it closes. */
 function shareOf(req: IncomingMessage, budget: ByteBudget): BudgetShare {
   const { socket } = req;
   const share = budget.share(holderOf(req), () => socket.destroy());

@@ -6,6 +6,7 @@
 import type { IncomingMessage } from 'node:http';
 import { Collector, type Holder } from '@muster/base';
 import {
+  chargedRoute,
   errorBody,
   type GrpcStatus,
   type JsonLine,
@@ -125,7 +126,7 @@ function serveUnary(
     ws.on('close', () => gone.abort());
     json
       .unary(
-        route,
+        chargedRoute(route, bytes.length, budget, holder),
         Buffer.from(bytes),
         route.method.duration === 'blocking' ? { ...options, signal: gone.signal } : options,
       )

@@ -1,6 +1,6 @@
 import { type IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { type ByteBudget, type Clock, Shares } from '@muster/base';
+import { type ByteBudget, type Clock, headerCharge, Shares } from '@muster/base';
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { EtcdJson } from '../etcd-json/etcd-json.ts';
 import { etcdSocketPath } from '../etcd-json/paths.ts';
@@ -126,7 +126,10 @@ export class SocketServer {
       this.#sockets.delete(ws);
       this.#shares.leave(remoteAddress);
     });
-    countMessages(ws, req, messageBytes, this.#deps.json.bodies.budget);
+    const { budget } = this.#deps.json.bodies;
+    countMessages(ws, req, messageBytes, budget);
+    const charge = headerCharge(req.rawHeaders, req.url);
+    if (charge > 0) budget.holdUntilClose(ws, holderOf(req), charge, () => ws.terminate());
   }
 }
 

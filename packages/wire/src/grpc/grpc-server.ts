@@ -8,7 +8,7 @@ import {
   type ServerOptions,
 } from 'node:http2';
 import type { Socket } from 'node:net';
-import { ByteBudget, type Clock, deferred, Shares } from '@muster/base';
+import { ByteBudget, type Clock, deferred, headerCharge, Shares } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import {
   createRoutes,
@@ -25,7 +25,7 @@ import { GRPC_LIMITS, type GrpcLimits } from './grpc-limits.ts';
 import { type HealthSource, healthRoutes } from './health.ts';
 import { callOptionsOf, EPOCH_METADATA, takesGzip } from './metadata.ts';
 import { refuse } from './reply.ts';
-import type { CallHost } from './server-call.ts';
+import { type CallHost, holderOf } from './server-call.ts';
 import { StreamCall } from './stream-call.ts';
 import { UnaryCall } from './unary-call.ts';
 
@@ -117,8 +117,8 @@ export class GrpcServer {
 
   /** Takes the server's streams whose content type is gRPC's, and leaves the others alone. */
   attach(server: Http2Server): void {
-    server.on('stream', (stream, headers) => {
-      if (headers['content-type']?.startsWith(GRPC_TYPE) === true) this.#open(stream, headers);
+    server.on('stream', (stream, headers, _flags, rawHeaders) => {
+      if (headers['content-type']?.startsWith(GRPC_TYPE) === true) this.#open(stream, headers, rawHeaders);
     });
   }
 
@@ -143,7 +143,7 @@ export class GrpcServer {
     this.#host.clock.cancel(cut);
   }
 
-  #open(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
+  #open(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, rawHeaders: readonly string[]): void {
     // A stream emits an error when its connection fails or the server resets it. Without a listener that ends the
     // process.
     stream.on('error', () => {});
@@ -154,6 +154,8 @@ export class GrpcServer {
       return;
     }
     const connection = this.#connectionOf(session as ServerHttp2Session);
+    const charge = headerCharge(rawHeaders);
+    if (charge > 0 && !this.#holdHeaders(stream, connection, charge)) return;
     try {
       if (!this.#host.shares.hasRoom(connection.source)) {
         throw new GrpcStatus(GrpcCode.RESOURCE_EXHAUSTED, 'grpc: too many calls are open');
@@ -176,6 +178,12 @@ export class GrpcServer {
       connection.sent();
       refuse(stream, statusOf(thrown));
     }
+  }
+
+  /** Node keeps memory for headers until the stream closes, even after its call has ended, so eviction resets it. */
+  #holdHeaders(stream: ServerHttp2Stream, connection: GrpcConnection, bytes: number): boolean {
+    const reset = (): void => stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+    return this.#host.budget.holdUntilClose(stream, holderOf(connection), bytes, reset);
   }
 
   #connectionOf(session: ServerHttp2Session): GrpcConnection {

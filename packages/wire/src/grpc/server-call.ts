@@ -1,5 +1,5 @@
 import { constants, type ServerHttp2Stream } from 'node:http2';
-import type { BudgetShare, ByteBudget, Clock, Shares, Timer } from '@muster/base';
+import type { BudgetShare, ByteBudget, Clock, Holder, Shares, Timer } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import {
   FRAME_BYTES,
@@ -90,8 +90,7 @@ export abstract class ServerCall implements Caller {
 
   /** Opens an account in the memory budget. The call fails if the budget evicts it. */
   protected share(): BudgetShare {
-    const { source, session } = this.connection;
-    return this.host.budget.share({ address: source ?? '', connection: session }, () => this.#cut());
+    return this.host.budget.share(holderOf(this.connection), () => this.#cut());
   }
 
   /** Counts a request; `bytes` excludes the prefix. */
@@ -178,4 +177,9 @@ export abstract class ServerCall implements Caller {
     this.conclude(GrpcCode.CANCELLED);
     this.#abort?.abort(new KvError('CANCELED'));
   }
+}
+
+/** Identifies the client that a connection's calls are charged to. */
+export function holderOf({ source, session }: GrpcConnection): Holder {
+  return { address: source ?? '', connection: session };
 }

@@ -1,4 +1,4 @@
-import type { BudgetShare, Timer } from '@muster/base';
+import { type BudgetShare, keyCharge, type Timer } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import type { CallStream, GrpcStatus, StreamRoute, StreamSession } from '@muster/etcd';
 import { decodeFailure, MessageReader } from './message-reader.ts';
@@ -14,6 +14,7 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
   #full = false;
   /** Accounts for the input that HTTP/2 buffers while the stream is paused, up to the stream's window. */
   readonly #unread: BudgetShare;
+  #retained: BudgetShare | undefined;
   #pausedLook: Timer | undefined;
 
   constructor(host: CallHost, route: StreamRoute<Uint8Array, Buffer>, start: CallStart) {
@@ -54,6 +55,12 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
     finish(this.stream);
   }
 
+  retain(bytes: number): boolean {
+    if (bytes > 0) this.#retained ??= this.share();
+    this.#retained?.hold(bytes);
+    return !this.over;
+  }
+
   stop(): void {
     this.fail(new KvError('STOPPED'));
   }
@@ -66,6 +73,7 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
   protected release(): void {
     this.#reader.release();
     this.#unread.hold(0);
+    this.#retained?.hold(0);
     if (this.#pausedLook !== undefined) this.host.clock.cancel(this.#pausedLook);
     this.#session.close();
     // Unread input would keep the stream open, and with it the connection.
@@ -85,6 +93,9 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
         const message = this.#reader.next();
         if (message === undefined) break;
         this.noteReceived(message.length);
+        // A server stream keeps its first request and ignores the others.
+        const isKept = this.#session.single && this.#retained === undefined;
+        if (isKept && !this.retain(keyCharge(message.length))) return;
         this.#session.message(message);
       }
     } catch (thrown) {

@@ -1,9 +1,9 @@
 import { slicesOf } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
-import { encodeFramed, framed, GrpcStatus, METHODS, type UnaryRoute } from '@muster/etcd';
+import { chargedRoute, encodeFramed, framed, GrpcStatus, METHODS, type UnaryRoute } from '@muster/etcd';
 import { decodeFailure, MessageReader, wholeMessage } from './message-reader.ts';
 import { answer, refuse } from './reply.ts';
-import { type CallHost, type CallStart, ServerCall } from './server-call.ts';
+import { type CallHost, type CallStart, holderOf, ServerCall } from './server-call.ts';
 
 /** A call with one request and one response. */
 export class UnaryCall extends ServerCall {
@@ -65,7 +65,8 @@ export class UnaryCall extends ServerCall {
     } catch (thrown) {
       return this.fail(decodeFailure(thrown, true));
     }
-    this.#unary.call(request, this.options).then(
+    const route = chargedRoute(this.#unary, message.length, this.host.budget, holderOf(this.connection));
+    route.call(request, this.options).then(
       (response) => this.#answer(response),
       (thrown) => this.fail(thrown),
     );

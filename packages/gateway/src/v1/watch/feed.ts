@@ -1,5 +1,5 @@
 /** Feeds a selection's snapshot and events to a socket or stream. It buffers at most one shared batch. */
-import { type BudgetShare, type Holder, slicesOf, type Turns } from '@muster/base';
+import { type BudgetShare, type Holder, headerCharge, keyCharge, slicesOf, type Turns } from '@muster/base';
 import { type GapReason, KvError } from '@muster/contract';
 import type { CallOptions, KeyValue, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
 import { revisionOf, type V1Context } from '../context.ts';
@@ -82,6 +82,8 @@ export class Feed {
   #closed = false;
   #wake = (): void => {};
   readonly #held: BudgetShare;
+  /** Accounts for the selection and the token, if they are unusually long. */
+  #retained: BudgetShare | undefined;
 
   constructor(context: V1Context, selection: Selection, outlet: Outlet, options: FeedOptions) {
     this.#context = context;
@@ -104,6 +106,7 @@ export class Feed {
   }
 
   start(epoch: string): void {
+    if (!this.#retain()) return;
     this.#epoch = epoch;
     const { from, snapshot } = this.#options;
     if (from && from.epoch !== epoch) {
@@ -140,10 +143,23 @@ export class Feed {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.#retained?.hold(0);
     this.#keep(undefined);
     this.#handle?.cancel();
     this.#abort.abort();
     this.#wake();
+  }
+
+  /** Returns false if the feed was ended because the memory budget is full. */
+  #retain(): boolean {
+    const { span, shape } = this.#selection;
+    const length = span.key.length + (span.rangeEnd?.length ?? 0) + shape.length;
+    const bytes = keyCharge(length) + headerCharge([this.#options.call.token ?? '']);
+    if (bytes === 0 || this.#closed) return true;
+    this.#retained ??= this.#context.budget.share(this.#outlet.holder, () =>
+      this.#end(new KvError('TOO_MANY_REQUESTS')),
+    );
+    return this.#retained.hold(bytes);
   }
 
   #behind(): number {

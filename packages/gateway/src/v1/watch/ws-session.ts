@@ -1,6 +1,6 @@
 /** One WebSocket of the watch protocol. */
 import type { IncomingMessage } from 'node:http';
-import { type Timer, Turns } from '@muster/base';
+import { type BudgetShare, keyCharge, type Timer, Turns } from '@muster/base';
 import {
   type ClientFrame,
   CloseCode,
@@ -57,6 +57,8 @@ export class WsSession {
   #self: ObserverClient;
   /** Frames that arrived before `welcome` was sent. */
   #early: ClientFrame[] = [];
+  #earlyBytes = 0;
+  readonly #earlyShare: BudgetShare;
   #state: State = 'hello';
   #epoch = '';
   #newest = 0;
@@ -82,6 +84,9 @@ export class WsSession {
       isOpen: () => ws.readyState === ws.OPEN,
       client: { budget: this.#context.budget, holder },
     });
+    this.#earlyShare = this.#context.budget.share(holder, () =>
+      this.#close(CloseCode.LATER, 'too many requests'),
+    );
     this.#self = { client: '', address: holder.address };
     this.#heardAtMs = this.#context.clock.nowMs();
     this.#token = socketToken(request);
@@ -149,6 +154,9 @@ export class WsSession {
       case 'welcoming':
         if (this.#early.push(frame) > this.#context.limits.pendingFrames) {
           this.#close(CloseCode.LIMITS, 'too many frames before the welcome');
+        } else {
+          this.#earlyBytes += keyCharge(JSON.stringify(frame).length);
+          this.#earlyShare.hold(this.#earlyBytes);
         }
         return;
       case 'open':
@@ -193,6 +201,7 @@ export class WsSession {
     this.#state = 'open';
     const early = this.#early;
     this.#early = [];
+    this.#earlyShare.hold(0);
     for (const frame of early) this.#handle(frame);
   }
 
@@ -378,6 +387,7 @@ export class WsSession {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
     this.#early = [];
+    this.#earlyShare.hold(0);
     for (const leave of this.#observing.values()) leave(isLost);
     this.#observing.clear();
     for (const subscription of this.#subscriptions.values()) subscription.close();

@@ -1,0 +1,50 @@
+import { type ByteBudget, type Holder, keyCharge } from '@muster/base';
+import type { UnaryRoute } from './routes.ts';
+import { tooManyRequests } from './status.ts';
+
+/** Shorter requests are bounded well enough by the limits on pending reads and writes. */
+const FREE_BYTES = 16 * 1024;
+
+/** Returns a route that charges one request of `length` bytes to its client for as long as the store works on it. */
+export function chargedRoute(
+  route: UnaryRoute,
+  length: number,
+  budget: ByteBudget,
+  holder: Holder,
+): UnaryRoute {
+  if (route.method.duration === 'blocking') {
+    const bytes = keyCharge(length);
+    return bytes === 0 ? route : { ...route, call: evictable(route, bytes, budget, holder) };
+  }
+  return length <= FREE_BYTES ? route : { ...route, call: reserved(route, length, budget, holder) };
+}
+
+/** A wait for a lock or an election can last forever, and aborting it frees its request. */
+function evictable(route: UnaryRoute, bytes: number, budget: ByteBudget, holder: Holder): UnaryRoute['call'] {
+  return async (request, options) => {
+    const evicted = new AbortController();
+    const share = budget.share(holder, () => evicted.abort());
+    if (!share.hold(bytes)) throw tooManyRequests();
+    const signal = options.signal ? AbortSignal.any([options.signal, evicted.signal]) : evicted.signal;
+    try {
+      return await route.call(request, { ...options, signal });
+    } catch (thrown) {
+      throw evicted.signal.aborted ? tooManyRequests() : thrown;
+    } finally {
+      share.hold(0);
+    }
+  };
+}
+
+/** A queued read or a proposed write cannot be taken back, so it is refused before it starts or not at all. */
+function reserved(route: UnaryRoute, bytes: number, budget: ByteBudget, holder: Holder): UnaryRoute['call'] {
+  return async (request, options) => {
+    const release = budget.reserve(holder.address, bytes);
+    if (release === undefined) throw tooManyRequests();
+    try {
+      return await route.call(request, options);
+    } finally {
+      release();
+    }
+  };
+}

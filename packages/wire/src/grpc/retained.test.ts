@@ -1,0 +1,93 @@
+/** Tests that what an open call keeps of its request counts against the memory budget. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { ByteBudget, deferred, utf8 } from '@muster/base';
+import { GrpcCode } from '@muster/contract';
+import { METHODS } from '@muster/etcd';
+import type { WatchRequest } from '@muster/kv';
+import { RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
+
+const LONG = utf8('k'.repeat(20_000));
+const { watch, range, lock, observe } = METHODS;
+
+async function start(t: TestContext): Promise<Rig> {
+  const rig = await startGrpc({ budget: new ByteBudget(100_000) });
+  t.after(() => rig.close());
+  return rig;
+}
+
+function create(call: RawCall, request: WatchRequest) {
+  call.send(watch.request, { type: 'create', watch: request, watchId: 0n, fragment: false });
+  return call.next(watch.response);
+}
+
+test('an ordinary watch with a token and tracing headers is not charged', async (t) => {
+  const rig = await start(t);
+  const headers = { token: 't'.repeat(800), traceparent: '0'.repeat(55), baggage: 'b'.repeat(500) };
+  await create(new RawCall(rig.session, watch.path, headers), { key: LONG.subarray(0, 300) });
+  assert.equal(rig.budget.used, 0);
+});
+
+test('large headers are charged, and their call is reset when the budget is full', async (t) => {
+  const rig = await start(t);
+  const open = (length: number) => new RawCall(rig.session, watch.path, { note: 'n'.repeat(length) });
+  const largest = open(45_000);
+  await create(largest, { key: utf8('a') });
+  assert.ok(rig.budget.used > 40_000);
+  for (let i = 0; i < 2; i++) await create(open(35_000), { key: utf8('a') });
+  await assert.rejects(largest.answer, /ENHANCE_YOUR_CALM/);
+  assert.ok(rig.budget.used < 70_000);
+});
+
+test('a long key is charged until its watch is canceled or evicted', async (t) => {
+  const rig = await start(t);
+  const call = new RawCall(rig.session, watch.path);
+  await create(call, { key: LONG });
+  assert.ok(rig.budget.used > LONG.length);
+  call.send(watch.request, { type: 'cancel', watchId: 0n });
+  await call.next(watch.response);
+  assert.equal(rig.budget.used, 0);
+  await create(call, { key: LONG });
+  const refused = create(call, { key: utf8('a'), rangeEnd: LONG });
+  call.stream.end();
+  await assert.rejects(refused);
+  assert.equal((await call.answer).status, GrpcCode.RESOURCE_EXHAUSTED);
+  assert.equal(rig.budget.used, 0);
+});
+
+test('a watch keeps neither its message nor repeated filters', async (t) => {
+  const rig = await start(t);
+  const { mock } = t.mock.method(rig.api, 'watch');
+  await create(new RawCall(rig.session, watch.path), { key: utf8('a'), filters: ['noput', 'noput'] });
+  const kept = mock.calls[0]?.arguments[0];
+  assert.equal(kept?.key.buffer.byteLength, 1);
+  assert.deepEqual(kept?.filters, ['noput']);
+});
+
+test('a queued read is charged until the store lets go of it, even if its client has left', async (t) => {
+  const rig = await start(t);
+  const [queued, released] = [deferred<void>(), deferred<never>()];
+  const wait = () => {
+    queued.resolve();
+    return released.promise;
+  };
+  t.mock.method(rig.api, 'range', wait, { times: 1 });
+  const request = { key: LONG, rangeEnd: LONG };
+  const first = new RawCall(rig.session, range.path);
+  first.send(range.request, request);
+  await queued.promise;
+  first.stream.destroy();
+  assert.equal((await unary(rig.session, range, request)).status, GrpcCode.RESOURCE_EXHAUSTED);
+  assert.equal((await unary(rig.session, range, { key: utf8('a') })).status, GrpcCode.OK);
+  released.reject(new Error('timed out'));
+  assert.equal((await unary(rig.session, range, request)).status, GrpcCode.OK);
+  assert.equal(rig.budget.used, 0);
+});
+
+test('the names of locks and observed elections must fit into the budget', async (t) => {
+  const rig = await start(t);
+  const name = utf8('n'.repeat(40_000));
+  assert.equal((await unary(rig.session, lock, { name, lease: 1n })).status, GrpcCode.RESOURCE_EXHAUSTED);
+  assert.equal((await unary(rig.session, observe, { name })).status, GrpcCode.RESOURCE_EXHAUSTED);
+  assert.equal(rig.budget.used, 0);
+});
