@@ -17,10 +17,10 @@ class WorkClock extends ManualClock {
 function server(budget = new ByteBudget()) {
   const clock = new WorkClock();
   const seen: string[] = [];
-  const upload = (name: string, bytes: number) => {
+  const upload = (name: string, bytes: number, socket = { remoteAddress: name, destroyed: false }) => {
     const req = Object.assign(Readable.from([Buffer.alloc(bytes)]), {
       headers: {},
-      socket: { remoteAddress: name },
+      socket,
     });
     readRequestBody(req as unknown as IncomingMessage, { maxBytes: 1e6, budget, clock }, (body) => {
       seen.push(`${name} ${'why' in body ? body.why : body.length}`);
@@ -49,4 +49,17 @@ test('a body that waits to be decoded still counts against the memory budget', a
   clock.runDeferred();
   clock.advance(100);
   assert.deepEqual(seen, ['a 200000', 'b crowded', 'c 200000']);
+});
+
+test('a waiting body is dropped and its memory released if the client has disconnected', async () => {
+  const budget = new ByteBudget();
+  const { clock, seen, upload } = server(budget);
+  const socket = { remoteAddress: 'b', destroyed: false };
+  await upload('a', 200_000);
+  await upload('b', 200_000, socket);
+  socket.destroyed = true;
+  clock.runDeferred();
+  clock.advance(100);
+  assert.deepEqual(seen, ['a 200000']);
+  assert.equal(budget.used, 0);
 });

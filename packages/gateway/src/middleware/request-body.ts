@@ -66,15 +66,19 @@ export function readRequestBody(
     } else collector.push(chunk);
   });
   const deliver = (): void => finish(whole ?? collector?.bytes ?? EMPTY_BYTES);
-  req.on('end', () => {
-    // Uploads that share the thread fairly also end together. While they wait, they still count against the budget.
-    if ((collector?.length ?? 0) >= LARGE_BYTES) longStepsOf(clock).run(holderOf(req), deliver);
-    else deliver();
-  });
-  req.on('close', () => {
-    if (req.readableEnded) return;
+  const abandon = (): void => {
     over = true;
     collector?.clear();
+  };
+  req.on('end', () => {
+    if ((collector?.length ?? 0) < LARGE_BYTES) return deliver();
+    const { socket } = req;
+    // Uploads that share the thread fairly also end together. While they wait, they still count against the budget.
+    // A client that left in the meantime is not served: its address, which the limits need, may be gone too.
+    longStepsOf(clock).run(holderOf(req), () => (socket.destroyed ? abandon() : deliver()));
+  });
+  req.on('close', () => {
+    if (!req.readableEnded) abandon();
   });
   if (announced > maxBytes) finish({ why: 'tooLarge', length: announced });
 }
