@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
-import { constants } from 'node:http2';
+import { once } from 'node:events';
+import type { ServerResponse } from 'node:http';
+import { connect as connectHttp2, constants } from 'node:http2';
 import { connect } from 'node:net';
 import { test } from 'node:test';
-import { utf8 } from '@muster/base';
+import { deferred, utf8 } from '@muster/base';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support/http2-frames.ts';
 import { METHODS } from '../../../etcd/src/methods.ts';
 import { encodeFramed } from '../../../etcd/src/protobuf/codec.ts';
@@ -99,4 +101,25 @@ test('requests that are given up in the same piece end nothing but themselves, a
     assert.equal(api.hub.stats().watchers, 0);
     await port.close(0);
   }
+});
+
+test('a response is marked as destroyed once the client has cancelled its request', async (t) => {
+  const arrived = deferred<ServerResponse>();
+  const port = await ClientPort.open({
+    urls: ['http://127.0.0.1:0'],
+    http: { ...hello, request: (_, res) => arrived.resolve(res) },
+    limits: LIMITS,
+    places: new Places(20),
+  });
+  const session = connectHttp2(`http://${port.addresses[0]}`);
+  t.after(() => {
+    session.destroy();
+    port.destroy();
+  });
+  const request = session.request();
+  const res = await arrived.promise;
+  assert.ok(!res.destroyed);
+  request.close(constants.NGHTTP2_CANCEL);
+  await once(res, 'close');
+  assert.equal(res.destroyed, true);
 });

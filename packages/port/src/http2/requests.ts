@@ -57,6 +57,10 @@ export function serveHttp2Requests(
     headers.host ??= headers[':authority'];
     const req = new Http2ServerRequest(stream, headers, {}, rawHeaders as unknown as readonly string[]);
     const res = new Response(stream);
+    // Handlers stop working for a destroyed response, but Node sets this property only under HTTP/1.1.
+    stream.prependOnceListener('close', () => {
+      res.destroyed = true;
+    });
     if (headers.expect === '100-continue') res.writeContinue();
     listener(req as unknown as IncomingMessage, res as unknown as ServerResponse);
   });
