@@ -18,6 +18,8 @@ async function compete(name: string): Promise<void> {
   while (!isOver) {
     const turn = muster.lock(name, { ttl: '2s' }, async ({ signal, fence: token }) => {
       const from = now();
+      // A pause can fall between acquiring the lock and this line. The program then never believes that it holds it.
+      if (signal.aborted) return tell({ name, token, isLostAtStart: true });
       let to = from;
       for (let at = from; !signal.aborted; at = now()) {
         to = at;
@@ -26,7 +28,7 @@ async function compete(name: string): Promise<void> {
         tell({ name, token, write: true });
         if (Math.random() < 0.15) break;
       }
-      tell({ name, token, from, to, isLost: signal.aborted });
+      return tell({ name, token, from, to, isLost: signal.aborted });
     });
     // Where no member answers for long, it fails.
     await turn.catch((error) => assert.ok(isOver || error.retryable, error));

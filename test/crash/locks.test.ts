@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
+import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type FencedWrite, type Hold, judgeLock } from '../model/lock-rules.ts';
@@ -10,14 +11,19 @@ import { type MusterMember, startMuster } from '../support/muster.ts';
 
 const PROGRAM = new URL('locks.child.ts', import.meta.url).pathname;
 const PROGRAMS = 3;
-const NAMES = Array.from({ length: 10 }, (_, i) => `lock/${i}`);
-/** `HAND_OVERS=10000` is the long form, of half an hour. */
+const NAMES = Array.from({ length: Number(process.env.LOCKS ?? 10) }, (_, i) => `lock/${i}`);
+/** The long form is `HAND_OVERS=10000 LOCKS=50`. It takes about a quarter of an hour. */
 const HAND_OVERS = Number(process.env.HAND_OVERS ?? 30);
 /** Writes that come too late, of holders that stood still. */
 const REFUSED_MIN = 3;
 const STOPPED_MS = 3_300;
 
-type News = Hold & { readonly name: string; readonly write?: true; readonly isLost: boolean };
+type News = Hold & {
+  readonly name: string;
+  readonly write?: true;
+  readonly isLost: boolean;
+  readonly isLostAtStart?: true;
+};
 
 /** What a lock protects: it keeps the largest fence, and refuses smaller ones. */
 class Protected {
@@ -25,9 +31,11 @@ class Protected {
   readonly writes: FencedWrite[] = [];
   refused = 0;
   lost = 0;
+  lostAtStart = 0;
 
-  hear({ write, isLost, ...hold }: News): void {
-    if (!write) {
+  hear({ write, isLost, isLostAtStart, ...hold }: News): void {
+    if (isLostAtStart) this.lostAtStart++;
+    else if (!write) {
       this.holds.push(hold);
       if (isLost) this.lost++;
     } else if (hold.token < (this.writes.at(-1)?.token ?? 0)) this.refused++;
@@ -45,6 +53,10 @@ test('no lock is held by two, though its holders stand still for longer than its
     await Promise.all(programs.map((program) => once(program, 'message')));
     const killed = cluster.members[await cluster.leader()] as MusterMember;
     await killed.stop('SIGKILL');
+    // The programs keep trying this port, so another test's cluster must not get it.
+    const placeholder = createServer((socket) => socket.destroy());
+    placeholder.listen(Number(new URL(killed.clientUrl).port), '127.0.0.1');
+    t.after(() => placeholder.close());
     for (
       let i = 0;
       sum(({ holds }) => holds.length) < HAND_OVERS || sum(({ refused }) => refused) < REFUSED_MIN;
@@ -72,7 +84,11 @@ test('no lock is held by two, though its holders stand still for longer than its
     sum((thing) => thing.refused),
   ];
   t.diagnostic(`${holds} hand-overs, ${lost} locks lost by their holders, ${refused} late writes refused`);
-  for (const [name, { holds, writes }] of things) assert.deepEqual(judgeLock(holds, writes), [], name);
+  t.diagnostic(`${sum((thing) => thing.lostAtStart)} more were lost before their function began`);
+  const violations = [...things].flatMap(([name, { holds, writes }]) =>
+    judgeLock(holds, writes).map((text) => `${name}: ${text}`),
+  );
+  assert.deepEqual(violations, []);
 });
 
 function start(endpoints: readonly string[], things: ReadonlyMap<string, Protected>): ChildProcess {
