@@ -79,7 +79,7 @@ export const STORE: readonly Planted[] = [
         file: TXN,
         find: '    deleted.add(start, end);\n',
         replace:
-          '    const last = range.to && store.liveHead(range.to);\n    if (range.to && last) doomed.push([range.to, last]);\n    removeFound();\n    deleted.add(start, end);\n',
+          '    const last = range.to && store.liveHead(range.to);\n    if (range.to && last) doomed.push([range.to, last]);\n    yield* removeFound();\n    deleted.add(start, end);\n',
       },
     ],
     oracle: ['linearizability'],

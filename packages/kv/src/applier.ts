@@ -73,6 +73,7 @@ export class Applier {
 
   /** `index` is the command's place in the log. */
   *run(command: Command, index: number): Steps<Applied> {
+    this.#store.meter.beginStep();
     if (isAuthCommand(command)) return { result: this.#auth.apply(command, index), events: NO_EVENTS };
     switch (command.type) {
       case 'put':
@@ -145,18 +146,18 @@ export class Applier {
     const store = this.#store;
     store.leases.checkExists(id);
     const writer = new RevisionWriter(store);
-    const countMax = store.readStepWeight;
-    let keys = store.leases.nextKeysOf(id, countMax);
-    while (keys.length > 0) {
-      const last = keys.length === countMax ? keys.at(-1) : undefined;
-      if (last !== undefined) yield;
+    let from: Uint8Array | undefined;
+    do {
+      const { keys, next } = store.leases.keyBatch(id, store.readStepWeight, from);
+      if (next !== undefined || writer.shouldPauseToDelete(keys.length)) yield* writer.pause();
       for (const key of keys) {
+        if (writer.shouldPause()) yield* writer.pause();
         const head = store.liveHead(key);
         if (head !== undefined) writer.delete(key, head, false);
         mark('kv: revoke-deletes-a-key');
       }
-      keys = last === undefined ? [] : store.leases.nextKeysOf(id, countMax, last);
-    }
+      from = next;
+    } while (from !== undefined);
     writer.finish();
     store.leases.remove(id);
     store.counters.leasesRevoked++;
@@ -181,7 +182,7 @@ function* runTxn(
 ): Steps<Extract<ApplyResult, { readonly type: 'txn' }>> {
   store.counters.txns++;
   const planned = yield* planTxn(store, request);
-  if (isLongTxn(planned)) yield;
+  if (isLongTxn(store, planned)) yield* writer.pause();
   const lateReads: LateRead[] = [];
   const result = yield* executeTxn(store, writer, planned, lateReads);
   return { type: 'txn', txn: { ...result, revision: writer.visibleRevision }, lateReads };

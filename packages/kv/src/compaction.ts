@@ -1,8 +1,10 @@
 import { mark } from '@muster/base';
+import type { Entry } from './engine.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import { decodeChange, decodeHead, isDeletion } from './records.ts';
 import { type Revision, revisionKey, revisionMain, revisionSub } from './revision.ts';
 import type { CompactionState } from './state-records.ts';
+import { weightOf } from './work-meter.ts';
 
 /**
  * Removes what a compaction made unreachable, a slice at a time, so that requests are not blocked.
@@ -46,23 +48,23 @@ export class Compactor {
   }
 
   /**
-   * Processes at most `batch` records. Returns true when nothing more can be done for now. A superseded record is kept
-   * while a read at an earlier revision is running.
+   * Processes at most `batch` records, fewer if they are large. Returns true when nothing more can be done for now. A
+   * superseded record is kept while a read at an earlier revision is running.
    */
   step(): boolean {
     const { state } = this;
     if (state === undefined) return true;
     const end = Math.min(state.target, this.#store.held.lowest);
-    const records = this.#nextRecords(state, end);
+    const { records, isFull } = this.#nextRecords(state, end);
     for (const [key, record] of records)
       this.#remove(revisionMain(key), revisionSub(key), record, state.target);
     const last = records.at(-1)?.[0];
-    if (end < state.target && records.length < this.#batch) {
+    if (end < state.target && !isFull) {
       mark('kv: compaction-waits-for-a-reader');
       this.state = { target: state.target, cursor: later(state.cursor, { main: end + 1, sub: 0 }) };
       return true;
     }
-    if (last === undefined || records.length < this.#batch) {
+    if (last === undefined || !isFull) {
       this.finishedRevision = state.target;
       this.state = undefined;
       return true;
@@ -73,15 +75,17 @@ export class Compactor {
   }
 
   /** Returns the next batch of records, up to revision `end`. */
-  #nextRecords({ cursor }: CompactionState, end: number): (readonly [Uint8Array, Uint8Array])[] {
-    if (cursor.main > end) return [];
+  #nextRecords({ cursor }: CompactionState, end: number): { records: Entry[]; isFull: boolean } {
+    if (cursor.main > end) return { records: [], isFull: false };
     const bounds = { from: revisionKey(cursor.main, cursor.sub), to: revisionKey(end + 1, 0) };
-    const out: (readonly [Uint8Array, Uint8Array])[] = [];
+    const records: Entry[] = [];
+    let weight = 0;
     for (const entry of this.#store.engine.iterate('revisions', bounds)) {
-      out.push(entry);
-      if (out.length === this.#batch) break;
+      records.push(entry);
+      weight += weightOf(entry[1].length);
+      if (weight >= this.#batch) return { records, isFull: true };
     }
-    return out;
+    return { records, isFull: false };
   }
 
   #remove(main: number, sub: number, record: Uint8Array, target: number): void {

@@ -54,6 +54,11 @@ export class IntervalSet {
     return from !== undefined && from <= start;
   }
 
+  /** Returns the lowest string from `key` on that is not covered. */
+  nextGap(key: string): string {
+    return this.has(key) ? (this.#ends[firstAtLeast(this.#ends, `${key}\0`)] as string) : key;
+  }
+
   has(key: string): boolean {
     const at = firstAtLeast(this.#ends, `${key}\0`);
     const start = this.#starts[at];

@@ -5,6 +5,7 @@ import { type KeyRange, keyAfter, rangeContains } from './key-range.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import { decodeChange, isDeletion } from './records.ts';
 import { revisionKey, revisionMain } from './revision.ts';
+import { weightOf } from './work-meter.ts';
 
 type Interval = Extract<KeyRange, { kind: 'interval' }>;
 
@@ -12,6 +13,8 @@ type Interval = Extract<KeyRange, { kind: 'interval' }>;
 const STRETCHES_MAX = 100_000;
 /** The most changes that are undone one by one to get the count at an older revision. */
 const CHANGES_MAX = 1000;
+/** A stretch with more bytes of keys is too slow to count in one step, and its bounds are too large to cache. */
+const STRETCH_BYTES_MAX = 256 * 1024;
 
 /** Neighbouring keys: `to` is exclusive, `undefined` is to the end. */
 type Stretch = {
@@ -54,9 +57,9 @@ export class KeyCounts {
 
   /**
    * Returns the number of live keys in a range, or `undefined` if it has only cached one more stretch and must be
-   * called again. A call takes a millisecond or two.
+   * called again. A call takes a millisecond or two. It returns 'too long' if the range needs a plain scan.
    */
-  count(engine: EngineReader, { from, to }: Interval): number | undefined {
+  count(engine: EngineReader, { from, to }: Interval): number | 'too long' | undefined {
     let sum = 0;
     let next = this.#indexOf(from);
     if (next < 0 || !isBelow(from, this.#stretches[next]?.to)) next++;
@@ -65,6 +68,7 @@ export class KeyCounts {
       if (stretch === undefined || compareBytes(at, stretch.from) < 0) {
         const end = lowest(stretch?.from, to);
         const found = this.#look(engine, at, end);
+        if (found === undefined) return 'too long';
         if (found.to !== end) {
           this.#keep(next, found);
           return undefined;
@@ -79,7 +83,9 @@ export class KeyCounts {
       const isWhole =
         equalBytes(at, stretch.from) && (to === undefined || (stretch.to && !isBelow(to, stretch.to)));
       const end = lowest(stretch.to, to);
-      sum += isWhole ? stretch.live : this.#look(engine, at, end, Number.POSITIVE_INFINITY).live;
+      const part = isWhole ? stretch : this.#look(engine, at, end, Number.POSITIVE_INFINITY);
+      if (part === undefined) return 'too long';
+      sum += part.live;
       at = end;
     }
     return sum;
@@ -90,10 +96,13 @@ export class KeyCounts {
     from: Uint8Array,
     to: Uint8Array | undefined,
     recordsMax = this.#stretchRecords,
-  ): Stretch {
+  ): Stretch | undefined {
+    let bytes = 0;
     let live = 0;
     let records = 0;
     for (const [key, record] of keysIn(engine, from, to)) {
+      bytes += key.length;
+      if (bytes > STRETCH_BYTES_MAX) return undefined;
       if (!isDeletion(record)) live++;
       if (++records === recordsMax) return { from, to: keyAfter(key), live, records };
     }
@@ -120,11 +129,12 @@ export class KeyCounts {
 
 /**
  * Counts the live keys of a range at `revision`, which the caller holds. Returns `undefined` if so much has changed
- * since then that a plain scan is better.
+ * since then, or the keys are so long, that a plain scan is better.
  */
 export function* countKeys(store: MvccStore, range: Interval, revision: number): Steps<number | undefined> {
   while (store.currentRevision - revision <= CHANGES_MAX) {
     const now = store.keyCounts.count(store.engine, range);
+    if (now === 'too long') return undefined;
     // There is no yield between the two counts, so no write can come between them.
     if (now !== undefined) {
       const since = changeSince(store.engine, range, revision);
@@ -140,7 +150,8 @@ function changeSince(engine: EngineReader, range: Interval, revision: number): n
   let change = 0;
   let looked = 0;
   for (const [at, record] of engine.iterate('revisions', { from: revisionKey(revision + 1, 0) })) {
-    if (++looked > CHANGES_MAX) return undefined;
+    looked += weightOf(record.length);
+    if (looked > CHANGES_MAX) return undefined;
     const { deleted, kv } = decodeChange(revisionMain(at), record);
     if ((deleted || kv.version === 1) && rangeContains(range, kv.key)) change += deleted ? -1 : 1;
   }

@@ -3,6 +3,7 @@ import { KvError } from '@muster/contract';
 import type { Engine } from './engine.ts';
 import { keyAfter } from './key-range.ts';
 import { decodeLease, encodeLease, idKey, idOfKey, type LeaseRecord } from './state-records.ts';
+import { weightOf } from './work-meter.ts';
 
 /** etcd's upper bound of a time to live, in seconds. */
 export const MAX_LEASE_TTL_SECONDS = 9_000_000_000;
@@ -71,26 +72,31 @@ export class LeaseTable {
    */
   *keysInSteps(id: bigint): Steps<Uint8Array[]> {
     const keys: Uint8Array[] = [];
-    for (let last: Uint8Array | undefined; ; yield) {
-      const next = this.nextKeysOf(id, STEP_KEYS, last);
-      for (const key of next) keys.push(key);
-      if (next.length < STEP_KEYS) return keys;
-      last = next.at(-1);
+    for (let from: Uint8Array | undefined; ; yield) {
+      const batch = this.keyBatch(id, STEP_KEYS, from);
+      for (const key of batch.keys) keys.push(key);
+      if (batch.next === undefined) return keys;
+      from = batch.next;
     }
   }
 
-  /** Returns up to `countMax` of a lease's keys in ascending order, starting after `last` if given. */
-  nextKeysOf(id: bigint, countMax: number, last?: Uint8Array): Uint8Array[] {
-    const from = last === undefined ? idKey(id) : keyAfter(attachmentKey(id, last));
+  /**
+   * Returns up to `weightMax` of a lease's keys, fewer if they are long, in ascending order from `start` on. If there
+   * may be more, `next` is the start of the next batch.
+   */
+  keyBatch(id: bigint, weightMax: number, start?: Uint8Array): { keys: Uint8Array[]; next?: Uint8Array } {
+    const from = start === undefined ? idKey(id) : attachmentKey(id, start);
     const next = BigInt.asUintN(64, id) + 1n;
     const bounds = next > 0xffff_ffff_ffff_ffffn ? { from } : { from, to: idKey(next) };
     const keys: Uint8Array[] = [];
+    let weight = 0;
     for (const [key] of this.#engine.iterate('leaseKeys', bounds)) {
       // For a short key a copy is much cheaper than a view, which needs an ArrayBuffer.
       keys.push(key.slice(ID_BYTES));
-      if (keys.length >= countMax) break;
+      weight += weightOf(key.length);
+      if (weight >= weightMax) return { keys, next: keyAfter(key.slice(ID_BYTES)) };
     }
-    return keys;
+    return { keys };
   }
 
   /** The keys attached to any lease. */
@@ -122,7 +128,8 @@ export class LeaseTable {
         used.add(BigInt.asIntN(64, id));
         // The next step skips this lease's remaining keys.
         next = BigInt.asUintN(64, id) + 1n;
-        if (++count >= STEP_KEYS) break;
+        count += weightOf(key.length);
+        if (count >= STEP_KEYS) break;
       }
       if (count < STEP_KEYS) break;
     }
@@ -131,11 +138,11 @@ export class LeaseTable {
 
   /** Whether the lease exists and has no keys. */
   isUnused(id: bigint): boolean {
-    return this.#leases.has(id) && this.nextKeysOf(id, 1).length === 0;
+    return this.#leases.has(id) && this.keyBatch(id, 1).keys.length === 0;
   }
 
   checkUnused(id: bigint): void {
-    if (this.nextKeysOf(id, 1).length > 0) {
+    if (this.keyBatch(id, 1).keys.length > 0) {
       throw new KvError('CONFLICT', { detail: `keys are attached to lease ${id}` });
     }
   }

@@ -1,4 +1,4 @@
-import { assert, mark } from '@muster/base';
+import { assert, mark, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Engine, EngineReader } from './engine.ts';
 import { HeldRevisions } from './held-revisions.ts';
@@ -20,6 +20,7 @@ import { type Revision, revisionKey } from './revision.ts';
 import { FIRST_REVISION, NEVER_COMPACTED } from './state-records.ts';
 import { StoreCounters } from './store-counters.ts';
 import type { Event, KeyValue } from './types.ts';
+import { WorkMeter } from './work-meter.ts';
 
 const NO_VALUE = new Uint8Array(0);
 
@@ -27,21 +28,28 @@ const NO_VALUE = new Uint8Array(0);
 const UNWATCHED_EVENTS_MAX = 1000;
 /** A revision with more changes clears the key counts instead of updating them, to keep its last step short. */
 const COUNTED_CHANGES_MAX = 1000;
+/** Records that one step of a read looks at: a fraction of a millisecond. */
+const READ_STEP_WEIGHT = 128;
+/** A command that may read more stored values than this counts as long, because their size is unknown beforehand. */
+export const SHORT_VALUE_READS_MAX = 16;
 /** The value of `changes` for a read that sees the whole revision. */
 export const ALL_CHANGES: number = Number.POSITIVE_INFINITY;
 
 /** Reads at any kept revision of the key space, out of an engine or a view of one. */
 export class MvccReader {
   readonly engine: EngineReader;
+  readonly meter: WorkMeter;
   currentRevision = FIRST_REVISION;
   compactRevision = NEVER_COMPACTED;
 
-  constructor(engine: EngineReader) {
+  constructor(engine: EngineReader, stepWeight: number = READ_STEP_WEIGHT) {
+    this.meter = new WorkMeter(stepWeight);
     this.engine = engine;
   }
 
   /** The newest record of a key, deleted or not. */
   head(key: Uint8Array): KeyHead | undefined {
+    this.meter.bytes += key.length;
     const record = this.engine.get('keys', key);
     return record === undefined ? undefined : decodeHead(record);
   }
@@ -120,14 +128,20 @@ export class MvccReader {
     return next;
   }
 
-  #changeAt(at: Revision): Change | undefined {
+  #recordAt(at: Revision): Uint8Array | undefined {
     const record = this.engine.get('revisions', revisionKey(at.main, at.sub));
+    this.meter.bytes += record?.length ?? 0;
+    return record;
+  }
+
+  #changeAt(at: Revision): Change | undefined {
+    const record = this.#recordAt(at);
     return record === undefined ? undefined : decodeChange(at.main, record);
   }
 
   /** The record must exist, because it is newer than a readable revision. */
   #linksAt(at: Revision): ChainLinks {
-    const record = this.engine.get('revisions', revisionKey(at.main, at.sub));
+    const record = this.#recordAt(at);
     assert(
       record !== undefined,
       () => `record ${at.main}/${at.sub} is gone, compacted at ${this.compactRevision}`,
@@ -136,9 +150,6 @@ export class MvccReader {
   }
 }
 
-/** Records that one step of a read looks at: a fraction of a millisecond. */
-const READ_STEP_WEIGHT = 128;
-
 /** The revisioned key space over an Engine: reads at any kept revision, and the writing of one revision at a time. */
 export class MvccStore extends MvccReader {
   declare readonly engine: Engine;
@@ -146,7 +157,7 @@ export class MvccStore extends MvccReader {
   readonly counters = new StoreCounters();
   /** The revisions used by reads that span several event-loop turns. */
   readonly held = new HeldRevisions();
-  /** How much one step of such a read looks at: see range.ts. */
+  /** How much one step of such a read looks at: see work-meter.ts. */
   readonly readStepWeight: number;
   readonly keyCounts: KeyCounts;
   /**
@@ -156,7 +167,7 @@ export class MvccStore extends MvccReader {
   wantPrevValues = true;
 
   constructor(engine: Engine, leases: LeaseTable, readStepWeight: number = READ_STEP_WEIGHT) {
-    super(engine);
+    super(engine, readStepWeight);
     this.leases = leases;
     this.readStepWeight = readStepWeight;
     this.keyCounts = new KeyCounts(2 * readStepWeight);
@@ -184,6 +195,7 @@ export class RevisionWriter {
   /** Keys created (1) or deleted (-1). The counts are updated only in `finish`, since reads may run before that. */
   #counted: [key: Uint8Array, by: 1 | -1][] = [];
   readonly #store: MvccStore;
+  #hasPaused = false;
 
   constructor(store: MvccStore) {
     this.#store = store;
@@ -198,6 +210,24 @@ export class RevisionWriter {
   /** The revision that a reader inside this write sees. */
   get visibleRevision(): number {
     return this.dirty ? this.main : this.#store.currentRevision;
+  }
+
+  /**
+   * Counts one operation and returns whether to `pause` before it. A command that writes in its first step shares an
+   * engine unit with others and cannot pause any more. One that may be long must therefore pause before it writes.
+   */
+  shouldPause(): boolean {
+    return (this.#hasPaused || !this.dirty) && this.#store.meter.spend();
+  }
+
+  *pause(): Steps<void> {
+    this.#hasPaused = true;
+    yield;
+  }
+
+  /** Whether to `pause` before deleting `count` keys, because their values have to be read for watches. */
+  shouldPauseToDelete(count: number): boolean {
+    return !this.#hasPaused && this.#store.wantPrevValues && count > SHORT_VALUE_READS_MAX;
   }
 
   /** Returns the value just before, when `wantBefore`. `head` is the key's newest record. */
@@ -251,7 +281,8 @@ export class RevisionWriter {
     parent: KeyHead | undefined,
     wantBefore: boolean,
   ): KeyValue | undefined {
-    const { engine, wantPrevValues, counters } = this.#store;
+    const { engine, wantPrevValues, counters, meter } = this.#store;
+    meter.bytes += key.length + value.length;
     if (type === 'put') {
       counters.puts++;
       counters.putBytes += key.length + value.length;

@@ -6,10 +6,9 @@ import { ALL_CHANGES, type MvccStore } from './mvcc-store.ts';
 import { decodeHead, isDeletion, type KeyHead, mainOfRecord } from './records.ts';
 import { Sorter } from './sorter.ts';
 import type { KeyValue, RangeRequest, RangeResult, SortTarget } from './types.ts';
+import { type WorkMeter, weightOf } from './work-meter.ts';
 
 const NO_VALUE = new Uint8Array(0);
-/** Work is measured in weight: visiting a record weighs 1, and so does reading this many bytes of a value. */
-const WEIGHT_BYTES = 4096;
 /** The weight of a key that has changed since the read's revision, because its history must be walked. */
 const WEIGHT_OF_HISTORY = 16;
 
@@ -51,6 +50,7 @@ export function* rangeSteps(
   changes: number = ALL_CHANGES,
 ): Steps<RangeResult> {
   store.counters.ranges++;
+  store.meter.beginStep();
   const scan = new Scan(store, request, revision, changes);
   const range = keyRange(request.key, request.rangeEnd);
   if (range.kind === 'single') {
@@ -68,7 +68,7 @@ export function* rangeSteps(
   for (const each of found) {
     const kv = toKeyValue(store, each, request.keysOnly === true);
     kvs.push(kv);
-    weight += 1 + kv.value.length / WEIGHT_BYTES;
+    weight += weightOf(kv.key.length + kv.value.length);
     bytes += kv.key.length + kv.value.length;
     if (weight < store.readStepWeight) continue;
     yield bytes;
@@ -95,26 +95,25 @@ function* scanInterval(store: MvccStore, range: Interval, scan: Scan): Steps<voi
   else scan.count += count;
 }
 
-/** Visits a key's newest record. Returns the weight of the work done, or `undefined` to stop the scan. */
+/** Visits a key's newest record. Returns the number of operations to count, or `undefined` to stop the scan. */
 type TakeHead = (key: Uint8Array, record: Uint8Array) => number | undefined;
 
 /** An engine iterator must not outlive its event-loop turn, so each step starts a new one after the last key. */
 export function* eachHead(store: MvccStore, range: Interval, take: TakeHead, reverse = false): Steps<void> {
   for (let rest = range; ; yield) {
-    const last = headsStep(headsIn(store, rest, reverse), take, store.readStepWeight);
+    const last = headsStep(headsIn(store, rest, reverse), take, store.meter);
     if (last === undefined) return;
     rest = reverse ? { ...range, to: last } : { ...range, from: keyAfter(last) };
   }
 }
 
 /** Returns the last key of the step, or `undefined` if the scan is finished. */
-function headsStep(heads: Iterable<Entry>, take: TakeHead, stepWeight: number): Uint8Array | undefined {
-  let sum = 0;
+function headsStep(heads: Iterable<Entry>, take: TakeHead, meter: WorkMeter): Uint8Array | undefined {
   for (const [key, record] of heads) {
+    meter.bytes += key.length;
     const weight = take(key, record);
     if (weight === undefined) return undefined;
-    sum += weight;
-    if (sum >= stepWeight) return key;
+    if (meter.spend(weight)) return key;
   }
   return undefined;
 }
@@ -211,7 +210,7 @@ class Scan {
     }
     if (this.#request.sortTarget === 'value') found.kv ??= this.#store.valueOf(found.head);
     this.#sorter.push(found);
-    return 1 + (found.kv?.value.length ?? 0) / WEIGHT_BYTES;
+    return 1;
   }
 }
 

@@ -40,6 +40,7 @@ function* chooseTxn(store: MvccStore, request: TxnRequest, at: number): Steps<Ch
   }
   const ops: ChosenOp[] = [];
   for (const op of succeeded ? request.success : request.failure) {
+    if (store.meter.spend()) yield;
     if (op.type === 'range') ops.push(op);
     else if (op.type === 'txn') ops.push({ type: 'txn', txn: yield* chooseTxn(store, op.txn, at) });
     else throw new KvError('KEY_NOT_FOUND', { detail: 'an operation with nothing set' });
@@ -56,11 +57,9 @@ function* rangesOf({ ops }: ChosenTxn): Generator<RangeRequest> {
 
 /** Evaluates a compare as txn.ts does, but at revision `at`. */
 function* holds(store: MvccStore, compare: Compare, at: number): Steps<boolean> {
+  if (store.meter.spend()) yield;
   const range = keyRange(compare.key, compare.rangeEnd);
-  if (range.kind === 'single') {
-    yield;
-    return holdsFor(store, compare, store.liveHeadAt(compare.key, at));
-  }
+  if (range.kind === 'single') return holdsFor(store, compare, store.liveHeadAt(compare.key, at));
   let found = false;
   let holdsForAll = true;
   if (range.kind === 'interval') {

@@ -393,20 +393,24 @@ test('compares that look at too many keys are refused, nested ones too, before a
 });
 
 test('a range that a transaction deletes over and over is looked through once', () => {
-  const steps = (count: number) => {
+  const scanned = (count: number) => {
     const h = new Harness();
     for (let i = 0; i < 1000; i++) h.put(`k/${i}`);
     const success = times(count, () => op.delete('k/', 'k0'));
-    const running = h.machine.applySteps({ type: 'txn', txn: txnRequest({ success }) });
-    let taken = 0;
-    for (let step = running.next(); ; step = running.next()) {
-      taken++;
-      if (step.done) return { taken, deleted: 1000 - h.list('k/', { end: 'k0' }).length };
-    }
+    const iterate = h.engine.iterate.bind(h.engine);
+    let visited = 0;
+    h.engine.iterate = function* (table, bounds) {
+      for (const entry of iterate(table, bounds)) {
+        visited++;
+        yield entry;
+      }
+    };
+    h.txn({ success });
+    return { visited, deleted: 1000 - h.list('k/', { end: 'k0' }).length };
   };
-  const once = steps(1);
-  assert.equal(once.deleted, 1000);
-  assert.deepEqual(steps(100), once);
+  const once = scanned(1);
+  assert.deepEqual(once, { visited: 1000, deleted: 1000 });
+  assert.deepEqual(scanned(100), once);
 });
 
 test('what comes back within a transaction is deleted again', () => {

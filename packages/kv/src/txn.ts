@@ -4,7 +4,7 @@ import { checkTxnPut } from './apply-guards.ts';
 import { IntervalSet } from './interval-set.ts';
 import { type KeyRange, keyRange } from './key-range.ts';
 import { type LateRead, leaveRead } from './late-reads.ts';
-import type { MvccStore, RevisionWriter } from './mvcc-store.ts';
+import { type MvccStore, type RevisionWriter, SHORT_VALUE_READS_MAX } from './mvcc-store.ts';
 import { eachHead } from './range.ts';
 import { decodeHead, isDeletion, type KeyHead } from './records.ts';
 import type {
@@ -23,8 +23,8 @@ import type {
 } from './types.ts';
 
 const NO_VALUE = new Uint8Array(0);
-/** Operations of a transaction that are executed in one step. */
-const STEP_OPS = 128;
+/** A transaction with more operations than this, at all depths together, counts as long. */
+const SHORT_OPS_MAX = 128;
 /** The most bytes of previous values that a deletion reads while it is applied. More become a late read. */
 const PREV_BYTES_MAX = 64 * 1024;
 /** Sorts after the binary string of every key. */
@@ -103,6 +103,7 @@ function* planWithin(
   if (!succeeded) mark('kv: transaction-takes-its-failure-branch');
   const ops: PlannedOp[] = [];
   for (const op of succeeded ? request.success : request.failure) {
+    if (store.meter.spend()) yield;
     if (op.type === 'txn') ops.push({ type: 'txn', txn: yield* planWithin(store, op.txn, deleted, looked) });
     else ops.push(checkedOp(store, op, deleted));
   }
@@ -150,6 +151,7 @@ function checkRange(store: MvccStore, { revision = 0 }: RangeRequest): void {
 
 /** etcd's compare: true when every key of the range satisfies it; an empty range is compared as a missing key. */
 function* holds(store: MvccStore, compare: Compare, looked: Looked): Steps<boolean> {
+  if (store.meter.spend()) yield;
   const range = keyRange(compare.key, compare.rangeEnd);
   if (range.kind === 'single') return holdsFor(store, compare, store.liveHead(compare.key));
   let found = false;
@@ -231,7 +233,7 @@ export function* executeTxn(
 ): Steps<TxnResult> {
   const responses: ResponseOp[] = [];
   for (const op of planned.ops) {
-    if (responses.length > 0 && responses.length % STEP_OPS === 0) yield;
+    if (writer.shouldPause()) yield* writer.pause();
     if (op.type === 'range') responses.push(leaveRead(writer, op.range, lateReads));
     else if (op.type === 'put') {
       responses.push({ type: 'put', put: executePut(store, writer, op.put) });
@@ -245,14 +247,22 @@ export function* executeTxn(
 }
 
 /** Whether it may take more than one step to execute. */
-export function isLongTxn({ ops }: PlannedTxn): boolean {
+export function isLongTxn({ wantPrevValues }: MvccStore, planned: PlannedTxn): boolean {
+  let ops = 0;
+  let valueReads = 0;
   const isLong = (op: PlannedOp): boolean => {
-    if (op.type === 'txn') return isLongTxn(op.txn);
-    return (
-      op.type === 'deleteRange' && keyRange(op.deleteRange.key, op.deleteRange.rangeEnd).kind === 'interval'
-    );
+    if (++ops > SHORT_OPS_MAX) return true;
+    if (op.type === 'txn') return op.txn.ops.some(isLong);
+    if (op.type === 'range') return false;
+    if (
+      op.type === 'deleteRange' &&
+      keyRange(op.deleteRange.key, op.deleteRange.rangeEnd).kind === 'interval'
+    )
+      return true;
+    const asksForValue = op.type === 'put' ? op.put.prevKv || op.put.ignoreValue : op.deleteRange.prevKv;
+    return (asksForValue || wantPrevValues) && ++valueReads > SHORT_VALUE_READS_MAX;
   };
-  return ops.length > STEP_OPS || ops.some(isLong);
+  return planned.ops.some(isLong);
 }
 
 /** The put must have passed `checkPut` or `checkTxnPut`. */
@@ -299,12 +309,17 @@ export function* executeDeleteRange(
   } else if (range.kind === 'interval') {
     // Collect the keys first: the table must not change during an iteration.
     let doomed: [Uint8Array, KeyHead][] = [];
-    const removeFound = (): void => {
-      for (const [each, head] of doomed) remove(each, head);
+    function* removeFound(): Steps<void> {
+      if (writer.shouldPauseToDelete(doomed.length)) yield* writer.pause();
+      for (const [each, head] of doomed) {
+        if (writer.shouldPause()) yield* writer.pause();
+        remove(each, head);
+      }
       doomed = [];
-    };
+    }
     const [start, end] = [binaryString(range.from), range.to ? binaryString(range.to) : AFTER_ALL_KEYS];
     for (const [from, to] of deleted.gaps(start, end)) {
+      if (writer.shouldPause()) yield* writer.pause();
       const rest = { kind: 'interval', from: fromBinaryString(from) } as const;
       const within = to === AFTER_ALL_KEYS ? rest : { ...rest, to: fromBinaryString(to) };
       const found = eachHead(store, within, (each, record) => {
@@ -313,10 +328,10 @@ export function* executeDeleteRange(
       });
       for (let step = found.next(); !step.done; step = found.next()) {
         isLate = prevKv;
-        yield;
-        removeFound();
+        yield* writer.pause();
+        yield* removeFound();
       }
-      removeFound();
+      yield* removeFound();
     }
     deleted.add(start, end);
   }

@@ -5,7 +5,11 @@ import type { Command } from '../commands.ts';
 import type { LeaseTable } from '../lease-table.ts';
 import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../types.ts';
 import type { AuthStore } from './auth-store.ts';
-import type { KeyRights } from './key-rights.ts';
+import { EVERY_RIGHT, type KeyRights } from './key-rights.ts';
+
+/** The check of a lease reads this many keys in a row before it skips ahead, since a seek costs as much as several. */
+const LEASE_BATCH = 8;
+const LOWEST_KEY = new Uint8Array(1);
 
 /** A user, and the auth revision at which the user was identified. */
 export type Identity = { readonly username: string; readonly authRevision: number };
@@ -47,7 +51,7 @@ export function checkRead(auth: AuthStore, origin: Origin, key: Uint8Array, rang
 /** Requires read permission on every key. */
 export function checkReadAll(auth: AuthStore, origin: Origin, keys: Iterable<Uint8Array>): void {
   const rights = rightsOf(auth, origin);
-  if (rights === undefined) return;
+  if (rights === undefined || rights === EVERY_RIGHT) return;
   for (const key of keys) {
     // The message must not reveal the key.
     if (!rights.mayRead(key)) throw denied('there are keys on leases that this user may not read');
@@ -62,7 +66,7 @@ export function checkLease(auth: AuthStore, origin: Origin, leases: LeaseTable, 
 
 export function checkTxn(auth: AuthStore, origin: Origin, leases: LeaseTable, txn: TxnRequest): void {
   const rights = rightsOf(auth, origin);
-  if (rights !== undefined) requireTxn(rights, leases, txn);
+  if (rights !== undefined) requireTxn(rights, leases, txn, new Set());
 }
 
 /** Throws if the origin is not permitted to run the command. */
@@ -116,9 +120,18 @@ export function checkCommand(auth: AuthStore, origin: Origin, leases: LeaseTable
   }
 }
 
-function requirePut(rights: KeyRights, leases: LeaseTable, { key, lease = 0n, prevKv }: PutRequest): void {
+/** `checked` holds the leases that earlier puts of the same transaction have passed. */
+function requirePut(
+  rights: KeyRights,
+  leases: LeaseTable,
+  { key, lease = 0n, prevKv }: PutRequest,
+  checked?: Set<bigint>,
+): void {
   requireWrite(rights, key);
-  if (lease !== 0n) requireLease(rights, leases, lease);
+  if (lease !== 0n && !checked?.has(lease)) {
+    requireLease(rights, leases, lease);
+    checked?.add(lease);
+  }
   if (prevKv) requireRead(rights, key);
 }
 
@@ -128,30 +141,33 @@ function requireDeleteRange(rights: KeyRights, { key, rangeEnd, prevKv }: Delete
 }
 
 /** Checks all compares and both branches at any depth. Otherwise a denial would reveal which branch was chosen. */
-function requireTxn(rights: KeyRights, leases: LeaseTable, txn: TxnRequest): void {
+function requireTxn(rights: KeyRights, leases: LeaseTable, txn: TxnRequest, checked: Set<bigint>): void {
   for (const { key, rangeEnd } of txn.compare) requireRead(rights, key, rangeEnd);
-  for (const op of txn.success) requireOp(rights, leases, op);
-  for (const op of txn.failure) requireOp(rights, leases, op);
+  for (const op of txn.success) requireOp(rights, leases, op, checked);
+  for (const op of txn.failure) requireOp(rights, leases, op, checked);
 }
 
-function requireOp(rights: KeyRights, leases: LeaseTable, op: RequestOp): void {
+function requireOp(rights: KeyRights, leases: LeaseTable, op: RequestOp, checked: Set<bigint>): void {
   switch (op.type) {
     case 'range':
       return requireRead(rights, op.range.key, op.range.rangeEnd);
     case 'put':
-      return requirePut(rights, leases, op.put);
+      return requirePut(rights, leases, op.put, checked);
     case 'deleteRange':
       return requireDeleteRange(rights, op.deleteRange);
     case 'txn':
-      return requireTxn(rights, leases, op.txn);
+      return requireTxn(rights, leases, op.txn, checked);
     case 'none':
       return;
   }
 }
 
+/** Skips the ranges that the user may write, so the cost depends on the user's permissions and not on the lease's size. */
 function requireLease(rights: KeyRights, leases: LeaseTable, id: bigint): void {
-  for (const key of leases.keysOf(id)) {
-    if (rights.mayWrite(key)) continue;
+  for (let from = rights.nextUnwritable(LOWEST_KEY); from !== undefined; ) {
+    const { keys, next } = leases.keyBatch(id, LEASE_BATCH, from);
+    from = next && rights.nextUnwritable(next);
+    if (keys.every((key) => rights.mayWrite(key))) continue;
     // The message must not reveal the keys or their owners.
     throw denied(
       `lease ${idToHex(id)} has keys on it that this user may not write: expected another lease id, or none, or a role ` +

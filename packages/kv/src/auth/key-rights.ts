@@ -1,17 +1,23 @@
-import { binaryString } from '@muster/base';
+import { binaryString, fromBinaryString } from '@muster/base';
 import type { Permission } from '../auth-api.ts';
 import { IntervalSet } from '../interval-set.ts';
-import { watchRange } from '../watch-filter.ts';
+import { OPEN_END, watchRange } from '../watch-filter.ts';
 
 /** What one user may do with keys. */
 export interface KeyRights {
   /** Whether every key of the range may be read. An empty range is treated as its start key. */
   mayRead(key: Uint8Array, rangeEnd?: Uint8Array): boolean;
   mayWrite(key: Uint8Array, rangeEnd?: Uint8Array): boolean;
+  /** Returns the lowest key from `key` on that must not be written, or `undefined` if there is none. */
+  nextUnwritable(key: Uint8Array): Uint8Array | undefined;
 }
 
 /** The rights of a user with the root role. */
-export const EVERY_RIGHT: KeyRights = { mayRead: () => true, mayWrite: () => true };
+export const EVERY_RIGHT: KeyRights = {
+  mayRead: () => true,
+  mayWrite: () => true,
+  nextUnwritable: () => undefined,
+};
 
 /** The union of the intervals granted: a range that no single permission covers may still be covered by several. */
 export class GrantedRights implements KeyRights {
@@ -32,6 +38,11 @@ export class GrantedRights implements KeyRights {
 
   mayWrite(key: Uint8Array, rangeEnd?: Uint8Array): boolean {
     return this.#write.covers(...interval(key, rangeEnd));
+  }
+
+  nextUnwritable(key: Uint8Array): Uint8Array | undefined {
+    const gap = this.#write.nextGap(binaryString(key));
+    return gap === OPEN_END ? undefined : fromBinaryString(gap);
   }
 }
 
