@@ -9,6 +9,8 @@ process.on('message', () => {
   isOver = true;
   void muster.close();
 });
+// The SDK must keep a waiting program alive without the help of this channel.
+process.channel?.unref();
 
 /** The same for all processes of the machine. */
 const now = () => Number(process.hrtime.bigint()) / 1e6;
@@ -18,7 +20,8 @@ async function compete(name: string): Promise<void> {
   while (!isOver) {
     const turn = muster.lock(name, { ttl: '2s' }, async ({ signal, fence: token }) => {
       const from = now();
-      // A pause can fall between acquiring the lock and this line. The program then never believes that it holds it.
+      // A time counts as held only if the signal had not fired after it. This applies to `from` too, because a pause
+      // can follow the SDK's own check.
       if (signal.aborted) return tell({ name, token, isLostAtStart: true });
       let to = from;
       for (let at = from; !signal.aborted; at = now()) {

@@ -49,8 +49,12 @@ test('no lock is held by two, though its holders stand still for longer than its
   const sum = (of: (thing: Protected) => number) =>
     [...things.values()].reduce((total, thing) => total + of(thing), 0);
   const programs = Array.from({ length: PROGRAMS }, () => start(cluster.endpoints, things));
+  const exits = programs.map((program) => once(program, 'exit'));
+  const earlyExit = Promise.race(exits).then(([code, signal]) =>
+    assert.fail(`a program ended early with ${signal ?? `exit code ${code}`}`),
+  );
   try {
-    await Promise.all(programs.map((program) => once(program, 'message')));
+    await Promise.race([earlyExit, Promise.all(programs.map((program) => once(program, 'message')))]);
     const killed = cluster.members[await cluster.leader()] as MusterMember;
     await killed.stop('SIGKILL');
     // The programs keep trying this port, so another test's cluster must not get it.
@@ -66,9 +70,8 @@ test('no lock is held by two, though its holders stand still for longer than its
       for (const program of stopped) program?.kill('SIGSTOP');
       await delay(STOPPED_MS);
       for (const program of stopped) program?.kill('SIGCONT');
-      await delay(300);
+      await Promise.race([earlyExit, delay(300)]);
     }
-    const exits = programs.map((program) => once(program, 'exit'));
     for (const program of programs) program.send('end');
     assert.deepEqual(
       await Promise.all(exits),
