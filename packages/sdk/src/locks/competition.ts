@@ -86,7 +86,21 @@ export class Competition {
     return this.#isClosed;
   }
 
-  async acquire(wanted: Wanted): Promise<Attempt> {
+  /**
+   * Acquires the lock and runs `run` under it, or returns the lock if there is no `run`. Other code or a pause of the
+   * process can come between the two steps. If the lock is lost there, the call queues again for the rest of its `wait`.
+   */
+  async hold<T>(wanted: Wanted, run?: (lock: Lock) => T | Promise<T>): Promise<T | Lock> {
+    const sinceMs = this.#parts.clock.nowMs();
+    for (;;) {
+      const lock = await this.acquire(wanted, sinceMs);
+      if (!lock.signal.aborted) return run ? this.during(lock, run) : lock;
+      await lock.release();
+    }
+  }
+
+  /** @param sinceMs the time from which `wait` counts */
+  async acquire(wanted: Wanted, sinceMs: number = this.#parts.clock.nowMs()): Promise<Attempt> {
     const { name, wait, signal } = wanted;
     if (typeof name !== 'string' || name === '' || !name.isWellFormed()) {
       throw new MusterError(
@@ -95,7 +109,6 @@ export class Competition {
       );
     }
     const waitMs = wait === undefined ? Number.POSITIVE_INFINITY : durationMs(wait, 'wait');
-    const sinceMs = this.#parts.clock.nowMs();
     const deadlineMs = sinceMs + waitMs;
     const line = lineOf(wanted);
     const over = new AbortController();
@@ -106,7 +119,7 @@ export class Competition {
     if (this.#isClosed) over.abort(closedError('the client'));
     try {
       over.signal.throwIfAborted();
-      const leave = await this.#line.turn(line, waitMs, over.signal);
+      const leave = await this.#line.turn(line, deadlineMs - this.#parts.clock.nowMs(), over.signal);
       over.signal.throwIfAborted();
       if (!leave) throw await this.#lockedError(wanted);
       return await this.#compete(wanted, deadlineMs, over.signal).finally(leave);

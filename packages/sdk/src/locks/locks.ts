@@ -92,15 +92,13 @@ export function createLocks(options: CompetitionOptions): Locks & { close(why?: 
     lock: async <T>(name: string, given?: LockOptions | Run<T>, last?: Run<T>) => {
       const [what, run] = optionsAndRun('lock', given, last);
       checkOptions('lock', what, LOCK_OPTIONS);
-      const lock = await competition.acquire({ ...what, name });
-      return run ? competition.during(lock, run) : lock;
+      return competition.hold({ ...what, name }, run);
     },
     semaphore: async <T>(name: string, given: SemaphoreOptions, last?: Run<T>) => {
       const [what, run] = optionsAndRun('semaphore', given, last);
       checkOptions('semaphore', what, { ...LOCK_OPTIONS, places: 1 });
       checkPlaces(name, what.places);
-      const lock = await competition.acquire({ ...what, name });
-      return run ? competition.during(lock, run) : lock;
+      return competition.hold({ ...what, name }, run);
     },
     leader: async <T>(name: string, given: LeaderOptions | Run<T>, last?: Run<T>) => {
       const [what, run] = optionsAndRun('leader', given, last);
@@ -135,7 +133,8 @@ async function lead<T>(competition: Competition, who: Candidate, run: Run<T>): P
     let isLost = false;
     const watched = async () => {
       try {
-        return await run(lock);
+        // The leadership may have been lost since the campaign ended.
+        return lock.signal.aborted ? undefined : await run(lock);
       } finally {
         isLost = lock.signal.aborted;
       }

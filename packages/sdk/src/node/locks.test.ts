@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { serveV1 } from '../../../gateway/test/v1-harness.ts';
-import { type Client, connect, type LockOptions } from './index.ts';
+import { Competition } from '../locks/competition.ts';
+import { type Client, connect, type Lock, type LockOptions } from './index.ts';
 
 test('a call that waits for a lock of its own client says so', async (t) => {
   const registry = await serveV1();
@@ -25,6 +26,51 @@ test('a call that waits for a lock of its own client says so', async (t) => {
     await ended;
   });
   await Promise.all(heard);
+});
+
+/** Runs `interrupt` once, after the next lock has been acquired and before its function is called. */
+function beforeNextRun(t: TestContext, interrupt: (lock: Lock) => unknown): void {
+  const { acquire } = Competition.prototype;
+  async function interrupted(this: Competition, ...given: Parameters<typeof acquire>) {
+    const lock = await acquire.apply(this, given);
+    await interrupt(lock);
+    return lock;
+  }
+  t.mock.method(Competition.prototype, 'acquire', interrupted, { times: 1 });
+}
+
+test('a function is not called with a lock that is already lost', async (t) => {
+  const registry = await serveV1();
+  t.after(() => registry.stop());
+  await using muster = connect({ endpoints: `127.0.0.1:${registry.port}` });
+  const { now } = Date;
+  let sleptMs = 0;
+  t.mock.method(Date, 'now', () => now() + sleptMs);
+  const suspend = () => (sleptMs += 60_000);
+  const aborted: boolean[] = [];
+  const run = ({ signal }: Lock) => aborted.push(signal.aborted);
+  for (const call of [
+    () => muster.lock('a', run),
+    () => muster.semaphore('b', { places: 1 }, run),
+    () => muster.leader('c', run),
+  ]) {
+    beforeNextRun(t, suspend);
+    await call();
+  }
+  assert.deepEqual(aborted, [false, false, false], 'each call acquires its lock again');
+
+  beforeNextRun(t, async (lock) => {
+    suspend();
+    await lock.release();
+    await muster.lock('d');
+  });
+  const unreached = () => assert.fail('the function was called');
+  // The suspension has used up `wait`, so the call rejects long before the signal fires.
+  const limits = { wait: '50s', signal: AbortSignal.timeout(20_000) } as const;
+  await assert.rejects(muster.lock('d', limits, unreached), { code: 'LOCKED' });
+
+  beforeNextRun(t, () => muster.close());
+  await assert.rejects(muster.lock('e', unreached), { code: 'CLOSED' });
 });
 
 test('what stands in another place than it should is refused, not left out', async () => {
