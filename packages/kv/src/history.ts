@@ -1,7 +1,7 @@
-import { mark } from '@muster/base';
+import { mark, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { keyRange, rangeContains } from './key-range.ts';
-import type { MvccStore } from './mvcc-store.ts';
+import type { MvccStore, RevisionWriter } from './mvcc-store.ts';
 import { type Change, decodeChange } from './records.ts';
 import { revisionKey, revisionMain } from './revision.ts';
 import type { Event } from './types.ts';
@@ -60,6 +60,17 @@ export function eventsBetween(
   }
   if (bytes > options.maxBytes && whole > 0) return cut(events, whole, revision);
   return { events, nextRevision: Math.max(from, last + 1) };
+}
+
+/** Reads back the events of a revision that is still being written, for a watch that began in the middle of it. */
+export function* completeEvents(store: MvccStore, writer: RevisionWriter): Steps<void> {
+  mark('kv: watch-begins-during-a-long-command');
+  const { main, changes, events } = writer;
+  events.length = 0;
+  for (let sub = 0; sub < changes; sub++) {
+    if (writer.shouldPause()) yield* writer.pause();
+    events.push(toEvent(store, main, store.changeAt({ main, sub }) as Change, true));
+  }
 }
 
 /** Drops `revision`, which exceeded the limit, unless it is the only one with events. */

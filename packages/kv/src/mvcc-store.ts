@@ -62,7 +62,7 @@ export class MvccReader {
 
   /** The key-value that a live head stands for. */
   valueOf(head: KeyHead): KeyValue {
-    return (this.#changeAt(head) as Change).kv;
+    return (this.changeAt(head) as Change).kv;
   }
 
   /** The key's record at `revision`, which must not be below the compact revision; `undefined` when it was not there. */
@@ -76,7 +76,7 @@ export class MvccReader {
   liveAt(head: KeyHead, revision: number): KeyHead | undefined {
     if (head.main <= revision) return head.deleted ? undefined : head;
     const at = this.newestAt(head, revision);
-    const change = at === undefined ? undefined : this.#changeAt(at);
+    const change = at === undefined ? undefined : this.changeAt(at);
     if (at === undefined || change === undefined || change.deleted) return undefined;
     const { createRevision, version, lease } = change.kv;
     return { ...head, ...at, deleted: false, createRevision, version, lease };
@@ -89,7 +89,7 @@ export class MvccReader {
   stateAt(head: KeyHead, revision: number, changes: number = ALL_CHANGES): KeyValue | undefined {
     if (!isAfter(head, revision, changes)) return head.deleted ? undefined : this.valueOf(head);
     const at = this.newestAt(head, revision, changes);
-    const change = at === undefined ? undefined : this.#changeAt(at);
+    const change = at === undefined ? undefined : this.changeAt(at);
     if (at !== undefined && change === undefined) mark('kv: read-finds-a-purged-deletion');
     return change === undefined || change.deleted ? undefined : change.kv;
   }
@@ -102,7 +102,7 @@ export class MvccReader {
       mark('kv: transaction-changed-a-key-twice');
       at = this.#linksAt(at).prev;
     }
-    const change = at === undefined ? undefined : this.#changeAt(at);
+    const change = at === undefined ? undefined : this.changeAt(at);
     return change === undefined || change.deleted ? undefined : change.kv;
   }
 
@@ -134,7 +134,8 @@ export class MvccReader {
     return record;
   }
 
-  #changeAt(at: Revision): Change | undefined {
+  /** Returns `undefined` if the change is compacted. */
+  changeAt(at: Revision): Change | undefined {
     const record = this.#recordAt(at);
     return record === undefined ? undefined : decodeChange(at.main, record);
   }
@@ -162,7 +163,7 @@ export class MvccStore extends MvccReader {
   readonly keyCounts: KeyCounts;
   /**
    * Events carry `prevKv` only while this is true: it costs one read for each change of a live key. While it is false, a
-   * revision of very many changes has no events at all.
+   * revision of very many changes has no events at all. If it becomes true during a command, its events are completed.
    */
   wantPrevValues = true;
 
@@ -192,6 +193,8 @@ export class RevisionWriter {
   readonly events: Event[] = [];
   /** The number of changes written so far. */
   changes = 0;
+  /** True once a change was written while nobody watched, which leaves `events` incomplete. */
+  wasUnwatched = false;
   /** Keys created (1) or deleted (-1). The counts are updated only in `finish`, since reads may run before that. */
   #counted: [key: Uint8Array, by: 1 | -1][] = [];
   readonly #store: MvccStore;
@@ -287,6 +290,7 @@ export class RevisionWriter {
       counters.puts++;
       counters.putBytes += key.length + value.length;
     } else counters.deletes++;
+    if (!wantPrevValues) this.wasUnwatched = true;
     const readBefore = (wantBefore || wantPrevValues) && parent !== undefined && !parent.deleted;
     const before = readBefore ? this.#store.valueOf(parent) : undefined;
     const next = nextHead(parent, { main: this.main, sub: this.changes++ }, state);

@@ -158,3 +158,18 @@ test('the permission check of a lease does not read all its keys, and still find
     h.machine.apply({ type: 'put', put: { key } }, 'internal');
   }
 });
+
+for (const command of [DELETE, REVOKE]) {
+  test(`a watch that begins during a ${command.type} gets all events, read in short steps`, () => {
+    const [h, watched] = [filled('', LARGE, 70), filled('', LARGE, 70)];
+    watched.machine.wantPrevValues = true;
+    const put = h.engine.put.bind(h.engine);
+    h.engine.put = (...args) => {
+      put(...args);
+      if (h.machine.counters.deletes === 40) h.machine.wantPrevValues = true;
+    };
+    const { events } = assertSliced(h, h.machine.applySteps(command));
+    assert.equal(events.filter((event) => event.prevKv).length, 70);
+    assert.deepEqual(events, watched.apply(command).events);
+  });
+}

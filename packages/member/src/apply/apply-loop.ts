@@ -56,7 +56,7 @@ export class ApplyLoop {
   /** Applies one batch, or continues a long command. Returns whether more is left. */
   run(): boolean {
     const { machine, hub, counters } = this.#member;
-    // Previous values cost a read each, and only watches need them. `#publish` covers a watch that starts later.
+    // Previous values cost a read each, and only watches need them. `#goOn` covers a watch that starts later.
     if (!this.busy) machine.wantPrevValues = hub.active;
     return counters.applying(() => this.#applyBatch());
   }
@@ -98,6 +98,7 @@ export class ApplyLoop {
   #goOn(long: Long, endMs: number): boolean {
     const { entry, decoded, steps } = long;
     this.#long = long;
+    if (this.#member.hub.active) this.#member.machine.wantPrevValues = true;
     for (;;) {
       const step = steps.next();
       if (step.done) {
@@ -160,13 +161,8 @@ export class ApplyLoop {
   }
 
   #publish({ revision, events }: ApplyOutcome): void {
-    const { hub, machine } = this.#member;
     this.#revision = revision;
-    if (machine.wantPrevValues || !hub.active) return hub.publish(revision, events);
-    // Nobody watched when the command began, so its events are incomplete and have to be read back from the store.
-    mark('member: watch-begins-during-a-long-command');
-    const whole = { maxRevisions: 1, maxBytes: Number.POSITIVE_INFINITY };
-    hub.publish(revision, machine.eventsBetween(revision, revision, whole).events);
+    this.#member.hub.publish(revision, events);
   }
 
   #respond({ decoded: { requestId, command }, outcome }: Applied): void {
