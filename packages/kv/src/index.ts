@@ -40,7 +40,7 @@ export {
   type StateMachineOptions,
 } from './state-machine.ts';
 export { hashKvOfView, storeHashOfView } from './store-hash.ts';
-export { comparesRanges } from './txn.ts';
+export { needsTrial } from './txn-trial.ts';
 export type * from './types.ts';
 export { fragmentEvents } from './watch-filter.ts';
 export {

@@ -26,7 +26,7 @@ import {
 } from './state-records.ts';
 import type { StoreCounters } from './store-counters.ts';
 import { hashKvSteps, storeHashSteps } from './store-hash.ts';
-import { tryCompares } from './txn.ts';
+import { tryTxn } from './txn-trial.ts';
 import type { Alarm, Event, MemberInfo, RangeRequest, RangeResult, TxnRequest, TxnResult } from './types.ts';
 import type { HistorySlice } from './watch-refill.ts';
 
@@ -237,9 +237,9 @@ export class StateMachine {
     }
   }
 
-  /** Throws if a writing transaction's compares cover so many keys that applying it would stall other writes. */
-  *tryCompares(request: TxnRequest): Steps<object> {
-    yield* tryCompares(this.#store, request);
+  /** Throws if a writing transaction reads so many keys or bytes that applying it would stall other writes. */
+  *tryTxn(request: TxnRequest): Steps<object> {
+    yield* tryTxn(this.#store, request);
     return {};
   }
 

@@ -9,10 +9,12 @@ import {
   Harness,
   kvText,
   op,
+  type PutText,
   txnRequest,
 } from '../test/store-harness.ts';
 import { isReadOnlyTxn, isSerializableTxn } from './apply-guards.ts';
 import { validateTxn } from './request-validation.ts';
+import { needsTrial } from './txn-trial.ts';
 import type { Compare, RequestOp, ResponseOp, TxnRequest } from './types.ts';
 
 const MAX_OPS = 128;
@@ -377,7 +379,7 @@ test('compares that look at too many keys are refused, nested ones too, before a
   const whole = compare('k/', 'mod', 'greater', 0, 'k0');
   const compares = (count: number, inner: RequestOp[] = [op.put('a')]) =>
     txnRequest({ compare: times(count, () => whole), success: inner });
-  const tried = (request: TxnRequest) => runSteps(h.machine.tryCompares(request));
+  const tried = (request: TxnRequest) => runSteps(h.machine.tryTxn(request));
   const applied = (request: TxnRequest) => h.apply({ type: 'txn', txn: request });
   const fine = compares(100, [op.txn(compares(100))]);
   tried(fine);
@@ -388,8 +390,25 @@ test('compares that look at too many keys are refused, nested ones too, before a
   const outcome = applied(long);
   assert.equal('error' in outcome && outcome.error.code, 'TOO_MANY_OPS');
   assert.equal(h.machine.currentRevision, before);
+  const single = op.txn({ compare: [compare('k/1', 'mod', 'greater', 0)] });
+  assert.throws(
+    () => tried({ ...fine, failure: [single] }),
+    { code: 'TOO_MANY_OPS' },
+    'single keys count, too',
+  );
   h.delete('k/', 'k0');
   assert.throws(() => tried(long), { code: 'TOO_MANY_OPS' }, 'deleted keys take time, too');
+});
+
+test('the trial counts the values that puts return or copy', () => {
+  const h = new Harness();
+  h.put('k', 'x'.repeat(1024 * 1024));
+  const puts = (options: PutText) => txnRequest({ success: times(257, () => op.put('k', '', options)) });
+  for (const request of [puts({ prevKv: true }), puts({ ignoreValue: true })]) {
+    assert.ok(needsTrial(request));
+    assert.throws(() => runSteps(h.machine.tryTxn(request)), { code: 'TOO_MANY_OPS' });
+  }
+  assert.ok(!needsTrial(puts({})));
 });
 
 test('a range that a transaction deletes over and over is looked through once', () => {

@@ -53,39 +53,11 @@ export function* planTxn(store: MvccStore, request: TxnRequest): Steps<PlannedTx
 /** The number of keys that all compares have visited so far. */
 type Looked = { keys: number };
 
-function look(looked: Looked): void {
+/** Counts one compared key. Throws `TOO_MANY_OPS` beyond the limit. */
+export function look(looked: Looked): void {
   if (++looked.keys <= COMPARED_MAX) return;
   const detail = `its compares look at more than ${COMPARED_MAX} keys: compare fewer, or shorter ranges`;
   throw new KvError('TOO_MANY_OPS', { detail });
-}
-
-/** Whether any compare, at any depth, covers a range of keys. */
-export function comparesRanges({ compare, success, failure }: TxnRequest): boolean {
-  const isWithin = (op: RequestOp): boolean => op.type === 'txn' && comparesRanges(op.txn);
-  return compare.some(({ rangeEnd }) => rangeEnd?.length) || success.some(isWithin) || failure.some(isWithin);
-}
-
-/**
- * Tries the range compares of all branches before a transaction is proposed, so that an expensive one is refused before
- * it stalls others. Tombstones count here, but not when it is applied, because they differ between members.
- */
-export function* tryCompares(
-  store: MvccStore,
-  request: TxnRequest,
-  looked: Looked = { keys: 0 },
-): Steps<void> {
-  for (const compare of request.compare) {
-    const range = keyRange(compare.key, compare.rangeEnd);
-    if (range.kind !== 'interval') continue;
-    yield* eachHead(store, range, (_, record) => {
-      look(looked);
-      const head = decodeHead(record);
-      return head.deleted || holdsFor(store, compare, head) ? 1 : undefined;
-    });
-  }
-  for (const op of [...request.success, ...request.failure]) {
-    if (op.type === 'txn') yield* tryCompares(store, op.txn, looked);
-  }
 }
 
 /** `deleted` is what operations before this transaction delete. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, utf8 } from '@muster/base';
-import type { RequestOp, WatchResponse } from '@muster/kv';
+import type { RequestOp, TxnRequest, WatchResponse } from '@muster/kv';
 import type { Member } from '../src/index.ts';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';
 
@@ -123,6 +123,36 @@ test('a transaction that compares too much is refused before it is in the log', 
   );
   assert.equal(await cluster.wait(refused, 60_000), 'TOO_MANY_OPS');
   assert.equal(leader.member?.applied, applied);
+});
+
+test('a transaction that reads too many bytes is refused before it is in the log', async () => {
+  const cluster = new SimCluster(1, 7);
+  const leader = await cluster.elect();
+  const key = utf8('k');
+  await cluster.wait(leader.api.put({ key, value: new Uint8Array(1_400_000) }));
+  const nest = (txn: Partial<TxnRequest>): RequestOp => ({
+    type: 'txn',
+    txn: { compare: [], success: [], failure: [], ...txn },
+  });
+  const send = (op: RequestOp, count: number) => {
+    const half = nest({ success: Array.from({ length: count / 2 }, () => op) });
+    const success: RequestOp[] = [{ type: 'put', put: { key: utf8('a') } }, half, half];
+    const sent = leader.api.txn({ compare: [], success, failure: [] });
+    return cluster.wait(
+      sent.then(
+        () => 'taken',
+        (error: { code: string }) => error.code,
+      ),
+    );
+  };
+  for (const keys of [{ key }, ALL]) {
+    const op = nest({ compare: [{ ...keys, target: 'value', result: 'notEqual' }] });
+    assert.equal(await send(op, 190), 'taken');
+    const { applied } = leader.member as Member;
+    assert.equal(await send(op, 200), 'TOO_MANY_OPS');
+    assert.equal(leader.member?.applied, applied);
+  }
+  assert.equal(await send(nest({ compare: [{ key, target: 'mod', result: 'greater' }] }), 200), 'taken');
 });
 
 test('a compaction waits for a long command that is paused by the backlog of the engine', async () => {

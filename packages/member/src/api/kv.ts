@@ -2,10 +2,10 @@ import { KvError } from '@muster/contract';
 import {
   checkRead,
   checkTxn,
-  comparesRanges,
   type EtcdApi,
   isReadOnlyTxn,
   isSerializableTxn,
+  needsTrial,
   validateDeleteRange,
   validatePut,
   validateRange,
@@ -53,10 +53,10 @@ export function kvService(calls: Calls) {
           calls.inSlices(options, (machine) => machine.readTxnSteps(txn)),
         );
       }
-      if (comparesRanges(txn)) {
+      if (needsTrial(txn)) {
         calls.admit(options);
         await calls.permitRead(options, true, check, () =>
-          calls.inSlices(options, (machine) => machine.tryCompares(txn)),
+          calls.inSlices(options, (machine) => machine.tryTxn(txn)),
         );
       }
       const result = await calls.write({ type: 'txn', txn }, options, 'txn');

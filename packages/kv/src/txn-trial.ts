@@ -1,0 +1,82 @@
+/**
+ * Tries the reads of a writing transaction before it is proposed, and refuses an expensive one, because all other writes
+ * wait while it is applied. The trial sees one member's state, so it must never run for a committed entry.
+ */
+import type { Steps } from '@muster/base';
+import { KvError } from '@muster/contract';
+import { keyRange } from './key-range.ts';
+import type { MvccStore } from './mvcc-store.ts';
+import { eachHead } from './range.ts';
+import { decodeHead, type KeyHead } from './records.ts';
+import { holdsFor, look } from './txn.ts';
+import type { Compare, PutRequest, TxnRequest } from './types.ts';
+
+/** The most that the compares and puts of one transaction may read. */
+const READ_MIB_MAX = 256;
+/** This many reads of single keys need no trial. With the default request limit they stay below `READ_MIB_MAX`. */
+const UNTRIED_READS_MAX = 128;
+
+type Cost = { keys: number; bytes: number };
+
+/** Whether a writing transaction may read enough to be worth a trial. */
+export function needsTrial(request: TxnRequest): boolean {
+  return countReads(request) > UNTRIED_READS_MAX;
+}
+
+function countReads({ compare, success, failure }: TxnRequest): number {
+  if (compare.some(({ rangeEnd }) => rangeEnd?.length)) return Number.POSITIVE_INFINITY;
+  let reads = compare.length;
+  for (const branch of [success, failure]) {
+    for (const op of branch) {
+      if (op.type === 'txn') reads += countReads(op.txn);
+      else if (op.type === 'put' && readsValue(op.put)) reads++;
+    }
+  }
+  return reads;
+}
+
+function readsValue({ prevKv = false, ignoreValue = false }: PutRequest): boolean {
+  return prevKv || ignoreValue;
+}
+
+/** Throws `TOO_MANY_OPS` if all branches together read too many keys or bytes. */
+export function* tryTxn(
+  store: MvccStore,
+  request: TxnRequest,
+  cost: Cost = { keys: 0, bytes: 0 },
+): Steps<void> {
+  for (const compare of request.compare) {
+    if (store.meter.spend()) yield;
+    const range = keyRange(compare.key, compare.rangeEnd);
+    if (range.kind === 'single') tryCompare(store, compare, store.head(compare.key), cost);
+    if (range.kind !== 'interval') continue;
+    yield* eachHead(store, range, (key, record) => {
+      addBytes(cost, key.length);
+      return tryCompare(store, compare, decodeHead(record), cost) ? 1 : undefined;
+    });
+  }
+  for (const op of [...request.success, ...request.failure]) {
+    if (store.meter.spend()) yield;
+    if (op.type === 'txn') yield* tryTxn(store, op.txn, cost);
+    if (op.type !== 'put' || !readsValue(op.put)) continue;
+    const head = store.liveHead(op.put.key);
+    if (head !== undefined) addBytes(cost, store.valueOf(head).value.length);
+  }
+}
+
+/** Returns whether the compare goes on. Tombstones count here but not at apply, because they differ between members. */
+function tryCompare(store: MvccStore, compare: Compare, head: KeyHead | undefined, cost: Cost): boolean {
+  look(cost);
+  if (head === undefined || head.deleted) return true;
+  const before = store.meter.bytes;
+  const holds = holdsFor(store, compare, head);
+  addBytes(cost, store.meter.bytes - before);
+  return holds;
+}
+
+function addBytes(cost: Cost, bytes: number): void {
+  cost.bytes += bytes;
+  if (cost.bytes <= READ_MIB_MAX * 1024 * 1024) return;
+  const detail = `its compares and puts read more than ${READ_MIB_MAX} MiB: compare revisions instead of values, or split it`;
+  throw new KvError('TOO_MANY_OPS', { detail });
+}
