@@ -3,6 +3,10 @@ export class IntervalSet {
   readonly #starts: string[] = [];
   readonly #ends: string[] = [];
 
+  get isEmpty(): boolean {
+    return this.#starts.length === 0;
+  }
+
   get intervals(): readonly (readonly [start: string, end: string])[] {
     return this.#starts.map((start, i) => [start, this.#ends[i] as string]);
   }

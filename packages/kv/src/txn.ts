@@ -209,7 +209,7 @@ export function* executeTxn(
     if (op.type === 'range') responses.push(leaveRead(writer, op.range, lateReads));
     else if (op.type === 'put') {
       responses.push({ type: 'put', put: executePut(store, writer, op.put) });
-      deleted.remove(binaryString(op.put.key));
+      if (!deleted.isEmpty) deleted.remove(binaryString(op.put.key));
     } else if (op.type === 'deleteRange') {
       const deleteRange = yield* executeDeleteRange(store, writer, op.deleteRange, lateReads, deleted);
       responses.push({ type: 'deleteRange', deleteRange });
