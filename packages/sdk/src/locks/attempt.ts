@@ -1,6 +1,6 @@
 import { type Clock, type Deferred, deferred, type Timer } from '@muster/base';
 import type { RestCaller } from '../core/caller.ts';
-import { MusterError } from '../core/errors.ts';
+import { errorOf, MusterError } from '../core/errors.ts';
 import type { LeaseKeeper } from '../core/lease-keeper.ts';
 import type { LossReason } from '../core/lease-session.ts';
 import { revokeLease } from '../core/leases.ts';
@@ -141,7 +141,11 @@ export class Attempt implements Lock {
   #after(event: Promise<LockEvent>): void {
     event.then(
       (known) => this.#tell(known),
-      (error) => this.#outcome.reject(error),
+      (error) => {
+        // The registry can report the end of the lease before a timer or a renewal notices it.
+        if (errorOf(error).code === 'LEASE_NOT_FOUND') this.#tell({ type: 'deleted' });
+        else this.#outcome.reject(error);
+      },
     );
   }
 

@@ -22,7 +22,7 @@ export type LockEvent =
   | { readonly type: 'moved' }
   /** All places are taken. */
   | { readonly type: 'full' }
-  /** The contender's key was deleted. */
+  /** The contender's key was deleted, or its lease has ended. */
   | { readonly type: 'deleted' }
   /** Time has passed. */
   | { readonly type: 'time' }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { serveV1 } from '../../../gateway/test/v1-harness.ts';
 import { Competition } from '../locks/competition.ts';
+import { LockRegistry } from '../locks/lock-registry.ts';
 import { type Client, connect, type Lock, type LockOptions } from './index.ts';
 
 test('a call that waits for a lock of its own client says so', async (t) => {
@@ -71,6 +72,21 @@ test('a function is not called with a lock that is already lost', async (t) => {
 
   beforeNextRun(t, () => muster.close());
   await assert.rejects(muster.lock('e', unreached), { code: 'CLOSED' });
+});
+
+test('a call whose lease ends before it joins the queue tries again with a new lease', async (t) => {
+  const registry = await serveV1();
+  t.after(() => registry.stop());
+  const endpoints = `http://127.0.0.1:${registry.port}`;
+  await using muster = connect({ endpoints });
+  const { enter } = LockRegistry.prototype;
+  async function tooLate(this: LockRegistry, ...given: Parameters<typeof enter>) {
+    const revoked = await fetch(`${endpoints}/v1/leases/${given[0].leaseId}`, { method: 'DELETE' });
+    assert.ok(revoked.ok, await revoked.text());
+    return enter.apply(this, given);
+  }
+  t.mock.method(LockRegistry.prototype, 'enter', tooLate, { times: 1 });
+  assert.equal(await muster.lock('a', ({ signal }) => signal.aborted), false);
 });
 
 test('what stands in another place than it should is refused, not left out', async () => {
