@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, ManualClock, utf8 } from '@muster/base';
-import type { Command } from '@muster/kv';
+import { type Command, decodeCommand } from '@muster/kv';
 import type { ConfChangeResult, RaftNode } from '@muster/raft';
 import { standIn } from '../../test/stand-in.ts';
 import type { MemberLimits } from '../limits.ts';
@@ -152,6 +152,31 @@ test('a small write passes large ones that wait for room, but none of its own co
   proposer.proposeQueued();
   assert.deepEqual(sizes(), [[10, 2]]);
   assert.equal(proposer.queued, 0);
+});
+
+test("a leader's decisions keep their order when a large one has to wait", () => {
+  const proposed: Command[] = [];
+  const propose = (batch: readonly Uint8Array[]) => {
+    proposed.push(...batch.map((data) => decodeCommand(data).command));
+    return { accepted: true } as const;
+  };
+  const member = standIn(
+    { clock: new ManualClock(), limits: { largeFromBytes: 100, largeBytesMax: 1 } },
+    { raft: { id: 1n, term: 3, role: 'leader', propose } as unknown as RaftNode },
+  );
+  const proposer = new Proposer(member, { beforeChange() {} });
+  const checkpoint = (length: number, remainingTtlSeconds: number): Command => ({
+    type: 'leaseCheckpoint',
+    checkpoints: Array.from({ length }, (_, i) => ({ id: BigInt(i + 1), remainingTtlSeconds })),
+  });
+  // A renewal clears its lease's checkpoint. In the other order, the next leader would end the lease early.
+  const decisions = [checkpoint(20, 1), checkpoint(1, 0)];
+  proposer.propose({ type: 'put', put: { key: utf8('k'), value: new Uint8Array(100) } }, () => {});
+  for (const decision of decisions) proposer.proposeAsLeader(decision, () => {});
+  proposer.proposeQueued();
+  proposer.pending.complete(1, { revision: 2, events: [], result: { type: 'noop' } });
+  proposer.proposeQueued();
+  assert.deepEqual(proposed.slice(1), decisions);
 });
 
 test('who wants to hear of a late outcome does, for as long as there can be one', (t) => {

@@ -74,9 +74,12 @@ export class Proposer {
     this.submit(command, undefined, finish, options);
   }
 
-  /** Proposes a decision of this leader, such as a lease's expiry. It never reaches the log through another leader. */
+  /**
+   * Proposes a decision of this leader, such as a lease's expiry. It never reaches the log through another leader.
+   * Decisions keep their order, because a later one may undo an earlier one.
+   */
   proposeAsLeader(command: Command, done: Done): void {
-    this.propose(command, done, { onlyInTerm: this.#member.raft.term });
+    this.propose(command, done, { onlyInTerm: this.#member.raft.term, owner: this });
   }
 
   /**
