@@ -1,5 +1,5 @@
 import type { Wal, WalBatch, WalContents, WalError } from '@muster/member';
-import type { DiskView, HardState } from '@muster/raft';
+import type { DiskView, Entry, HardState } from '@muster/raft';
 import { Violation } from './violation.ts';
 
 /** A batch that was handed over and has not been reported: it may have replaced what was there from `firstIndex` on. */
@@ -16,6 +16,11 @@ export class WalShadow implements DiskView {
   #terms: number[] = [];
   #hardState: HardState | undefined;
   #underWay: UnderWay[] = [];
+  /**
+   * The first entry of each batch that a full disk has refused since the last successful write. The disk may have kept
+   * a part of the batch and refused to erase it too, so a restart can find it in place of the entries that it replaces.
+   */
+  readonly #refused = new Set<Entry>();
   #isLost = false;
 
   constructor(id: bigint) {
@@ -58,7 +63,7 @@ export class WalShadow implements DiskView {
         if (counts) this.#underWay.push(work);
         wal.append(batch, sync, (error?: WalError) => {
           if (!error && counts) this.#settle(work, batch);
-          else if (error?.retryable) this.#underWay = this.#underWay.filter((w) => w !== work);
+          else if (error?.retryable) this.#refuse(work, batch);
           done(error);
         });
       },
@@ -76,6 +81,7 @@ export class WalShadow implements DiskView {
             this.#underWay = this.#underWay.filter((w) => w !== work);
             this.#compacted = { index, term };
             this.#terms = [];
+            this.#refused.clear();
             this.#hardState = hardState;
           }
           done(error);
@@ -90,7 +96,13 @@ export class WalShadow implements DiskView {
     throw new Violation('raft', `member ${this.id} votes or acknowledges again, after its log was lost`);
   }
 
+  #refuse(work: UnderWay, { entries: [first] }: WalBatch): void {
+    this.#underWay = this.#underWay.filter((w) => w !== work);
+    if (first) this.#refused.add(first);
+  }
+
   #settle(work: UnderWay, batch: WalBatch): void {
+    this.#refused.clear();
     this.#underWay = this.#underWay.filter((w) => w !== work);
     if (batch.hardState) this.#hardState = batch.hardState;
     for (const entry of batch.entries) {
@@ -110,14 +122,17 @@ export class WalShadow implements DiskView {
   /** Checks the log that a restart found. Throws if anything durable is missing. */
   compare(found: WalContents): void {
     if (this.#isLost) return;
-    const firstUncertain = Math.min(...this.#underWay.map((w) => w.firstIndex), Number.POSITIVE_INFINITY);
+    const foundTerm = (index: number) => found.entries[index - found.compactedIndex - 1]?.term;
+    const kept = [...this.#refused].filter(({ index, term }) => foundTerm(index) === term);
+    this.#refused.clear();
+    const firstUncertain = Math.min(...this.#underWay.map((w) => w.firstIndex), ...kept.map((e) => e.index));
     const resets = this.#underWay.some((w) => w.resets);
     this.#underWay = [];
     if (!resets) {
       this.#compareHardState(found.hardState);
       for (let index = this.#compacted.index + 1; index <= this.lastIndex; index++) {
         if (index >= firstUncertain || index <= found.compactedIndex) continue;
-        const term = found.entries[index - found.compactedIndex - 1]?.term;
+        const term = foundTerm(index);
         if (term === this.term(index)) continue;
         throw new Violation(
           'durability',

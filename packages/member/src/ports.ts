@@ -22,7 +22,8 @@ export interface Wal {
   /**
    * Appends a batch, and syncs it if `sync` is true. Appends complete in order, and those that arrive during a sync
    * share the next one (group commit). After an error every later append fails too, unless the error is `retryable` (a
-   * full disk), in which case nothing of the batch was kept.
+   * full disk), in which case the log continues from before the batch. Until a later write succeeds, a restart may still
+   * find a part of that batch, as it may of one in flight.
    */
   append(batch: WalBatch, sync: boolean, done: (error?: WalError) => void): void;
   /** Allows the log to drop the entries up to `index` at any later time. `term` is the term at `index`. */

@@ -294,7 +294,7 @@ export class WalWriter implements Wal {
     for (const item of items) item.done?.();
   }
 
-  /** A write failed. With the disk full it is erased, so that it leaves no records behind. */
+  /** A write failed. With the disk full it is erased; if that fails too, its records remain until the next write. */
   #undo(items: readonly Append[], error: Error): void {
     if (!isFull(error)) return this.#fail(items, error);
     mark('disk: failed-write-erased');
