@@ -107,6 +107,8 @@ export class SimCluster {
       onThrow: (error) => this.#onThrow(node, process, error),
       onCrashPoint: () => this.crash(node, 'process', 'at a chosen step'),
       onStep: () => this.#check(node),
+      // Requests, messages and faults can reach a member in the middle of a command only if its turns take time.
+      deferMs: () => (node.member?.applyLoop.busy && settings.workloads.includes('long') ? 1 : 0),
     });
     node.engine.attach(process, this.#prng, settings.flushMs);
     const fs = new SimFs(node.disk, process, scheduler);

@@ -21,6 +21,8 @@ type ProcessOptions = {
   readonly onCrashPoint: () => void;
   /** Called after each event-loop turn that may have changed its state. */
   readonly onStep: () => void;
+  /** How many milliseconds pass before a callback that is deferred now. */
+  readonly deferMs: () => number;
 };
 
 /**
@@ -153,11 +155,14 @@ export class SimProcess implements Clock {
   }
 
   defer(run: () => void): void {
-    this.#options.scheduler.defer(() =>
+    const { scheduler, onStep, deferMs } = this.#options;
+    const turn = () =>
       this.run(() => {
         run();
-        this.#options.onStep();
-      }),
-    );
+        onStep();
+      });
+    const delayMs = deferMs();
+    if (delayMs > 0) scheduler.at(delayMs, turn);
+    else scheduler.defer(turn);
   }
 }
