@@ -66,7 +66,8 @@ function suite(kind: ClusterKind): void {
   }
 
   const has = (id: string) => (view: ServiceView) => view.instances.some((instance) => instance.id === id);
-  const lacks = (id: string) => (view: ServiceView) => !view.instances.some((instance) => instance.id === id);
+  // `instances` already omits a draining instance, which has not left yet.
+  const lacks = (id: string) => (view: ServiceView) => !view.all.some((instance) => instance.id === id);
 
   test('registered, changed, drained: each seen as it happens', async () => {
     await using view = await muster.services.discover('life');
@@ -112,8 +113,10 @@ function suite(kind: ClusterKind): void {
     });
     await until(view, has('b1'));
     let lost = reached(registration, 'lost');
+    // The view can show the repair before its response arrives, and a second loss in between changes no state.
+    const repaired = reached(registration, 'registered');
     assert.equal(await muster.kv.delete('/muster/default/services/back/b1'), true);
-    await lost;
+    await Promise.all([lost, repaired]);
     await until(view, has('b1'));
     const { leaseId } = registration;
     lost = reached(registration, 'lost');
