@@ -53,7 +53,8 @@ async function end(shop: Shop, signal: NodeJS.Signals): Promise<void> {
   await exited;
 }
 
-type Tally = { calls: number; readonly failures: string[]; readonly byShop: Map<string, number> };
+type Failure = { readonly text: string; readonly sentAtMs: number; readonly failedAtMs: number };
+type Tally = { calls: number; readonly failures: Failure[]; readonly byShop: Map<string, number> };
 
 /** Calls the shop at an even pace while `happens` runs, whether answers come or not. */
 async function callWhile(init: () => RequestInit, happens: () => Promise<void>) {
@@ -61,13 +62,15 @@ async function callWhile(init: () => RequestInit, happens: () => Promise<void>) 
   const pending = new Set<Promise<void>>();
   const call = async () => {
     const one = init();
+    const sentAtMs = performance.now();
     try {
       const answer = await muster.fetch('http://shop.muster/', one);
       const pid = await answer.text();
       tally.byShop.set(pid, (tally.byShop.get(pid) ?? 0) + 1);
     } catch (error) {
       const { message, cause } = error as Error;
-      tally.failures.push(`${one.method ?? 'GET'}: ${message} (${cause})`);
+      const text = `${one.method ?? 'GET'}: ${message} (${cause})`;
+      tally.failures.push({ text, sentAtMs, failedAtMs: performance.now() });
     }
   };
   const startedAt = performance.now();
@@ -126,9 +129,12 @@ test('calls go on while the registry is away', async (t) => {
 test('of an instance that is killed only calls that must not be repeated fail, and nobody asks it again', async (t) => {
   const [killed] = shops as [Shop];
   let asked = 0;
+  let [killedAtMs, goneAtMs] = [0, 0];
   const { calls, perSecond, failures } = await callWhile(halfPosts, async () => {
     await delay(1_000);
+    killedAtMs = performance.now();
     await end(killed, 'SIGKILL');
+    goneAtMs = performance.now();
     await delay(200);
     const ghost = createServer((_, response) => {
       asked++;
@@ -141,11 +147,12 @@ test('of an instance that is killed only calls that must not be repeated fail, a
   t.diagnostic(
     `${calls} calls, ${perSecond} a second, ${failures.length} were under way and must not be repeated`,
   );
+  // How many requests are in flight depends on the machine's load, so each failure is judged by its times.
+  const wasInFlight = ({ sentAtMs, failedAtMs }: Failure) => sentAtMs < goneAtMs && failedAtMs > killedAtMs;
   assert.deepEqual(
-    failures.filter((text) => !text.startsWith('POST')),
+    failures.filter((failure) => !failure.text.startsWith('POST') || !wasInFlight(failure)),
     [],
   );
-  // Half of those at one of three, which take 150 ms each.
-  assert.ok(failures.length < 50, `${failures.length} failures`);
+  assert.ok(failures.length > 0, 'the kill interrupted a POST');
   assert.equal(asked, 0);
 });
