@@ -17,6 +17,9 @@ info:
     - A query parameter or body field that is unknown, or has no effect in combination with the others, is refused
       with 400. That includes additions such as `_=1` or `utm_source`; responses carry their own caching headers.
       Unknown headers are ignored.
+    - A write never ignores a precondition. If the operation lists `If-Match` or `If-None-Match`, the header is
+      evaluated atomically with the write, requires read permission, and fails with 412. Otherwise it is refused with
+      400, as `If-Unmodified-Since` always is. `GET` and `HEAD` ignore the preconditions that they do not list.
   license: { name: Apache-2.0, identifier: Apache-2.0 }
 servers: [{ url: / }]
 security: [{}, { token: [] }]
@@ -160,7 +163,7 @@ paths:
       description: |
         Keys are selected as for `GET /v1/kv`. Deleting all keys requires `all=true`; an empty prefix alone is
         refused. `dryRun=true` only counts the keys. With `key` or `keyB64` the request works like `DELETE
-        /v1/kv/{key}`.
+        /v1/kv/{key}`. Only that form accepts `If-Match` and `If-None-Match`, and not with `dryRun`.
       parameters:
         - $ref: "#/components/parameters/key"
         - $ref: "#/components/parameters/keyB64"
@@ -175,6 +178,7 @@ paths:
         - $ref: "#/components/parameters/prev"
         - $ref: "#/components/parameters/encoding"
         - $ref: "#/components/parameters/ifMatch"
+        - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/prefer"
         - $ref: "#/components/parameters/timeout"
         - $ref: "#/components/parameters/storeEpoch"
@@ -282,6 +286,7 @@ paths:
         - $ref: "#/components/parameters/prev"
         - $ref: "#/components/parameters/encoding"
         - $ref: "#/components/parameters/ifMatch"
+        - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/prefer"
         - $ref: "#/components/parameters/timeout"
         - $ref: "#/components/parameters/storeEpoch"
@@ -572,8 +577,13 @@ paths:
         something changed, so it can serve as a heartbeat. Choose your own `leaseId` to retry safely after a lost
         response. A different `leaseId` takes the registration over. Overrides set with PATCH are kept, even if the
         instance was unregistered in between.
+
+        `If-None-Match: *` registers only if the id is free, and `If-Match` writes only if the instance is unchanged.
+        A request whose precondition fails does not renew the lease.
       parameters:
         - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/ifMatch"
+        - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
       requestBody:
@@ -583,16 +593,21 @@ paths:
       responses:
         "200":
           description: Renewed
+          headers:
+            ETag: { $ref: "#/components/headers/ETag" }
           content:
             application/json: { schema: { $ref: "#/components/schemas/RegistrationResult" } }
         "201":
           description: Registered
+          headers:
+            ETag: { $ref: "#/components/headers/ETag" }
           content:
             application/json: { schema: { $ref: "#/components/schemas/RegistrationResult" } }
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Problem" }
+        "412": { $ref: "#/components/responses/Problem" }
         "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
@@ -604,10 +619,11 @@ paths:
       description: |
         Sets fields of `override`, which is stored separately from the owner's fields and takes precedence. `null`
         clears a field. The override outlives the registration and applies again when the instance registers again.
-        `If-Match` makes the change conditional.
+        `If-Match` and `If-None-Match` make the change conditional.
       parameters:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/ifMatch"
+        - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
       requestBody:
@@ -641,6 +657,8 @@ paths:
           in: query
           description: Deregister only if the instance still has this lease. Otherwise the response is 409.
           schema: { $ref: "#/components/schemas/LeaseId" }
+        - $ref: "#/components/parameters/ifMatch"
+        - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
       responses:
@@ -650,6 +668,7 @@ paths:
         "403": { $ref: "#/components/responses/Problem" }
         "404": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Problem" }
+        "412": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
   /v1/services/{name}/instances/{id}/override:
     parameters:

@@ -34,7 +34,7 @@ export interface paths {
          * Delete a selection of keys in one revision
          * @description Keys are selected as for `GET /v1/kv`. Deleting all keys requires `all=true`; an empty prefix alone is
          *     refused. `dryRun=true` only counts the keys. With `key` or `keyB64` the request works like `DELETE
-         *     /v1/kv/{key}`.
+         *     /v1/kv/{key}`. Only that form accepts `If-Match` and `If-None-Match`, and not with `dryRun`.
          */
         delete: operations["deleteKeys"];
         options?: never;
@@ -249,6 +249,9 @@ export interface paths {
          *     something changed, so it can serve as a heartbeat. Choose your own `leaseId` to retry safely after a lost
          *     response. A different `leaseId` takes the registration over. Overrides set with PATCH are kept, even if the
          *     instance was unregistered in between.
+         *
+         *     `If-None-Match: *` registers only if the id is free, and `If-Match` writes only if the instance is unchanged.
+         *     A request whose precondition fails does not renew the lease.
          */
         put: operations["putInstance"];
         post?: never;
@@ -263,7 +266,7 @@ export interface paths {
          * Override an instance's fields, for example to drain it
          * @description Sets fields of `override`, which is stored separately from the owner's fields and takes precedence. `null`
          *     clears a field. The override outlives the registration and applies again when the instance registers again.
-         *     `If-Match` makes the change conditional.
+         *     `If-Match` and `If-None-Match` make the change conditional.
          */
         patch: operations["patchInstance"];
         trace?: never;
@@ -1230,6 +1233,8 @@ export interface operations {
             header?: {
                 /** @description ETags, or `*`. */
                 "If-Match"?: components["parameters"]["ifMatch"];
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
                 /** @description `wait=30` (seconds), `return=minimal`. */
                 Prefer?: components["parameters"]["prefer"];
                 /** @description How long the request may take (up to 60s). */
@@ -1396,6 +1401,8 @@ export interface operations {
             header?: {
                 /** @description ETags, or `*`. */
                 "If-Match"?: components["parameters"]["ifMatch"];
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
                 /** @description `wait=30` (seconds), `return=minimal`. */
                 Prefer?: components["parameters"]["prefer"];
                 /** @description How long the request may take (up to 60s). */
@@ -1859,6 +1866,10 @@ export interface operations {
                 ns?: components["parameters"]["ns"];
             };
             header?: {
+                /** @description ETags, or `*`. */
+                "If-Match"?: components["parameters"]["ifMatch"];
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
                 /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
@@ -1879,6 +1890,7 @@ export interface operations {
             /** @description Renewed */
             200: {
                 headers: {
+                    ETag: components["headers"]["ETag"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -1888,6 +1900,7 @@ export interface operations {
             /** @description Registered */
             201: {
                 headers: {
+                    ETag: components["headers"]["ETag"];
                     [name: string]: unknown;
                 };
                 content: {
@@ -1898,6 +1911,7 @@ export interface operations {
             401: components["responses"]["Unauthenticated"];
             403: components["responses"]["Problem"];
             409: components["responses"]["Problem"];
+            412: components["responses"]["Problem"];
             413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
@@ -1913,6 +1927,10 @@ export interface operations {
                 leaseId?: components["schemas"]["LeaseId"];
             };
             header?: {
+                /** @description ETags, or `*`. */
+                "If-Match"?: components["parameters"]["ifMatch"];
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
                 /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
@@ -1938,6 +1956,7 @@ export interface operations {
             403: components["responses"]["Problem"];
             404: components["responses"]["Problem"];
             409: components["responses"]["Problem"];
+            412: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
         };
     };
@@ -1950,6 +1969,8 @@ export interface operations {
             header?: {
                 /** @description ETags, or `*`. */
                 "If-Match"?: components["parameters"]["ifMatch"];
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
                 /** @description The same as `ns`, which takes precedence. */
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */

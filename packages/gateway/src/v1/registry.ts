@@ -21,7 +21,6 @@ import {
 import type { CallOptions, Compare, KeyValue, PutRequest, RequestOp, ResponseHeader } from '@muster/kv';
 import { revisionOf, type V1Context } from './context.ts';
 import { badRequest } from './errors.ts';
-import { type EtagList, matchRevisions } from './etags.ts';
 import { mirrored } from './etcd-naming.ts';
 import { encodeOverride, encodeStored, type InstanceId, instanceKey, storedFromPut } from './instances.ts';
 import {
@@ -32,6 +31,7 @@ import {
   readOverride,
 } from './overrides.ts';
 import { ownLeaseId, revokeFormer, revokeUnused } from './own-leases.ts';
+import { type Preconditions, preconditionsHold } from './preconditions.ts';
 import { preconditionFailed } from './responses.ts';
 
 export type Registered = {
@@ -57,7 +57,12 @@ export class Registry {
   }
 
   /** Creates, renews or takes over a registration. It is idempotent. */
-  async register(name: InstanceId, put: InstancePut, call: CallOptions): Promise<Registered> {
+  async register(
+    name: InstanceId,
+    put: InstancePut,
+    conditions: Preconditions | undefined,
+    call: CallOptions,
+  ): Promise<Registered> {
     const ttlSeconds = this.#ttl(put.ttl);
     const wanted = put.leaseId === undefined ? undefined : (leaseIdFromHex(put.leaseId) as bigint);
     if (wanted === 0n) throw badRequest('body /leaseId: an id other than 0 expected');
@@ -72,6 +77,7 @@ export class Registry {
     try {
       for (let attempt = 0; attempt < this.#context.limits.casAttempts; attempt++) {
         const current = await this.#read(name, call);
+        this.#require(conditions, current);
         // An existing registration already contains its override.
         const lasting = current.kv ? undefined : await readOverride(this.#context, name, call);
         const before = current.kv ? decodeStored(current.kv.value) : withOverride(lasting);
@@ -135,17 +141,14 @@ export class Registry {
   async patch(
     name: InstanceId,
     patch: InstancePatch,
-    match: EtagList | undefined,
+    conditions: Preconditions | undefined,
     call: CallOptions,
   ): Promise<Current & { readonly kv: KeyValue }> {
     for (let attempt = 0; attempt < this.#context.limits.casAttempts; attempt++) {
       const current = await this.#read(name, call);
       const { kv } = current;
       if (!kv) throw noSuchInstance(name);
-      const epoch = this.#context.epochOf(current.header);
-      if (match && match !== '*' && !matchRevisions(match, epoch).includes(kv.modRevision)) {
-        throw preconditionFailed(this.#context, kv, current.header);
-      }
+      this.#require(conditions, current);
       const before: StoredInstance = decodeStored(kv.value) ?? { status: 'up', health: 'unknown' };
       const override: InstanceOverride = Object.fromEntries(
         Object.entries({ ...before.override, ...patch }).filter(([, value]) => value !== null),
@@ -189,9 +192,40 @@ export class Registry {
   }
 
   /** Deletes the registration, and revokes its lease unless other keys are attached. */
-  async deregister(name: InstanceId, lease: bigint | undefined, call: CallOptions): Promise<ResponseHeader> {
+  async deregister(
+    name: InstanceId,
+    lease: bigint | undefined,
+    conditions: Preconditions | undefined,
+    call: CallOptions,
+  ): Promise<ResponseHeader> {
+    for (let attempt = 0; attempt < this.#context.limits.casAttempts; attempt++) {
+      const current = conditions && (await this.#read(name, call));
+      if (current) {
+        if (!current.kv) throw noSuchInstance(name);
+        this.#require(conditions, current);
+      }
+      const header = await this.#deleteIf(name, lease, current?.kv?.modRevision, call);
+      if (header !== 'conflict') return header;
+    }
+    throw conflict();
+  }
+
+  /** Throws PRECONDITION_FAILED. The write that follows must compare the revision that was checked here. */
+  #require(conditions: Preconditions | undefined, { kv, header }: Current): void {
+    if (conditions && !preconditionsHold(conditions, this.#context.epochOf(header), kv?.modRevision)) {
+      throw preconditionFailed(this.#context, kv, header);
+    }
+  }
+
+  async #deleteIf(
+    name: InstanceId,
+    lease: bigint | undefined,
+    modRevision: number | undefined,
+    call: CallOptions,
+  ): Promise<ResponseHeader | 'conflict'> {
     const key = instanceKey(name);
-    const compare = lease === undefined ? [] : [ifLease(key, lease)];
+    const compare: Compare[] = lease === undefined ? [] : [ifLease(key, lease)];
+    if (modRevision !== undefined) compare.push(ifModRevision(key, modRevision));
     const result = await this.#context.api.txn(
       {
         compare,
@@ -208,6 +242,7 @@ export class Registry {
           ? response.range.kvs[0]
           : undefined;
     if (!kv) throw noSuchInstance(name);
+    if (modRevision !== undefined && kv.modRevision !== modRevision) return 'conflict';
     if (!result.succeeded) throw takenOver(name, kv.lease);
     await this.#forgetMirror(name, kv, call);
     if (kv.lease !== 0n) await revokeUnused(this.#context, kv.lease, call);

@@ -13,6 +13,7 @@ import type { OpenApiDocument } from './document.ts';
 import { problemResponse } from './errors.ts';
 import { JsonMembers } from './json-text.ts';
 import { withRemedy } from './long-poll.ts';
+import { refusePreconditions, unsupportedPreconditions } from './preconditions.ts';
 import { percentDecode, splitUrl } from './query-string.ts';
 import type { OperationValidator } from './validate.ts';
 
@@ -126,8 +127,11 @@ export class V1Router {
     const validator = this.#validators.get(operationId) as OperationValidator;
     const { method, path } = validator.operation;
     this.#paths.add(path);
+    const route = `${method.toUpperCase()} ${path}`;
+    const unsupported = unsupportedPreconditions(validator.operation);
     this.#app.on(method.toUpperCase(), honoPath(path), async (c) => {
       try {
+        refusePreconditions(c.req, route, unsupported);
         const request = new V1Request<Op>(c, this.#context, validator);
         if (request.call.epoch !== undefined) await this.#requireEpoch(request.call.epoch);
         try {

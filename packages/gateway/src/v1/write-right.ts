@@ -3,11 +3,14 @@ import { EMPTY_BYTES } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import type { V1Context } from './context.ts';
+import type { Preconditions } from './preconditions.ts';
 
 type Written = {
   readonly keys: readonly Uint8Array[];
   /** The lease that the caller names. It defaults to the first key's lease. */
   readonly lease?: bigint | undefined;
+  /** A conditional write reveals the key's state, so it runs only with the caller's own rights. */
+  readonly conditions?: Preconditions | undefined;
 };
 
 /**
@@ -17,14 +20,14 @@ type Written = {
  */
 export async function withWriteRight<T>(
   context: V1Context,
-  { keys, lease }: Written,
+  { keys, lease, conditions }: Written,
   call: CallOptions,
   run: (call: CallOptions) => Promise<T>,
 ): Promise<T> {
   try {
     return await run(call);
   } catch (error) {
-    if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
+    if (conditions || KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
   }
   const own = { ...call, internal: true };
   await requireWrite(context, keys, lease ?? 0n, call);

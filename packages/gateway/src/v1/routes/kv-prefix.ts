@@ -29,6 +29,7 @@ import {
 } from '../keys.ts';
 import { jsonOfParts, jsonParts, later } from '../long-json.ts';
 import { answerConditional, type Look } from '../long-poll.ts';
+import { refusePreconditions } from '../preconditions.ts';
 import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
 import { scan } from '../scan.ts';
@@ -61,9 +62,7 @@ export async function deleteKeys(context: V1Context, request: V1Request<'deleteK
       { in: 'query', pointer: '/prefix', expected: 'a prefix that is not empty, or all=true' },
     ]);
   }
-  if (request.header('if-match') !== undefined) {
-    throw badRequest('If-Match is for one key, not for a selection');
-  }
+  refusePreconditions(request, key ? 'a dry run' : 'a selection of keys');
   const target = key ? { key } : (span ?? ALL_KEYS);
   requireValues(query.encoding, query.prev === true, PREV);
   if (query.dryRun) {

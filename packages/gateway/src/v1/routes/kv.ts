@@ -18,11 +18,12 @@ import type {
 import { revisionOf, type V1Context } from '../context.ts';
 import { contentTypeOf, type Encoding, entryOf, keyName } from '../entries.ts';
 import { badRequest, problemResponse } from '../errors.ts';
-import { jsonEtag, keyEtag, matchRevisions, namesStore, parseEtags, parsePrefer } from '../etags.ts';
+import { jsonEtag, keyEtag, matchRevisions, namesStore, parsePrefer } from '../etags.ts';
 import { requireFitting, requireValues } from '../fitting.ts';
 import { requireKeySize } from '../keys.ts';
 import { answerConditional, type Look } from '../long-poll.ts';
 import { leaseNear, revokeFormer, underOwnLease } from '../own-leases.ts';
+import { preconditionsOf } from '../preconditions.ts';
 import { json, preconditionFailed, storeHeaders } from '../responses.ts';
 import { about, type V1Request } from '../router.ts';
 import { mediaType, parseJson } from '../validate.ts';
@@ -239,8 +240,7 @@ async function conditionsOf(
   request: { header(name: string): string | undefined; readonly call: CallOptions },
   key: Uint8Array,
 ): Promise<Conditions> {
-  const match = parseEtags(request.header('if-match'), 'If-Match');
-  const none = parseEtags(request.header('if-none-match'), 'If-None-Match');
+  const { match, none } = preconditionsOf(request) ?? {};
   const epoch = namesStore(match) || namesStore(none) ? await context.epoch() : undefined;
   const call = epoch === undefined ? request.call : { ...request.call, epoch };
   const compare: Compare[] = [];

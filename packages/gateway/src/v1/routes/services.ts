@@ -31,6 +31,7 @@ import {
 import type { KeySpan } from '../keys.ts';
 import { jsonOfParts, jsonParts, later, SharedParts } from '../long-json.ts';
 import { answerConditional, type Look } from '../long-poll.ts';
+import { preconditionsOf } from '../preconditions.ts';
 import { noSuchInstance, type Registered, type Registry } from '../registry.ts';
 import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
@@ -208,11 +209,12 @@ export async function putInstance(
   const name = instanceId(request);
   const put = await request.json();
   const lease = put.leaseId === undefined ? undefined : leaseIdFromHex(put.leaseId);
+  const conditions = preconditionsOf(request);
   const registered = await withWriteRight(
     context,
-    { keys: [instanceKey(name), ...namingKeys(name, put)], lease },
+    { keys: [instanceKey(name), ...namingKeys(name, put)], lease, conditions },
     request.call,
-    (call) => registry.register(name, put, call),
+    (call) => registry.register(name, put, conditions, call),
   );
   return registrationResponse(context, name, registered);
 }
@@ -253,8 +255,8 @@ export async function patchInstance(
   request: V1Request<'patchInstance'>,
 ): Promise<Response> {
   const name = instanceId(request);
-  const match = parseEtags(request.header('if-match'), 'If-Match');
-  const { header, kv } = await registry.patch(name, await request.json(), match, request.call);
+  const conditions = preconditionsOf(request);
+  const { header, kv } = await registry.patch(name, await request.json(), conditions, request.call);
   const headers = storeHeaders(context, header);
   headers.set('etag', keyEtag(context.epochOf(header), kv.modRevision));
   return json(instanceOf(kv, name.ns), 200, headers);
@@ -268,11 +270,12 @@ export async function deleteInstance(
   const { leaseId } = request.query;
   const lease = leaseId === undefined ? undefined : leaseIdFromHex(leaseId);
   const name = instanceId(request);
+  const conditions = preconditionsOf(request);
   const header = await withWriteRight(
     context,
-    { keys: [instanceKey(name)], lease: 0n },
+    { keys: [instanceKey(name)], lease: 0n, conditions },
     request.call,
-    (call) => registry.deregister(name, lease, call),
+    (call) => registry.deregister(name, lease, conditions, call),
   );
   return new Response(null, { status: 204, headers: storeHeaders(context, header) });
 }
