@@ -42,8 +42,8 @@ paths:
         With `key` or `keyB64` the request works like `GET /v1/kv/{key}`, for keys that a URL path cannot carry.
 
         `nextCursor` (also in `Link: rel="next"`) continues at the same revision. Paging requires `sort=key`. With
-        `delimiter`, keys that are equal up to the next delimiter are returned as one entry of `prefixes`; such a
-        listing is always ascending.
+        `delimiter`, keys that are equal up to the next delimiter are returned as one entry of `prefixes`, or of
+        `prefixesBase64` if that prefix is not valid UTF-8. Such a listing is always ascending.
 
         The `ETag` is weak and covers the (key, modRevision) pairs of the response. To long-poll until the selection
         changes, send `If-None-Match` with `Prefer: wait=30`, or `wait` with `since`.
@@ -1229,7 +1229,16 @@ components:
             description: "The number of selected keys from this page on. With `delimiter`, the number of entries on this page.",
           }
         items: { type: array, items: { $ref: "#/components/schemas/Entry" } }
-        prefixes: { type: array, items: { type: string }, description: With `delimiter`. }
+        prefixes:
+          {
+            type: array,
+            items: { type: string },
+            description: "With `delimiter`, the prefixes that are valid UTF-8.",
+          }
+        prefixesBase64:
+          type: array
+          items: { type: string }
+          description: The other prefixes, in base64; absent if there are none. List the keys of one with `prefixB64`.
         more: { type: boolean, description: More keys follow this page. }
         nextCursor: { $ref: "#/components/schemas/Cursor" }
     PutResult:

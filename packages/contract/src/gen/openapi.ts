@@ -17,8 +17,8 @@ export interface paths {
          *     With `key` or `keyB64` the request works like `GET /v1/kv/{key}`, for keys that a URL path cannot carry.
          *
          *     `nextCursor` (also in `Link: rel="next"`) continues at the same revision. Paging requires `sort=key`. With
-         *     `delimiter`, keys that are equal up to the next delimiter are returned as one entry of `prefixes`; such a
-         *     listing is always ascending.
+         *     `delimiter`, keys that are equal up to the next delimiter are returned as one entry of `prefixes`, or of
+         *     `prefixesBase64` if that prefix is not valid UTF-8. Such a listing is always ascending.
          *
          *     The `ETag` is weak and covers the (key, modRevision) pairs of the response. To long-poll until the selection
          *     changes, send `If-None-Match` with `Prefer: wait=30`, or `wait` with `since`.
@@ -536,8 +536,10 @@ export interface components {
             /** @description The number of selected keys from this page on. With `delimiter`, the number of entries on this page. */
             count: number;
             items: components["schemas"]["Entry"][];
-            /** @description With `delimiter`. */
+            /** @description With `delimiter`, the prefixes that are valid UTF-8. */
             prefixes?: string[];
+            /** @description The other prefixes, in base64; absent if there are none. List the keys of one with `prefixB64`. */
+            prefixesBase64?: string[];
             /** @description More keys follow this page. */
             more?: boolean;
             nextCursor?: components["schemas"]["Cursor"];

@@ -91,6 +91,31 @@ test('a delimiter answers each group once, over pages too', async () => {
   assert.deepEqual(keysOf(list), ['c']);
 });
 
+test('prefixes that are not UTF-8 are listed in base64, and have distinct ETags', async () => {
+  const { ask, api } = testV1();
+  const put = (key: string) => api.put({ key: Buffer.from(key, 'latin1'), value: Buffer.from('v') });
+  const etag = async () => (await ask('/v1/kv?delimiter=/')).headers.get('etag');
+  await put('\x80/x');
+  const before = await etag();
+  await ask('/v1/kv?all=true', { method: 'DELETE' });
+  await put('\x81/x');
+  assert.notEqual(await etag(), before);
+  await put('\x80/x');
+  await fill(ask, ['a/x', '\ufeff/x', '\ufffd/x']);
+  for (const limit of [1, 10]) {
+    const list = await pages(ask, `/v1/kv?delimiter=/&limit=${limit}`);
+    assert.deepEqual(
+      list.flatMap((page) => page.prefixes),
+      ['a/', '\ufeff/', '\ufffd/'],
+    );
+    assert.deepEqual(
+      list.flatMap((page) => page.prefixesBase64 ?? []),
+      ['gC8=', 'gS8='],
+    );
+  }
+  assert.equal((await json<KeyPage>(ask('/v1/kv?prefixB64=gC8='))).items[0]?.keyBase64, 'gC94');
+});
+
 test('start and end, sorting, keysOnly, countOnly, bounds of revisions, at', async () => {
   const { ask } = testV1();
   await fill(ask, ['a', 'b', 'c', 'd']);

@@ -1,5 +1,5 @@
 /** Selections of keys: `/v1/kv?prefix=`. */
-import { binaryString, fromBinaryString, prefixEnd, utf8, utf8Text } from '@muster/base';
+import { binaryString, fromBinaryString, prefixEnd, utf8 } from '@muster/base';
 import { type EntryResource, type KeyPage, KvError } from '@muster/contract';
 import { bytesOf } from '@muster/etcd';
 import type { CallOptions, KeyValue, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
@@ -14,7 +14,7 @@ import {
   parseCursor,
   placeOf,
 } from '../cursors.ts';
-import { entryOf } from '../entries.ts';
+import { entryOf, keyName } from '../entries.ts';
 import { badRequest } from '../errors.ts';
 import { parsePrefer, SelectionEtag } from '../etags.ts';
 import { requireFitting, requireValues } from '../fitting.ts';
@@ -108,7 +108,7 @@ type Page = {
   readonly kvs: readonly KeyValue[];
   readonly count: number;
   readonly more: boolean;
-  readonly prefixes?: readonly string[];
+  readonly prefixes?: readonly Uint8Array[];
   /** The start of the next page or, in descending order, its exclusive end. */
   readonly next?: Uint8Array;
 };
@@ -128,7 +128,7 @@ async function look(
   });
   const etag = new SelectionEtag();
   for (const kv of page.kvs) etag.add(kv.key, kv.modRevision);
-  for (const prefix of page.prefixes ?? []) etag.add(utf8(prefix), 0);
+  for (const prefix of page.prefixes ?? []) etag.add(prefix, 0);
   // `more` and `count` are part of the body, and can change while the page's keys stay the same.
   etag.add(utf8(page.more ? 'more' : 'count'), page.count);
   const tag = etag.text(context.epochOf(page.header));
@@ -155,7 +155,7 @@ function pageResponse(
     items: page.kvs.map((kv) =>
       later((): EntryResource => entryOf(kv, query.encoding ?? 'auto', query.keysOnly === true)),
     ),
-    ...(page.prefixes ? { prefixes: [...page.prefixes] } : {}),
+    ...(page.prefixes ? prefixLists(page.prefixes) : {}),
     ...(page.more ? { more: true } : {}),
   };
   if (next) {
@@ -163,6 +163,16 @@ function pageResponse(
     headers.set('link', `<${nextUrl(request, body.nextCursor)}>; rel="next"`);
   }
   return jsonOfParts(context, request.hono, jsonParts(body), bytesOf(page.kvs), headers);
+}
+
+function prefixLists(groups: readonly Uint8Array[]): Pick<KeyPage, 'prefixes' | 'prefixesBase64'> {
+  const prefixes: string[] = [];
+  const prefixesBase64: string[] = [];
+  for (const name of groups.map(keyName)) {
+    if ('key' in name) prefixes.push(name.key);
+    else prefixesBase64.push(name.keyBase64);
+  }
+  return prefixesBase64.length === 0 ? { prefixes } : { prefixes, prefixesBase64 };
 }
 
 function nextUrl(request: ListRequest, cursor: string): string {
@@ -277,7 +287,7 @@ async function readGrouped(
   const { limits } = context;
   const prefixLength = prefixOfQuery(query).length;
   const mark = binaryString(utf8(query.delimiter ?? ''));
-  const groups: string[] = [];
+  const groups: Uint8Array[] = [];
   const kvs: KeyValue[] = [];
   let at: KeySpan = options.span;
   let revision = options.revision ?? 0;
@@ -306,7 +316,7 @@ async function readGrouped(
         next = keyAfter(kv.key);
       } else {
         const group = fromBinaryString(text.slice(0, end + mark.length));
-        groups.push(utf8Text(group));
+        groups.push(group);
         next = prefixEnd(group);
       }
     }
