@@ -57,7 +57,6 @@ function limitsOf(values: FlagValues): GatewayLimits {
     bodyBytes,
     valueBytes,
     keyBytes: Math.min(DEFAULT_LIMITS.keyBytes, valueBytes),
-    txnOps: values['max-txn-ops'],
     connections: values['max-connections'],
     sockets: values['max-sockets'],
     streams: values['max-streams'],

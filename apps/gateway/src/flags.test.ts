@@ -31,7 +31,7 @@ test('values are read as they are meant', () => {
     '--insecure-skip-tls-verify=false',
     '--cors=http://a.example,https://b.example:8443',
     '--listen-urls=http://127.0.0.1:1,https://[::1]:2',
-    '--max-txn-ops=7',
+    '--max-streams=7',
   ]);
   assert.equal(values['dial-timeout'], 1500);
   assert.equal(values['auto-sync-interval'], 60_000);
@@ -39,7 +39,7 @@ test('values are read as they are meant', () => {
   assert.equal(values['insecure-skip-tls-verify'], false);
   assert.deepEqual(values.cors, ['http://a.example', 'https://b.example:8443']);
   assert.deepEqual(values['listen-urls'], ['http://127.0.0.1:1', 'https://[::1]:2']);
-  assert.equal(values['max-txn-ops'], 7);
+  assert.equal(values['max-streams'], 7);
   assert.equal(values.balance, 'sticky');
 });
 
@@ -50,6 +50,7 @@ test('what cannot be read is refused, and says where it came from', () => {
       (error) => error instanceof StartRefused && error.exitCode === 2 && text.test(error.message),
     );
   refused(/--bogus/, ['--bogus']);
+  refused(/--max-txn-ops/, ['--max-txn-ops=7']);
   refused(/unexpected argument|positional/i, ['here']);
   refused(/"soon" for --dial-timeout: expected a duration/, ['--dial-timeout=soon']);
   refused(/"0" for MUSTER_GATEWAY_MAX_SOCKETS: expected a whole number/, [], {

@@ -60,7 +60,6 @@ const FLAGS = {
   'client-cert-auth': flag(parseBoolean, 'false', 'Callers without a certificate are refused.'),
   ...CLIENT_FLAGS,
   'max-request-bytes': flag(parsePositive, '1572864', "The members' own limit of a request."),
-  'max-txn-ops': flag(parsePositive, '128', "The members' own limit of a transaction."),
   'shutdown-timeout': flag(duration, '10s', 'How long running requests may take when the gateway stops.'),
   'log-level': flag(level, 'info', 'debug, info, warn or error.'),
 } as const;

@@ -34,7 +34,6 @@ export type GatewayLimits = {
   readonly bufferedBytes: number;
   /** Frames that a client may send before it gets `welcome`. One more closes its socket. */
   readonly pendingFrames: number;
-  readonly pageItems: number;
   readonly pageItemsDefault: number;
   /** A page ends once its keys and values reach this size. */
   readonly pageBytes: number;
@@ -46,8 +45,6 @@ export type GatewayLimits = {
   readonly scanItems: number;
   /** Keys that one listing may scan before it is refused. */
   readonly scanItemsTotal: number;
-  /** Operations or compares in one transaction (etcd's `--max-txn-ops`). */
-  readonly txnOps: number;
   /** Lease ids in one keepalive batch. */
   readonly keepaliveIds: number;
   readonly longPollSeconds: number;
@@ -93,7 +90,6 @@ export const DEFAULT_LIMITS: GatewayLimits = {
   creditDefault: 256,
   bufferedBytes: 1 * MIB,
   pendingFrames: 256,
-  pageItems: 1000,
   pageItemsDefault: 1000,
   pageBytes: 8 * MIB,
   sliceBytes: 1 * MIB,
@@ -101,7 +97,6 @@ export const DEFAULT_LIMITS: GatewayLimits = {
   sliceItemsFirst: 8,
   scanItems: 1000,
   scanItemsTotal: 100_000,
-  txnOps: 128,
   keepaliveIds: 1000,
   longPollSeconds: 600,
   heartbeatMs: 15_000,
@@ -134,7 +129,6 @@ export function gatewayLimits(overrides: Partial<GatewayLimits> = {}): GatewayLi
   atMost('valueBytes', 'bodyBytes');
   atMost('keyBytes', 'valueBytes');
   atMost('creditDefault', 'credit');
-  atMost('pageItemsDefault', 'pageItems');
   atMost('sliceBytes', 'pageBytes');
   atMost('sliceItemsFirst', 'scanItems');
   atMost('scanItems', 'scanItemsTotal');

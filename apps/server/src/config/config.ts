@@ -185,7 +185,6 @@ function gatewayOf({ values, given }: CommandLine): GatewayLimits {
     headersTimeoutMs: values['headers-timeout'],
     requestTimeoutMs: values['body-timeout'],
     heartbeatMs: values['socket-heartbeat-interval'],
-    txnOps: values['max-txn-ops'],
     // These have no flag, and must fit within the limits that have one.
     valueBytes,
     keyBytes: Math.min(DEFAULT_LIMITS.keyBytes, valueBytes),

@@ -13,7 +13,6 @@ describe("the gateway's limits", () => {
     assert.equal(of('--max-body-bytes=1000').keyBytes, 1000);
     assert.equal(of('--max-buffered-bytes=1').outFrameBytes, 1);
     assert.equal(of('--headers-timeout=1500us').headersTimeoutMs, 2);
-    assert.equal(of('--max-txn-ops=7').txnOps, 7);
     assert.throws(() => of('--headers-timeout=9999999999999h'), /value out of range/);
   });
 });
