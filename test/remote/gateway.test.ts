@@ -154,3 +154,22 @@ test('over TLS on its own port; flags that do not fit are refused', options, asy
     await etcd.stop();
   }
 });
+
+test('--trusted-ca-file alone requires client certificates, as on a member', {
+  timeout: 60_000,
+}, async (t) => {
+  const ca = new CertificateAuthority();
+  const { cert, key } = ca.issue({ name: 'both' });
+  const [port, absent] = await freePorts(2);
+  const url = `https://127.0.0.1:${port}`;
+  const flags = [`--endpoints=127.0.0.1:${absent}`, '--dial-timeout=1ms', `--listen-urls=${url}`];
+  const files = [`--cert-file=${cert}`, `--key-file=${key}`, `--trusted-ca-file=${ca.cert}`];
+  const gateway = new Child(process.execPath, [GATEWAY, ...flags, ...files]);
+  t.after(() => gateway.stop());
+  const ask = async (identity: object) => {
+    const dispatcher = new Agent({ connect: { ca: readFileSync(ca.cert), ...identity } });
+    await tlsFetch(`${url}/version`, { dispatcher }).finally(() => dispatcher.destroy());
+  };
+  await gateway.ready(() => ask({ cert: readFileSync(cert), key: readFileSync(key) }));
+  await assert.rejects(ask({}));
+});

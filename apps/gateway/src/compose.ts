@@ -67,7 +67,7 @@ function identityOf(values: FlagValues, log: Logger): TlsIdentity | undefined {
   if (!values['listen-urls'].some((url) => url.startsWith('https:'))) return undefined;
   const { 'cert-file': cert, 'key-file': key, 'trusted-ca-file': ca } = values;
   if (cert === '' || key === '') throw misused('https URLs require --cert-file and --key-file');
-  const requireCertificate = values['client-cert-auth'];
+  const requireCertificate = values['client-cert-auth'] || ca !== '';
   if (requireCertificate && ca === '') throw misused('--client-cert-auth requires --trusted-ca-file');
   return new TlsIdentity({
     name: 'client port',

@@ -60,6 +60,9 @@ test('what cannot be read is refused, and says where it came from', () => {
   refused(/without a path/, ['--cors=http://a.example/x']);
   refused(/one of sticky, round-robin/, ['--balance=random']);
   refused(/expected true or false/, ['--client-cert-auth=yes']);
+  for (const name of ['cert-file', 'key-file', 'trusted-ca-file', 'client-cert-auth']) {
+    refused(RegExp(`--${name} has no effect without an https URL`), [`--${name}=true`]);
+  }
 });
 
 test('a password in what is refused is not shown', () => {

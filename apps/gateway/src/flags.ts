@@ -56,7 +56,7 @@ const FLAGS = {
   'auto-sync-interval': flag(duration, '0', 'Interval for refreshing the endpoints. 0 is never.'),
   'cert-file': flag(parseText, '', 'PEM file of the certificate for https URLs.'),
   'key-file': flag(parseText, '', 'PEM file of its key.'),
-  'trusted-ca-file': flag(parseText, '', "PEM file of the authorities of callers' certificates."),
+  'trusted-ca-file': flag(parseText, '', "PEM file of callers' authorities. Implies --client-cert-auth."),
   'client-cert-auth': flag(parseBoolean, 'false', 'Callers without a certificate are refused.'),
   ...CLIENT_FLAGS,
   'max-request-bytes': flag(parsePositive, '1572864', "The members' own limit of a request."),
@@ -92,7 +92,16 @@ export function readCommandLine(args: readonly string[], env: NodeJS.ProcessEnv)
       throw misused(`invalid value ${shown} for ${source}: ${error.explanation}`);
     }
   }
+  refuseUnusedTlsFlags(values as FlagValues);
   return { action: 'run', values: values as FlagValues };
+}
+
+/** An operator who gives these flags expects TLS, so the gateway must not start without it. */
+function refuseUnusedTlsFlags(values: FlagValues): void {
+  if (values['listen-urls'].some((url) => url.startsWith('https:'))) return;
+  for (const name of ['cert-file', 'key-file', 'trusted-ca-file', 'client-cert-auth'] as const) {
+    if (values[name]) throw misused(`--${name} has no effect without an https URL in --listen-urls`);
+  }
 }
 
 function parsed(args: readonly string[]): { readonly [name: string]: string | boolean | undefined } {
