@@ -281,13 +281,18 @@ export class ClientPort {
 
   /** This server does not listen. It is handed the HTTP/2 connections. */
   #createHttp2(): Http2Server {
-    const { grpc, http } = this.#options;
+    const { grpc, http, limits } = this.#options;
     const server = createHttp2Server({ ...grpc?.http2Options });
     server.on('session', (session) => {
       session.on('error', () => {});
       this.#placeStreams(session);
     });
-    serveHttp2Requests(server, http && ((req, res) => http.request(req, res)), grpc !== undefined);
+    serveHttp2Requests(
+      server,
+      http && ((req, res) => http.request(req, res)),
+      grpc !== undefined,
+      limits.headerBytes,
+    );
     grpc?.attach(server);
     return server;
   }

@@ -123,3 +123,22 @@ test('a response is marked as destroyed once the client has cancelled its reques
   await once(res, 'close');
   assert.equal(res.destroyed, true);
 });
+
+test('the limit on header bytes applies as it does under HTTP/1.1', async (t) => {
+  const port = await ClientPort.open({
+    urls: ['http://127.0.0.1:0'],
+    http: hello,
+    limits: LIMITS,
+    places: new Places(1),
+  });
+  const session = connectHttp2(`http://${port.addresses[0]}`);
+  t.after(() => {
+    session.destroy();
+    port.destroy();
+  });
+  const statusOf = async (headers: Record<string, string>) =>
+    (await once(session.request(headers), 'response'))[0][':status'];
+  const half = 'x'.repeat(LIMITS.headerBytes / 2);
+  assert.equal(await statusOf({ ':path': `/${half}`, note: half }), 431);
+  assert.equal(await statusOf({ note: half }), 200);
+});

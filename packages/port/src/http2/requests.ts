@@ -1,5 +1,10 @@
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
-import { type Http2Server, Http2ServerRequest, Http2ServerResponse } from 'node:http2';
+import {
+  type Http2Server,
+  Http2ServerRequest,
+  Http2ServerResponse,
+  type ServerHttp2Stream,
+} from 'node:http2';
 
 /** HTTP/2 forbids these connection-specific headers (RFC 9113, section 8.2.2). */
 const CONNECTION_HEADERS = new Set([
@@ -34,12 +39,13 @@ class Response extends Http2ServerResponse {
 
 /**
  * Serves HTTP/2 requests with an HTTP/1.1 listener, through Node's compatibility API. With `grpcBeside`, gRPC streams
- * are left to another listener. Without `listener`, all other requests get 415.
+ * are left to another listener. Without `listener`, all other requests get 415. Headers longer than `headerBytes` get 431.
  */
 export function serveHttp2Requests(
   server: Http2Server,
   listener: ((req: IncomingMessage, res: ServerResponse) => void) | undefined,
   grpcBeside: boolean,
+  headerBytes: number,
 ): void {
   server.on('stream', (stream, headers, _flags, rawHeaders) => {
     if (grpcBeside && headers['content-type']?.startsWith('application/grpc')) return;
@@ -51,9 +57,9 @@ export function serveHttp2Requests(
       return;
     }
     if (listener === undefined || headers[':method'] === 'CONNECT') {
-      stream.respond({ ':status': listener === undefined ? 415 : 405 }, { endStream: true });
-      return;
+      return refuse(stream, listener === undefined ? 415 : 405);
     }
+    if (rawHeaders.reduce((bytes, part) => bytes + part.length, 0) > headerBytes) return refuse(stream, 431);
     headers.host ??= headers[':authority'];
     const req = new Http2ServerRequest(stream, headers, {}, rawHeaders as unknown as readonly string[]);
     const res = new Response(stream);
@@ -64,4 +70,11 @@ export function serveHttp2Requests(
     if (headers.expect === '100-continue') res.writeContinue();
     listener(req as unknown as IncomingMessage, res as unknown as ServerResponse);
   });
+}
+
+/** Closes the stream after the response, so that a client that never ends its request cannot keep it open. */
+function refuse(stream: ServerHttp2Stream, status: number): void {
+  stream.respond({ ':status': status }, { endStream: true });
+  stream.resume();
+  stream.close();
 }
