@@ -3,13 +3,14 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { type IncomingMessage, request, type ServerResponse } from 'node:http';
 import { connect, Server, type Socket } from 'node:net';
-import { describe, it } from 'node:test';
+import { describe, it, type TestContext } from 'node:test';
 import { bindAddress } from './bind.ts';
 import { ClientPort, type HttpHandler } from './client-port.ts';
 import { Places } from './places.ts';
 import { StartRefused } from './start-refused.ts';
 
-const LIMITS = { headerBytes: 2048, headersTimeoutMs: 200 };
+/** Clients share this process and stall with it, so real time never reaches their deadline. Tests advance mock timers. */
+const LIMITS = { headerBytes: 2048, headersTimeoutMs: 2 ** 31 - 1 };
 
 const REST = { grpc: undefined, tls: undefined, limits: LIMITS };
 
@@ -22,17 +23,21 @@ const hello: HttpHandler = {
 async function withPort(
   run: (port: ClientPort, number: number) => Promise<void>,
   http: HttpHandler = hello,
+  limits = LIMITS,
 ): Promise<void> {
   const port = await ClientPort.open({
     urls: ['http://127.0.0.1:0', 'http://localhost:0'],
     http,
     ...REST,
+    limits,
     places: new Places(3),
   });
   try {
     await run(port, Number(port.addresses[0]?.split(':')[1]));
   } finally {
-    await port.close(0);
+    // `close` needs running timers. Sockets must also cancel their timers before the next test mocks them.
+    port.destroy();
+    await until(() => port.connections === 0);
   }
 }
 
@@ -52,8 +57,19 @@ async function answer(socket: Socket): Promise<string> {
   return text;
 }
 
+async function until(holds: () => boolean): Promise<void> {
+  while (!holds()) await new Promise((resolve) => setImmediate(resolve));
+}
+
+/** Returns a function that advances the mock timers, by default to the deadline for headers. */
+function stopTimers({ mock }: TestContext): (ms?: number) => void {
+  mock.timers.enable({ apis: ['setTimeout'] });
+  return (ms = LIMITS.headersTimeoutMs) => mock.timers.tick(ms);
+}
+
 describe('the client port', () => {
-  it('closes a connection whose client stops in the middle of its first words', async () => {
+  it('closes a connection whose client stops in the middle of its first words', async (t) => {
+    const advance = stopTimers(t);
     const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
     const settings = '\0\0\0\x04\0\0\0\0\0';
     await withPort(async (port, number) => {
@@ -62,11 +78,12 @@ describe('the client port', () => {
         socket.end(words, 'latin1');
         await answer(socket);
       }
-      // A deadline of theirs would come by now.
-      await new Promise((resolve) => setTimeout(resolve, 2 * LIMITS.headersTimeoutMs));
-      assert.equal(port.connections, 0);
-      const response = await fetch(`http://${port.addresses[0]}/`);
-      assert.equal(await response.text(), 'hello');
+      await until(() => port.connections === 0);
+      // A deadline that outlived its connection would fire now.
+      advance();
+      const next = await dial(number);
+      next.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n');
+      assert.match(String(await once(next, 'data')), /hello$/);
       assert.equal(port.connections, 1);
     });
   });
@@ -160,7 +177,7 @@ describe('the client port', () => {
       const ask = 'GET / HTTP/1.1\r\nHost: x\r\n\r\n';
       const sockets = [await dial(number), await dial(number), await dial(number)];
       for (const socket of sockets) socket.write(ask);
-      while (waiting.length < 3) await new Promise((resolve) => setImmediate(resolve));
+      await until(() => waiting.length >= 3);
       assert.equal(await answer(await dial(number)), '');
       assert.equal(port.connections, 3);
       // Answered, it is idle, and makes room for the next.
@@ -170,12 +187,12 @@ describe('the client port', () => {
       const next = await dial(number);
       next.write(ask);
       assert.match(await replaced, /hello/);
-      while (waiting.length < 4) await new Promise((resolve) => setImmediate(resolve));
+      await until(() => waiting.length >= 4);
       assert.equal(port.connections, 3);
     }, http);
   });
 
-  it('refuses headers that are too long, malformed or too slow', async () => {
+  it('refuses headers that are too long or malformed', async () => {
     await withPort(async (_, number) => {
       const long = await dial(number);
       long.write(`GET / HTTP/1.1\r\nHost: x\r\nX: ${'y'.repeat(4000)}\r\n\r\n`);
@@ -186,13 +203,25 @@ describe('the client port', () => {
       const foreign = await dial(number);
       foreign.write('INVALID CONNECTION PREFACE\r\n\r\n');
       assert.equal(await answer(foreign), '', 'closed without a word');
-      const slow = await dial(number);
-      slow.write('GET / HTTP/1.1\r\n');
-      assert.match(await answer(slow), /^HTTP\/1.1 408 /);
     });
   });
 
-  it('outlives clients that reset a connection on which they were refused', async () => {
+  it('refuses headers that are too slow', async () => {
+    // Node measures this deadline in real time. The only client never finishes, so a stall cannot change the outcome.
+    const limits = { ...LIMITS, headersTimeoutMs: 200 };
+    await withPort(
+      async (_, number) => {
+        const slow = await dial(number);
+        slow.write('GET / HTTP/1.1\r\n');
+        assert.match(await answer(slow), /^HTTP\/1.1 408 /);
+      },
+      hello,
+      limits,
+    );
+  });
+
+  it('outlives clients that reset a connection on which they were refused', async (t) => {
+    const advance = stopTimers(t);
     await withPort(async (port, number) => {
       const upgrade = 'GET / HTTP/1.1\r\nHost: x\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n';
       for (const [words, refusal] of [
@@ -202,24 +231,34 @@ describe('the client port', () => {
       ] as const) {
         const socket = connect({ port: number, host: '127.0.0.1', allowHalfOpen: true });
         socket.write(words);
+        if (words !== upgrade) {
+          await until(() => port.connections === 1);
+          advance();
+        }
         assert.match(String(await once(socket, 'data')), refusal);
         socket.resetAndDestroy();
-        while (port.connections > 0) await new Promise((resolve) => setImmediate(resolve));
+        await until(() => port.connections === 0);
       }
     });
   });
 
-  it('lets go of clients that were refused and stay, whatever they do', { timeout: 30_000 }, async () => {
+  it('lets go of clients that were refused and stay, whatever they do', { timeout: 30_000 }, async (t) => {
+    const advance = stopTimers(t);
     await withPort(async (port, number) => {
       const clients: Socket[] = [];
       for (const words of ['', 'PRI', 'GET / HTTP/1.1\r\nno field\r\n\r\n']) {
         const client = connect({ port: number, host: '127.0.0.1', allowHalfOpen: true });
         client.on('error', () => {});
         client.write(words);
-        assert.match(String(await once(client, 'data')), /^HTTP\/1.1 40[08] /);
         clients.push(client);
       }
-      while (port.connections > 0) await new Promise((resolve) => setImmediate(resolve));
+      const refusals = clients.map((client) => once(client, 'data'));
+      await refusals.at(-1);
+      await until(() => port.connections === 3);
+      advance();
+      for (const refusal of refusals) assert.match(String(await refusal), /^HTTP\/1.1 40[08] /);
+      advance(1000);
+      await until(() => port.connections === 0);
       for (const client of clients) client.destroy();
     });
   });
@@ -227,7 +266,7 @@ describe('the client port', () => {
   it('has the kernel ask whether silent clients are still there', async () => {
     await withPort(async (port, number) => {
       const client = await dial(number);
-      while (port.connections === 0) await new Promise((resolve) => setImmediate(resolve));
+      await until(() => port.connections > 0);
       const hex = (value: number | undefined) => value?.toString(16).toUpperCase().padStart(4, '0');
       const ends = `0100007F:${hex(number)} 0100007F:${hex(client.localPort)} `;
       const ours = readFileSync('/proc/net/tcp', 'latin1')
@@ -253,7 +292,7 @@ describe('the client port', () => {
   });
 
   it('answers what runs before it closes, and takes nothing new', async () => {
-    let finish = (): void => {};
+    let finish: (() => void) | undefined;
     const http: HttpHandler = {
       ...hello,
       request: (_, res) => {
@@ -263,23 +302,24 @@ describe('the client port', () => {
     await withPort(async (port, number) => {
       const idle = await dial(number);
       const running = request({ port: number, host: '127.0.0.1' }).end();
-      while (port.connections < 2) await new Promise((resolve) => setImmediate(resolve));
+      await until(() => port.connections >= 2);
       const response = once(running, 'response');
-      await new Promise((resolve) => setTimeout(resolve, 20));
+      await until(() => finish !== undefined);
       const closed = port.close(5000);
       const late = connect(number, '127.0.0.1');
       const [error] = (await once(late, 'error')) as [NodeJS.ErrnoException];
       assert.equal(error.code, 'ECONNREFUSED');
-      finish();
+      finish?.();
       const [incoming] = (await response) as [import('node:http').IncomingMessage];
       incoming.resume();
       idle.destroy();
       await closed;
-      while (port.connections > 0) await new Promise((resolve) => setImmediate(resolve));
+      await until(() => port.connections === 0);
     }, http);
   });
 
-  it('answers what a proxy was sending when the port closed, and ends its connections with that', async () => {
+  it('answers what a proxy was sending when the port closed, and ends its connections with that', async (t) => {
+    const advance = stopTimers(t);
     await withPort(async (port, number) => {
       const ask = 'GET / HTTP/1.1\r\nHost: x\r\n\r\n';
       const [kept, fresh, idle] = [await dial(number), await dial(number), await dial(number)];
@@ -287,24 +327,26 @@ describe('the client port', () => {
         socket.write(ask);
         await once(socket, 'data');
       }
-      while (port.connections < 3) await new Promise((resolve) => setImmediate(resolve));
+      await until(() => port.connections >= 3);
       const closed = port.close(5000);
       for (const socket of [kept, fresh]) {
         socket.write(ask);
         assert.match(await answer(socket), /^HTTP\/1.1 200 .*Connection: close.*hello/is);
       }
+      advance(200);
       assert.equal(await answer(idle), '');
       await closed;
     });
   });
 
   it('cuts what does not end in time', async () => {
-    const http: HttpHandler = { ...hello, request: () => {} };
+    let requests = 0;
+    const http: HttpHandler = { ...hello, request: () => void requests++ };
     await withPort(async (port, number) => {
       const socket = await dial(number);
       socket.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n');
       const gone = answer(socket);
-      await new Promise((resolve) => setTimeout(resolve, 20));
+      await until(() => requests === 1);
       await port.close(50);
       assert.equal(await gone, '');
     }, http);
