@@ -220,6 +220,19 @@ describe('the client port', () => {
     );
   });
 
+  it('serves a request that arrived in time, although the server stalled until after the deadline', async (t) => {
+    const advance = stopTimers(t);
+    await withPort(async (port, number) => {
+      const socket = await dial(number);
+      await until(() => port.connections === 1);
+      // Real timers run between the immediates of one turn and the I/O of the next.
+      await new Promise((resolve) => setImmediate(resolve));
+      socket.write('GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n');
+      advance();
+      assert.match(await answer(socket), /^HTTP\/1.1 200 /);
+    });
+  });
+
   it('outlives clients that reset a connection on which they were refused', async (t) => {
     const advance = stopTimers(t);
     await withPort(async (port, number) => {

@@ -15,14 +15,18 @@ type Sniffed = 'http1' | 'http2' | 'tls' | 'late';
  * `timeoutMs`. If the connection ends first, `done` is not called.
  */
 export function sniff(socket: Socket, timeoutMs: number, done: (what: Sniffed) => void): void {
-  const timer = setTimeout(() => finish('late'), timeoutMs);
+  let lastRead: NodeJS.Immediate | undefined;
+  // Timers run before I/O, so after a stall of this process the bytes may be waiting unread.
+  const timer = setTimeout(() => {
+    lastRead = setImmediate(finish, 'late');
+  }, timeoutMs);
   let held: Buffer = EMPTY;
   const finish = (what: Sniffed): void => {
-    clearTimeout(timer);
+    cancelDeadline();
     socket.off('readable', look);
     socket.off('end', leave);
     socket.off('error', ignore);
-    socket.off('close', give);
+    socket.off('close', cancelDeadline);
     if (held.length > 0) socket.unshift(held);
     done(what);
   };
@@ -35,12 +39,15 @@ export function sniff(socket: Socket, timeoutMs: number, done: (what: Sniffed) =
     else if (PREFACE.compare(held, 0, length, 0, length) !== 0) finish('http1');
     else if (length === PREFACE.length) finish('http2');
   };
-  const give = (): void => clearTimeout(timer);
+  const cancelDeadline = (): void => {
+    clearTimeout(timer);
+    clearImmediate(lastRead);
+  };
   // Bytes cannot be put back once the stream has ended.
   const leave = (): void => void socket.destroy();
   const ignore = (): void => {};
   socket.on('readable', look);
   socket.on('end', leave);
   socket.on('error', ignore);
-  socket.on('close', give);
+  socket.on('close', cancelDeadline);
 }
