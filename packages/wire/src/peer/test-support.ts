@@ -102,6 +102,7 @@ export class Station {
     id: bigint,
     options: {
       port?: number;
+      clock?: Clock;
       clusterId?: bigint;
       epochs?: readonly bigint[];
       limits?: Partial<PeerLimits>;
@@ -123,7 +124,7 @@ export class Station {
       epochs: () => options.epochs ?? [],
       listen: [{ host: '127.0.0.1', port: options.port ?? 0, tls: options.tls !== undefined }],
       ...(options.tls && { tls: new TlsIdentity({ ...options.tls, log }) }),
-      clock: realClock,
+      clock: options.clock ?? realClock,
       prng: new Prng(options.seed ?? `station ${id}`),
       snapshots,
       log,

@@ -5,6 +5,7 @@ import { connect } from 'node:net';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import type { Clock } from '@muster/base';
 import type { PeerEvent, PeerMessage } from '@muster/member';
 import type { Message } from '@muster/raft';
 import { fetchClusterInfo, speaksWith } from './cluster-info.ts';
@@ -264,20 +265,26 @@ describe('the peer transport', () => {
     await once(frozen.child, 'exit');
   });
 
-  it('sees a peer killed within 50 ms, on both connections', async () => {
-    const tookMs: number[] = [];
-    // Others may have the processors at that moment, but not each time.
-    while (tookMs.length < 5 && !tookMs.some((ms) => ms < 50)) {
-      const a = await Station.open(1n);
-      await withStations([a], async () => {
-        const { child, url } = await freeze(`1=${a.url}`);
-        a.transport.setPeers(new Map([[2n, [url]]]));
-        await a.event((event) => event.type === 'connected');
-        tookMs.push(await timeToDown(a, child));
+  it('sees a peer killed without waiting for any timer', async () => {
+    // Elapsed time would measure how soon the kernel closes the victim's sockets, so the test stops the timers instead.
+    let stopped = false;
+    const clock: Clock = {
+      ...realClock,
+      schedule: (ms, run) => realClock.schedule(ms, () => stopped || run()),
+    };
+    const a = await Station.open(1n, { clock });
+    await withStations([a], async () => {
+      const { child, url } = await freeze(`1=${a.url}`);
+      a.transport.setPeers(new Map([[2n, [url]]]));
+      await a.event((event) => event.type === 'connected');
+      stopped = true;
+      child.kill('SIGKILL');
+      try {
         assert.deepEqual(await a.event(isDown), { type: 'disconnected', peer: 2n, reset: true });
-      });
-    }
-    assert.ok(Math.min(...tookMs) < 50, `took ${tookMs} ms`);
+      } finally {
+        stopped = false;
+      }
+    });
   });
 
   it('takes the end of the connection that a dying peer had dialled for its death', async () => {
@@ -433,11 +440,4 @@ async function freeze(...peers: string[]): Promise<{ child: ChildProcess; url: s
   const child = fork(script, ['2', '0', ...(peers.length > 0 ? peers : ['1=http://127.0.0.1:1'])]);
   const [{ port }] = (await once(child, 'message')) as [{ port: number }];
   return { child, url: `http://127.0.0.1:${port}` };
-}
-
-async function timeToDown(station: Station, child: ChildProcess): Promise<number> {
-  const startedMs = performance.now();
-  child.kill('SIGKILL');
-  await station.event(isDown);
-  return performance.now() - startedMs;
 }
