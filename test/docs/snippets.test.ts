@@ -6,7 +6,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, beforeEach, test } from 'node:test';
 import { promisify } from 'node:util';
-import { assertPrints, examplesOf } from '../support/examples.ts';
+import { assertPrints, exampleCertificates, examplesOf } from '../support/examples.ts';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
 
 const root = new URL('../..', import.meta.url).pathname;
@@ -18,6 +18,7 @@ const snippets = documents.flatMap((path) => {
   return examplesOf(text).map((code, i) => ({ name: `${path}, snippet ${i + 1}`, code }));
 });
 
+const certificates = exampleCertificates();
 let cluster: MusterCluster;
 before(async () => {
   cluster = await startMuster(1);
@@ -34,7 +35,7 @@ for (const [index, { name, code }] of snippets.entries()) {
     const registry = String(cluster.endpoints);
     await writeFile(file, code.replaceAll('http://127.0.0.1:2379', registry));
     try {
-      const env = { ...process.env, MUSTER_ENDPOINTS: registry };
+      const env = { ...process.env, MUSTER_ENDPOINTS: registry, TLS_DIR: certificates };
       const { stdout } = await promisify(execFile)(process.execPath, [file], {
         cwd: root,
         env,

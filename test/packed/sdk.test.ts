@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { checkPackage } from '../../apps/dev/src/release/pack.ts';
 import { NAMES } from '../../apps/dev/src/release/published.ts';
-import { assertPrints, examplesOf } from '../support/examples.ts';
+import { assertPrints, exampleCertificates, examplesOf } from '../support/examples.ts';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
 import { nodeOf, projectWith } from '../support/npm.ts';
 import { packed } from './install.ts';
@@ -205,7 +205,7 @@ describe('the SDK as a package', () => {
 
   test('runs the examples of its README as they stand, as JavaScript, one after the other and again', async () => {
     const registry = cluster.endpoints.join();
-    const env = { ...process.env, MUSTER_ENDPOINTS: registry };
+    const env = { ...process.env, MUSTER_ENDPOINTS: registry, TLS_DIR: exampleCertificates() };
     const node = await nodeOf('22.12.0');
     for (const [i, code] of [...EXAMPLES, ...EXAMPLES].entries()) {
       const program = join(project, `example-${i}.js`);
