@@ -58,7 +58,7 @@ type ListenOptions = {
   readonly http1Only?: boolean;
   /** Limits the open connections. Several ports can share it. */
   readonly places: Places;
-  /** Limits input that has been received but not yet parsed. */
+  /** Limits input that has been received but not yet parsed, and open HTTP/2 requests other than gRPC. */
   readonly budget?: ByteBudget | undefined;
   readonly limits: {
     readonly headerBytes: number;
@@ -281,7 +281,7 @@ export class ClientPort {
 
   /** This server does not listen. It is handed the HTTP/2 connections. */
   #createHttp2(): Http2Server {
-    const { grpc, http, limits } = this.#options;
+    const { grpc, http, limits, budget } = this.#options;
     const server = createHttp2Server({ ...grpc?.http2Options });
     server.on('session', (session) => {
       session.on('error', () => {});
@@ -292,6 +292,7 @@ export class ClientPort {
       http && ((req, res) => http.request(req, res)),
       grpc !== undefined,
       limits.headerBytes,
+      budget,
     );
     grpc?.attach(server);
     return server;

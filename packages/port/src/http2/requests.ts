@@ -5,6 +5,8 @@ import {
   Http2ServerResponse,
   type ServerHttp2Stream,
 } from 'node:http2';
+import type { ByteBudget } from '@muster/base';
+import { chargeRequest, refuseLargeTrailers } from './stream-memory.ts';
 
 /** HTTP/2 forbids these connection-specific headers (RFC 9113, section 8.2.2). */
 const CONNECTION_HEADERS = new Set([
@@ -46,11 +48,14 @@ export function serveHttp2Requests(
   listener: ((req: IncomingMessage, res: ServerResponse) => void) | undefined,
   grpcBeside: boolean,
   headerBytes: number,
+  budget: ByteBudget | undefined,
 ): void {
   server.on('stream', (stream, headers, _flags, rawHeaders) => {
+    stream.on('trailers', refuseLargeTrailers);
     if (grpcBeside && headers['content-type']?.startsWith('application/grpc')) return;
     // An unhandled stream error would end the process.
     stream.on('error', () => {});
+    if (budget) chargeRequest(stream, budget);
     // The stream's reset may have arrived in the same chunk, and responding would then throw.
     if (stream.destroyed || stream.closed) {
       stream.destroy();
