@@ -17,7 +17,8 @@ export class Timeline {
   }
 
   add(atMs: number, text: string, kind: LineKind = 'member'): void {
-    if (!this.enabled) return;
+    // Callbacks that are due in the same millisecond still run after a violation, but the verdict stays the last line.
+    if (!this.enabled || this.#lines.at(-1)?.kind === 'verdict') return;
     this.#lines.push({ atMs, text, kind });
     if (this.#lines.length > 2 * LINES_MAX) this.#lines.splice(0, LINES_MAX);
   }
