@@ -26,7 +26,7 @@ describe('behind a proxy', { skip: isMissing }, () => {
   let browser: Browser;
   before(async () => {
     const page = buildDashboard();
-    cluster = await startMuster(3, { flags: [`--dashboard-dir=${page}`] });
+    cluster = await startMuster(3, { flags: [`--dashboard-dir=${page}`, '--shutdown-delay=2s'] });
     const nginx = await startNginx(NGINX as string, cluster.endpoints);
     bare = nginx.bare;
     proxies = [nginx, await startHaproxy(HAPROXY as string, cluster.endpoints)];

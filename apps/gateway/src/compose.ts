@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { clientPolicyOf } from '@muster/daemon/flags';
 import { createRuntime, openFrontend } from '@muster/daemon/frontend';
 import type { Logger } from '@muster/daemon/logger';
@@ -42,6 +43,7 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
     addresses: port.addresses,
     async stop() {
       failReadiness();
+      await delay(values['shutdown-delay']);
       await port.takeWaiting();
       await Promise.all([port.close(values['shutdown-timeout']), gateway.drain()]);
       gateway.close();

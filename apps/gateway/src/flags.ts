@@ -60,6 +60,11 @@ const FLAGS = {
   'client-cert-auth': flag(parseBoolean, 'false', 'Callers without a certificate are refused.'),
   ...CLIENT_FLAGS,
   'max-request-bytes': flag(parsePositive, '1572864', "The members' own limit of a request."),
+  'shutdown-delay': flag(
+    duration,
+    '0s',
+    'Time to keep serving after /readyz has begun to fail, so that load balancers can turn away first.',
+  ),
   'shutdown-timeout': flag(duration, '10s', 'How long running requests may take when the gateway stops.'),
   'log-level': flag(level, 'info', 'debug, info, warn or error.'),
 } as const;

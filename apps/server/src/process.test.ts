@@ -214,6 +214,20 @@ describe('the server process', () => {
     unfinished.destroy();
   });
 
+  it('fails readiness but serves new connections during --shutdown-delay', async () => {
+    const [client, peer] = (await freePorts(2)) as [number, number];
+    const flags = flagsOf(join(directory, 'delay'), [client], [peer], 0);
+    const run = start([...flags, '--shutdown-delay=60s'], { ETCD_LOG_LEVEL: 'info' });
+    await run.ready();
+    run.child.kill('SIGTERM');
+    await run.says('"stopping"');
+    const url = `http://127.0.0.1:${client}`;
+    assert.equal((await fetch(`${url}/readyz`, { headers: { connection: 'close' } })).status, 503);
+    const put = await fetch(`${url}/v1/kv/k`, { method: 'PUT', body: 'v' });
+    assert.deepEqual([put.ok, put.headers.get('connection')], [true, 'keep-alive']);
+    await run.end('SIGTERM');
+  });
+
   it('sends clients away at once when there is no other member', async () => {
     const [client, peer] = await freePorts(2);
     const run = start(flagsOf(join(directory, 'pages'), [client as number], [peer as number], 0));

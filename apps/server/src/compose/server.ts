@@ -1,4 +1,5 @@
 /** Starts a server in three steps (data, member, clients), and stops it in reverse order. */
+import { setTimeout as delay } from 'node:timers/promises';
 import { idText } from '@muster/base';
 import { createRuntime } from '@muster/daemon/frontend';
 import { createMetrics, type V1 } from '@muster/gateway';
@@ -65,6 +66,7 @@ export class Server {
     const { config, logger } = this.#options;
     const { gateway, member, port, transport, storage, compactor, corruption, stalls } = this.#parts;
     this.#parts.failReadiness();
+    if (config.shutdownDelayMs > 0) await delay(config.shutdownDelayMs);
     corruption.stop();
     compactor.stop();
     const isAlone = member.machine.members().length === 1;

@@ -77,6 +77,7 @@ export type Config = ClientPolicy & {
   readonly slowApplyMs: number;
   readonly slowRequestMs: number;
   readonly shutdownMs: number;
+  readonly shutdownDelayMs: number;
 };
 
 export type AutoCompaction =
@@ -163,6 +164,7 @@ export function configOf(line: CommandLine, warnings: string[] = []): Config {
     slowApplyMs: values['warning-apply-duration'],
     slowRequestMs: values['warning-unary-request-duration'],
     shutdownMs: values['shutdown-timeout'],
+    shutdownDelayMs: values['shutdown-delay'],
   };
   return config;
 }

@@ -388,6 +388,12 @@ export const FLAGS = {
     '250ms',
     'A pause of the event loop of at least this long is logged.',
   ),
+  'shutdown-delay': own(
+    'Other',
+    parseDuration,
+    '0s',
+    'Time to keep serving after /readyz has begun to fail, so that load balancers can turn away first.',
+  ),
   'shutdown-timeout': own(
     'Other',
     parsePositiveDuration,
