@@ -12,6 +12,8 @@ import { type MusterCluster, type MusterMember, startMuster } from '../support/m
 
 const SHOP = new URL('shop.child.ts', import.meta.url).pathname;
 const PER_SECOND = 500;
+/** About 75 are in flight at that pace. A machine that cannot keep it would otherwise pile up requests without end. */
+const IN_FLIGHT_MAX = 200;
 /** The long form is `CALLS_ROUNDS=10 CALLS_AWAY_MS=60000`: ten rolling restarts, and a minute without the registry. */
 const ROUNDS = Number(process.env.CALLS_ROUNDS ?? 1);
 const AWAY_MS = Number(process.env.CALLS_AWAY_MS ?? 3_000);
@@ -77,7 +79,7 @@ async function callWhile(init: () => RequestInit, happens: () => Promise<void>) 
   const timer = setInterval(() => {
     // Requests that fell due while this process was stalled are sent now, as real clients would have sent them.
     const due = ((performance.now() - startedAt) * PER_SECOND) / 1000;
-    while (tally.calls < due) {
+    while (tally.calls < due && pending.size < IN_FLIGHT_MAX) {
       tally.calls++;
       const one = call().finally(() => pending.delete(one));
       pending.add(one);
