@@ -5,6 +5,7 @@
  * With `--against folder [--rounds n]` it compares this checkout with another installed one instead.
  */
 
+import { execFileSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { debianProgram } from '../support/debian.ts';
@@ -51,20 +52,36 @@ export async function bench(options: BenchOptions): Promise<Map<Program, Map<str
   return results;
 }
 
-/** Many short rounds in alternating order, so that a machine whose speed drifts favours neither version. */
+/**
+ * Runs both versions on one core, where they take turns every few milliseconds, and the load on another. Whole runs in
+ * turn cannot show a few percent, because a shared machine's speed drifts by a third from one run to the next.
+ */
 async function against(
   folder: string,
   rounds: number,
   options: Omit<BenchOptions, 'programs'>,
 ): Promise<string> {
-  const [other, own] = [musterProgram(resolve(folder, 'apps/server/src/main.ts')), musterProgram()];
-  const size = { ...options.size, seconds: 2, warmUpSeconds: 1, events: 5 * options.size.events };
-  const all: Map<Program, Results>[] = [];
+  execFileSync('taskset', ['--all-tasks', '--pid', '--cpu-list', '1', `${process.pid}`]);
+  const versionOf = ({ command, args, ...rest }: Program) => ({
+    program: { ...rest, command: 'taskset', args: ['--cpu-list', '0', command, ...args] },
+    results: [] as Results[],
+  });
+  const other = versionOf(musterProgram(resolve(folder, 'apps/server/src/main.ts')));
+  const own = versionOf(musterProgram());
+  const size = { ...options.size, seconds: 6, events: 5 * options.size.events };
+  const stages = options.only.length > 0 ? options.only : STAGES.map(({ name }) => name);
   for (let round = 0; round < rounds; round++) {
-    all.push(await bench({ ...options, size, programs: round % 2 === 0 ? [other, own] : [own, other] }));
+    for (const stage of stages) {
+      const runs = (round % 2 === 0 ? [other, own] : [own, other]).map(async ({ program, results }, i) => {
+        const firstPort = options.firstPort + 10 * i;
+        results.push(
+          ...(await bench({ ...options, size, only: [stage], programs: [program], firstPort })).values(),
+        );
+      });
+      await Promise.all(runs);
+    }
   }
-  const of = (program: Program) => all.map((results) => results.get(program) as Results);
-  return comparison(of(other), of(own));
+  return comparison(other.results, own.results);
 }
 
 function chosenPrograms(names: readonly string[]): Program[] {
