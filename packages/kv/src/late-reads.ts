@@ -36,7 +36,7 @@ export function leaveRead(writer: RevisionWriter, request: RangeRequest, lateRea
  */
 export function* readLate(store: MvccStore, reads: readonly LateRead[]): Steps<void> {
   const revisions = reads.map(({ request, main }) => Math.min(main - 1, askedOf(request) ?? main));
-  const lowest = Math.min(...revisions);
+  const lowest = revisions.reduce((a, b) => Math.min(a, b));
   store.held.hold(lowest);
   try {
     yield;

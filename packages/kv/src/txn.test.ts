@@ -441,3 +441,11 @@ test('what comes back within a transaction is deleted again', () => {
   assert.deepEqual(answers, ['deleted 2@4', 'txn@0 true: put@4', 'txn@0 true: deleted 1@4; deleted 0@4']);
   assert.deepEqual(h.list('a', { end: 'z' }), []);
 });
+
+test('a writing transaction may hold more ranges than a function takes arguments', () => {
+  const nest = (depth: number): RequestOp =>
+    depth === 0 ? op.range('a') : op.txn({ success: times(20, () => nest(depth - 1)) });
+  const success = [op.put('b'), nest(4)];
+  assert.equal(check({ success }), 'no error');
+  assert.equal(new Harness().txn({ success }).succeeded, true);
+});

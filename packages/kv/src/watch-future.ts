@@ -29,9 +29,7 @@ export class FutureWatchers {
     this.#newest = newest;
     if (this.#byLastUnseen.size === 0) return [];
     if (gapless) return this.#takeAt(newest);
-    const out: Watcher[] = [];
-    for (const at of [...this.#byLastUnseen.keys()]) if (at <= newest) out.push(...this.#takeAt(at));
-    return out;
+    return [...this.#byLastUnseen.keys()].flatMap((at) => (at <= newest ? [...this.#takeAt(at)] : []));
   }
 
   #takeAt(at: number): Iterable<Watcher> {
