@@ -101,7 +101,7 @@ describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () =
     );
     const secret = resources.find(({ kind }) => kind === 'Secret');
     assert.match(notes, new RegExp(`get secret --namespace default ${secret?.metadata.name} `));
-    assert.match(notes, /replicaCount=3 stays available/);
+    assert.match(notes, /consider replicaCount=3/);
   });
 
   it('gives the containers of others what they need to reach it, the README with the same words', () => {
