@@ -12,7 +12,7 @@ import { type MusterMember, startMuster } from '../support/muster.ts';
 const PROGRAM = new URL('locks.child.ts', import.meta.url).pathname;
 const PROGRAMS = 3;
 const NAMES = Array.from({ length: Number(process.env.LOCKS ?? 10) }, (_, i) => `lock/${i}`);
-/** The long form is `HAND_OVERS=10000 LOCKS=50`. It takes about a quarter of an hour. */
+/** The long form is `HAND_OVERS=10000 LOCKS=50`. It takes about ten minutes. */
 const HAND_OVERS = Number(process.env.HAND_OVERS ?? 30);
 /** Writes that come too late, of holders that stood still. */
 const REFUSED_MIN = 3;
