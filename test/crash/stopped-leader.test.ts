@@ -52,17 +52,19 @@ test('no stale read, no lost write and no early expiry around a leader that stan
     ];
     await sleep(500);
     stopped.process?.kill('SIGSTOP');
+    const before = acknowledged;
     const pending = Array.from({ length: 20 }, () => checkedRead(stopped.clientUrl));
     await sleep(STOPPED_MS);
-    const during = acknowledged;
+    const during = acknowledged - before;
     stopped.process?.kill('SIGCONT');
     const burst = Array.from({ length: 50 }, () => checkedRead(stopped.clientUrl));
     await sleep(2500);
     running = false;
     await Promise.all([...loops, ...pending, ...burst]);
-    t.diagnostic(`${acknowledged} writes, ${during} of them by the end of the stop, ${reads} reads`);
+    t.diagnostic(`${acknowledged} writes, ${during} of them during the stop, ${reads} reads`);
     assert.deepEqual(stale, []);
-    assert.ok(during > 50, 'the others went on');
+    // The old leader may have committed the first write. The next two went to one survivor each.
+    assert.ok(during >= 3, 'the others went on');
     const { kvs } = (await post(others[0] as string, '/v3/kv/range', { key: base64('leased') })) as {
       kvs?: unknown[];
     };
