@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
 
@@ -40,4 +40,15 @@ test('two copies of the SDK do not wait for each other to end the process', asyn
     onShutdown(['SIGTERM'], async () => {});
   `);
   assert.deepEqual(ended, ['ready\nlast\n', 'SIGTERM']);
+});
+
+test('a signal that arrives while the last hook is removed still ends the process', () => {
+  const program = `
+    import { beforeEnd } from '${MODULE}';
+    const off = beforeEnd(['SIGTERM'], async () => {});
+    process.kill(process.pid, 'SIGTERM');
+    off();
+    setImmediate(() => setImmediate(() => {}));
+  `;
+  assert.equal(spawnSync(process.execPath, ['--input-type=module', '-e', program]).signal, 'SIGTERM');
 });

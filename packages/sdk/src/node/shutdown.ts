@@ -11,8 +11,16 @@ type Hook = {
 /** Marks the SDK's listeners, so that several copies of the SDK do not mistake each other for the application. */
 const OURS = Symbol.for('muster.shutdown');
 
+/**
+ * Node drops a signal that it has caught but not dispatched when the last listener goes. Listeners therefore outlive
+ * their hooks, and go right after the event loop has polled. They must go in the end, since a process with a listener
+ * ignores the signal while its event loop is blocked.
+ */
+const LINGER_MS = 1000;
+
 const hooks = new Set<Hook>();
 const installed = new Map<string, () => void>();
+let lingering: NodeJS.Timeout | undefined;
 let stopping: { readonly cut: AbortController } | undefined;
 
 /**
@@ -43,9 +51,14 @@ function add(hook: Hook): Off {
   }
   return () => {
     hooks.delete(hook);
-    // The listeners stay during a shutdown, because a second signal would otherwise kill the process at once.
-    if (!stopping) removeUnused();
+    clearTimeout(lingering);
+    lingering = setTimeout(() => setImmediate(removeIfIdle), LINGER_MS).unref();
   };
+}
+
+/** The listeners stay during a shutdown, because a second signal would otherwise kill the process at once. */
+function removeIfIdle(): void {
+  if (!stopping) removeUnused();
 }
 
 async function onSignal(signal: string): Promise<void> {
