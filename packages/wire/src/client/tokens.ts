@@ -24,6 +24,17 @@ const REFUSED = new Set<string>([
   ERRORS.TOO_MANY_LOGINS.text,
 ]);
 
+/** HTTP/2 silently drops a header with a space at either end, and gRPC allows only printable ASCII. */
+const SENDABLE = /^[!-~](?:[ -~]*[!-~])?$/;
+
+/**
+ * A server ignores this token while authentication is off, and refuses it otherwise. A call without any token would run
+ * as the user in the client's certificate instead.
+ */
+const INVALID_TOKEN = 'invalid';
+
+const sendable = (token: string) => (SENDABLE.test(token) ? token : INVALID_TOKEN);
+
 type UserCredentials = Extract<ClientCredentials, { readonly password: string }>;
 
 /** Chooses each call's token: the caller's own, or else that of the configured user, who logs in when needed. */
@@ -44,9 +55,9 @@ export class Tokens {
 
   /** Returns the token to send, if any. Rejects with a `CallFailure`. */
   async of(options: CallOptions | undefined): Promise<string | undefined> {
-    if (options?.token !== undefined && options.token !== '') return options.token;
+    if (options?.token !== undefined && options.token !== '') return sendable(options.token);
     if (this.#credentials === undefined) return undefined;
-    if ('token' in this.#credentials) return this.#credentials.token;
+    if ('token' in this.#credentials) return sendable(this.#credentials.token);
     if (this.#token !== undefined) return this.#token;
     if (this.#refusal !== undefined && this.#clock.nowMs() < this.#refusal.untilMs)
       throw this.#refusal.failure;

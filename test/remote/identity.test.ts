@@ -1,0 +1,55 @@
+/** Checks which user a call runs as, on a member with client certificates and signed tokens. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { utf8 } from '@muster/base';
+import { connectEtcd, type RemoteEtcd } from '@muster/wire';
+import { temporaryDirectory } from '../support/at-exit.ts';
+import { CertificateAuthority } from '../support/certificates.ts';
+import { Child } from '../support/child.ts';
+import { freePorts } from '../support/ports.ts';
+
+const ca = new CertificateAuthority();
+const server = ca.issue({ name: 'server', hosts: ['localhost'] });
+const client = ca.issue({ name: 'root', usage: 'clientAuth' });
+const tls = { ca: readFileSync(ca.cert), cert: readFileSync(client.cert), key: readFileSync(client.key) };
+const [port, peerPort] = await freePorts(2);
+const endpoints = [`https://localhost:${port}`];
+const secret = { key: utf8('secret') };
+let member: Child;
+let root: RemoteEtcd;
+
+before(async () => {
+  member = new Child(process.execPath, [
+    join(import.meta.dirname, '../../apps/server/src/main.ts'),
+    `--data-dir=${join(temporaryDirectory('identity'), 'data')}`,
+    `--listen-client-urls=https://127.0.0.1:${port}`,
+    `--advertise-client-urls=${endpoints}`,
+    `--listen-peer-urls=http://127.0.0.1:${peerPort}`,
+    '--client-cert-auth',
+    `--trusted-ca-file=${ca.cert}`,
+    `--cert-file=${server.cert}`,
+    `--key-file=${server.key}`,
+    `--auth-token=jwt,priv-key=${server.key},sign-method=HS256`,
+    '--bcrypt-cost=4',
+  ]);
+  root = connectEtcd({ endpoints, tls });
+  await member.ready(() => root.api.range(secret), 120_000);
+  for (const name of ['root', 'ann']) {
+    await root.api.userAdd({ name, password: 'pw' });
+    await root.api.roleAdd({ name });
+    await root.api.userGrantRole({ user: name, role: name });
+  }
+  await root.api.authEnable();
+});
+after(async () => {
+  root.close();
+  await member.stop('SIGKILL');
+});
+
+test('a malformed token is refused, and does not fall back to the certificate', async () => {
+  for (const token of [' ', ' x', 'x ', 'x\n', 'é']) {
+    await assert.rejects(root.api.range(secret, { token }), { code: 'INVALID_AUTH_TOKEN' }, `"${token}"`);
+  }
+});
