@@ -16,6 +16,7 @@ const client = ca.issue({ name: 'root', usage: 'clientAuth' });
 const tls = { ca: readFileSync(ca.cert), cert: readFileSync(client.cert), key: readFileSync(client.key) };
 const [port, peerPort] = await freePorts(2);
 const endpoints = [`https://localhost:${port}`];
+const ann = { name: 'ann', password: 'pw' };
 const secret = { key: utf8('secret') };
 let member: Child;
 let root: RemoteEtcd;
@@ -52,4 +53,22 @@ test('a malformed token is refused, and does not fall back to the certificate', 
   for (const token of [' ', ' x', 'x ', 'x\n', 'é']) {
     await assert.rejects(root.api.range(secret, { token }), { code: 'INVALID_AUTH_TOKEN' }, `"${token}"`);
   }
+});
+
+test('a user who connected before authentication was enabled does not fall back to the certificate', async (t) => {
+  await root.api.authDisable();
+  const early = connectEtcd({ endpoints, tls, credentials: ann });
+  t.after(() => early.close());
+  const created = Promise.withResolvers<void>();
+  const next = Promise.withResolvers<string>();
+  early.api.watch(secret, ({ type }) => {
+    if (type === 'created') created.resolve();
+    else next.resolve(type);
+    return true;
+  });
+  await created.promise;
+  await root.api.authEnable();
+  await assert.rejects(early.api.range(secret), { code: 'PERMISSION_DENIED' });
+  await root.api.put({ ...secret, value: utf8('1') });
+  assert.equal(await next.promise, 'canceled');
 });

@@ -65,9 +65,10 @@ function start(
   options: CallOptions,
   origin: Origin,
 ): WatchHandle {
-  const { certificateName, source } = options;
+  const { certificateName, source, token } = options;
   // If authentication is enabled while the watch lasts, it belongs to the user that the certificate names.
-  const isNamed = origin === 'anonymous' && certificateName !== undefined;
+  // A token takes precedence over the certificate, so a watch that came with one ends instead.
+  const isNamed = origin === 'anonymous' && token === undefined && certificateName !== undefined;
   const holder: Origin = isNamed ? { username: certificateName, authRevision: 0 } : origin;
   const watch = (into: WatchSink) => member.hub.watch(request, into, holder, source);
   return options.requireLeader ? untilLeaderIsLost(member, watch, sink) : watch(sink);

@@ -137,11 +137,11 @@ class RemoteCluster implements RemoteEtcd {
   }
 
   #access(): Access {
-    const { credentials, log, balance, dialTimeoutMs = CLIENT_LIMITS.dialTimeoutMs } = this.#options;
+    const { log, balance, dialTimeoutMs = CLIENT_LIMITS.dialTimeoutMs } = this.#options;
     const balancer = new Balancer(this.#clock, dialTimeoutMs, balance === 'sticky');
     const sender = new CallSender(
       balancer,
-      new Tokens(balancer, credentials, this.#clock),
+      new Tokens(balancer, this.#options, this.#clock),
       this.#clock,
       this.#prng,
     );

@@ -3,9 +3,10 @@ import { ERRORS, GrpcCode } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { Balancer } from './balancer.ts';
+import type { EndpointChannel, Sending } from './channel.ts';
 import { CallFailure } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
-import type { ClientCredentials } from './options.ts';
+import type { ClientCredentials, ConnectOptions } from './options.ts';
 
 /** These errors mean that the client needs a new token. */
 const RENEW = new Set<string>([
@@ -42,12 +43,14 @@ export class Tokens {
   readonly #balancer: Balancer;
   readonly #credentials: ClientCredentials | undefined;
   readonly #clock: Clock;
+  readonly #hasCertificate: boolean;
   #token: string | undefined;
   /** The last refused login. Until `untilMs` its error is rethrown instead of trying again. */
   #refusal: { readonly failure: CallFailure; readonly untilMs: number } | undefined;
   #getting: Promise<string> | undefined;
 
-  constructor(balancer: Balancer, credentials: ClientCredentials | undefined, clock: Clock) {
+  constructor(balancer: Balancer, { credentials, tls }: ConnectOptions, clock: Clock) {
+    this.#hasCertificate = tls?.cert !== undefined;
     this.#clock = clock;
     this.#balancer = balancer;
     this.#credentials = credentials;
@@ -78,21 +81,17 @@ export class Tokens {
     if (this.#token === token) this.#token = undefined;
   }
 
-  /** Logs in, trying other members while one is unavailable. The token is empty if authentication is off. */
+  /** Logs in, trying other members while one is unavailable. */
   async #get(credentials: UserCredentials): Promise<string> {
     for (let tries = 1; ; tries++) {
       const channel = await this.#balancer.ready(undefined, undefined);
       try {
         const timeoutMs = CLIENT_LIMITS.dialTimeoutMs;
         const sending = { token: undefined, requireLeader: false, timeoutMs };
-        this.#token = (await channel.unary(METHODS.authenticate, credentials, sending)).token;
+        this.#token = await this.#logIn(channel, credentials, sending);
         return this.#token;
       } catch (thrown) {
         if (!(thrown instanceof CallFailure)) throw thrown;
-        if (thrown.message === ERRORS.AUTH_NOT_ENABLED.text) {
-          this.#token = '';
-          return '';
-        }
         if (REFUSED.has(thrown.message)) {
           const untilMs = this.#clock.nowMs() + CLIENT_LIMITS.loginPauseMs;
           this.#refusal = { failure: thrown, untilMs };
@@ -102,5 +101,18 @@ export class Tokens {
         channel.failed();
       }
     }
+  }
+
+  /** While authentication is off, returns a token, possibly empty, that the server will refuse once it is on. */
+  async #logIn(channel: EndpointChannel, credentials: UserCredentials, sending: Sending): Promise<string> {
+    try {
+      return (await channel.unary(METHODS.authenticate, credentials, sending)).token;
+    } catch (thrown) {
+      if (!(thrown instanceof CallFailure) || thrown.message !== ERRORS.AUTH_NOT_ENABLED.text) throw thrown;
+    }
+    if (!this.#hasCertificate) return '';
+    const { version } = await channel.unary(METHODS.status, {}, sending);
+    // Older releases of etcd may refuse a token even while authentication is off.
+    return /^3\.[0-5]\./.test(version) ? '' : INVALID_TOKEN;
   }
 }
