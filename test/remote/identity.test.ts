@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { utf8 } from '@muster/base';
+import { connect } from '@muster/sdk';
 import { connectEtcd, type RemoteEtcd } from '@muster/wire';
 import { temporaryDirectory } from '../support/at-exit.ts';
 import { CertificateAuthority } from '../support/certificates.ts';
@@ -71,4 +72,13 @@ test('a user who connected before authentication was enabled does not fall back 
   await assert.rejects(early.api.range(secret), { code: 'PERMISSION_DENIED' });
   await root.api.put({ ...secret, value: utf8('1') });
   assert.equal(await next.promise, 'canceled');
+});
+
+test('the SDK logs in again when a change of roles invalidates its signed token', async () => {
+  await using muster = connect({ endpoints, tls, auth: { name: 'root', password: 'pw' } });
+  await muster.watch('a').ready;
+  await root.api.roleAdd({ name: 'first' });
+  await muster.kv.put('a', '1');
+  await root.api.roleAdd({ name: 'second' });
+  await muster.watch('b', { signal: AbortSignal.timeout(20_000) }).ready;
 });
