@@ -12,6 +12,7 @@ const seen = new Map<string, number>();
 /** The test counts logins and can revoke tokens. */
 let logins = 0;
 let expired = false;
+let onRenewal = () => {};
 
 before(async () => {
   server = await serveV1({
@@ -24,6 +25,13 @@ before(async () => {
             return (...args: unknown[]) => {
               logins++;
               expired = false;
+              return member(...args);
+            };
+          }
+          if (property === 'leaseKeepAlive') {
+            return (...args: unknown[]) => {
+              if (expired) return Promise.reject(new KvError('INVALID_AUTH_TOKEN'));
+              onRenewal();
               return member(...args);
             };
           }
@@ -113,4 +121,14 @@ test('a bearer’s token is taken as it is', async () => {
   await client.kv.put('bearer/a', '1');
   assert.equal((await client.kv.get('bearer/a'))?.value, '1');
   assert.equal(logins, 0);
+});
+
+test('a lease outlives the token that it was granted with', async () => {
+  await using client = open(root);
+  const lease = await client.leases.grant('5s');
+  const renewed = new Promise((resolve) => {
+    onRenewal = () => resolve('renewed');
+  });
+  expired = true;
+  assert.equal(await Promise.race([renewed, lease.lost]), 'renewed');
 });

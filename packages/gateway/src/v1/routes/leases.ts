@@ -66,7 +66,10 @@ export async function keepAliveLeases(
       const { ttlSeconds } = await context.api.leaseKeepAlive({ id }, request.call);
       return { id: idToHex(id), ttl: Math.max(0, ttlSeconds) };
     } catch (error) {
-      return { id: idToHex(id), ttl: 0, problem: problemOf(error) };
+      const problem = problemOf(error);
+      // A refused token concerns the whole request, and clients log in again only after a 401.
+      if (problem.status === 401) throw error;
+      return { id: idToHex(id), ttl: 0, problem };
     }
   };
   const results = await Promise.all(ids.map(one));
