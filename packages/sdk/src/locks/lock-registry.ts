@@ -192,6 +192,10 @@ function placeInQueue({ name, places, leaseId }: Contender): {
 /** etcd's clients write the lease without leading zeros. */
 const leaseInKey = (leaseId: string) => leaseId.replace(/^0+/, '');
 
+/** Lease ids are signed in etcd's API, so Go writes one whose top bit is set with a minus sign. */
+const namesLease = (text: string, leaseId: string) =>
+  text === leaseInKey(leaseId) || text === BigInt.asIntN(64, BigInt(`0x${leaseId}`)).toString(16);
+
 /**
  * Tells queue entries from other keys under the same prefix, such as nested locks or instances registered with
  * `etcdNaming`.
@@ -200,7 +204,7 @@ const standsIn =
   (prefix: string) =>
   ({ key, leaseId }: Entry<RawValue>): boolean => {
     const last = key.slice(prefix.length);
-    return prefix.endsWith(PLACES) ? !last.includes('/') : !!leaseId && last === leaseInKey(leaseId);
+    return prefix.endsWith(PLACES) ? !last.includes('/') : !!leaseId && namesLease(last, leaseId);
   };
 
 const PLACES = '/places/';

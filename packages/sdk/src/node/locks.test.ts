@@ -114,3 +114,13 @@ test('what stands in another place than it should is refused, not left out', asy
   );
   await assert.rejects(leader('a'), /leader a: expected a function to run while it leads/);
 });
+
+test('a lock that an etcd client holds with a negative lease id is taken', async (t) => {
+  const registry = await serveV1();
+  t.after(() => registry.stop());
+  await using muster = connect({ endpoints: `127.0.0.1:${registry.port}` });
+  await registry.api.leaseGrant({ id: -26n, ttlSeconds: 60 });
+  await muster.kv.put('job/-1a', 'other', { lease: 'ffffffffffffffe6' });
+  assert.equal((await muster.holderOf('job'))?.value, 'other');
+  await assert.rejects(muster.lock('job', { wait: '200ms' }), { code: 'LOCKED' });
+});
