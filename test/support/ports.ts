@@ -1,8 +1,9 @@
 import { createSocket } from 'node:dgram';
 import { createServer } from 'node:net';
 
+/** `fetch` and browsers refuse a list of ports, of which 10080 is the highest. */
+const FIRST = 10_100;
 /** Stay below the ephemeral range, where an outgoing connection could take a port before its server starts. */
-const FIRST = 10_000;
 const LAST = 32_000;
 /** Parallel test processes start at different ports, and each moves on after every allocation. */
 let next = FIRST + (process.pid % 1_000) * 20;
