@@ -45,7 +45,7 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
       failReadiness();
       await delay(values['shutdown-delay']);
       await port.takeWaiting();
-      await Promise.all([port.close(values['shutdown-timeout']), gateway.drain()]);
+      await Promise.all([port.close(values['shutdown-timeout'], values['shutdown-delay']), gateway.drain()]);
       gateway.close();
       upstream.close();
     },

@@ -128,15 +128,16 @@ export class ClientPort {
 
   /**
    * Stops listening, closes idle connections after a moment, and cuts off the rest after `graceMs`. Meanwhile HTTP/1.1
-   * responses carry `Connection: close`, and HTTP/2 clients get a GOAWAY.
+   * responses carry `Connection: close`, and HTTP/2 clients get a GOAWAY. `lingerMs` prolongs that moment.
    */
-  async close(graceMs: number): Promise<void> {
+  async close(graceMs: number, lingerMs = 0): Promise<void> {
     this.#closing = true;
     const cut = setTimeout(() => this.destroy(), graceMs);
-    const closed = closeServers(this.#servers, graceMs, () => {
+    const sweep = () => {
       for (const server of [...this.#servers, ...this.#behind]) server.closeIdleConnections();
       for (const socket of this.#undecided) socket.destroy();
-    });
+    };
+    const closed = closeServers(this.#servers, graceMs, sweep, lingerMs);
     // GOAWAY goes first, so that clients open their streams again on another member.
     for (const shutDown of this.#shutdowns) shutDown();
     this.#shutdowns.clear();

@@ -33,3 +33,17 @@ test('a client that connects during a long last turn is accepted too', async () 
   await closeServers([server], 5_000, () => {});
   assert.equal(await answer, 'answer');
 });
+
+test('idle connections stay open for as long as a proxy is given to close them itself', async (t) => {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const client = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  await once(server, 'connection');
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const closed = closeServers([server], 5_000, () => client.destroy(), 2_000);
+  t.mock.timers.tick(1_999);
+  await new Promise(setImmediate);
+  assert.equal(client.destroyed, false);
+  t.mock.timers.tick(1);
+  await closed;
+});

@@ -2,7 +2,7 @@ import { Server } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { deferred } from '@muster/base';
 
-/** How long idle connections stay open after the server has stopped listening. */
+/** The least time that idle connections stay open after the server has stopped listening. */
 const LINGER_MS = 200;
 /** The interval at which idle connections are closed after that. */
 const SWEEP_MS = 10;
@@ -17,12 +17,13 @@ const SHORT_TURN_MS = 0.1;
 /**
  * Stops listening and resolves when all connections are closed. `sweep` closes the idle ones, but only after a delay: a
  * proxy cannot retry a request that crosses the close, and by then responses have told busy proxies to stop reusing
- * their connections.
+ * their connections. A `lingerMs` above a proxy's own idle timeout leaves nothing to cross.
  */
 export async function closeServers(
   servers: readonly Server[],
   graceMs: number,
   sweep: () => void,
+  lingerMs = 0,
 ): Promise<void> {
   const closed = servers.map((server) => {
     const done = deferred<void>();
@@ -39,7 +40,7 @@ export async function closeServers(
       // Busy connections become idle later, and Node would keep them open.
       sweeping = setInterval(sweepSoon, SWEEP_MS);
     },
-    Math.min(LINGER_MS, graceMs),
+    Math.min(Math.max(LINGER_MS, lingerMs), graceMs),
   );
   await Promise.all(closed);
   clearTimeout(lingering);

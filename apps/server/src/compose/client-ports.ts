@@ -68,8 +68,8 @@ export class ClientPorts {
   }
 
   /** See `ClientPort.close`. */
-  async close(graceMs: number): Promise<void> {
-    await Promise.all(this.#ports.map((port) => port.close(graceMs)));
+  async close(graceMs: number, lingerMs = 0): Promise<void> {
+    await Promise.all(this.#ports.map((port) => port.close(graceMs, lingerMs)));
   }
 }
 

@@ -73,7 +73,7 @@ export class Server {
     const drained = gateway.drain(isAlone ? 0 : undefined);
     await new Promise<void>((resolve) => member.handOver(resolve));
     await port.takeWaiting();
-    await Promise.all([drained, port.close(config.shutdownMs)]);
+    await Promise.all([drained, port.close(config.shutdownMs, config.shutdownDelayMs)]);
     gateway.close();
     await new Promise<void>((resolve) => member.stop(resolve));
     await new Promise<void>((resolve) => transport.close(resolve));
