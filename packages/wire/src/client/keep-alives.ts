@@ -23,12 +23,28 @@ export class KeepAlives {
   /** Renews a lease once. The response for an unknown lease has `ttlSeconds` 0. */
   renew(id: bigint, options: CallOptions | undefined): Promise<Renewal> {
     return this.#sender.attempt(METHODS.leaseKeepAlive.repeatable({ id }), options, (channel, sending) =>
-      this.#stream(channel, sending).renew(id, sending),
+      this.#renewOn(channel, id, sending),
     );
   }
 
   close(): void {
     for (const stream of [...this.#streams.values()]) stream.close();
+  }
+
+  /**
+   * A server denies a renewal by ending the stream, without naming the lease. Each renewal that was waiting on that
+   * stream is therefore repeated in a call of its own.
+   */
+  async #renewOn(channel: EndpointChannel, id: bigint, sending: Sending): Promise<Renewal> {
+    const { clock } = this.#sender;
+    const startMs = clock.nowMs();
+    try {
+      return await this.#stream(channel, sending).renew(id, sending);
+    } catch (error) {
+      if (!(error instanceof CallFailure) || error.code !== GrpcCode.PERMISSION_DENIED) throw error;
+      const timeoutMs = sending.timeoutMs && Math.max(1, sending.timeoutMs - (clock.nowMs() - startMs));
+      return channel.unary(METHODS.leaseKeepAlive, { id }, { ...sending, timeoutMs });
+    }
   }
 
   #stream(channel: EndpointChannel, { token, requireLeader }: Sending): KeepAliveStream {

@@ -20,6 +20,8 @@ export const CLIENT_LIMITS = {
   /** These limit the watches on one stream, and the create requests on it that await a response. */
   watchesPerStream: 512,
   watchCreatesInFlight: 64,
+  /** A watch with a longer range gets its own stream. Servers accept messages of 512 KiB whatever their request limit. */
+  sharedWatchRangeBytes: 256 * 1024,
   /** These limit the buffer for a full sink. Beyond them the watch leaves its stream and later resumes by revision. */
   heldResponses: 64,
   heldBytes: 1024 * 1024,

@@ -18,6 +18,7 @@ export class WatchClient {
   readonly #sender: CallSender;
   readonly #log: ClientLog | undefined;
   readonly #groups = new Map<string, WatchGroup>();
+  #unshared = 0;
 
   constructor(sender: CallSender, log: ClientLog | undefined) {
     this.#sender = sender;
@@ -25,7 +26,7 @@ export class WatchClient {
   }
 
   watch(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): WatchHandle {
-    const key = `${options?.requireLeader ?? false} ${options?.token ?? ''}`;
+    const key = this.#groupKey(request, options);
     let group = this.#groups.get(key);
     if (!group && this.#groups.size >= CLIENT_LIMITS.streamGroups)
       return this.#refuse(request, sink, options);
@@ -42,6 +43,13 @@ export class WatchClient {
 
   close(): void {
     for (const group of [...this.#groups.values()]) group.close();
+  }
+
+  /** A server ends the whole stream when a message is too large, so a watch with a long range shares with no other. */
+  #groupKey({ key, rangeEnd }: WatchRequest, options: CallOptions | undefined): string {
+    const bytes = key.length + (rangeEnd?.length ?? 0);
+    if (bytes > CLIENT_LIMITS.sharedWatchRangeBytes) return `unshared ${this.#unshared++}`;
+    return `${options?.requireLeader ?? false} ${options?.token ?? ''}`;
   }
 
   #refuse(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): WatchHandle {
