@@ -6,6 +6,9 @@ const URL_BEGINS = /^[a-z][a-z\d+.-]*:\/\/./i;
 const LOCAL_SCHEMES = /^(?:file|javascript):/i;
 /** In `curl $(musterd url orders)` a space ends the URL and begins an option. */
 const SPACE_OR_CONTROL = /[\s\p{C}]/u;
+/** A leading dash is an option. A shell or curl can expand a pattern at the start to an option or a local scheme. */
+const OPTION_OR_PATTERN = /^(?:-|[^:/]*[*?{[])/;
+const BRACKETED_IPV6 = /^\[[\da-f]*:[\da-f:.]+(?:%\w+)?\]/i;
 
 export function isInstanceUrl(url: string): boolean {
   return URL_BEGINS.test(url) && URL.canParse(url) && isHarmless(url);
@@ -13,6 +16,7 @@ export function isInstanceUrl(url: string): boolean {
 
 /** Whether a stored URL or address is safe to hand out. A direct write to the store bypasses validation. */
 export function isHarmless(place: string): boolean {
+  if (OPTION_OR_PATTERN.test(place) && !BRACKETED_IPV6.test(place)) return false;
   return !LOCAL_SCHEMES.test(place) && !SPACE_OR_CONTROL.test(place);
 }
 
@@ -20,5 +24,5 @@ export function isHarmless(place: string): boolean {
 export function isInstanceHost(address: string): boolean {
   const [host = ''] = address.split('%');
   const isOne = !/[\s\p{C}/\\?#@[\]]/u.test(address);
-  return isOne && URL.canParse(`http://${host.includes(':') ? `[${host}]` : host}/`);
+  return isOne && isHarmless(address) && URL.canParse(`http://${host.includes(':') ? `[${host}]` : host}/`);
 }

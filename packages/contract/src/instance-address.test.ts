@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { utf8 } from '@muster/base';
+import { isInstanceHost } from './instance-address.ts';
+import { decodeStored } from './instance-document.ts';
+
+function handedOut(place: string) {
+  const stored = decodeStored(utf8(JSON.stringify({ url: place, address: place })));
+  return [stored?.url, stored?.address];
+}
+
+test('a URL or address that a command would read as an option or a pattern is refused', () => {
+  for (const place of ['-v', '{a,b}', 'a{b,c}://d', '[a-b]c://d', '*', '?v']) {
+    assert.deepEqual(handedOut(place), [undefined, undefined], place);
+    assert.equal(isInstanceHost(place), false, place);
+  }
+});
+
+test('ordinary URLs and addresses are handed out', () => {
+  for (const place of ['a-b', 'a:80', '::1', '[::1]:80', '[fe80::1%eth0]', 'http://[::1]/?a[]=*', 'a/?b']) {
+    assert.deepEqual(handedOut(place), [place, place]);
+  }
+});
