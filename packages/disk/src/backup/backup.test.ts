@@ -329,6 +329,11 @@ test("a file that is not whole is refused by name, in etcd's words, and leaves n
   const altered = Buffer.from(whole);
   altered.write('XXXX', 9000);
   await refused(altered, /^SnapshotRefused: expected sha256 \[[\d ]+\], got \[[\d ]+\]$/);
+  assert.throws(() => snapshotStatus(path), /^SnapshotRefused: expected sha256/);
+  writeFileSync(path, whole.subarray(0, -1));
+  assert.throws(() => snapshotStatus(path), /^SnapshotRefused: .* is truncated or has extra bytes/);
+  writeFileSync(path, whole.subarray(0, -32));
+  assert.ok(snapshotStatus(path).totalKeys > 0, "etcd's own database file has no checksum");
   await refused(
     whole.subarray(0, -32),
     /^SnapshotRefused: snapshot missing hash but --skip-hash-check=false$/,

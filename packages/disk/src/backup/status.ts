@@ -25,10 +25,19 @@ export class SnapshotRefused extends Error {
   override readonly name = 'SnapshotRefused';
 }
 
-/** Computes what `etcdctl snapshot status` prints. Like etcd, it neither requires nor verifies the checksum. */
+/**
+ * Computes what `etcdctl snapshot status` prints. Unlike etcd, it throws `SnapshotRefused` if the checksum is wrong or
+ * incomplete. It accepts a file without one, such as etcd's own database file.
+ */
 export function snapshotStatus(path: string): SnapshotStatus {
   return withSource(path, (source) => {
+    if (hasHash(source)) checkHash(source);
     const file = openBolt(source, path);
+    if (databaseBytes(source) % SIZE_UNIT !== 0) {
+      throw new SnapshotRefused(
+        `${path} is truncated or has extra bytes: expected a SHA-256 after the last page`,
+      );
+    }
     let hash = 0;
     let revision = 0;
     let totalKeys = 0;
