@@ -200,6 +200,47 @@ describe('calls by name', () => {
     await assert.rejects(ask({ method: 'POST', body: 'an order' }), { message: 'fetch failed' });
   });
 
+  test('are not repeated for an idempotency key that is empty', async () => {
+    let received = 0;
+    const breaks: RequestListener = (request) => {
+      received++;
+      request.socket.destroy();
+    };
+    for (const id of ['a', 'b']) await instance('refunds', id, breaks);
+    const attempts = async (headers: Record<string, string> | string[]) => {
+      received = 0;
+      const { dispatcher } = muster;
+      await assert.rejects(request('http://refunds.muster/', { method: 'POST', headers, dispatcher }));
+      return received;
+    };
+    assert.equal(await attempts(['accept', '*/*', 'X-Idempotency-Key', '7']), 2);
+    assert.equal(await attempts({ 'Idempotency-Key': '' }), 1);
+    assert.equal(await attempts(['Idempotency-Key', ' ']), 1);
+    assert.equal(await attempts(['vary', 'Idempotency-Key', 'accept', '*/*']), 1);
+  });
+
+  test("follow a redirect without repeating the instance's path prefix", async () => {
+    const redirects: RequestListener = (request, response) => {
+      if (request.url === '/pre/start') response.writeHead(302, { Location: request.headers['x-to'] });
+      response.end(request.url);
+    };
+    await instance('moved', 'a', redirects, '/pre');
+    const dispatcher = muster.dispatcher.compose(interceptors.redirect({ maxRedirections: 1 }));
+    const url = 'http://moved.muster/start';
+    for (const [location, expected] of Object.entries({
+      '/pre/next?a=1': '/pre/next?a=1',
+      '/pre?a=1': '/pre/?a=1',
+      next: '/pre/next',
+      '/present': '/pre/present',
+      '/pre//other.invalid/': '/pre//other.invalid/',
+      '/pre/\\other.invalid/': '/pre//other.invalid/',
+    })) {
+      const headers = { 'x-to': location };
+      assert.equal(await (await muster.fetch(url, { headers })).text(), expected);
+      assert.equal(await (await request(url, { headers, dispatcher })).body.text(), expected);
+    }
+  });
+
   test('stream up and down, and end at the server when they are aborted', async () => {
     const hungUp = Promise.withResolvers<void>();
     await instance('videos', 'a', (request, response) => {

@@ -53,7 +53,7 @@ export class Call {
     const options = { ...this.#options, origin, path: prefix + path };
     if (options.body) options.body = this.#body.forAttempt() ?? null;
     const attempt = new Attempt(this.#service.balancer, target, this);
-    pool.dispatch(options as Dispatcher.DispatchOptions, relay(this.#handler, attempt));
+    pool.dispatch(options as Dispatcher.DispatchOptions, relay(this.#handler, attempt, prefix));
   }
 
   settled(): void {
@@ -78,6 +78,11 @@ function notEncrypted({ origin }: CallOptions, { instance }: Target): MusterErro
 
 /** An idempotency key lets the server recognize a duplicate, which makes a retry safe. */
 function hasIdempotencyKey({ headers }: CallOptions): boolean {
-  const names = Array.isArray(headers) ? headers.flat() : Object.keys(headers ?? {});
-  return names.some((name) => typeof name === 'string' && /^(x-)?idempotency-key$/i.test(name));
+  const isKey = (name: unknown, value: unknown) =>
+    typeof name === 'string' && /^(x-)?idempotency-key$/i.test(name) && String(value ?? '').trim() !== '';
+  if (!Array.isArray(headers))
+    return Object.entries(headers ?? {}).some(([name, value]) => isKey(name, value));
+  // A list holds either pairs, or alternating names and values.
+  const list: readonly unknown[] = Array.isArray(headers[0]) ? headers.flat() : headers;
+  return list.some((name, i) => i % 2 === 0 && isKey(name, list[i + 1]));
 }

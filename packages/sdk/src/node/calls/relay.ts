@@ -6,6 +6,7 @@
 import type { Duplex } from 'node:stream';
 import type { Dispatcher } from 'undici';
 import type { Attempt } from './attempt.ts';
+import { isRedirect, removePrefix, withoutPrefix } from './redirects.ts';
 
 type Handler = Dispatcher.DispatchHandler;
 type Controller = Dispatcher.DispatchController;
@@ -13,8 +14,11 @@ type HeadersOf<Method extends 'onResponseStart' | 'onResponseEnd'> = Parameters<
   NonNullable<Handler[Method]>
 >[Method extends 'onResponseStart' ? 2 : 1];
 
-export function relay(handler: Handler, attempt: Attempt): Handler {
-  return handler.onRequestStart ? new Relay(handler, attempt) : new OldRelay(handler as OldHandler, attempt);
+/** `prefix` is the path of the instance's URL, without a trailing slash. */
+export function relay(handler: Handler, attempt: Attempt, prefix: string): Handler {
+  return handler.onRequestStart
+    ? new Relay(handler, attempt, prefix)
+    : new OldRelay(handler as OldHandler, attempt, prefix);
 }
 
 /** Reports an error to a handler of either kind that has received no event yet. */
@@ -35,10 +39,12 @@ const NOTHING_TO_CONTROL: Controller = {
 class Relay implements Handler {
   readonly #to: Handler;
   readonly #attempt: Attempt;
+  readonly #prefix: string;
 
-  constructor(to: Handler, attempt: Attempt) {
+  constructor(to: Handler, attempt: Attempt, prefix: string) {
     this.#to = to;
     this.#attempt = attempt;
+    this.#prefix = prefix;
   }
 
   onRequestStart(controller: Controller, context: unknown): void {
@@ -68,6 +74,10 @@ class Relay implements Handler {
     text?: string,
   ): void {
     this.#attempt.answered(status);
+    if (this.#prefix && isRedirect(status) && typeof headers.location === 'string') {
+      headers.location = withoutPrefix(headers.location, this.#prefix);
+      removePrefix((controller as { rawHeaders?: unknown }).rawHeaders, this.#prefix);
+    }
     this.#to.onResponseStart?.(controller, status, headers, text);
   }
 
@@ -102,11 +112,13 @@ type OldHandler = {
 class OldRelay implements OldHandler {
   readonly #to: OldHandler;
   readonly #attempt: Attempt;
+  readonly #prefix: string;
   #isAborted = false;
 
-  constructor(to: OldHandler, attempt: Attempt) {
+  constructor(to: OldHandler, attempt: Attempt, prefix: string) {
     this.#to = to;
     this.#attempt = attempt;
+    this.#prefix = prefix;
   }
 
   onConnect(abort: (reason?: Error) => void, context?: unknown): void {
@@ -124,6 +136,7 @@ class OldRelay implements OldHandler {
 
   onHeaders(status: number, headers: Buffer[], resume: () => void, text: string): boolean {
     this.#attempt.answered(status);
+    if (this.#prefix && isRedirect(status)) removePrefix(headers, this.#prefix);
     return this.#to.onHeaders(status, headers, resume, text);
   }
 
