@@ -80,7 +80,8 @@ class Host {
     const pairs: readonly (readonly [RegExp, string, string])[] = [
       [/(?<![\w:/])\/(?=etc\/|var\/|backup\b)/g, '/', `${root}/`],
       [/\/opt\/muster\/node_modules\/musterd\/dist\/musterd\.js/g, INSTALLED, MUSTERD],
-      [/\b127\.0\.0\.1\b/g, '127.0.0.1', `127.0.1.${index + 1}`],
+      // Certificates keep this address, because every simulated host connects to its peers from it.
+      [/(?<!IP:)\b127\.0\.0\.1\b/g, '127.0.0.1', `127.0.1.${index + 1}`],
       [/\b10\.0\.0\.1(?=\d)/g, '10.0.0.1', '127.0.0.1'],
       [/:2379\b/g, ':2379', `:${client}`],
       [/:2380\b/g, ':2380', `:${peer}`],

@@ -203,6 +203,9 @@ spec:
               value: /etc/muster/peer/tls.crt
             - name: ETCD_PEER_KEY_FILE
               value: /etc/muster/peer/tls.key
+            # A wildcard matches a pod's address only by reverse DNS, which lags after a restart and fails behind a sidecar.
+            - name: ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION
+              value: "true"
             - name: ETCD_PEER_TRUSTED_CA_FILE
               value: /etc/muster/peer/ca.crt
             - name: ETCD_PEER_CLIENT_CERT_AUTH

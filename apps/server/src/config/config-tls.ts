@@ -46,6 +46,7 @@ export function tlsConfigOf(values: FlagValues, port: Port, warnings: string[]):
       requireCertificate: settings.requireCertificate,
       allowedNames: settings.names,
       allowedHosts: settings.hosts,
+      ...(port === 'peer' && { verifyAddress: !values['peer-skip-client-san-verification'] }),
       ...versions,
       certificateNames: port === 'client' && values['client-cert-auth'],
       trustAnyServer: !hasFiles && settings.auto && settings.files.ca === undefined,

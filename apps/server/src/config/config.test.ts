@@ -315,7 +315,8 @@ describe('flags', () => {
 
   it('know the former names of flags, in arguments and variables', () => {
     for (const [former, name] of Object.entries(FORMER_NAMES)) {
-      const text = FLAGS[name].fallback === '1' ? '2' : /^\d+$/.test(FLAGS[name].fallback) ? '77' : '77s';
+      const { fallback } = FLAGS[name];
+      const text = { 1: '2', false: 'true' }[fallback] ?? (/^\d+$/.test(fallback) ? '77' : '77s');
       const expected = FLAGS[name].parse(text);
       assert.deepEqual(readCommandLine([`--${former}=${text}`], {}).values[name], expected);
       assert.deepEqual(readCommandLine([], { [envOf(former, false)]: text }).values[name], expected);
@@ -380,9 +381,14 @@ describe('TLS in the flags', () => {
         maxVersion: 'TLSv1.2',
         certificateNames: false,
         trustAnyServer: false,
+        verifyAddress: true,
       },
       selfSignedYears: undefined,
     });
+    for (const prefix of ['--', '--experimental-']) {
+      const { peerTls } = read(`${peers} --peer-auto-tls ${prefix}peer-skip-client-san-verification`);
+      assert.equal(peerTls?.policy.verifyAddress, false);
+    }
   });
 
   it('warns of plain URLs beside certificates', () => {

@@ -281,6 +281,12 @@ export const FLAGS = {
     '',
     'The certificate of a connecting peer must be valid for one of these host names.',
   ),
+  'peer-skip-client-san-verification': flag(
+    'Security',
+    parseBoolean,
+    'false',
+    'Do not compare the address of a connecting peer with the names in its certificate.',
+  ),
   'peer-auto-tls': flag('Security', parseBoolean, 'false', 'Make a certificate for the peer port.'),
   'self-signed-cert-validity': flag(
     'Security',
@@ -419,6 +425,7 @@ export const FORMER_NAMES: Readonly<Record<string, FlagName>> = {
   'experimental-corrupt-check-time': 'corrupt-check-time',
   'experimental-compact-hash-check-time': 'compact-hash-check-time',
   'experimental-watch-progress-notify-interval': 'watch-progress-notify-interval',
+  'experimental-peer-skip-client-san-verification': 'peer-skip-client-san-verification',
   'experimental-max-learners': 'max-learners',
   'experimental-snapshot-catchup-entries': 'snapshot-catchup-entries',
   'experimental-bootstrap-defrag-threshold-megabytes': 'bootstrap-defrag-threshold-megabytes',

@@ -40,9 +40,6 @@ export const IDLE: Readonly<Record<string, string>> = {
   'experimental-enable-lease-checkpoint-persist': 'leases are always checkpointed',
   'experimental-txn-mode-write-with-shared-buffer': 'there is one way to write',
   'experimental-stop-grpc-service-on-defrag': 'a defragmentation does not stop the service',
-  'experimental-peer-skip-client-san-verification':
-    'the addresses in certificates of peers that connect are not compared',
-  'peer-skip-client-san-verification': 'the addresses in certificates of peers that connect are not compared',
   'set-member-localaddr': 'the system chooses the address that peers are dialled from',
   'experimental-set-member-localaddr': 'the system chooses the address that peers are dialled from',
   'enable-distributed-tracing': 'there is no tracing',
@@ -75,8 +72,6 @@ export const IDLE_BOOLEANS: ReadonlySet<string> = new Set([
   'experimental-enable-lease-checkpoint-persist',
   'experimental-txn-mode-write-with-shared-buffer',
   'experimental-stop-grpc-service-on-defrag',
-  'experimental-peer-skip-client-san-verification',
-  'peer-skip-client-san-verification',
   'set-member-localaddr',
   'experimental-set-member-localaddr',
   'enable-distributed-tracing',

@@ -16,8 +16,14 @@ export function guardTls(server: Server, identity: TlsIdentity, admitted: (socke
   });
   server.removeAllListeners('secureConnection');
   server.on('secureConnection', (socket) => {
-    if (identity.admits(socket)) admitted(socket);
-    else socket.on('error', () => {}).destroy();
+    if (!identity.admits(socket)) return void socket.on('error', () => {}).destroy();
+    const { requireCertificate, verifyAddress } = identity.policy;
+    if (!requireCertificate || !verifyAddress) return admitted(socket);
+    socket.on('error', () => {});
+    identity.admitsAddress(socket).then(
+      (matches) => (matches && !socket.destroyed ? admitted(socket) : socket.destroy()),
+      (error) => server.emit('tlsClientError', error, socket),
+    );
   });
   server.removeAllListeners('tlsClientError');
   server.on('tlsClientError', (error, socket) => {

@@ -1,6 +1,6 @@
 /** Loads a certificate, its key and the trusted authorities, and reloads them when the files change. */
 
-import { constants } from 'node:crypto';
+import { constants, X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import {
   checkServerIdentity,
@@ -14,6 +14,7 @@ import {
 import type { Log } from '@muster/base';
 import { LogThrottle } from '@muster/base';
 import { StartRefused } from '../start-refused.ts';
+import { AddressCheck } from './address-check.ts';
 import { tlsReason } from './alerts.ts';
 import { cipherList, opensslCipher } from './cipher-suites.ts';
 import { type CertificateFile, Validity } from './validity.ts';
@@ -38,6 +39,8 @@ type TlsPolicy = {
   readonly allowedNames: readonly string[];
   /** A client's certificate must cover one of these hosts, unless the list is empty. */
   readonly allowedHosts: readonly string[];
+  /** A required certificate must match the address that the client connects from. The peer port uses this. */
+  readonly verifyAddress?: boolean;
   /** IANA names. An empty list selects OpenSSL's defaults. */
   readonly cipherSuites: readonly string[];
   readonly minVersion: SecureVersion;
@@ -81,6 +84,7 @@ export class TlsIdentity {
   /** The fingerprint of files that failed to load, so that the failure is logged once. */
   #broken = '';
   readonly #refusals = new LogThrottle(REFUSALS_LOGGED, REFUSALS_WINDOW_MS);
+  readonly #addresses = new AddressCheck();
 
   /** Reads the files. Throws `StartRefused`. */
   constructor(options: TlsIdentityOptions) {
@@ -163,6 +167,18 @@ export class TlsIdentity {
     }
     this.#refuse({ ...remoteOf(socket), ...subjectOf(certificate), reason });
     return false;
+  }
+
+  /** Compares the address of a client that `admits` has accepted with its certificate, and logs a refusal. */
+  async admitsAddress(socket: TLSSocket): Promise<boolean> {
+    const { remoteAddress } = socket;
+    // The client has already disconnected.
+    if (remoteAddress === undefined) return false;
+    const certificate = socket.getPeerCertificate();
+    const fields = { ...remoteOf(socket), ...subjectOf(certificate) };
+    const reason = await this.#addresses.refusalOf(new X509Certificate(certificate.raw), remoteAddress);
+    if (reason !== undefined) this.#refuse({ ...fields, reason });
+    return reason === undefined;
   }
 
   /** Logs a failed handshake. */

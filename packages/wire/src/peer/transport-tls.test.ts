@@ -34,6 +34,7 @@ const POLICY: TlsIdentityOptions['policy'] = {
   maxVersion: undefined,
   certificateNames: false,
   trustAnyServer: false,
+  verifyAddress: true,
 };
 
 async function withStations(stations: readonly Station[], run: () => Promise<void>): Promise<void> {
@@ -123,6 +124,30 @@ describe('the peer transport over TLS', () => {
         .map(({ fields }) => fields.reason);
       assert.ok(reasons.includes('no certificate was shown'));
       assert.ok(reasons.includes('plain HTTP on a TLS port'));
+    });
+  });
+
+  it('compares the address of a peer with its certificate, unless that is turned off', async () => {
+    const far = ca.issue({ name: 'far', addresses: ['192.0.2.1'], hosts: [] });
+    const named = ca.issue({ name: 'named', addresses: ['192.0.2.1'], hosts: ['localhost'] });
+    const showing = ({ cert, key }: KeyPair, verifyAddress: boolean) => {
+      const own = tls(member, { verifyAddress });
+      return { tls: { ...own, files: { ...own.files, clientCert: cert, clientKey: key } } };
+    };
+    const [a, b, c] = [
+      await Station.open(1n, showing(far, true)),
+      await Station.open(2n, showing(named, false)),
+      await Station.open(3n, showing(far, true)),
+    ];
+    await withStations([a, b, c], async () => {
+      await introduce(a, b);
+      c.transport.setPeers(new Map([[1n, [a.url]]]));
+      a.transport.setPeers(new Map([[3n, [c.url]]]));
+      assert.match(
+        await said(a, 'rejected connection'),
+        /192\.0\.2\.1.*127\.0\.0\.1.*--peer-skip-client-san-verification/,
+      );
+      assert.equal(c.count('connected'), 0);
     });
   });
 

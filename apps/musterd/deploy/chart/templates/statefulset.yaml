@@ -135,6 +135,9 @@ spec:
               value: /etc/muster/peer/{{ $auth.peer.certFilename }}
             - name: ETCD_PEER_KEY_FILE
               value: /etc/muster/peer/{{ $auth.peer.certKeyFilename }}
+            # A wildcard matches a pod's address only by reverse DNS, which lags after a restart and fails behind a sidecar.
+            - name: ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION
+              value: "true"
             - name: ETCD_PEER_TRUSTED_CA_FILE
               value: /etc/muster/peer/{{ default "ca.crt" $auth.peer.caFilename }}
             {{- if $auth.peer.enableAuthentication }}
