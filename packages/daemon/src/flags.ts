@@ -126,7 +126,7 @@ export const CLIENT_FLAGS = {
   'max-connections': flag(parsePositive, '20000', 'Open client connections; fewer if ulimit -n is lower.'),
   'rate-limit': flag(
     parseUnsigned,
-    '50000',
+    '200000',
     'Requests per second per address, token or user. 0 is no limit.',
   ),
   'redis-url': flag(parseRedisUrl, '', 'redis://[user:password@]host:port, to share the rate limit.'),
