@@ -79,11 +79,12 @@ const rate = (id: string, title: string, least?: number): Row => ({
 export const ROWS: readonly Row[] = [
   rate('put1', 'JSON put, one node, durable', 2.5),
   { id: 'put1.p99', title: '- p99', unit: 'ms', target: { most: 1 } },
-  rate('range1', 'JSON linearizable range, one node', 4),
+  rate('range1', 'JSON linearizable range, one node', 6),
   { id: 'range1.p99', title: '- p99', unit: 'ms', target: undefined },
-  rate('serializable1', 'JSON serializable range, one node'),
-  rate('grpc.put', 'gRPC put, one node, durable', 1),
-  rate('grpc.range', 'gRPC linearizable range, one node', 1.5),
+  rate('serializable1', 'JSON serializable range, one node', 6),
+  rate('grpc.put', 'gRPC put, one node, durable', 1.5),
+  rate('grpc.range', 'gRPC linearizable range, one node', 2),
+  { id: 'grpc.range.cpu', title: '- CPU of the server', unit: 'CPU-s per million', target: { limit: 10 } },
   rate('http', 'Events delivered, watches as HTTP streams (/v3/watch)', 10),
   { id: 'http.cpu', title: '- CPU of the server', unit: 'CPU-s per million', target: undefined },
   rate('socket', 'Events delivered, watches as WebSockets (/v3/watch)', 10),
@@ -100,7 +101,7 @@ export const ROWS: readonly Row[] = [
     unit: 's',
     target: { limit: 0.5 },
   },
-  rate('put3', 'JSON put, three nodes on the machine', 2),
+  rate('put3', 'JSON put, three nodes on the machine', 2.5),
   { id: 'put3.p99', title: '- p99', unit: 'ms', target: undefined },
   { id: 'gap', title: 'Leader killed: writes accepted again, median', unit: 'ms', target: { limit: 200 } },
 ];
@@ -152,9 +153,9 @@ async function putAndRange(cluster: Cluster, size: Size, wrk: string): Promise<F
 async function grpc(cluster: Cluster, size: Size): Promise<Figure[]> {
   const h2load = debianProgram('h2load', 'nghttp2-client');
   if (h2load === undefined) throw new Error('h2load is not installed');
-  const { url } = cluster.nodes[0] as Node;
+  const node = cluster.nodes[0] as Node;
   const key = Buffer.from('grpc');
-  const common = { h2load, url, connections: Math.ceil(size.connections / 16), streams: 16 };
+  const common = { h2load, node, connections: Math.ceil(size.connections / 16), streams: 16 };
   const put = {
     ...common,
     path: '/etcdserverpb.KV/Put',
@@ -165,8 +166,9 @@ async function grpc(cluster: Cluster, size: Size): Promise<Figure[]> {
   const puts = await warm(size, (seconds) => grpcLoad({ ...put, seconds }));
   const ranges = await warm(size, (seconds) => grpcLoad({ ...range, seconds }));
   return [
-    { id: 'grpc.put', value: puts },
-    { id: 'grpc.range', value: ranges },
+    { id: 'grpc.put', value: puts.perSecond },
+    { id: 'grpc.range', value: ranges.perSecond },
+    { id: 'grpc.range.cpu', value: ranges.cpuSecondsPerMillion },
   ];
 }
 

@@ -2,14 +2,16 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { PutRequestSchema } from '../../packages/etcd/src/gen/rpc_pb.js';
 import { temporaryDirectory } from '../support/at-exit.ts';
 import { debianProgram } from '../support/debian.ts';
 import { portsInARow } from '../support/ports.ts';
+import { grpcLoad } from './h2load.ts';
 import { bench } from './main.ts';
 import { CALLS_HEADING, writePart } from './page.ts';
 import { meets, table } from './report.ts';
 import { QUICK, ROWS, STAGES } from './scenarios.ts';
-import { etcdProgram, musterProgram } from './servers.ts';
+import { etcdProgram, musterProgram, type Node, startCluster } from './servers.ts';
 
 const firstPort = await portsInARow(6);
 const wrk = debianProgram('wrk', 'wrk');
@@ -36,6 +38,20 @@ test('etcd runs under the same harness', { skip: !wrk || !h2load || !etcd }, asy
   const results = (await bench({ ...options, log: () => {} })).get(program);
   for (const id of ['put1', 'range1', 'grpc.put', 'grpc.range', 'http', 'socket'])
     assert.ok((results?.get(id)?.value ?? 0) > 0, id);
+});
+
+test('gRPC errors do not count as throughput', { skip: !h2load }, async (t) => {
+  const cluster = await startCluster(musterProgram(), 1, firstPort);
+  t.after(() => cluster.close());
+  const withoutKey = { path: '/etcdserverpb.KV/Put', schema: PutRequestSchema, request: {} };
+  const load = {
+    h2load: h2load as string,
+    node: cluster.nodes[0] as Node,
+    connections: 1,
+    streams: 1,
+    seconds: 1,
+  };
+  await assert.rejects(grpcLoad({ ...load, ...withoutKey }), /ended with a gRPC error/);
 });
 
 test('a target is met, missed or not comparable', () => {
