@@ -92,11 +92,7 @@ describe('musterd from npm', () => {
     const lacking = stdout
       .split('\n')
       .filter((line) => /error TS(2305|2339|2353|2550|2551|2614|2724)/.test(line));
-    // An option that Node 20 passes over: it has limits of its own.
-    assert.deepEqual(
-      lacking.filter((line) => !line.includes("'streamResetBurst'")),
-      [],
-    );
+    assert.deepEqual(lacking, []);
   });
 
   for (const node of nodes()) {

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import type { IncomingMessage, ServerResponse } from 'node:http';
-import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
-import { type AddressInfo, connect } from 'node:net';
+import { connect as connectHttp2 } from 'node:http2';
+import { connect } from 'node:net';
 import { afterEach, test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import type { CallOptions, RangeRequest } from '@muster/kv';
 import { WebSocket } from 'ws';
 import { RealClock } from '../../../test/support/real-clock.ts';
+import { ClientPort, Places } from '../../port/src/index.ts';
 import { ask, startServer, type TestServer, testGateway } from '../test/gateway-harness.ts';
 import { StoreApi } from '../test/store-api.ts';
 import { gatewayLimits } from './limits.ts';
@@ -127,11 +127,13 @@ test('all requests on one HTTP/2 connection have their turns as one client', asy
     }
   }
   const { gateway } = testGateway({ api: new Api(new RealClock()) });
-  const http2 = createHttp2Server((req, res) =>
-    gateway.listener(req as unknown as IncomingMessage, res as unknown as ServerResponse),
-  );
-  await once(http2.listen(0, '127.0.0.1'), 'listening');
-  const session = connectHttp2(`http://127.0.0.1:${(http2.address() as AddressInfo).port}`);
+  const port = await ClientPort.open({
+    urls: ['http://127.0.0.1:0'],
+    http: { request: gateway.listener, upgrade: gateway.upgrade, shouldUpgrade: () => false },
+    places: new Places(1),
+    limits: { headerBytes: 16_384, headersTimeoutMs: 60_000 },
+  });
+  const session = connectHttp2(`http://${port.addresses[0]}`);
   for (const path of ['/v3/kv/range', '/v3/kv/range', '/v1/kv/a', '/v1/kv/a']) {
     const isEtcd = path.startsWith('/v3');
     const stream = session.request({ ':path': path, ':method': isEtcd ? 'POST' : 'GET' });
@@ -141,7 +143,7 @@ test('all requests on one HTTP/2 connection have their turns as one client', asy
   assert.equal(connections.size, 1);
   assert.ok(!connections.has(undefined));
   session.destroy();
-  http2.close();
+  port.destroy();
   await gateway.drain();
 });
 

@@ -13,6 +13,7 @@ import { CertificateAuthority, type KeyPair } from '../../../test/support/certif
 import { HTTP2_PREFACE, http2Frame } from '../../../test/support/http2-frames.ts';
 import { freePorts } from '../../../test/support/ports.ts';
 import { ClientPort, type GrpcHandler, type HttpHandler } from './client-port.ts';
+import { encodeFields } from './http2/hpack.ts';
 import { Places } from './places.ts';
 import { TlsIdentity, type TlsIdentityOptions } from './tls/identity.ts';
 
@@ -49,17 +50,10 @@ const echo: HttpHandler = {
 };
 
 class FakeGrpc implements GrpcHandler {
-  readonly http2Options = { settings: { maxConcurrentStreams: 77 } };
+  readonly concurrentStreams = 77;
   closed = 0;
-  attach: GrpcHandler['attach'] = (server) => {
-    server.on('stream', (stream, headers) => {
-      if (!headers['content-type']?.startsWith('application/grpc')) return;
-      stream.respond(
-        { ':status': 200, 'content-type': 'application/grpc', 'grpc-status': '0' },
-        { endStream: true },
-      );
-    });
-  };
+  serve: GrpcHandler['serve'] = (stream) =>
+    stream.end(encodeFields([':status', '200', 'content-type', 'application/grpc', 'grpc-status', '0']));
   endStreams(): void {
     this.closed++;
   }

@@ -5,21 +5,17 @@ import {
   type Server,
   type ServerResponse,
 } from 'node:http';
-import {
-  createServer as createHttp2Server,
-  type Http2Server,
-  type ServerHttp2Session,
-  type ServerOptions,
-} from 'node:http2';
 import { createServer as createHttpsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { assert, type ByteBudget } from '@muster/base';
+import { assert, ByteBudget } from '@muster/base';
 import { bind, bindAddress } from './bind.ts';
 import { closeServers, takeWaiting } from './close-servers.ts';
-import { serveHttp2 } from './http2/connection.ts';
-import { serveHttp2Requests } from './http2/requests.ts';
+import { Http2Connection, type ServerStream } from './http2/connection.ts';
+import { Http2Code } from './http2/protocol.ts';
+import { refuse, serveRequest } from './http2/requests.ts';
+import { shutDown } from './http2/shutdown.ts';
 import { InputTurns } from './input-turns.ts';
 import { NodeClock } from './node-clock.ts';
 import type { Places } from './places.ts';
@@ -36,10 +32,12 @@ export type HttpHandler = {
   readonly shouldUpgrade: (req: IncomingMessage) => boolean;
 };
 
-/** Handles the HTTP/2 streams that have gRPC's content type, and ignores the others. */
+/** Handles the HTTP/2 streams that have gRPC's content type. */
 export type GrpcHandler = {
-  readonly http2Options: ServerOptions;
-  attach(server: Http2Server): void;
+  /** The most open streams on one connection, of gRPC or not. */
+  readonly concurrentStreams: number;
+  /** Takes a call whose headers have arrived. */
+  serve(stream: ServerStream): void;
   /** Ends streaming calls, now and from now on. Unary calls are still served. */
   endStreams(): void;
 };
@@ -58,7 +56,7 @@ type ListenOptions = {
   readonly http1Only?: boolean;
   /** Limits the open connections. Several ports can share it. */
   readonly places: Places;
-  /** Limits input that has been received but not yet parsed, and open HTTP/2 requests other than gRPC. */
+  /** Limits unparsed input, HTTP/2's buffers, and open HTTP/2 requests other than gRPC. Default: a new budget. */
   readonly budget?: ByteBudget | undefined;
   readonly limits: {
     readonly headerBytes: number;
@@ -74,26 +72,28 @@ const PROBE_MS = 15_000;
 const CHECK_MS = 1000;
 /** A refused client has this long to read the response and close. */
 const REFUSED_MS = 1000;
+/** The largest value of a setting in HTTP/2. */
+const UNLIMITED = 0xffff_ffff;
 
 /** A group of listening sockets that share their handlers. */
 export class ClientPort {
   readonly #servers: Server[] = [];
   /** These TLS servers do not listen. They take the TLS connections of addresses that serve both schemes. */
   readonly #behind: Server[] = [];
-  readonly #http2: Http2Server;
-  /** For each HTTP/2 connection, the function that shuts it down gracefully. */
-  readonly #shutdowns = new Set<() => void>();
+  /** The HTTP/2 connections that have not been told to shut down. */
+  readonly #http2 = new Set<Http2Connection>();
   readonly #sockets = new Set<Socket>();
   /** The connections whose protocol is not known yet. */
   readonly #undecided = new Set<Socket>();
   readonly #options: ListenOptions;
+  readonly #budget: ByteBudget;
   readonly #inputs: InputTurns;
   #closing = false;
 
   private constructor(options: ListenOptions) {
     this.#options = options;
-    this.#inputs = new InputTurns(new NodeClock(), options.budget);
-    this.#http2 = this.#createHttp2();
+    this.#budget = options.budget ?? new ByteBudget();
+    this.#inputs = new InputTurns(new NodeClock(), this.#budget);
   }
 
   /** Binds every URL, or none. Throws `StartRefused` if an address is not available. */
@@ -139,8 +139,8 @@ export class ClientPort {
     };
     const closed = closeServers(this.#servers, graceMs, sweep, lingerMs);
     // GOAWAY goes first, so that clients open their streams again on another member.
-    for (const shutDown of this.#shutdowns) shutDown();
-    this.#shutdowns.clear();
+    for (const connection of this.#http2) shutDown(connection);
+    this.#http2.clear();
     this.#options.grpc?.endStreams();
     await closed;
     clearTimeout(cut);
@@ -271,50 +271,40 @@ export class ClientPort {
   }
 
   #serveHttp2(socket: Socket): void {
-    const { headersTimeoutMs } = this.#options.limits;
+    const { grpc, limits } = this.#options;
     this.#inputs.serve(socket, () => {
-      const shutDown = serveHttp2(this.#http2, socket, headersTimeoutMs);
-      if (this.#closing) return shutDown();
-      this.#shutdowns.add(shutDown);
-      socket.once('close', () => this.#shutdowns.delete(shutDown));
+      const connection = new Http2Connection(socket, {
+        onStream: (stream) => this.#serveStream(stream),
+        concurrentStreams: grpc?.concurrentStreams ?? UNLIMITED,
+        prefaceTimeoutMs: limits.headersTimeoutMs,
+        budget: this.#budget,
+      });
+      this.#place(connection);
+      if (this.#closing) return shutDown(connection);
+      this.#http2.add(connection);
+      connection.once('close', () => this.#http2.delete(connection));
     });
   }
 
-  /** This server does not listen. It is handed the HTTP/2 connections. */
-  #createHttp2(): Http2Server {
-    const { grpc, http, limits, budget } = this.#options;
-    const server = createHttp2Server({ ...grpc?.http2Options });
-    server.on('session', (session) => {
-      session.on('error', () => {});
-      this.#placeStreams(session);
-    });
-    serveHttp2Requests(
-      server,
-      http && ((req, res) => http.request(req, res)),
-      grpc !== undefined,
-      limits.headerBytes,
-      budget,
-    );
-    grpc?.attach(server);
-    return server;
+  #serveStream(stream: ServerStream): void {
+    const { grpc, http, limits } = this.#options;
+    if (grpc !== undefined && stream.headers['content-type']?.startsWith('application/grpc'))
+      grpc.serve(stream);
+    else if (http === undefined) refuse(stream, 415);
+    else serveRequest(stream, (req, res) => http.request(req, res), limits.headerBytes);
   }
 
-  /**
-   * Marks a session as busy while it has streams. An idle session is evicted with a GOAWAY and then destroyed, because
-   * Node would wait for the client to close.
-   */
-  #placeStreams(session: ServerHttp2Session): void {
-    const place = this.#options.places.of(session.socket);
+  /** Marks a connection as busy while it has streams. An idle one is evicted with a GOAWAY, without waiting for the client. */
+  #place(connection: Http2Connection): void {
+    const place = this.#options.places.of(connection.socket);
     if (place === undefined) return;
     const cut = place.close;
     place.close = () => {
-      session.close();
+      connection.abort(Http2Code.NO_ERROR, 'the server has too many connections');
       setImmediate(cut);
     };
-    session.on('stream', (stream) => {
-      place.begin();
-      stream.once('close', () => place.end());
-    });
+    connection.on('busy', () => place.begin());
+    connection.on('idle', () => place.end());
   }
 
   #admit(socket: Socket): boolean {

@@ -60,7 +60,7 @@ export class Places {
   readonly max: number;
   readonly #refusals: Refusals | undefined;
   readonly #holders = new Map<string, Holder>();
-  /** The key is the TCP four-tuple, the only link from a TLS socket or an HTTP/2 session to its connection. */
+  /** The key is the TCP four-tuple, the only link from a TLS socket to its connection. */
   readonly #places = new Map<unknown, Place>();
   readonly #known = new WeakMap<Socket, Place>();
 
@@ -99,7 +99,7 @@ export class Places {
     return true;
   }
 
-  /** Finds a connection's place by its TCP socket, or by a TLS or HTTP/2 socket on top of it. */
+  /** Finds a connection's place by its TCP socket, or by a TLS socket on top of it. */
   of(socket: Socket): Place | undefined {
     const known = this.#known.get(socket);
     if (known !== undefined) return known;

@@ -3,13 +3,12 @@ import {
   type ClientHttp2Session,
   type ClientHttp2Stream,
   connect,
-  createServer,
   type IncomingHttpHeaders,
 } from 'node:http2';
-import type { AddressInfo } from 'node:net';
 import { ByteBudget, type Clock, deferred } from '@muster/base';
 import { type Codec, encodeFramed, type GrpcObserver, type Method } from '@muster/etcd';
 import { type ConcurrencyApi, createConcurrency } from '@muster/kv';
+import { ClientPort, Places } from '@muster/port';
 import { NodeClock } from '@muster/port/clock';
 import { StoreApi } from '../../gateway/test/store-api.ts';
 import type { GrpcLimits } from '../src/grpc/grpc-limits.ts';
@@ -18,6 +17,8 @@ import { GrpcServer, type GrpcServerOptions } from '../src/grpc/grpc-server.ts';
 type Options = {
   readonly limits?: Partial<GrpcLimits>;
   readonly budget?: ByteBudget;
+  /** For the port's own buffers. Default: `budget`. */
+  readonly portBudget?: ByteBudget;
   readonly health?: () => 'serving' | 'notServing';
   readonly observer?: GrpcObserver;
   readonly refuse?: GrpcServerOptions['refuse'];
@@ -33,6 +34,7 @@ export type Rig = {
   readonly budget: ByteBudget;
   readonly session: ClientHttp2Session;
   readonly port: number;
+  readonly clientPort: ClientPort;
   connect(): ClientHttp2Session;
   close(): Promise<void>;
 };
@@ -51,12 +53,15 @@ export async function startGrpc(options: Options = {}): Promise<Rig> {
     ...(options.observer === undefined ? {} : { observer: options.observer }),
     ...(options.refuse === undefined ? {} : { refuse: options.refuse }),
   });
-  const http2 = createServer(server.http2Options);
-  server.attach(http2);
-  const listening = deferred<void>();
-  http2.listen(0, '127.0.0.1', () => listening.resolve());
-  await listening.promise;
-  const { port } = http2.address() as AddressInfo;
+  const clientPort = await ClientPort.open({
+    urls: ['http://127.0.0.1:0'],
+    http: undefined,
+    grpc: server,
+    places: new Places(1000),
+    budget: options.portBudget ?? budget,
+    limits: { headerBytes: 16_384, headersTimeoutMs: 60_000 },
+  });
+  const port = Number(clientPort.addresses[0]?.split(':')[1]);
   const sessions: ClientHttp2Session[] = [];
   const open = (): ClientHttp2Session => {
     const session = connect(`http://127.0.0.1:${port}`);
@@ -70,11 +75,11 @@ export async function startGrpc(options: Options = {}): Promise<Rig> {
     budget,
     session: open(),
     port,
+    clientPort,
     connect: open,
     async close() {
       for (const session of sessions) session.destroy();
-      await server.close(0);
-      await new Promise((resolve) => http2.close(resolve));
+      await clientPort.close(0);
     },
   };
 }

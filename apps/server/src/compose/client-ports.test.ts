@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { describe, it } from 'node:test';
 import type { GrpcHandler, HttpHandler } from '@muster/port';
-import { Places } from '@muster/port';
+import { encodeFields, Places } from '@muster/port';
 import { readCommandLine } from '../config/command-line.ts';
 import { configOf } from '../config/config.ts';
 import { ClientPorts } from './client-ports.ts';
@@ -14,13 +14,8 @@ const http: HttpHandler = {
   upgrade: (_, socket) => void socket.destroy(),
 };
 const grpc: GrpcHandler = {
-  http2Options: {},
-  attach: (server) =>
-    void server.on('stream', (stream, headers) => {
-      if (headers['content-type'] === 'application/grpc') {
-        stream.respond({ ':status': 200, 'grpc-status': '0' }, { endStream: true });
-      }
-    }),
+  concurrentStreams: 100,
+  serve: (stream) => stream.end(encodeFields([':status', '200', 'grpc-status', '0'])),
   endStreams() {},
 };
 

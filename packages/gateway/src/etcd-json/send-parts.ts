@@ -15,7 +15,7 @@ export async function sendParts(
   shared: { readonly slices: Slices; readonly budget: ByteBudget },
 ): Promise<void> {
   const holder = holderOf(req);
-  const share = shared.budget.share(holder, () => cutAnswer(req, res));
+  const share = shared.budget.share(holder, () => cutAnswer(req));
   share.hold(heldBytes);
   while (!res.destroyed) {
     if (shared.slices.spent) await shared.slices.turn(holder);

@@ -13,7 +13,7 @@ const REFUSAL =
 export function commonNameCheck(authEnabled: () => boolean): CommonNameCheck {
   const named = new WeakMap<Socket, boolean>();
   return (socket) => {
-    // Under HTTP/2 this may be a proxy object instead of the TLS socket.
+    // Under HTTP/2 this is a stand-in for the TLS socket.
     const { authorized } = socket as Partial<TLSSocket>;
     if (authorized !== true || !authEnabled()) return undefined;
     let has = named.get(socket);

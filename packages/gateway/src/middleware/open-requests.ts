@@ -48,7 +48,7 @@ export class OpenRequests {
     this.#add(req, res, false);
   }
 
-  /** A stream accounts for its own output. Its unread input is charged here: HTTP/2 buffers a whole window. */
+  /** A stream accounts for its own output. Its unread input is charged here. */
   addStream(req: IncomingMessage, res: ServerResponse): void {
     this.#add(req, res, true);
   }
@@ -77,7 +77,7 @@ export class OpenRequests {
     // `readBody` leaves the body of a request under /v1 here.
     const { rawBody } = req as { readonly rawBody?: Buffer };
     const bytes = (open.stream ? 0 : res.writableLength) + req.readableLength + (rawBody?.length ?? 0);
-    if (bytes > SHORT_BYTES) open.share ??= this.#budget.share(holderOf(req), () => cutAnswer(req, res));
+    if (bytes > SHORT_BYTES) open.share ??= this.#budget.share(holderOf(req), () => cutAnswer(req));
     open.share?.hold(bytes > SHORT_BYTES ? bytes : 0);
   }
 
@@ -107,13 +107,11 @@ function askWhetherThere({ req, pieces, bytes }: Open, res: ServerResponse): voi
 }
 
 /** Aborts a response by destroying its HTTP/2 stream or its HTTP/1.1 connection. */
-export function cutAnswer(req: IncomingMessage, res: ServerResponse): void {
-  const { stream } = res as unknown as { readonly stream?: { destroy(): void } };
-  if (stream === undefined) req.socket.destroy();
-  else stream.destroy();
+export function cutAnswer(req: IncomingMessage): void {
+  req.socket.destroy();
 }
 
 export function cutAnswerIn(c: Context): void {
-  const { incoming, outgoing } = nodeEnv(c);
-  if (incoming !== undefined && outgoing !== undefined) cutAnswer(incoming, outgoing);
+  const { incoming } = nodeEnv(c);
+  if (incoming !== undefined) cutAnswer(incoming);
 }

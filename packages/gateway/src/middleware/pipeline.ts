@@ -1,7 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type BudgetShare, type ByteBudget, headerCharge } from '@muster/base';
-import { cutAnswer } from './open-requests.ts';
 import { holderOf } from './request-body.ts';
 
 type Listener = (req: IncomingMessage, res: ServerResponse) => void;
@@ -21,7 +20,7 @@ type Line = {
 /**
  * Runs pipelined HTTP/1.1 requests one at a time, as Go's servers do. Node dispatches them all at once, so a client
  * that reads nothing could make the server buffer hundreds of large responses per connection. It also
- * charges large headers to their client, under HTTP/2 too.
+ * charges large headers to their client.
  */
 export function oneAtATime(listener: Listener, budget: ByteBudget): Listener {
   const lines = new WeakMap<Socket, Line>();
@@ -35,13 +34,9 @@ export function oneAtATime(listener: Listener, budget: ByteBudget): Listener {
     if (account(line, req)) listener(req, res);
   };
   return (req, res) => {
+    // HTTP/2 has flow control per response, and the port charges for its requests.
+    if (req.httpVersionMajor !== 1) return listener(req, res);
     const charge = headerCharge(req.rawHeaders, req.url);
-    // HTTP/2 has flow control per response, and a limit on open streams.
-    if (req.httpVersionMajor !== 1) {
-      if (charge === 0 || budget.holdUntilClose(res, holderOf(req), charge, () => cutAnswer(req, res)))
-        listener(req, res);
-      return;
-    }
     const { socket } = req;
     const known = lines.get(socket);
     const before = known?.latest;

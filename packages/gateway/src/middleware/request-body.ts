@@ -1,5 +1,4 @@
 import type { IncomingMessage } from 'node:http';
-import type { Http2ServerRequest } from 'node:http2';
 import { type ByteBudget, type Clock, Collector, EMPTY_BYTES, type Holder, longStepsOf } from '@muster/base';
 import type { Context } from 'hono';
 import { nodeEnv } from './source.ts';
@@ -15,9 +14,9 @@ export type BodyOptions = { readonly maxBytes: number; readonly budget: ByteBudg
 /** Decoding a body of this size takes a millisecond or more. */
 const LARGE_BYTES = 128 * 1024;
 
-/** Identifies the connection. Under HTTP/2, Node gives every request a different socket object. */
+/** Identifies the connection. Under HTTP/2, each request has a socket object of its own, with the connection as `parent`. */
 function connectionOf(req: IncomingMessage): object {
-  return (req as unknown as Partial<Http2ServerRequest>).stream?.session ?? req.socket;
+  return (req.socket as { readonly parent?: object }).parent ?? req.socket;
 }
 
 /** Identifies the client whose budget a request is charged to. */

@@ -7,7 +7,7 @@ type NodeEnv = {
   readonly outgoing?: ServerResponse;
 };
 
-/** Also works on the proxy object that HTTP/2 puts in place of the socket. */
+/** Also works on the stand-in that HTTP/2 puts in place of the socket. */
 export function isEncrypted(socket: Socket | undefined): boolean {
   return (socket as { readonly encrypted?: boolean } | undefined)?.encrypted === true;
 }

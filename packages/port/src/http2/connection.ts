@@ -1,174 +1,374 @@
-import type { Http2Server, ServerHttp2Session } from 'node:http2';
+import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
-import { constants } from 'node:os';
-import { Duplex } from 'node:stream';
-import type { TLSSocket } from 'node:tls';
-import { Http2Frames } from './frames.ts';
-import { shutDownSession } from './shutdown.ts';
+import type { BudgetShare, ByteBudget, Holder } from '@muster/base';
+import { ControlFrames } from './control-frames.ts';
+import { type FieldBlock, FieldBlockReader, HEADER_LIST_BYTES_MAX } from './field-block.ts';
+import { FrameReader, protocolError, unpadded } from './frame-reader.ts';
+import { FrameWriter } from './frame-writer.ts';
+import { encodeFields, type Field, HpackDecoder } from './hpack.ts';
+import {
+  ConnectionError,
+  Flag,
+  type Frame,
+  FrameType,
+  Http2Code,
+  NO_BYTES,
+  Setting,
+  UINT31_MAX,
+  uint32s,
+  WINDOW_DEFAULT,
+} from './protocol.ts';
+import { isRegularField, requestHeadOf } from './request-head.ts';
+import { Sender } from './sender.ts';
+import { readSettings, windowOverflow, writeSettings } from './settings.ts';
+import { Http2Stream, STREAM_WINDOW, type StreamHost } from './stream.ts';
 
-/** A client that provokes replies from `Http2Frames` while this much output is unread is disconnected. */
-const UNREAD_BYTES_MAX = 1024 * 1024;
-
+/** It is refilled as data arrives, so that a paused stream never blocks the others. The budget bounds their buffers. */
+const CONNECTION_WINDOW = 16 * 1024 * 1024;
+/** Reading pauses while this much output is unsent. Only headers and acknowledgements can pile up that far. */
+const UNSENT_BYTES_MAX = 1024 * 1024;
+/** Frames that cross a reset are ignored for this many of the most recently reset streams. */
+const RESETS_REMEMBERED = 256;
 /** How long a closing connection waits for the client to read the last frames and close. */
 const LINGER_MS = 500;
+/** After an orderly shutdown the kernel gets this long to take those frames, which may end a large response. */
+const DRAIN_MS = 30_000;
 
-/** The properties that handlers read from a session's socket. */
-const SOCKET_PROPERTIES = [
-  'remoteAddress',
-  'remotePort',
-  'remoteFamily',
-  'localAddress',
-  'localPort',
-  'localFamily',
-  'bytesRead',
-  'bytesWritten',
-  'encrypted',
-  'alpnProtocol',
-  'authorized',
-  'getPeerCertificate',
-] as const;
+const HEADERS_TOO_LARGE = encodeFields([':status', '431']);
 
-/**
- * Hands a connection to Node's HTTP/2, with `Http2Frames` between the two. The client has `timeoutMs` for the preface and
- * the beginning of its settings. Returns a function that shuts the connection down gracefully.
- */
-export function serveHttp2(server: Http2Server, socket: Socket, timeoutMs: number): () => void {
-  const connection = new Http2Connection(socket, timeoutMs);
-  const lend = (session: ServerHttp2Session) => connection.bind(session);
-  // Node creates the session and emits it before `emit` returns.
-  server.prependOnceListener('session', lend);
-  server.emit('connection', connection);
-  server.off('session', lend);
-  return () => connection.shutDown();
-}
+export type ServerStream = Http2Stream<Http2Connection>;
 
-/**
- * Node wraps a plain stream in a socket of its own. A write after that socket's end, as when a response is aborted
- * while the client disconnects, throws an internal error that would end the process. This makes it report EPIPE like a
- * real socket.
- */
-function refuseLateWrites(inner: object): void {
-  for (const name of ['doWrite', 'doShutdown']) {
-    const method: unknown = Reflect.get(inner, name);
-    if (typeof method !== 'function') continue;
-    Reflect.set(inner, name, (...args: unknown[]): unknown => {
-      try {
-        return Reflect.apply(method, inner, args);
-      } catch {
-        return -constants.errno.EPIPE;
-      }
-    });
-  }
-}
+export type ConnectionOptions = {
+  /** Gets each request as soon as its headers have arrived. */
+  readonly onStream: (stream: ServerStream) => void;
+  /** Further streams are refused with REFUSED_STREAM. */
+  readonly concurrentStreams: number;
+  /** The time that the client has for its preface and its settings. */
+  readonly prefaceTimeoutMs: number;
+  /** Is charged for partial frames, unread request bodies and output that the kernel has not taken. */
+  readonly budget: ByteBudget;
+};
 
-/**
- * Closes a connection so that the client receives the final frames, which give the reason. Destroying a socket with
- * unread input would send a reset, and the client would discard them.
- */
-function endInOrder(socket: Socket): void {
-  if (socket.destroyed) return;
-  const late = setTimeout(() => socket.destroy(), LINGER_MS);
-  socket.on('close', () => clearTimeout(late));
-  socket.removeAllListeners('data');
-  socket.on('data', () => {});
-  socket.resume();
-  socket.end();
-}
+type Events = {
+  /** The first of the open streams has begun, or the last one has closed. */
+  busy: [];
+  idle: [];
+  /** The client has sent a ping, which has been acknowledged. */
+  ping: [];
+  /** The connection serves nothing any more, and all its streams are closed. */
+  close: [];
+};
 
-/** The filtered stream that Node's HTTP/2 reads in place of the socket. */
-class Http2Connection extends Duplex {
-  readonly #socket: Socket;
-  readonly #frames: Http2Frames;
-  readonly #late: NodeJS.Timeout;
-  #session: ServerHttp2Session | undefined;
+/** The server's side of one HTTP/2 connection (RFC 9113). It neither pushes nor prioritizes. */
+export class Http2Connection extends EventEmitter<Events> implements StreamHost {
+  /** The TCP or TLS socket. Only the connection may read and write it. */
+  readonly socket: Socket;
+  readonly holder: Holder;
+  readonly budget: ByteBudget;
+  /** @internal */
+  readonly sender: Sender;
+  readonly #options: ConnectionOptions;
+  readonly #writer: FrameWriter;
+  readonly #reader = new FrameReader();
+  readonly #blocks = new FieldBlockReader();
+  readonly #hpack = new HpackDecoder();
+  readonly #control: ControlFrames;
+  readonly #share: BudgetShare;
+  readonly #streams = new Map<number, ServerStream>();
+  readonly #recentResets = new Set<number>();
+  /** The callbacks of unacknowledged pings, by their payload. */
+  readonly #pings = new Map<number, () => void>();
+  #pingCount = 0;
+  #state: 'preface' | 'open' | 'closed' = 'preface';
+  /** The deadline of the preface, and in the end that of the socket's close. */
+  #deadline: NodeJS.Timeout;
+  #lastStreamId = 0;
+  /** Streams with higher ids are ignored, because the client has been told so with a GOAWAY. */
+  #acceptedIdMax = UINT31_MAX;
+  /** The bytes of DATA since the connection's last WINDOW_UPDATE. */
+  #receivedBytes = 0;
+  #isReadingPaused = false;
 
-  constructor(socket: Socket, timeoutMs: number) {
-    super({ allowHalfOpen: false });
-    this.#socket = socket;
-    this.#frames = new Http2Frames({
-      pass: (bytes) => {
-        if (!this.push(bytes)) socket.pause();
-      },
-      reply: (frame) => {
-        if (socket.writableLength > UNREAD_BYTES_MAX) socket.destroy();
-        else if (socket.writable) socket.write(frame);
-      },
-      // Given `undefined`, Node would replace the code with NO_ERROR.
-      refuse: (code) => void this.#session?.destroy(null as unknown as undefined, code),
-      bytesSent: () => socket.bytesWritten,
+  constructor(socket: Socket, options: ConnectionOptions) {
+    super();
+    this.socket = socket;
+    this.#options = options;
+    this.budget = options.budget;
+    this.holder = { address: socket.remoteAddress ?? '', connection: this };
+    // The socket's buffers count apart from the streams, so that eviction tries single streams first.
+    this.#share = this.budget.share({ ...this.holder, connection: socket }, () => this.destroy());
+    this.#writer = new FrameWriter(socket, () => this.#outputChanged());
+    this.sender = new Sender(this.#writer);
+    this.#control = new ControlFrames({
+      bytesSent: () => this.#writer.totalBytes,
       nowMs: () => performance.now(),
     });
-    this.#late = setTimeout(() => socket.destroy(), timeoutMs);
+    this.#deadline = setTimeout(() => this.destroy(), options.prefaceTimeoutMs);
     socket.setNoDelay();
-    socket.on('data', (chunk: Buffer) => {
-      this.#frames.push(chunk);
-      if (this.#frames.begun) clearTimeout(this.#late);
-    });
-    socket.on('end', () => this.push(null));
+    socket.on('data', (chunk: Buffer) => this.#read(chunk));
+    socket.on('end', () => this.#close(LINGER_MS));
     socket.on('error', () => {});
     socket.on('close', () => this.destroy());
+    const settings = writeSettings([
+      [Setting.MAX_CONCURRENT_STREAMS, options.concurrentStreams],
+      [Setting.INITIAL_WINDOW_SIZE, STREAM_WINDOW],
+    ]);
+    this.#writer.write(FrameType.SETTINGS, 0, 0, settings);
+    this.#writer.write(FrameType.WINDOW_UPDATE, 0, 0, uint32s(CONNECTION_WINDOW - WINDOW_DEFAULT));
   }
 
-  /** Exposes the real socket's addresses and TLS state on the session's wrapper socket. */
-  bind(session: ServerHttp2Session): void {
-    this.#session = session;
-    const socket = this.#socket as TLSSocket;
-    // `session.socket` is a proxy, but `on` returns the socket behind it.
-    const inner = session.socket.on('error', () => {});
-    for (const name of SOCKET_PROPERTIES) {
-      const get = () => {
-        const value: unknown = socket[name];
-        return typeof value === 'function' ? value.bind(socket) : value;
-      };
-      Object.defineProperty(inner, name, { get });
+  get hasHadStreams(): boolean {
+    return this.#lastStreamId > 0;
+  }
+
+  /** The number of HEADERS and DATA frames that have been sent. */
+  get responseFrames(): number {
+    return this.#writer.responseFrames;
+  }
+
+  /** Calls `onAcknowledged` when the client has answered, which may be never. */
+  ping(onAcknowledged: () => void): void {
+    this.#pings.set(++this.#pingCount, onAcknowledged);
+    this.#writer.write(FrameType.PING, 0, 0, uint32s(0, this.#pingCount));
+  }
+
+  /** Asks the client to open no more streams. Those that are on their way are still served. */
+  announceShutdown(): void {
+    this.#goAway(this.#acceptedIdMax, Http2Code.NO_ERROR, '');
+  }
+
+  /** Ignores new streams from now on, and closes the connection once the open ones have ended. */
+  drain(): void {
+    this.#acceptedIdMax = Math.min(this.#acceptedIdMax, this.#lastStreamId);
+    this.announceShutdown();
+    if (this.#streams.size === 0) this.#close(DRAIN_MS);
+  }
+
+  /** Aborts all streams and closes the connection. `code` is a `Http2Code`, and `reason` is sent as debug data. */
+  abort(code: number, reason: string): void {
+    this.#goAway(Math.min(this.#acceptedIdMax, this.#lastStreamId), code, reason);
+    this.#close(LINGER_MS);
+  }
+
+  /** Closes the socket at once, without waiting for output. */
+  destroy(): void {
+    this.socket.destroy();
+    this.#close(0);
+    clearTimeout(this.#deadline);
+    this.#share.hold(0);
+  }
+
+  /** @internal */
+  resetStream(id: number, code: number): void {
+    this.#writer.write(FrameType.RST_STREAM, 0, id, uint32s(code));
+    this.#recentResets.add(id);
+    if (this.#recentResets.size > RESETS_REMEMBERED)
+      this.#recentResets.delete(this.#recentResets.values().next().value as number);
+    this.#streams.get(id)?.close();
+  }
+
+  /** @internal A client could otherwise cancel streams without limit, by making the server reset them. */
+  failStream(id: number, code: number): void {
+    this.resetStream(id, code);
+    this.#control.countMistake();
+  }
+
+  /** @internal */
+  forgetStream(id: number): void {
+    this.#streams.delete(id);
+    if (this.#streams.size > 0) return;
+    this.emit('idle');
+    if (this.#acceptedIdMax < UINT31_MAX) this.#close(DRAIN_MS);
+  }
+
+  #goAway(lastStreamId: number, code: number, reason: string): void {
+    this.#writer.write(
+      FrameType.GOAWAY,
+      0,
+      0,
+      Buffer.concat([uint32s(lastStreamId, code), Buffer.from(reason)]),
+    );
+  }
+
+  /** Input is still read and dropped: closing a socket with unread input makes the client discard the last frames. */
+  #close(flushMs: number): void {
+    if (this.#state === 'closed') return;
+    this.#state = 'closed';
+    this.#writer.flush();
+    this.socket.end();
+    this.socket.resume();
+    this.#destroyAfter(flushMs);
+    this.socket.once('finish', () => this.#destroyAfter(LINGER_MS));
+    for (const stream of this.#streams.values()) stream.close();
+    this.emit('close');
+  }
+
+  #destroyAfter(delayMs: number): void {
+    clearTimeout(this.#deadline);
+    if (!this.socket.destroyed) this.#deadline = setTimeout(() => this.destroy(), delayMs);
+  }
+
+  #outputChanged(): void {
+    const { socket } = this;
+    if (socket.destroyed || !this.#charge() || this.#state === 'closed') return;
+    const isPiledUp = socket.writableLength > UNSENT_BYTES_MAX;
+    if (isPiledUp !== this.#isReadingPaused) {
+      this.#isReadingPaused = isPiledUp;
+      if (isPiledUp) socket.pause();
+      else socket.resume();
     }
-    refuseLateWrites(inner);
-    const ping = session.ping;
-    session.ping = (...args: unknown[]) => {
-      this.#frames.pingsSent++;
-      return Reflect.apply(ping, session, args);
-    };
+    this.sender.wake();
   }
 
-  shutDown(): void {
-    if (this.#session === undefined) return;
-    shutDownSession(this.#session, (frame) => {
-      if (this.writable) this.write(frame);
-    });
+  /** Returns false if the budget has evicted the connection. */
+  #charge(): boolean {
+    return this.#share.hold(this.socket.writableLength + this.#reader.heldBytes + this.#blocks.heldBytes);
   }
 
-  override _read(): void {
-    this.#socket.resume();
-  }
-
-  override _write(chunk: Buffer, _encoding: string, done: (error?: Error | null) => void): void {
-    this.#socket.write(chunk, done);
-  }
-
-  override _writev(
-    chunks: readonly { readonly chunk: Buffer }[],
-    done: (error?: Error | null) => void,
-  ): void {
-    this.#socket.cork();
-    for (const [i, { chunk }] of chunks.entries()) {
-      if (i === chunks.length - 1) this.#socket.write(chunk, done);
-      else this.#socket.write(chunk);
+  #read(chunk: Buffer): void {
+    if (this.#state === 'closed') return;
+    try {
+      this.#reader.push(chunk);
+      for (let frame = this.#reader.next(); frame !== undefined; frame = this.#reader.next()) {
+        if (!this.#take(frame)) return;
+      }
+    } catch (error) {
+      if (!(error instanceof ConnectionError)) throw error;
+      return this.abort(error.code, error.message);
     }
-    this.#socket.uncork();
+    this.#charge();
   }
 
-  override _final(done: () => void): void {
-    this.#socket.end(done);
+  /** Returns false if the connection has closed meanwhile. */
+  #take(frame: Frame): boolean {
+    if (this.#state === 'preface') {
+      if (frame.type !== FrameType.SETTINGS) throw protocolError('the first frame must be SETTINGS');
+      this.#state = 'open';
+      clearTimeout(this.#deadline);
+    }
+    this.#blocks.checkOrder(frame);
+    this.#control.count(frame, this.#streams.size);
+    this.#dispatch(frame);
+    return this.#state === 'open';
   }
 
-  /** Never passes an error on. An error during a write makes Node's HTTP/2 start another write and abort the process. */
-  override destroy(): this {
-    return super.destroy();
+  /** A client's GOAWAY changes nothing, because the server opens no streams. Unknown frames must be ignored. */
+  #dispatch(frame: Frame): void {
+    switch (frame.type) {
+      case FrameType.DATA:
+        return this.#onData(frame);
+      case FrameType.HEADERS:
+      case FrameType.CONTINUATION:
+        return this.#onFields(this.#blocks.take(frame));
+      case FrameType.PRIORITY:
+        if ((frame.payload.readInt32BE(0) & UINT31_MAX) !== frame.streamId) return;
+        throw protocolError('a stream cannot depend on itself');
+      case FrameType.RST_STREAM:
+        return this.#streamOf(frame)?.close();
+      case FrameType.SETTINGS:
+        return this.#onSettings(frame);
+      case FrameType.PING:
+        return this.#onPing(frame);
+      case FrameType.WINDOW_UPDATE:
+        return this.#onWindowUpdate(frame);
+    }
   }
 
-  override _destroy(_error: Error | null, done: (error?: Error | null) => void): void {
-    clearTimeout(this.#late);
-    endInOrder(this.#socket);
-    done();
+  /** Returns `undefined` if the frame's stream has closed. Throws `ConnectionError` if it was never opened. */
+  #streamOf({ streamId }: Frame): ServerStream | undefined {
+    if (streamId > this.#lastStreamId) throw protocolError(`stream ${streamId} has not been opened`);
+    return this.#streams.get(streamId);
+  }
+
+  /** Whether the client may have sent frames on this closed stream before it learned of that. */
+  #isAbandoned(id: number): boolean {
+    return id > this.#acceptedIdMax || this.#recentResets.has(id);
+  }
+
+  #onData(frame: Frame): void {
+    const { streamId, flags, payload } = frame;
+    const stream = this.#streamOf(frame);
+    const data = unpadded(frame);
+    this.#receivedBytes += payload.length;
+    if (this.#receivedBytes >= CONNECTION_WINDOW / 4) {
+      this.#writer.write(FrameType.WINDOW_UPDATE, 0, 0, uint32s(this.#receivedBytes));
+      this.#receivedBytes = 0;
+    }
+    if (stream !== undefined) stream.receive(data, payload.length, (flags & Flag.END_STREAM) !== 0);
+    else if (!this.#isAbandoned(streamId)) this.failStream(streamId, Http2Code.STREAM_CLOSED);
+  }
+
+  #onFields(block: FieldBlock | undefined): void {
+    if (block === undefined) return;
+    const { streamId } = block;
+    // Even an unwanted block is decoded, because it may change the dynamic table.
+    const fields = this.#hpack.decode(block.bytes, HEADER_LIST_BYTES_MAX);
+    if (streamId > this.#lastStreamId) {
+      this.#lastStreamId = streamId;
+      if (streamId <= this.#acceptedIdMax) this.#openStream(block, fields);
+      return;
+    }
+    const stream = this.#streams.get(streamId);
+    if (stream !== undefined) this.#onTrailers(stream, block, fields);
+    else if (!this.#isAbandoned(streamId))
+      throw new ConnectionError(Http2Code.STREAM_CLOSED, `stream ${streamId} is closed`);
+  }
+
+  #openStream({ streamId, endsStream, dependsOnItself }: FieldBlock, fields: Field[] | undefined): void {
+    if (this.#streams.size >= this.#options.concurrentStreams)
+      return this.resetStream(streamId, Http2Code.REFUSED_STREAM);
+    if (fields === undefined) {
+      this.#writer.writeFields(streamId, HEADERS_TOO_LARGE, true);
+      return endsStream ? this.#control.countMistake() : this.failStream(streamId, Http2Code.NO_ERROR);
+    }
+    const head = requestHeadOf(fields);
+    if (head === undefined || dependsOnItself || (endsStream && (head.contentLength ?? 0) > 0))
+      return this.failStream(streamId, Http2Code.PROTOCOL_ERROR);
+    const stream = new Http2Stream(this, streamId, head, endsStream);
+    if (this.#streams.set(streamId, stream).size === 1) this.emit('busy');
+    this.#options.onStream(stream);
+    stream.maybeDeliverEnd();
+  }
+
+  /** No handler reads a request's trailers, so they are checked and dropped. */
+  #onTrailers(stream: ServerStream, block: FieldBlock, fields: Field[] | undefined): void {
+    if (stream.isRequestComplete) this.failStream(block.streamId, Http2Code.STREAM_CLOSED);
+    else if (block.endsStream && fields?.every(isRegularField) === true) stream.receive(NO_BYTES, 0, true);
+    else this.failStream(block.streamId, Http2Code.PROTOCOL_ERROR);
+  }
+
+  #onSettings({ flags, payload }: Frame): void {
+    if ((flags & Flag.ACK) !== 0) return;
+    const { initialWindowSize, headerTableSize } = readSettings(payload);
+    if (headerTableSize !== undefined) this.#writer.owesTableSize = true;
+    this.#writer.write(FrameType.SETTINGS, Flag.ACK, 0, NO_BYTES);
+    if (initialWindowSize === undefined) return;
+    this.sender.initialStreamWindow = initialWindowSize;
+    for (const stream of this.#streams.values()) if (!stream.widen(0)) throw windowOverflow();
+  }
+
+  #onPing({ flags, payload }: Frame): void {
+    if ((flags & Flag.ACK) === 0) {
+      this.#writer.write(FrameType.PING, Flag.ACK, 0, payload);
+      return void this.emit('ping');
+    }
+    const count = payload.readUInt32BE(4);
+    const onAcknowledged = this.#pings.get(count);
+    this.#pings.delete(count);
+    onAcknowledged?.();
+  }
+
+  #onWindowUpdate(frame: Frame): void {
+    const bytes = frame.payload.readInt32BE(0) & UINT31_MAX;
+    if (frame.streamId === 0) {
+      if (bytes === 0) throw protocolError('a window cannot grow by 0');
+      this.sender.window += bytes;
+      if (this.sender.window > UINT31_MAX) throw windowOverflow();
+      return this.sender.wake();
+    }
+    const stream = this.#streamOf(frame);
+    if (stream === undefined) return;
+    if (bytes === 0) this.failStream(frame.streamId, Http2Code.PROTOCOL_ERROR);
+    else if (!stream.widen(bytes)) this.failStream(frame.streamId, Http2Code.FLOW_CONTROL_ERROR);
   }
 }

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { HTTP2_PREFACE, http2Frame } from '../../../../test/support/http2-frames.ts';
-import { Http2Frames } from './frames.ts';
+import { ControlFrames } from './control-frames.ts';
+import { FrameReader } from './frame-reader.ts';
+import type { ConnectionError, Frame } from './protocol.ts';
 
 const TYPE = { data: 0, headers: 1, priority: 2, reset: 3, settings: 4, ping: 6, window: 8 } as const;
 const SETTINGS = http2Frame(TYPE.settings, 0);
@@ -12,23 +14,22 @@ const ENHANCE_YOUR_CALM = 11;
 /** A connection to which the server answers pings and settings; `next` is called before each frame. */
 function send(times: number, frames: readonly Buffer[], next: (on: { sent: number; ms: number }) => void) {
   const on = { sent: 0, ms: 0 };
-  const refusals: number[] = [];
-  const reader = new Http2Frames({
-    pass(bytes) {
-      if (bytes.equals(PING)) on.sent += 17;
-      else if (bytes.equals(SETTINGS)) on.sent += 9;
-    },
-    reply() {},
-    refuse: (code) => void refusals.push(code),
-    bytesSent: () => on.sent,
-    nowMs: () => on.ms,
-  });
+  const control = new ControlFrames({ bytesSent: () => on.sent, nowMs: () => on.ms });
+  const reader = new FrameReader();
   reader.push(HTTP2_PREFACE);
-  for (let i = 0; i < times && refusals.length === 0; i++) {
-    next(on);
-    for (const frame of frames) reader.push(frame);
+  try {
+    for (let i = 0; i < times; i++) {
+      next(on);
+      for (const frame of frames) {
+        reader.push(frame);
+        control.count(reader.next() as Frame, 0);
+        if (frame === PING || frame === SETTINGS) on.sent += frame.length;
+      }
+    }
+    return [];
+  } catch (error) {
+    return [(error as ConnectionError).code];
   }
-  return refusals;
 }
 
 describe('frames that only manage a connection', () => {

@@ -1,3 +1,5 @@
+import { ConnectionError, Flag, FRAME_HEADER_BYTES, type Frame, FrameType, Http2Code } from './protocol.ts';
+
 /** A burst of fewer frames than this is always allowed. */
 const FRAMES_MAX = 1000;
 /** More frames are allowed if each burst takes at least this long. */
@@ -9,6 +11,13 @@ const WITHIN_MS = 1000;
 const RECEIVED_BYTES = 8;
 /** This much credit carries over, because a client's frames may lag or cancel thousands of streams at once. */
 const CREDIT_BYTES_MAX = 128 * 1024;
+/** DATA frames shorter than the prefix of a gRPC message count too, unless they end their stream. */
+const DATA_BYTES_MIN = 5;
+/** Settings weigh more, because a normal client sends only a few, and each may concern every open stream. */
+const SETTINGS_WEIGHT = 20;
+const STREAMS_PER_WEIGHT = 250;
+/** The most that a mistake makes the server send: a status and a reset. */
+const MISTAKE_ANSWER_BYTES = 36;
 
 /**
  * Limits the rate of a client's settings, pings, priorities, window updates and resets. They cost as much as small
@@ -27,21 +36,37 @@ export class ControlFrames {
     this.#sinceMs = connection.nowMs();
   }
 
-  /** Counts a frame with the weight `frames` and an acknowledgement of `answerBytes`. False means: disconnect. */
-  admit(frames: number, answerBytes: number): boolean {
+  /** Counts any frame that neither starts a request nor carries its data. Throws `ConnectionError` beyond the limit. */
+  count({ type, flags, payload }: Frame, openStreams: number): void {
+    if (type === FrameType.HEADERS) return;
+    if (type === FrameType.DATA && (payload.length >= DATA_BYTES_MIN || (flags & Flag.END_STREAM) !== 0))
+      return;
+    const isAnswered = (flags & Flag.ACK) === 0;
+    if (type === FrameType.SETTINGS)
+      this.#add(SETTINGS_WEIGHT + openStreams / STREAMS_PER_WEIGHT, isAnswered ? FRAME_HEADER_BYTES : 0);
+    else this.#add(1, type === FrameType.PING && isAnswered ? FRAME_HEADER_BYTES + payload.length : 0);
+  }
+
+  /** Counts a stream that the server has refused or reset for a mistake. Throws `ConnectionError` beyond the limit. */
+  countMistake(): void {
+    this.#add(1, MISTAKE_ANSWER_BYTES);
+  }
+
+  /** `answerBytes` are what the server sends in return, which earn the client nothing. */
+  #add(frames: number, answerBytes: number): void {
     this.#frames += frames;
     this.#answerBytes += answerBytes;
-    if (this.#frames < FRAMES_MAX) return true;
+    if (this.#frames < FRAMES_MAX) return;
     const nowMs = this.#connection.nowMs();
     const sent = this.#connection.bytesSent();
     const received = this.#creditBytes + sent - this.#sentBefore - this.#answerBytes;
     const left = received - this.#frames * RECEIVED_BYTES;
-    if (nowMs - this.#sinceMs < WITHIN_MS && left < 0) return false;
+    if (nowMs - this.#sinceMs < WITHIN_MS && left < 0)
+      throw new ConnectionError(Http2Code.ENHANCE_YOUR_CALM, 'too many control frames or malformed requests');
     this.#frames = 0;
     this.#answerBytes = 0;
     this.#sinceMs = nowMs;
     this.#sentBefore = sent;
     this.#creditBytes = Math.min(Math.max(left, 0), CREDIT_BYTES_MAX);
-    return true;
   }
 }

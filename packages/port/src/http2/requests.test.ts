@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import type { ServerResponse } from 'node:http';
-import { connect as connectHttp2, constants } from 'node:http2';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { type ClientHttp2Session, connect as connectHttp2, constants } from 'node:http2';
 import { connect } from 'node:net';
-import { test } from 'node:test';
+import { buffer, text } from 'node:stream/consumers';
+import { type TestContext, test } from 'node:test';
 import { deferred, utf8 } from '@muster/base';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support/http2-frames.ts';
 import { METHODS } from '../../../etcd/src/methods.ts';
@@ -103,42 +105,85 @@ test('requests that are given up in the same piece end nothing but themselves, a
   }
 });
 
-test('a response is marked as destroyed once the client has cancelled its request', async (t) => {
-  const arrived = deferred<ServerResponse>();
+/** Opens a port with this listener, and Node's client. */
+async function serving(t: TestContext, request: HttpHandler['request']): Promise<ClientHttp2Session> {
   const port = await ClientPort.open({
     urls: ['http://127.0.0.1:0'],
-    http: { ...hello, request: (_, res) => arrived.resolve(res) },
-    limits: LIMITS,
-    places: new Places(20),
-  });
-  const session = connectHttp2(`http://${port.addresses[0]}`);
-  t.after(() => {
-    session.destroy();
-    port.destroy();
-  });
-  const request = session.request();
-  const res = await arrived.promise;
-  assert.ok(!res.destroyed);
-  request.close(constants.NGHTTP2_CANCEL);
-  await once(res, 'close');
-  assert.equal(res.destroyed, true);
-});
-
-test('the limit on header bytes applies as it does under HTTP/1.1', async (t) => {
-  const port = await ClientPort.open({
-    urls: ['http://127.0.0.1:0'],
-    http: hello,
+    http: { ...hello, request },
     limits: LIMITS,
     places: new Places(1),
   });
-  const session = connectHttp2(`http://${port.addresses[0]}`);
+  // Node's client resets its own streams while more than this many megabytes are unsent.
+  const session = connectHttp2(`http://${port.addresses[0]}`, { maxSessionMemory: 100 });
   t.after(() => {
     session.destroy();
     port.destroy();
   });
+  return session;
+}
+
+test('request, response and socket are destroyed once the client has cancelled', async (t) => {
+  const arrived = deferred<readonly [IncomingMessage, ServerResponse]>();
+  const session = await serving(t, (req, res) => arrived.resolve([req, res]));
+  const request = session.request({ ':method': 'POST' }).on('error', () => {});
+  const [req, res] = await arrived.promise;
+  assert.ok(!res.destroyed);
+  const closed = [once(res, 'close'), once(req, 'close')];
+  request.destroy();
+  await Promise.all(closed);
+  assert.deepEqual([res.destroyed, res.writableFinished, req.socket.destroyed], [true, false, true]);
+});
+
+test('the limit on header bytes applies as it does under HTTP/1.1', async (t) => {
+  const session = await serving(t, hello.request);
   const statusOf = async (headers: Record<string, string>) =>
     (await once(session.request(headers), 'response'))[0][':status'];
   const half = 'x'.repeat(LIMITS.headerBytes / 2);
   assert.equal(await statusOf({ ':path': `/${half}`, note: half }), 431);
   assert.equal(await statusOf({ note: half }), 200);
+});
+
+test('a body larger than every window is echoed whole, with backpressure in both directions', async (t) => {
+  const session = await serving(t, (req, res) => void req.pipe(res));
+  const body = randomBytes(20_000_000);
+  const request = session.request({ ':method': 'POST' }).end(body);
+  assert.ok((await buffer(request)).equals(body));
+});
+
+test('HEAD, 204 and 304 have no body, and forbidden headers are dropped', async (t) => {
+  const session = await serving(t, (req, res) => {
+    res.setHeader('Vary', ['Origin', 'Accept']);
+    res.writeHead(Number(req.url?.slice(1)), { Connection: 'close', ETag: '"1"' }).end('hello');
+  });
+  const cases = [
+    ['HEAD', 200, ''],
+    ['GET', 204, ''],
+    ['GET', 304, ''],
+    ['GET', 200, 'hello'],
+  ] as const;
+  for (const [method, status, body] of cases) {
+    const request = session.request({ ':method': method, ':path': `/${status}` });
+    const [{ ':status': seen, etag, vary, date }] = await once(request, 'response');
+    assert.deepEqual([seen, etag, vary, await text(request)], [status, '"1"', 'Origin, Accept', body]);
+    assert.ok(Date.parse(date) > 0);
+  }
+});
+
+test('a request that is never ended gets its response, and then a reset without an error', async (t) => {
+  const session = await serving(t, hello.request);
+  const request = session.request({ ':method': 'POST', expect: '100-continue' });
+  const closed = once(request, 'close');
+  await once(request, 'continue');
+  assert.equal(String((await once(request, 'data'))[0]), 'hello');
+  await closed;
+  assert.equal(request.rstCode, constants.NGHTTP2_NO_ERROR);
+});
+
+test('a response that is destroyed halfway is an error for its client alone', async (t) => {
+  const session = await serving(t, (req, res) => {
+    if (req.url === '/whole') res.end('hello');
+    else res.write('hel', () => req.socket.destroy());
+  });
+  await assert.rejects(text(session.request()), /INTERNAL_ERROR/);
+  assert.equal(await text(session.request({ ':path': '/whole' })), 'hello');
 });

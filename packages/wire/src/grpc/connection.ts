@@ -1,15 +1,10 @@
-import { constants, type ServerHttp2Session } from 'node:http2';
 import type { TLSSocket } from 'node:tls';
-import type { Clock, Timer } from '@muster/base';
+import type { Clock, Holder, Timer } from '@muster/base';
+import { Http2Code, type Http2Connection } from '@muster/port';
 import type { GrpcLimits } from './grpc-limits.ts';
 
 /** This many early pings are tolerated, as in other gRPC servers. */
 const STRIKES_MAX = 2;
-/**
- * Acknowledgements and window updates between two pings stay below this size. More bytes mean that responses were sent.
- */
-const HOUSEKEEPING_BYTES = 128;
-const TOO_MANY_PINGS = Buffer.from('too_many_pings');
 
 /**
  * One client connection. It knows the client's identity and enforces keepalive (gRPC proposal A8, with etcd's values).
@@ -17,7 +12,9 @@ const TOO_MANY_PINGS = Buffer.from('too_many_pings');
 export class GrpcConnection {
   /** The client's address, or `undefined` on a Unix socket. */
   readonly source: string | undefined;
-  readonly session: ServerHttp2Session;
+  /** Identifies the client that the connection's calls are charged to. */
+  readonly holder: Holder;
+  readonly #http2: Http2Connection;
   readonly #clock: Clock;
   readonly #limits: GrpcLimits;
   #certificateName: string | undefined;
@@ -25,23 +22,20 @@ export class GrpcConnection {
   #calls = 0;
   #lastPingMs = Number.NEGATIVE_INFINITY;
   #strikes = 0;
-  /** True if data was sent since the last ping. A client is then allowed to ping, for instance to measure latency. */
-  #sent = true;
-  /** The socket's `bytesWritten` at the last ping. A large response leaves in pieces, and clients ping after each. */
-  #bytesAtPing = 0;
+  /** The connection's count of response frames at the last ping. A client may ping after each, to measure latency. */
+  #framesAtPing = -1;
   #lastHeardMs: number;
   #timer: Timer | undefined;
 
-  constructor(session: ServerHttp2Session, clock: Clock, limits: GrpcLimits) {
-    this.session = session;
-    this.source = session.socket.remoteAddress;
+  constructor(http2: Http2Connection, clock: Clock, limits: GrpcLimits) {
+    this.#http2 = http2;
+    this.holder = http2.holder;
+    this.source = http2.socket.remoteAddress;
     this.#clock = clock;
     this.#limits = limits;
     this.#lastHeardMs = clock.nowMs();
-    session.on('ping', () => this.#pinged());
-    session.on('error', () => {});
-    session.once('close', () => this.#stopTimer());
-    session.setLocalWindowSize(limits.connectionWindowBytes);
+    http2.on('ping', () => this.#pinged());
+    http2.once('close', () => this.#stopTimer());
     if (limits.keepAlivePingMs > 0) this.#askAfter(limits.keepAlivePingMs);
   }
 
@@ -49,7 +43,7 @@ export class GrpcConnection {
   get certificateName(): string | undefined {
     if (!this.#certificateRead) {
       this.#certificateRead = true;
-      const socket = this.session.socket as Partial<TLSSocket>;
+      const socket = this.#http2.socket as Partial<TLSSocket>;
       if (socket.authorized === true) this.#certificateName = commonName(socket as TLSSocket);
     }
     return this.#certificateName;
@@ -68,34 +62,20 @@ export class GrpcConnection {
     this.#lastHeardMs = this.#clock.nowMs();
   }
 
-  sent(): void {
-    this.#sent = true;
-  }
-
   #pinged(): void {
     this.heard();
     const now = this.#clock.nowMs();
     const since = now - this.#lastPingMs;
     this.#lastPingMs = now;
-    const bytes = this.session.socket.bytesWritten;
-    const sending = bytes - this.#bytesAtPing > HOUSEKEEPING_BYTES;
-    this.#bytesAtPing = bytes;
-    if (this.#sent || sending) {
-      this.#sent = false;
+    const { responseFrames } = this.#http2;
+    if (responseFrames !== this.#framesAtPing) {
+      this.#framesAtPing = responseFrames;
       this.#strikes = 0;
       return;
     }
     const { keepAliveMinMs, keepAliveIdleMinMs } = this.#limits;
     if (since < (this.#calls > 0 ? keepAliveMinMs : keepAliveIdleMinMs)) this.#strikes++;
-    if (this.#strikes > STRIKES_MAX) this.#sendAway();
-  }
-
-  #sendAway(): void {
-    const session = this.session;
-    if (session.destroyed) return;
-    session.goaway(constants.NGHTTP2_ENHANCE_YOUR_CALM, session.state.lastProcStreamID ?? 0, TOO_MANY_PINGS);
-    // Deferring lets Node write the GOAWAY frame before the connection is destroyed.
-    this.#clock.defer(() => session.destroy());
+    if (this.#strikes > STRIKES_MAX) this.#http2.abort(Http2Code.ENHANCE_YOUR_CALM, 'too_many_pings');
   }
 
   /** Pings the client once it has been silent for `keepAlivePingMs`. */
@@ -109,10 +89,8 @@ export class GrpcConnection {
   }
 
   #ask(): void {
-    if (this.session.destroyed) return;
-    this.#timer = this.#clock.schedule(this.#limits.keepAliveTimeoutMs, () => this.session.destroy());
-    this.session.ping((error) => {
-      if (error) return;
+    this.#timer = this.#clock.schedule(this.#limits.keepAliveTimeoutMs, () => this.#http2.destroy());
+    this.#http2.ping(() => {
       this.#stopTimer();
       this.heard();
       this.#askAfter(this.#limits.keepAlivePingMs);

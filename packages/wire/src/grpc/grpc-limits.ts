@@ -11,9 +11,6 @@ export type GrpcLimits = {
   readonly calls: number;
   /** The number of unsent bytes per stream at which backpressure starts. */
   readonly streamBufferBytes: number;
-  /** The HTTP/2 flow-control window of each stream. */
-  readonly streamWindowBytes: number;
-  readonly connectionWindowBytes: number;
   /** The shortest permitted interval between a client's pings while it has calls open. */
   readonly keepAliveMinMs: number;
   /** The shortest permitted interval while it has none open. */
@@ -38,8 +35,6 @@ export const GRPC_LIMITS: GrpcLimits = {
   concurrentStreams: 0xffff_ffff,
   calls: 200_000,
   streamBufferBytes: MIB,
-  streamWindowBytes: 2.5 * MIB,
-  connectionWindowBytes: 16 * MIB,
   keepAliveMinMs: 5 * SECOND_MS,
   keepAliveIdleMinMs: 2 * HOUR_MS,
   keepAlivePingMs: 2 * HOUR_MS,

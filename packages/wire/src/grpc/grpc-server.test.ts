@@ -200,11 +200,10 @@ describe('requests on the wire', () => {
     assert.equal((await exchange(session, PUT, put('b'))).status, 0);
   });
 
-  over('what is not gRPC is left alone', async ({ session }) => {
+  over('what is not gRPC gets 415 on a port without HTTP', async ({ session }) => {
     const stream = session.request({ ':method': 'POST', ':path': PUT, 'content-type': 'application/json' });
-    stream.on('error', () => {});
+    assert.equal((await once(stream, 'response'))[0][':status'], 415);
     assert.equal((await exchange(session, PUT, put('b'))).status, 0);
-    assert.equal(stream.closed, false);
   });
 
   over('settings: as many calls as clients like', async ({ session }) => {
@@ -326,7 +325,7 @@ describe('calls that end early', () => {
     const putting = exchange(rig.session, PUT, put('a'));
     await started.promise;
     const goaway = once(rig.session, 'goaway');
-    const closed = rig.server.close(10_000);
+    const closed = rig.clientPort.close(10_000);
     assert.equal((await goaway)[0], 0);
     const ended = await watch.answer;
     assert.deepEqual([ended.status, ended.text], [14, 'etcdserver: server stopped']);

@@ -12,7 +12,6 @@ import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support
 import { watchRequest, watchResponse } from '../../../etcd/src/protobuf/watch.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
-import type { GrpcLimits } from './grpc-limits.ts';
 
 const TYPE = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goaway: 7, continuation: 9 } as const;
 const CANCEL = 8;
@@ -47,7 +46,7 @@ const create = (key: string): Buffer =>
 function against(
   name: string,
   run: (rig: Rig) => Promise<void>,
-  options: { readonly limits?: Partial<GrpcLimits>; readonly budget?: ByteBudget } = {},
+  options: Parameters<typeof startGrpc>[0] = {},
 ): void {
   test(name, async () => {
     const rig = await startGrpc(options);
@@ -190,8 +189,9 @@ against(
   async (rig) => {
     const part = encodeFramed(METHODS.put.request, { key: utf8('a'), value: LARGE }).subarray(0, 60_000);
     const statuses: number[] = [];
-    for (let i = 0; i < 40; i++) {
-      const call = new RawCall(i % 2 === 0 ? rig.session : rig.connect(), METHODS.put.path);
+    const sessions = Array.from({ length: 40 }, (_, i) => (i % 2 === 0 ? rig.session : rig.connect()));
+    for (const session of sessions) {
+      const call = new RawCall(session, METHODS.put.path);
       call.stream.write(part);
       call.answer.then(({ status }) => statuses.push(status)).catch(() => {});
     }
@@ -200,10 +200,10 @@ against(
     assert.ok(rig.budget.used <= 1e6, `${rig.budget.used}`);
     // A request that arrives in one piece is still served.
     assert.equal((await unary(rig.session, METHODS.put, { key: utf8('a') })).status, 0);
-    rig.session.destroy();
-    await until(() => rig.budget.used < 0.8e6);
+    for (const session of sessions) session.destroy();
+    await until(() => rig.budget.used === 0);
   },
-  { budget: new ByteBudget(1e6) },
+  { budget: new ByteBudget(1e6), portBudget: new ByteBudget() },
 );
 
 against('requests that come faster than they are answered are counted while they wait', async (rig) => {

@@ -1,11 +1,11 @@
 /** Reads a call's gRPC metadata from its HTTP/2 headers. */
-import type { IncomingHttpHeaders } from 'node:http2';
 import { GrpcCode } from '@muster/contract';
 import { GrpcStatus, TIMEOUT_UNIT_MS } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
+import type { RequestHeaders } from '@muster/port';
 
 /** Returns whether requests can be compressed. Only gzip is supported, as in etcd since 3.5. */
-export function takesGzip(headers: IncomingHttpHeaders): boolean {
+export function takesGzip(headers: RequestHeaders): boolean {
   const encoding = headers['grpc-encoding'];
   if (encoding === undefined || encoding === 'identity') return false;
   if (encoding === 'gzip') return true;
@@ -22,35 +22,31 @@ export const ANY_EPOCH = '?';
 
 /** Throws `GrpcStatus` for malformed metadata. */
 export function callOptionsOf(
-  headers: IncomingHttpHeaders,
+  headers: RequestHeaders,
   certificateName: string | undefined,
   source: string | undefined,
 ): { -readonly [K in keyof CallOptions]: CallOptions[K] } {
   const options: { -readonly [K in keyof CallOptions]: CallOptions[K] } = {};
   const timeout = headers['grpc-timeout'];
-  if (timeout !== undefined) options.timeoutMs = timeoutMsOf(String(timeout));
+  if (timeout !== undefined) options.timeoutMs = timeoutMsOf(timeout);
   const token = tokenOf(headers);
   if (token !== undefined) options.token = token;
   if (headers.hasleader === 'true') options.requireLeader = true;
   const epoch = headers[EPOCH_METADATA];
-  if (typeof epoch === 'string' && epoch !== ANY_EPOCH) options.epoch = epoch;
+  if (epoch !== undefined && epoch !== ANY_EPOCH) options.epoch = epoch;
   if (certificateName !== undefined) options.certificateName = certificateName;
   if (source !== undefined) options.source = source;
   const version = headers['client-api-version'];
-  if (version !== undefined && !isUtf8(String(version))) {
+  if (version !== undefined && !isUtf8(version)) {
     throw new GrpcStatus(GrpcCode.INVALID_ARGUMENT, 'etcdserver: invalid client api version');
   }
   return options;
 }
 
 /** Clients of etcd send the token bare, under either name; web clients put a scheme before it. */
-function tokenOf(headers: IncomingHttpHeaders): string | undefined {
-  const token = headers.token ?? headers.authorization;
-  if (token === undefined) return undefined;
-  return first(token).replace(/^Bearer +/i, '');
+function tokenOf(headers: RequestHeaders): string | undefined {
+  return (headers.token ?? headers.authorization)?.replace(/^Bearer +/i, '');
 }
-
-const first = (value: string | string[]): string => (typeof value === 'string' ? value : (value[0] ?? ''));
 
 function timeoutMsOf(text: string): number {
   const match = /^(\d{1,8})([HMSmun])$/.exec(text);
@@ -59,7 +55,7 @@ function timeoutMsOf(text: string): number {
   return Number(match[1]) * (TIMEOUT_UNIT_MS[match[2] as string] as number);
 }
 
-/** Node hands header bytes over as Latin-1. */
+/** Header bytes arrive as Latin-1 text. */
 function isUtf8(header: string): boolean {
   if (ASCII.test(header)) return true;
   try {

@@ -10,8 +10,8 @@ import { RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts'
 const LONG = utf8('k'.repeat(20_000));
 const { watch, range, lock, observe } = METHODS;
 
-async function start(t: TestContext): Promise<Rig> {
-  const rig = await startGrpc({ budget: new ByteBudget(100_000) });
+async function start(t: TestContext, options: { readonly portBudget?: ByteBudget } = {}): Promise<Rig> {
+  const rig = await startGrpc({ budget: new ByteBudget(100_000), ...options });
   t.after(() => rig.close());
   return rig;
 }
@@ -65,7 +65,7 @@ test('a watch keeps neither its message nor repeated filters', async (t) => {
 });
 
 test('a queued read is charged until the store lets go of it, even if its client has left', async (t) => {
-  const rig = await start(t);
+  const rig = await start(t, { portBudget: new ByteBudget() });
   const [queued, released] = [deferred<void>(), deferred<never>()];
   const wait = () => {
     queued.resolve();

@@ -1,5 +1,4 @@
-import { constants, type ServerHttp2Stream } from 'node:http2';
-import type { BudgetShare, ByteBudget, Clock, Holder, Shares, Timer } from '@muster/base';
+import type { BudgetShare, ByteBudget, Clock, Shares, Timer } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import {
   FRAME_BYTES,
@@ -10,6 +9,7 @@ import {
   tooManyRequests,
 } from '@muster/etcd';
 import type { Caller, CallOptions } from '@muster/kv';
+import { Http2Code, type ServerStream, type StreamListener } from '@muster/port';
 import type { GrpcConnection } from './connection.ts';
 import type { GrpcLimits } from './grpc-limits.ts';
 
@@ -31,7 +31,7 @@ export type CallHost = {
 };
 
 export type CallStart = {
-  readonly stream: ServerHttp2Stream;
+  readonly stream: ServerStream;
   readonly connection: GrpcConnection;
   readonly options: CallOptions;
   /** The API version from the client's metadata. */
@@ -48,8 +48,8 @@ const DEADLINE = new GrpcStatus(GrpcCode.DEADLINE_EXCEEDED, 'context deadline ex
  * The base of unary and streaming calls. It reports to the metrics, and ends the call exactly once: with a response, at
  * the deadline, or when the client is gone.
  */
-export abstract class ServerCall implements Caller {
-  protected readonly stream: ServerHttp2Stream;
+export abstract class ServerCall implements Caller, StreamListener {
+  protected readonly stream: ServerStream;
   protected readonly host: CallHost;
   readonly connection: GrpcConnection;
   readonly options: CallOptions;
@@ -79,18 +79,12 @@ export abstract class ServerCall implements Caller {
     }
     host.calls.add(this);
     host.shares.take(connection.source);
-    // A reset stream emits `close` only after its input has been read, which a paused call might never do.
-    stream.on('aborted', () => this.#gone());
-    stream.on('close', () => this.#gone());
-    // Node reports a NO_ERROR reset during the response only as the end of the input.
-    stream.on('end', () => {
-      if (stream.closed) stream.destroy();
-    });
+    stream.listener = this;
   }
 
   /** Opens an account in the memory budget. The call fails if the budget evicts it. */
   protected share(): BudgetShare {
-    return this.host.budget.share(holderOf(this.connection), () => this.#cut());
+    return this.host.budget.share(this.connection.holder, () => this.#cut());
   }
 
   /** Counts a request; `bytes` excludes the prefix. */
@@ -127,6 +121,10 @@ export abstract class ServerCall implements Caller {
     return this.#wantsEpoch ? this.host.epoch() : undefined;
   }
 
+  abstract onData(chunk: Buffer): void;
+  abstract onEnd(): void;
+  abstract onDrain(): void;
+
   /** Called at shutdown. Streams end, while unary calls are allowed to finish. */
   abstract stop(): void;
 
@@ -141,7 +139,7 @@ export abstract class ServerCall implements Caller {
     if (status.fault !== undefined) this.host.onFault(status.fault, this.#method.path);
     this.conclude(status.code);
     this.sendError(status);
-    this.connection.sent();
+    this.holdUnsent(this.stream.unsentBytes);
   }
 
   /** Marks the call as ended. The caller sends the final frames right afterwards. */
@@ -157,10 +155,10 @@ export abstract class ServerCall implements Caller {
   }
 
   #cut(): void {
-    this.fail(TOO_MUCH);
+    if (this.stream.unsentBytes === 0) return this.fail(TOO_MUCH);
     // Only closing the stream frees its unsent data.
-    const { stream } = this;
-    if (!stream.destroyed && stream.writableLength > 0) stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+    this.conclude(TOO_MUCH.code);
+    this.stream.reset(Http2Code.ENHANCE_YOUR_CALM);
   }
 
   #expire(): void {
@@ -170,16 +168,16 @@ export abstract class ServerCall implements Caller {
     this.#abort?.abort(new KvError('DEADLINE'));
   }
 
-  #gone(): void {
+  /** Tells a client that is still sending to stop. */
+  onEarlyResponse(): void {
+    this.stream.reset(Http2Code.NO_ERROR);
+  }
+
+  onClose(): void {
     if (this.host.calls.delete(this)) this.host.shares.leave(this.connection.source);
     this.holdUnsent(0);
     if (this.#over) return;
     this.conclude(GrpcCode.CANCELLED);
     this.#abort?.abort(new KvError('CANCELED'));
   }
-}
-
-/** Identifies the client that a connection's calls are charged to. */
-export function holderOf({ source, session }: GrpcConnection): Holder {
-  return { address: source ?? '', connection: session };
 }

@@ -1,4 +1,4 @@
-import { type BudgetShare, keyCharge, type Timer } from '@muster/base';
+import { type BudgetShare, keyCharge } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import type { CallStream, GrpcStatus, StreamRoute, StreamSession } from '@muster/etcd';
 import { decodeFailure, MessageReader } from './message-reader.ts';
@@ -12,34 +12,22 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
   #inputEnded = false;
   #begun = false;
   #full = false;
-  /** Accounts for the input that HTTP/2 buffers while the stream is paused, up to the stream's window. */
-  readonly #unread: BudgetShare;
   #retained: BudgetShare | undefined;
-  #pausedLook: Timer | undefined;
 
   constructor(host: CallHost, route: StreamRoute<Uint8Array, Buffer>, start: CallStart) {
     super(host, route.method, start);
     this.#reader = new MessageReader(host.limits.messageBytes, this.share(), start.gzip);
-    this.#unread = this.share();
     this.#session = route.open(this);
-    this.stream.on('data', (chunk: Buffer) => this.#take(chunk));
-    this.stream.once('end', () => {
-      this.#inputEnded = true;
-      this.resumeInput();
-    });
-    this.stream.on('drain', () => this.#drained());
   }
 
   send(frame: Buffer): boolean {
-    if (this.over || this.stream.destroyed) return true;
+    if (this.over) return true;
     if (!this.#begun) begin(this.stream, this.epoch);
     this.#begun = true;
-    this.connection.sent();
     this.noteSent(frame.length);
-    // Node emits `drain` only after a write has returned false.
     if (this.stream.write(frame)) return !this.#full;
     const { limits, budget } = this.host;
-    const waiting = this.stream.writableLength;
+    const waiting = this.stream.unsentBytes;
     this.holdUnsent(waiting);
     if (waiting >= limits.streamBufferBytes || budget.crowded) this.#full = true;
     return !this.#full;
@@ -49,10 +37,9 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
     if (error !== undefined) return this.fail(error);
     if (this.over) return;
     this.conclude(GrpcCode.OK);
-    this.connection.sent();
-    if (this.stream.destroyed) return;
     if (!this.#begun) begin(this.stream, this.epoch);
     finish(this.stream);
+    this.holdUnsent(this.stream.unsentBytes);
   }
 
   retain(bytes: number): boolean {
@@ -67,20 +54,23 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
 
   protected sendError(status: GrpcStatus): void {
     if (!this.#begun) refuse(this.stream, status);
-    else if (!this.stream.destroyed) finish(this.stream, status);
+    else finish(this.stream, status);
   }
 
   protected release(): void {
     this.#reader.release();
-    this.#unread.hold(0);
     this.#retained?.hold(0);
-    if (this.#pausedLook !== undefined) this.host.clock.cancel(this.#pausedLook);
     this.#session.close();
-    // Unread input would keep the stream open, and with it the connection.
+    // The rest of the input is dropped while the response's end waits for the client.
     this.stream.resume();
   }
 
-  #take(chunk: Buffer): void {
+  onEnd(): void {
+    this.#inputEnded = true;
+    this.resumeInput();
+  }
+
+  onData(chunk: Buffer): void {
     if (this.over) return;
     this.connection.heard();
     this.#reader.push(chunk);
@@ -103,28 +93,15 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
     }
     if (this.over) return;
     // The stream is paused while requests wait for the session.
-    if (this.#reader.unread) this.#pause();
+    if (this.#reader.unread) this.stream.pause();
     else if (this.#inputEnded) this.#session.inputEnded();
-    else if (this.stream.isPaused()) this.stream.resume();
+    else this.stream.resume();
   }
 
-  #pause(): void {
-    this.stream.pause();
-    this.#pausedLook ??= this.host.clock.schedule(PAUSED_LOOK_MS, () => {
-      this.#pausedLook = undefined;
-      const paused = !this.over && this.stream.isPaused();
-      this.#unread.hold(paused ? this.stream.readableLength : 0);
-      if (paused) this.#pause();
-    });
-  }
-
-  #drained(): void {
+  onDrain(): void {
     this.holdUnsent(0);
     if (!this.#full) return;
     this.#full = false;
     if (!this.over) this.#session.room();
   }
 }
-
-/** How often the buffered input of a paused stream is measured. */
-const PAUSED_LOOK_MS = 250;

@@ -2,8 +2,8 @@ import { slicesOf } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { chargedRoute, encodeFramed, framed, GrpcStatus, METHODS, type UnaryRoute } from '@muster/etcd';
 import { decodeFailure, MessageReader, wholeMessage } from './message-reader.ts';
-import { answer, refuse } from './reply.ts';
-import { type CallHost, type CallStart, holderOf, ServerCall } from './server-call.ts';
+import { begin, finish, refuse } from './reply.ts';
+import { type CallHost, type CallStart, ServerCall } from './server-call.ts';
 
 /** A call with one request and one response. */
 export class UnaryCall extends ServerCall {
@@ -17,11 +17,11 @@ export class UnaryCall extends ServerCall {
     super(host, route.method, start);
     this.#unary = route;
     this.#gzip = start.gzip;
-    this.stream.on('data', (chunk: Buffer) => this.#take(chunk));
-    this.stream.on('end', () => this.#inputEnded());
   }
 
   stop(): void {}
+
+  onDrain(): void {}
 
   protected sendError(status: GrpcStatus): void {
     refuse(this.stream, status);
@@ -32,7 +32,7 @@ export class UnaryCall extends ServerCall {
   }
 
   /** Reads the one request of the call and ignores any input after it. */
-  #take(chunk: Buffer): void {
+  onData(chunk: Buffer): void {
     if (this.#asked || this.over) return;
     this.connection.heard();
     try {
@@ -65,7 +65,7 @@ export class UnaryCall extends ServerCall {
     } catch (thrown) {
       return this.fail(decodeFailure(thrown, true));
     }
-    const route = chargedRoute(this.#unary, message.length, this.host.budget, holderOf(this.connection));
+    const route = chargedRoute(this.#unary, message.length, this.host.budget, this.connection.holder);
     route.call(request, this.options).then(
       (response) => this.#answer(response),
       (thrown) => this.fail(thrown),
@@ -94,14 +94,15 @@ export class UnaryCall extends ServerCall {
     if (this.over) return;
     const length = parts.reduce((sum, part) => sum + part.length, 0);
     this.conclude(GrpcCode.OK);
-    this.connection.sent();
     this.noteSent(length);
-    if (this.stream.destroyed || this.stream.closed) return;
-    answer(this.stream, parts, this.epoch);
-    if (length > SHORT_ANSWER_BYTES) this.holdUnsent(length);
+    const { stream } = this;
+    begin(stream, this.epoch);
+    for (const part of parts) stream.write(part);
+    finish(stream);
+    if (length > SHORT_ANSWER_BYTES && !stream.closed) this.holdUnsent(length);
   }
 
-  #inputEnded(): void {
+  onEnd(): void {
     if (this.#asked || this.over) return;
     const text = this.#reader?.whole !== false ? 'EOF' : 'unexpected EOF';
     this.fail(new GrpcStatus(GrpcCode.INTERNAL, text));

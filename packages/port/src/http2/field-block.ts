@@ -1,0 +1,64 @@
+import { Collector } from '@muster/base';
+import { PRIORITY_BYTES, protocolError, unpadded } from './frame-reader.ts';
+import { ConnectionError, Flag, type Frame, FrameType, Http2Code, NO_BYTES, UINT31_MAX } from './protocol.ts';
+
+/** The most that a request's headers may take, both on the wire and decoded, where each field counts 32 bytes more. */
+export const HEADER_LIST_BYTES_MAX = 64 * 1024;
+
+/** The encoded headers or trailers of one request. */
+export type FieldBlock = {
+  readonly streamId: number;
+  readonly bytes: Buffer;
+  readonly endsStream: boolean;
+  /** The frame's priority names its own stream, which is a mistake. Other priorities are ignored. */
+  readonly dependsOnItself: boolean;
+};
+
+/** Joins a HEADERS frame with its CONTINUATION frames. */
+export class FieldBlockReader {
+  #open: { readonly first: FieldBlock; readonly collector: Collector } | undefined;
+
+  /** The length of an incomplete block. */
+  get heldBytes(): number {
+    return this.#open?.collector.length ?? 0;
+  }
+
+  /** Throws `ConnectionError` if `frame` interrupts a block or continues none. */
+  checkOrder({ type, streamId }: Frame): void {
+    const continued = type === FrameType.CONTINUATION ? streamId : undefined;
+    if (continued !== this.#open?.first.streamId)
+      throw protocolError('the frames of a field block are out of order');
+  }
+
+  /** Takes a HEADERS or CONTINUATION frame, and returns the block that it completes. Throws `ConnectionError`. */
+  take(frame: Frame): FieldBlock | undefined {
+    const isLast = (frame.flags & Flag.END_HEADERS) !== 0;
+    if (this.#open === undefined) {
+      const first = beginningOf(frame);
+      if (isLast) return first;
+      const collector = new Collector(HEADER_LIST_BYTES_MAX);
+      // A view would keep the whole read buffer alive.
+      collector.push(new Uint8Array(first.bytes));
+      this.#open = { first: { ...first, bytes: NO_BYTES }, collector };
+      return undefined;
+    }
+    const { first, collector } = this.#open;
+    if (collector.length + frame.payload.length > HEADER_LIST_BYTES_MAX) {
+      throw new ConnectionError(Http2Code.ENHANCE_YOUR_CALM, `headers exceed ${HEADER_LIST_BYTES_MAX} bytes`);
+    }
+    collector.push(frame.payload);
+    if (!isLast) return undefined;
+    this.#open = undefined;
+    return { ...first, bytes: Buffer.from(collector.bytes) };
+  }
+}
+
+function beginningOf(frame: Frame): FieldBlock {
+  const { streamId, flags } = frame;
+  const endsStream = (flags & Flag.END_STREAM) !== 0;
+  const payload = unpadded(frame);
+  if ((flags & Flag.PRIORITY) === 0) return { streamId, bytes: payload, endsStream, dependsOnItself: false };
+  if (payload.length < PRIORITY_BYTES) throw protocolError('a HEADERS frame is too short for its priority');
+  const dependsOnItself = (payload.readInt32BE(0) & UINT31_MAX) === streamId;
+  return { streamId, bytes: payload.subarray(PRIORITY_BYTES), endsStream, dependsOnItself };
+}
