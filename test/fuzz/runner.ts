@@ -5,6 +5,7 @@ import { Prng } from '@muster/base';
 import type { MusterMember } from '../support/muster.ts';
 import { openDecoders } from './decoders.ts';
 import { openGrpc } from './grpc.ts';
+import { openHttp2 } from './http2.ts';
 import { openJson } from './json.ts';
 import { openPeer } from './peer.ts';
 import { ANSWER_MS, answered, type Open, Violation } from './target.ts';
@@ -12,6 +13,7 @@ import { openWebSocket } from './websocket.ts';
 
 export const TARGETS: Readonly<Record<string, Open>> = {
   grpc: openGrpc,
+  http2: openHttp2,
   json: openJson,
   websocket: openWebSocket,
   peer: openPeer,
