@@ -27,6 +27,7 @@ import { callOptions, type EtcdJson, type Reply, withSource } from './etcd-json.
 import { decodePath, NO_SUCH_CALL } from './paths.ts';
 import { sendParts } from './send-parts.ts';
 import type { JsonStream, LineOutput } from './streams.ts';
+import { TurnEnd } from './turn-end.ts';
 
 const JSON_TYPE: RawHeaders = ['Content-Type', 'application/json'];
 const GRPC_TYPE: RawHeaders = [...JSON_TYPE, 'Grpc-Metadata-Content-Type', 'application/grpc'];
@@ -111,16 +112,19 @@ export class EtcdHttpHandler {
         });
         const caller = new HttpCaller(holderOf(req), res, share);
         const options = { ...known, caller };
+        const turnEnd = TurnEnd.current;
         this.#json
           .unary(
             chargedRoute(route, body.length, bodies.budget, caller),
             bufferOf(body),
             route.method.duration === 'blocking' ? untilGone(req, res, options) : options,
           )
-          .then((answer) => {
-            share.hold(0);
-            reply(answer);
-          });
+          .then((answer) =>
+            turnEnd.run(() => {
+              share.hold(0);
+              reply(answer);
+            }),
+          );
       } catch (thrown) {
         reply(this.#json.failure(thrown));
       }
