@@ -22,7 +22,7 @@ export { type Clock, longTimers, ManualClock, type Timer } from './clock.ts';
 export { Collector } from './collector.ts';
 export { crc32c } from './crc32c.ts';
 export { type Deferred, deferred } from './deferred.ts';
-export { FairQueue } from './fair-queue.ts';
+export { FairQueue, type Owner, OwnerQueue } from './fair-queue.ts';
 export { goDurationMs } from './go-duration.ts';
 export { type Log, LogThrottle } from './log.ts';
 export { longStepsOf } from './long-steps.ts';

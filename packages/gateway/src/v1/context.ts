@@ -5,6 +5,7 @@ import type { CallOptions, EtcdApi, ResponseHeader } from '@muster/kv';
 import type { GatewayLimits } from '../limits.ts';
 import type { AskOthers } from './other-observers.ts';
 import { SharedReads } from './shared-reads.ts';
+import { Pace } from './watch/pace.ts';
 
 export type V1Deps = {
   readonly api: EtcdApi;
@@ -33,6 +34,7 @@ export class V1Context {
   readonly budget: ByteBudget;
   readonly log: Log<'debug' | 'info' | 'warn'>;
   readonly reads: SharedReads;
+  readonly pace: Pace;
   readonly #held = new Set<() => void>();
   readonly #shares: Shares;
   #streams = 0;
@@ -43,6 +45,7 @@ export class V1Context {
     this.api = deps.api;
     this.clock = deps.clock;
     this.reads = new SharedReads(deps.clock);
+    this.pace = new Pace(deps.clock);
     this.prng = deps.prng;
     this.limits = deps.limits;
     this.#shares = new Shares(deps.limits.streams);

@@ -19,7 +19,7 @@ type ScanOptions = {
   readonly counted?: boolean;
 };
 
-type Slice = {
+export type Slice = {
   readonly header: ResponseHeader;
   /** This is the same in all slices. */
   readonly revision: number;

@@ -1,10 +1,12 @@
 /** Serializes each batch of events once for all sockets and streams that receive it. */
-import { binaryString } from '@muster/base';
-import type { Event, WatchBatch } from '@muster/kv';
+import { binaryString, type Steps } from '@muster/base';
+import type { WatchBatch } from '@muster/kv';
 import type { Selection } from './selection.ts';
 
 /** A revision caches frames for this many subscription ids and formats. Others are built per socket. */
 const FRAMES_CACHED_MAX = 64;
+/** A batch caches its encoding for this many shapes. Others are encoded per subscription. */
+const SHAPES_CACHED_MAX = 64;
 
 /** The events of one revision (or of several, if coalesced), as one JSON array per frame. */
 export class EncodedRevision {
@@ -33,47 +35,83 @@ export class EncodedRevision {
   }
 }
 
-/** An entry is collected together with its batch. */
-const cache = new WeakMap<WatchBatch, Map<string, readonly EncodedRevision[]>>();
+/** Encodes one batch for one shape, an event at a time. Any feed that shares it may take the next step. */
+export class BatchEncoding {
+  readonly batch: WatchBatch;
+  readonly #steps: Steps<readonly EncodedRevision[]>;
+  /** The result, once the last step has run. */
+  revisions: readonly EncodedRevision[] | undefined;
+  /** The approximate size of what has been encoded so far. */
+  bytes = 0;
 
-/** Encodes the selected events by revision. `merge` yields a single revision with the last event of each key. */
-export function encodeBatch(
+  constructor(batch: WatchBatch, steps: Steps<readonly EncodedRevision[]>) {
+    this.batch = batch;
+    this.#steps = steps;
+  }
+
+  /** Returns the bytes that the step added. */
+  step(): number {
+    if (this.revisions) return 0;
+    const step = this.#steps.next();
+    if (step.done) this.revisions = step.value;
+    const added = step.done ? 0 : (step.value ?? 0);
+    this.bytes += added;
+    return added;
+  }
+}
+
+/** An entry is collected together with its batch. */
+const cache = new WeakMap<WatchBatch, Map<string, BatchEncoding>>();
+const charged = new WeakSet<WatchBatch>();
+
+/** Selected events are encoded by revision. `merge` yields a single revision with the last event of each key. */
+export function encodingOf(
   batch: WatchBatch,
   selection: Selection,
   merge: boolean,
   partBytes: number,
-): readonly EncodedRevision[] {
+): BatchEncoding {
   let shapes = cache.get(batch);
   if (!shapes) cache.set(batch, (shapes = new Map()));
   const key = merge ? `${selection.shape} merged` : selection.shape;
-  let encoded = shapes.get(key);
-  if (!encoded)
-    shapes.set(
-      key,
-      (encoded = merge ? merged(batch, selection, partBytes) : each(batch, selection, partBytes)),
-    );
-  return encoded;
+  const known = shapes.get(key);
+  if (known) return known;
+  const encoding = new BatchEncoding(batch, (merge ? merged : each)(batch, selection, partBytes));
+  if (shapes.size < SHAPES_CACHED_MAX) shapes.set(key, encoding);
+  return encoding;
 }
 
-function each(batch: WatchBatch, selection: Selection, partBytes: number): EncodedRevision[] {
+/** Returns the size of a batch in bytes to the first feed that keeps it, and 0 to the others, which share it. */
+export function chargeFor(batch: WatchBatch): number {
+  if (charged.has(batch)) return 0;
+  charged.add(batch);
+  return batch.events.reduce(
+    (sum, { kv, prevKv }) => sum + kv.key.length + kv.value.length + (prevKv?.value.length ?? 0),
+    0,
+  );
+}
+
+function* each({ events }: WatchBatch, selection: Selection, partBytes: number): Steps<EncodedRevision[]> {
   const out: EncodedRevision[] = [];
-  const { events } = batch;
-  for (let at = 0; at < events.length; ) {
-    const rev = (events[at] as Event).kv.modRevision;
-    const texts: string[] = [];
-    for (; events[at]?.kv.modRevision === rev; at++) {
-      const text = selection.event(events[at] as Event);
-      if (text !== undefined) texts.push(text);
+  let texts: string[] = [];
+  for (const [at, event] of events.entries()) {
+    const text = selection.event(event);
+    if (text !== undefined) texts.push(text);
+    const rev = event.kv.modRevision;
+    if (texts.length > 0 && events[at + 1]?.kv.modRevision !== rev) {
+      out.push(new EncodedRevision(rev, jsonArrays(texts, partBytes)));
+      texts = [];
     }
-    if (texts.length > 0) out.push(new EncodedRevision(rev, jsonArrays(texts, partBytes)));
+    yield text?.length;
   }
   return out;
 }
 
-function merged(batch: WatchBatch, selection: Selection, partBytes: number): EncodedRevision[] {
+function* merged(batch: WatchBatch, selection: Selection, partBytes: number): Steps<EncodedRevision[]> {
   const last = new Map<string, string>();
   for (const event of batch.events) {
     const text = selection.event(event);
+    yield text?.length;
     if (text === undefined) continue;
     const key = binaryString(event.kv.key);
     last.delete(key);

@@ -1,12 +1,19 @@
 /** Feeds a selection's snapshot and events to a socket or stream. It buffers at most one shared batch. */
-import { type BudgetShare, type Holder, headerCharge, keyCharge, slicesOf, type Turns } from '@muster/base';
+import { type BudgetShare, type Holder, headerCharge, keyCharge, type Steps, type Turns } from '@muster/base';
 import { type GapReason, KvError } from '@muster/contract';
-import type { CallOptions, KeyValue, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
+import type {
+  CallOptions,
+  KeyValue,
+  ResponseHeader,
+  WatchBatch,
+  WatchHandle,
+  WatchResponse,
+} from '@muster/kv';
 import { revisionOf, type V1Context } from '../context.ts';
 import { type Cursor, formatCursor } from '../cursors.ts';
 import { cancelReason } from '../long-poll.ts';
-import { scan } from '../scan.ts';
-import { type EncodedRevision, encodeBatch, jsonArrays } from './encode.ts';
+import { type Slice, scan } from '../scan.ts';
+import { type BatchEncoding, chargeFor, type EncodedRevision, encodingOf, jsonArrays } from './encode.ts';
 import type { Selection } from './selection.ts';
 
 /** Receives a feed's output, in the order in which the client must see it. */
@@ -42,6 +49,8 @@ export type FeedOptions = {
 type Pending = { readonly revisions: readonly EncodedRevision[]; readonly at: number; readonly last: number };
 
 const GROUP_BYTES = 256 * 1024;
+/** An encoded batch of this size is sent without waiting for a turn, and is not charged while it waits for one. */
+const SMALL_BYTES = 16 * 1024;
 
 /** Splits the entries into groups of about `GROUP_BYTES`. Returns at least one group. */
 function groupsOf(kvs: readonly KeyValue[]): KeyValue[][] {
@@ -70,6 +79,10 @@ export class Feed {
   #handle: WatchHandle | undefined;
   /** The rest of a batch that was interrupted by backpressure. */
   #pending: Pending | undefined;
+  /** A batch that is being encoded, or that waits for its turn. */
+  #encoding: BatchEncoding | undefined;
+  /** What this feed is charged for that batch. */
+  #encodingBytes = 0;
   #heldCancel: (WatchResponse & { type: 'canceled' }) | undefined;
   /** The next watch's start revision has been verified to exist in this store. */
   #vouched = false;
@@ -96,7 +109,7 @@ export class Feed {
   /** All events up to this revision have reached the outlet. It is `undefined` during a snapshot. */
   get delivered(): number | undefined {
     if (!this.#subscribed || this.#snapshotting) return undefined;
-    if (this.#pending || !this.#handle) return this.#delivered;
+    if (this.#pending || this.#encoding || !this.#handle) return this.#delivered;
     return Math.max(this.#delivered, this.#handle.nextRevision - 1);
   }
 
@@ -122,7 +135,7 @@ export class Feed {
 
   /** Call this when the outlet may have room again. */
   pump(): void {
-    if (this.#closed) return;
+    if (this.#closed || this.#encoding) return;
     this.#wake();
     const pending = this.#pending;
     if (pending && !this.#deliver(pending)) return;
@@ -144,7 +157,9 @@ export class Feed {
     if (this.#closed) return;
     this.#closed = true;
     this.#retained?.hold(0);
-    this.#keep(undefined);
+    this.#pending = undefined;
+    this.#encoding = undefined;
+    this.#held.hold(0);
     this.#handle?.cancel();
     this.#abort.abort();
     this.#wake();
@@ -183,25 +198,53 @@ export class Feed {
       case 'created':
         this.#created(startRevision, response.header);
         return true;
-      case 'events': {
-        if (!this.#outlet.readyForRevision(this.#behind())) {
-          this.#stalled = true;
-          return 'later';
-        }
-        const { batch } = response;
-        const merge = this.#options.coalesce;
-        const revisions = encodeBatch(batch, this.#selection, merge, this.#context.limits.outFrameBytes);
-        return this.#deliver({ revisions, at: 0, last: batch.lastRevision });
-      }
+      case 'events':
+        if (this.#outlet.readyForRevision(this.#behind())) return this.#takeBatch(response.batch);
+        this.#stalled = true;
+        return 'later';
       case 'progress':
         this.#delivered = Math.max(this.#delivered, revisionOf(response.header));
         this.#outlet.progress(this.#delivered);
         return true;
       case 'canceled':
-        if (this.#pending) this.#heldCancel = response;
+        if (this.#pending || this.#encoding) this.#heldCancel = response;
         else this.#canceled(response);
         return true;
     }
+  }
+
+  /** Returns false if part of the batch has to wait, for its turn or for room. */
+  #takeBatch(batch: WatchBatch): boolean {
+    const { limits, pace } = this.#context;
+    const encoding = encodingOf(batch, this.#selection, this.#options.coalesce, limits.outFrameBytes);
+    const { revisions, bytes } = encoding;
+    if (revisions && bytes <= SMALL_BYTES)
+      return this.#deliver({ revisions, at: 0, last: batch.lastRevision });
+    this.#encoding = encoding;
+    this.#encodingBytes = 0;
+    const rest = pace.run(this.#outlet.holder, this.#encode());
+    if (rest === undefined) return this.#pending === undefined;
+    this.#stalled = true;
+    this.#chargeEncoding(chargeFor(batch));
+    rest.then(() => this.pump()).catch((thrown) => this.#end(KvError.from(thrown)));
+    return false;
+  }
+
+  /** The steps do not hold the batch themselves, so that `close` releases it at once. */
+  *#encode(): Steps<void> {
+    while (this.#encoding && !this.#encoding.revisions) {
+      this.#chargeEncoding(this.#encoding.step());
+      yield;
+    }
+    if (!this.#encoding?.revisions) return;
+    this.#held.hold(0);
+    this.#deliver({ revisions: this.#encoding.revisions, at: 0, last: this.#encoding.batch.lastRevision });
+    this.#encoding = undefined;
+  }
+
+  #chargeEncoding(bytes: number): void {
+    this.#encodingBytes += bytes;
+    if (this.#encodingBytes > SMALL_BYTES && !this.#closed) this.#held.hold(this.#encodingBytes);
   }
 
   #created(startRevision: number, header: ResponseHeader): void {
@@ -307,7 +350,7 @@ export class Feed {
   }
 
   async #sendSnapshot(replace: boolean, onSubscribed?: () => void): Promise<number> {
-    const { api, limits, clock } = this.#context;
+    const { api, limits, pace } = this.#context;
     const { span, keysOnly } = this.#selection;
     const call: CallOptions = { ...this.#options.call, signal: this.#abort.signal };
     const slices = scan(api, { span, keysOnly }, limits, call);
@@ -323,30 +366,34 @@ export class Feed {
         this.#outlet.subscribed('snapshot', revision);
         onSubscribed?.();
       }
-      const groups = groupsOf(slice.kvs);
-      for (const [g, kvs] of groups.entries()) {
-        // Serializing large values is slow, so other work runs between groups.
-        if (g > 0) await slicesOf(clock).turn(this.#outlet.holder);
-        if (this.#closed) return false;
-        const chunks = jsonArrays(this.#items(kvs), limits.outFrameBytes);
-        for (const [i, chunk] of chunks.entries()) {
-          const more = slice.more || g < groups.length - 1 || i < chunks.length - 1;
-          this.#outlet.snapshot(revision, chunk, more, replace);
-        }
-      }
-      return slice.more;
+      await pace.run(this.#outlet.holder, this.#sendItems(slice, replace));
+      return slice.more && !this.#closed;
     };
     while (await this.#outlet.turns.take(sendSlice)) {}
     return revision;
   }
 
-  #items(kvs: readonly KeyValue[]): string[] {
-    const out: string[] = [];
-    for (const kv of kvs) {
-      const item = this.#selection.item(kv);
-      if (item !== undefined) out.push(item);
+  *#sendItems({ kvs, revision, more }: Slice, replace: boolean): Steps<void> {
+    const groups = groupsOf(kvs);
+    for (const [g, group] of groups.entries()) {
+      const items: string[] = [];
+      for (const kv of group) {
+        const item = this.#selection.item(kv);
+        if (item !== undefined) items.push(item);
+        yield;
+        if (this.#closed) return;
+      }
+      const chunks = jsonArrays(items, this.#context.limits.outFrameBytes);
+      for (const [i, chunk] of chunks.entries()) {
+        if (this.#closed) return;
+        this.#outlet.snapshot(
+          revision,
+          chunk,
+          more || g < groups.length - 1 || i < chunks.length - 1,
+          replace,
+        );
+      }
     }
-    return out;
   }
 
   async #room(): Promise<void> {

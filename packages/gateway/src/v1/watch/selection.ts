@@ -51,9 +51,11 @@ function kvEvent({ type, kv, prevKv }: Event, keysOnly: boolean): string {
 export function serviceSelection(from: ServiceSelection): Selection {
   const ns = from.ns ?? DEFAULT_NAMESPACE;
   const { name: _, ns: __, ...filter } = from;
-  const shown = (kv: KeyValue | undefined): Instance | undefined => {
-    const instance = kv && instanceOf(kv, ns);
-    return instance && matchesFilter(instance, filter as InstanceFilter) ? instance : undefined;
+  const matches = (instance: Instance | undefined): boolean =>
+    instance !== undefined && matchesFilter(instance, filter as InstanceFilter);
+  const shown = (kv: KeyValue | undefined): string | undefined => {
+    const known = kv && decodedOnce(kv, ns);
+    return known && matches(known.instance) ? (known.text ??= JSON.stringify(known.instance)) : undefined;
   };
   return {
     span: serviceSpan(ns, from.name),
@@ -62,26 +64,39 @@ export function serviceSelection(from: ServiceSelection): Selection {
     keysOnly: false,
     shape: `service ${JSON.stringify([ns, filter])}`,
     item: (kv) => {
-      const instance = shown(kv);
-      return instance && JSON.stringify(instance);
+      const instance = instanceOf(kv, ns);
+      return matches(instance) ? JSON.stringify(instance) : undefined;
     },
     event: (event) => serviceEvent(event, ns, shown),
   };
 }
 
+type Decoded = { readonly instance: Instance | undefined; text?: string };
+
+/** A member hands the same entries to all watches, so a change is parsed once for all filters. */
+const decoded = new WeakMap<KeyValue, Decoded>();
+
+function decodedOnce(kv: KeyValue, ns: string): Decoded {
+  let known = decoded.get(kv);
+  if (!known) decoded.set(kv, (known = { instance: instanceOf(kv, ns) }));
+  return known;
+}
+
+/** `shown` returns an instance's JSON text if it passes the filter. */
 function serviceEvent(
   { type, kv, prevKv }: Event,
   ns: string,
-  shown: (kv: KeyValue | undefined) => Instance | undefined,
+  shown: (kv: KeyValue | undefined) => string | undefined,
 ): string | undefined {
-  const name = instanceName(kv.key, ns);
-  if (!name) return undefined;
   const before = shown(prevKv);
-  const prev = before ? { prev: before } : {};
+  const prev = before ? `,"prev":${before}` : '';
   const now = type === 'put' ? shown(kv) : undefined;
-  if (now) return JSON.stringify({ type: 'put', instance: now, ...prev });
+  if (now) return `{"type":"put","instance":${now}${prev}}`;
   // If the previous value was compacted, the delete is sent anyway: a redundant one is harmless.
   if (!before && (type === 'put' || prevKv)) return undefined;
+  const name = instanceName(kv.key, ns);
+  if (!name) return undefined;
   const filtered = type === 'put' ? { filtered: true } : {};
-  return JSON.stringify({ type: 'delete', ...name, modRevision: kv.modRevision, ...filtered, ...prev });
+  const head = JSON.stringify({ type: 'delete', ...name, modRevision: kv.modRevision, ...filtered });
+  return `${head.slice(0, -1)}${prev}}`;
 }

@@ -1,0 +1,135 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextIteration } from 'node:timers/promises';
+import { ManualClock, Prng, Turns, utf8 } from '@muster/base';
+import { countParses } from '../../../test/parses.ts';
+import { StoreApi } from '../../../test/store-api.ts';
+import { gatewayLimits } from '../../limits.ts';
+import { V1Context } from '../context.ts';
+import { Feed, type FeedOptions, type Outlet } from './feed.ts';
+import { type Selection, serviceSelection } from './selection.ts';
+
+/** Time passes only when a selection looks at an entry, which takes a tenth of a millisecond. */
+class WorkClock extends ManualClock {
+  looks = 0;
+  #due: (() => void)[] = [];
+
+  override nowMs(): number {
+    return this.looks / 10;
+  }
+
+  override defer(run: () => void): void {
+    this.#due.push(run);
+  }
+
+  /** Runs iterations of the event loop until all work is done. Returns the most looks in one, counted from `since`. */
+  async settle(since = this.looks): Promise<number> {
+    let most = 0;
+    for (let from = since; ; from = this.looks) {
+      await nextIteration();
+      for (const run of this.#due.splice(0)) run();
+      await nextIteration();
+      most = Math.max(most, this.looks - from);
+      if (this.#due.length === 0) return most;
+    }
+  }
+}
+
+function setup() {
+  const clock = new WorkClock();
+  const api = new StoreApi(clock);
+  const log = { debug() {}, info() {}, warn() {} };
+  const context = new V1Context({ api, clock, prng: new Prng(1), limits: gatewayLimits(), log });
+  const counted = (selection: Selection): Selection => {
+    const look = <T>(result: T): T => {
+      clock.looks++;
+      return result;
+    };
+    return {
+      ...selection,
+      item: (kv) => look(selection.item(kv)),
+      event: (event) => look(selection.event(event)),
+    };
+  };
+  const subscribe = async (zone: string, options: Partial<FeedOptions> = {}, address = 'a') => {
+    const told: (string | number)[] = [];
+    const outlet: Outlet = {
+      readyForRevision: () => true,
+      hasRoom: true,
+      turns: new Turns(),
+      holder: { address, connection: address },
+      subscribed() {},
+      snapshot: (_rev, items) => told.push(`snapshot of ${JSON.parse(items).length}`),
+      revision: ({ rev }) => told.push(rev),
+      gap() {},
+      progress: (rev) => told.push(`progress ${rev}`),
+      end: ({ code }) => told.push(code),
+      replaced() {},
+    };
+    const all = { from: undefined, snapshot: false, coalesce: false, call: {}, ...options };
+    const feed = new Feed(context, counted(serviceSelection({ name: 'orders', zone })), outlet, all);
+    feed.start(await context.epoch());
+    return { feed, told };
+  };
+  const write = (count: number, zone = 'eu') => {
+    const value = utf8(JSON.stringify({ url: 'http://counted', zone }));
+    const keys = Array.from({ length: count }, (_, i) => utf8(`/muster/default/services/orders/i${i}`));
+    const success = keys.map((key) => ({ type: 'put', put: { key, value } }) as const);
+    return api.txn({ compare: [], success, failure: [] });
+  };
+  const crowd = (options: Partial<FeedOptions> = {}) =>
+    Promise.all(Array.from({ length: 50 }, (_, i) => subscribe(`z${i}`, options)));
+  return { clock, context, subscribe, write, crowd };
+}
+
+/** An iteration may finish the slice of the one before it, and then has its own. */
+const LOOKS_MAX = 100;
+
+test('a change is parsed once, however many different filters look at it', async (t) => {
+  const { clock, write, crowd } = setup();
+  await crowd();
+  await clock.settle();
+  const parses = countParses(t, 'counted');
+  await write(10);
+  await clock.settle();
+  assert.equal(parses(), 10);
+});
+
+test('filters that match nothing give way to other work, live and from history', async () => {
+  const { clock, context, write, crowd } = setup();
+  await crowd();
+  await clock.settle();
+  await write(120);
+  assert.ok((await clock.settle(0)) <= LOOKS_MAX);
+  await crowd({ from: { epoch: await context.epoch(), revision: 1 }, coalesce: true });
+  assert.ok((await clock.settle()) <= LOOKS_MAX);
+  assert.equal(clock.looks, 2 * 50 * 120);
+  assert.equal(context.budget.used, 0);
+});
+
+test('snapshots that match nothing give way to other work', async () => {
+  const { clock, write, crowd } = setup();
+  await write(120);
+  const all = await crowd({ snapshot: true });
+  assert.ok((await clock.settle(0)) <= LOOKS_MAX);
+  assert.equal(clock.looks, 50 * 120);
+  for (const { told } of all) assert.deepEqual(new Set(told), new Set(['snapshot of 0']));
+});
+
+test('a subscription that waits for its turn claims no progress, and then misses nothing', async () => {
+  const { clock, context, write, subscribe, crowd } = setup();
+  const { feed, told } = await subscribe('eu', {}, 'b');
+  const closed = await subscribe('eu', {}, 'c');
+  await crowd();
+  await clock.settle();
+  await write(120);
+  assert.deepEqual([feed.delivered, told], [1, []]);
+  feed.requestProgress();
+  feed.pump();
+  closed.feed.close();
+  await write(1);
+  await write(1, 'us');
+  await clock.settle();
+  assert.deepEqual([told, closed.told], [[2, 3, 4, 'progress 4'], []]);
+  assert.equal(context.budget.used, 0);
+});
