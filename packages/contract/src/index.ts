@@ -33,6 +33,7 @@ export {
   shownInstance,
   withMembers,
 } from './instance-document.ts';
+export { JSON_PARTS_MAX, passedBound } from './json-bounds.ts';
 export {
   fromBase64,
   idFromHex,

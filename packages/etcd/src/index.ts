@@ -1,6 +1,5 @@
 export { chargedRoute } from './charged-route.ts';
 export { JSON_LINES, PROTOBUF_FRAMES } from './encoding.ts';
-export { JSON_PARTS_MAX, passedBound } from './json/bounds.ts';
 export { errorBody, streamErrorBody } from './json/errors.ts';
 export { type TextParts, wholeText } from './json/long-responses.ts';
 export { type JsonValue, parseFirst, parseMessage } from './json/requests.ts';

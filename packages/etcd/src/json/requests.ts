@@ -4,7 +4,7 @@
  */
 
 import { EMPTY_BYTES } from '@muster/base';
-import { KvError } from '@muster/contract';
+import { JSON_PARTS_MAX, KvError, passedBound } from '@muster/contract';
 import type {
   Compare,
   DeleteRangeRequest,
@@ -27,7 +27,6 @@ import {
 import type { WatchStreamRequest } from '../protobuf/watch.ts';
 import { invalidArgument } from '../status.ts';
 import { decodeBase64 } from './base64.ts';
-import { JSON_PARTS_MAX, passedBound } from './bounds.ts';
 import { JsonScanner, MAX_JSON_DEPTH } from './scanner.ts';
 
 // ---- From bytes to a JSON value ----

@@ -1,7 +1,6 @@
 /** Renders keys and values as JSON and as raw bodies. */
 import { utf8TextOrUndefined } from '@muster/base';
-import { type EntryResource, idToHex, toBase64 } from '@muster/contract';
-import { passedBound } from '@muster/etcd';
+import { type EntryResource, idToHex, passedBound, toBase64 } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
 import { JsonText } from './json-text.ts';
 

@@ -1,7 +1,6 @@
 /** Validates requests against the OpenAPI document. */
 import { utf8TextOrUndefined } from '@muster/base';
-import { KvError } from '@muster/contract';
-import { JSON_PARTS_MAX, passedBound } from '@muster/etcd';
+import { JSON_PARTS_MAX, KvError, passedBound } from '@muster/contract';
 import { Ajv2020, type ErrorObject, type ValidateFunction } from 'ajv/dist/2020.js';
 import type { JsonSchema, OpenApiDocument, Operation, Parameter } from './document.ts';
 import { JSON_DEPTH_MAX } from './entries.ts';

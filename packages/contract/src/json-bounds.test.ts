@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { passedBound } from './bounds.ts';
+import { passedBound } from './json-bounds.ts';
 
 const passed = (text: string, depth: number, parts: number) =>
   passedBound(Buffer.from(text), { depth, parts });
