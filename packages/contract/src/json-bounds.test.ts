@@ -6,23 +6,29 @@ import { passedBound } from './json-bounds.ts';
 const passed = (text: string, depth: number, parts: number) =>
   passedBound(Buffer.from(text), { depth, parts });
 
-function measure(value: unknown): { depth: number; parts: number } {
-  if (typeof value === 'string') return { depth: 0, parts: 1 };
-  if (typeof value !== 'object' || value === null) return { depth: 0, parts: 0 };
+function measure(value: unknown): { depth: number; parts: number; commas: number } {
+  if (typeof value === 'string') return { depth: 0, parts: 1, commas: 0 };
+  if (typeof value !== 'object' || value === null) return { depth: 0, parts: 0, commas: 0 };
   const inner = Object.values(value).map(measure);
   const names = Array.isArray(value) ? 0 : Object.keys(value).length;
   return {
     depth: 1 + Math.max(0, ...inner.map(({ depth }) => depth)),
     parts: 1 + names + inner.reduce((sum, { parts }) => sum + parts, 0),
+    commas: Math.max(0, inner.length - 1) + inner.reduce((sum, { commas }) => sum + commas, 0),
   };
 }
 
+test('a long list of numbers or literals passes the bound on parts', () => {
+  for (const item of ['1.0', 'null']) assert.equal(passed(`[${`${item},`.repeat(11)}1]`, 10, 10), 'parts');
+});
+
 test('depth and parts are those of the parsed value, whatever its strings hold', () => {
-  const text = fc.string({ unit: fc.constantFrom(...'"\\[]{}aé'), maxLength: 150 });
+  const text = fc.string({ unit: fc.constantFrom(...'"\\[]{},aé'), maxLength: 150 });
   const json = fc.jsonValue();
   fc.assert(
     fc.property(fc.tuple(json, fc.dictionary(text, text)), (value) => {
-      const { depth, parts } = measure(value);
+      const { depth, commas, parts: others } = measure(value);
+      const parts = Math.max(others, commas);
       const source = JSON.stringify(value);
       assert.equal(passed(source, depth, parts), undefined);
       assert.equal(passed(source, depth - 1, parts), 'depth');

@@ -6,7 +6,7 @@
 type JsonBounds = {
   /** The deepest nesting of arrays and objects. */
   readonly depth: number;
-  /** The total number of arrays, objects and strings, including member names. */
+  /** The total number of arrays, objects and strings, including member names. It bounds the commas too. */
   readonly parts: number;
 };
 
@@ -15,6 +15,7 @@ export const JSON_PARTS_MAX = 100_000;
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
+const COMMA = 0x2c;
 
 /** Returns the bound that the UTF-8 text exceeds, if any. The text need not be valid JSON. */
 export function passedBound(bytes: Uint8Array, { depth, parts }: JsonBounds): keyof JsonBounds | undefined {
@@ -22,6 +23,7 @@ export function passedBound(bytes: Uint8Array, { depth, parts }: JsonBounds): ke
   if (bytes.length <= depth && bytes.length <= parts) return undefined;
   let level = 0;
   let count = 0;
+  let commas = 0;
   for (let i = 0; i < bytes.length; i++) {
     const byte = bytes[i] as number;
     if (byte === QUOTE) {
@@ -33,6 +35,9 @@ export function passedBound(bytes: Uint8Array, { depth, parts }: JsonBounds): ke
       if (++count > parts) return 'parts';
     } else if ((byte | 0x20) === 0x7d) {
       level--;
+    } else if (byte === COMMA && ++commas > parts) {
+      // A list of numbers has no other parts, and reading each number exactly is slow.
+      return 'parts';
     }
   }
   return undefined;

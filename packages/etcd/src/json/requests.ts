@@ -61,7 +61,7 @@ function checkBounds(bytes: Uint8Array): void {
   const passed = passedBound(bytes, BOUNDS);
   if (passed === 'depth') throw invalidArgument('exceeded max depth');
   if (passed === 'parts') {
-    throw invalidArgument(`the request has more than ${JSON_PARTS_MAX} objects, arrays and strings`);
+    throw invalidArgument(`the request has more than ${JSON_PARTS_MAX} values and member names`);
   }
 }
 
@@ -119,6 +119,8 @@ function reviveNumber(_key: string, value: unknown, context?: { readonly source:
 function parseWhole(text: string): JsonValue {
   const scanner = new JsonScanner();
   const bytes = Buffer.from(text);
+  // The text was a string in the request, so the request's bounds did not cover what it holds.
+  checkBounds(bytes);
   const found = scanner.scan(bytes, 0);
   if (found.type === 'error') throw invalidArgument(found.text);
   if (found.type === 'more') {

@@ -94,7 +94,7 @@ export class OperationValidator {
       const detail =
         passed === 'depth'
           ? `the body nests deeper than ${JSON_DEPTH_MAX} levels`
-          : `the body has more than ${JSON_PARTS_MAX} objects, arrays and strings`;
+          : `the body has more than ${JSON_PARTS_MAX} values and member names`;
       throw badRequest(detail);
     }
     const value = parseJson(bytes);
