@@ -2,6 +2,7 @@
 import { utf8, utf8TextOrUndefined } from '@muster/base';
 import { parseExactJson } from './exact-json.ts';
 import { isHarmless } from './instance-address.ts';
+import { passedBound } from './json-bounds.ts';
 import { idToHex } from './json-codec.ts';
 import {
   type Heartbeat,
@@ -14,6 +15,10 @@ import {
 } from './resources.ts';
 
 const WEIGHT_MAX = 1_000_000;
+/** The largest registration has about 300 parts. Every reader of a service parses its documents, so they are bounded. */
+const DOCUMENT_BOUNDS = { depth: 64, parts: 4096 };
+/** A registration has the same limit. Parsing a much longer host name would block the thread. */
+const PLACE_CHARS_MAX = 2048;
 
 /** The fields that the instance registered, with an operator's overrides kept separately. */
 export type StoredInstance = {
@@ -83,12 +88,12 @@ export function withMembers(
   value: Uint8Array,
   members: Heartbeat | { readonly override: InstanceOverride | undefined },
 ): Uint8Array {
-  const text = utf8TextOrUndefined(value);
+  const text = documentText(value);
   let before: unknown;
   try {
     before = parseExactJson(text ?? '');
   } catch {
-    // A value that is not JSON is replaced by a new document.
+    // A malformed value is replaced by a new document.
   }
   const own = isObject(before) ? before : { status: 'up', health: 'unknown' };
   return utf8(JSON.stringify({ ...own, ...members }));
@@ -99,14 +104,18 @@ export function decodeOverride(value: Uint8Array): InstanceOverride {
   return parsed === undefined ? {} : mutable(parsed);
 }
 
-/** Returns `undefined` if the value is not a JSON object: another client may have written anything there. */
+/** Returns `undefined` unless the value is a JSON object within `DOCUMENT_BOUNDS`: a client may write anything there. */
 export function decodeStored(value: Uint8Array): StoredInstance | undefined {
   const parsed = parsedObject(value);
   return parsed && cleaned(parsed);
 }
 
+function documentText(value: Uint8Array): string | undefined {
+  return passedBound(value, DOCUMENT_BOUNDS) ? undefined : utf8TextOrUndefined(value);
+}
+
 function parsedObject(value: Uint8Array): Record<string, unknown> | undefined {
-  const text = utf8TextOrUndefined(value);
+  const text = documentText(value);
   if (text === undefined) return undefined;
   let parsed: unknown;
   try {
@@ -138,8 +147,8 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
   ]);
   return {
     ...said,
-    ...(url !== undefined && isHarmless(url) ? { url } : {}),
-    ...(address !== undefined && isHarmless(address) ? { address } : {}),
+    ...(isPlace(url) ? { url } : {}),
+    ...(isPlace(address) ? { address } : {}),
     ...(isWithin(port, 1, 65_535) && Number.isInteger(port) ? { port } : {}),
     ...(Number.isInteger(ttl) ? { ttl: ttl as number } : {}),
     ...(isWithin(load, 0, Number.MAX_VALUE) ? { load } : {}),
@@ -149,6 +158,10 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
     health: INSTANCE_HEALTHS.find((h) => h === from.health) ?? 'unknown',
     ...(isObject(override) ? { override: mutable(override) } : {}),
   };
+}
+
+function isPlace(text: string | undefined): text is string {
+  return text !== undefined && text.length <= PLACE_CHARS_MAX && isHarmless(text);
 }
 
 /** The bounds also reject JSON numbers such as 1e999, which parse as Infinity. */

@@ -1,7 +1,7 @@
 import type { Log } from '@muster/base';
-import { ByteBudget, type Clock, type Prng, Shares } from '@muster/base';
+import { ByteBudget, type Clock, type Prng, Shares, slicesOf } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
-import type { CallOptions, EtcdApi, ResponseHeader } from '@muster/kv';
+import type { CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
 import type { GatewayLimits } from '../limits.ts';
 import type { AskOthers } from './other-observers.ts';
 import { SharedReads } from './shared-reads.ts';
@@ -22,6 +22,9 @@ export type V1Deps = {
   /** Whether anything answers at a member's client URL. Default: a GET of `/livez`. */
   readonly probe?: (clientUrl: string) => Promise<boolean>;
 };
+
+/** Decoding a value of this size can take a millisecond. */
+const LARGE_BYTES = 64 * 1024;
 
 const UNKNOWN: ResponseHeader = { clusterId: -1n, memberId: 0n, raftTerm: 0 };
 
@@ -95,6 +98,11 @@ export class V1Context {
       if (!serializable || KvError.from(error).code !== 'FUTURE_REVISION') throw error;
     }
     return read(false, { ...call, requireLeader: 'lasting' });
+  }
+
+  /** Await this before decoding a value. Large ones take turns, because reads that wait together also end together. */
+  turnFor(kv: KeyValue | undefined, { caller }: CallOptions): Promise<void> | undefined {
+    return kv && kv.value.length >= LARGE_BYTES ? slicesOf(this.clock).turn(caller) : undefined;
   }
 
   /** The number of open streams and long polls. */

@@ -35,7 +35,7 @@ import { preconditionsOf } from '../preconditions.ts';
 import { noSuchInstance, type Registered, type Registry } from '../registry.ts';
 import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
-import { scanAll, scanEach } from '../scan.ts';
+import { scanEach } from '../scan.ts';
 import { withWriteRight } from '../write-right.ts';
 import { longPollOf } from './waits.ts';
 
@@ -191,6 +191,7 @@ export async function getInstance(context: V1Context, request: V1Request<'getIns
   const serializable = request.query.consistency === 'serializable';
   const { header, kvs } = await context.api.range({ key, serializable }, request.call);
   const kv = kvs[0];
+  await context.turnFor(kv, request.call);
   const instance = kv && instanceOf(kv, name.ns);
   if (!kv || !instance) throw noSuchInstance(name);
   const headers = storeHeaders(context, header);
@@ -287,20 +288,28 @@ export async function listOverrides(
   const ns = namespaceOf(request);
   const serializable = request.query.consistency === 'serializable';
   const span = serviceSpan(ns, '*');
-  const found = await scanAll(context, { span, serializable }, request.call);
   const registered = new Set<string>();
   const overrides: OverrideList['overrides'] = [];
+  let heldBytes = 0;
   // An instance's key sorts before its override's key.
-  for (const { key, value, modRevision } of found.kvs) {
-    const instance = instanceName(key, ns);
-    if (instance) registered.add(`${instance.service}/${instance.id}`);
-    const name = overrideName(key, ns);
-    if (!name) continue;
-    const isThere = registered.has(`${name.service}/${name.id}`);
-    overrides.push({ ...name, override: decodeOverride(value), registered: isThere, modRevision });
-  }
+  const found = await scanEach(
+    context,
+    { span, serializable },
+    request.call,
+    ({ key, value, modRevision }) => {
+      const instance = instanceName(key, ns);
+      if (instance) registered.add(`${instance.service}/${instance.id}`);
+      const name = overrideName(key, ns);
+      if (!name) return;
+      const isThere = registered.has(`${name.service}/${name.id}`);
+      const override = decodeOverride(value);
+      heldBytes += key.length + value.length;
+      overrides.push(later(() => ({ ...name, override, registered: isThere, modRevision })));
+    },
+  );
   const body: OverrideList = { revision: found.revision, overrides };
-  return json(body, 200, storeHeaders(context, found.header, found.revision));
+  const headers = storeHeaders(context, found.header, found.revision);
+  return jsonOfParts(context, request.hono, jsonParts(body), heldBytes, headers);
 }
 
 export async function deleteOverride(

@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { utf8 } from '@muster/base';
+import { countParses, nested } from '../../test/parses.ts';
+import { json, putJson, testV1 } from '../../test/v1-harness.ts';
+
+const WIDE = `[${'[],'.repeat(50_000)}[]]`;
+
+test('an instance document of very many values or levels is malformed, and is never parsed', async (t) => {
+  const { api, ask } = testV1();
+  const { id: lease } = await api.leaseGrant({ id: 0n, ttlSeconds: 60 });
+  const parses = countParses(t, 'costly');
+  const at = '/v1/services/orders/instances/a';
+  for (const x of [nested(50_000), WIDE, `[${'1.0,'.repeat(50_000)}1]`]) {
+    const value = utf8(`{"url":"http://a","costly":${x}}`);
+    for (const id of ['a', 'a/override'])
+      await api.put({ key: utf8(`/muster/default/services/orders/${id}`), value, lease });
+    assert.equal((await json(ask(at))).malformed, true);
+    assert.equal((await ask('/v1/services/orders/pick')).ok, false);
+    for (const path of ['/v1/services', '/v1/overrides']) await json(ask(path));
+    assert.equal((await ask(`${at}/heartbeat`, putJson({ load: 1 }, 'POST'))).status, 200);
+    assert.equal((await json(ask(at, putJson({ status: 'down' }, 'PATCH')))).status, 'down');
+  }
+  assert.equal(parses(), 0);
+});
+
+test('a stored URL that is longer than a registration may give is not handed out', async () => {
+  const { api, ask } = testV1();
+  const value = utf8(JSON.stringify({ url: `http://${'ü'.repeat(3000)}` }));
+  await api.put({ key: utf8('/muster/default/services/orders/a'), value });
+  assert.equal((await json(ask('/v1/services/orders/instances/a'))).url, undefined);
+});
