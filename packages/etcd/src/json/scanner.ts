@@ -131,13 +131,13 @@ function beginValue(s: JsonScanner, c: number): StepResult {
       s.step = afterZero;
       return 'go';
     case 0x74:
-      s.step = literal('true', 1);
+      s.step = inTrue;
       return 'go';
     case 0x66:
-      s.step = literal('false', 1);
+      s.step = inFalse;
       return 'go';
     case 0x6e:
-      s.step = literal('null', 1);
+      s.step = inNull;
       return 'go';
   }
   if (isDigit(c)) {
@@ -266,17 +266,16 @@ function inExponent(s: JsonScanner, c: number): StepResult {
   return isDigit(c) ? 'go' : afterValue(s, c);
 }
 
-const LITERAL_STEPS = new Map<string, Step>();
+/** Returns the step that expects the letter of `word` at `at`. */
 function literal(word: string, at: number): Step {
-  const name = `${word}${at}`;
-  let step = LITERAL_STEPS.get(name);
-  if (step === undefined) {
-    step = (s, c) => {
-      if (c !== word.charCodeAt(at)) return s.fail(c, `in literal ${word} (expecting '${word[at]}')`);
-      s.step = at + 1 === word.length ? afterValue : literal(word, at + 1);
-      return 'go';
-    };
-    LITERAL_STEPS.set(name, step);
-  }
-  return step;
+  const next = at + 1 === word.length ? afterValue : literal(word, at + 1);
+  return (s, c) => {
+    if (c !== word.charCodeAt(at)) return s.fail(c, `in literal ${word} (expecting '${word[at]}')`);
+    s.step = next;
+    return 'go';
+  };
 }
+
+const inTrue = literal('true', 1);
+const inFalse = literal('false', 1);
+const inNull = literal('null', 1);
