@@ -208,8 +208,9 @@ paths:
       summary: Read one key (HEAD works too)
       description: |
         Returns the raw bytes, unless `Accept` asks for `application/json`. The content type is inferred from the
-        value: `application/json` for a JSON object or array, `text/plain; charset=utf-8` for other UTF-8, and
-        otherwise `application/octet-stream`. The `ETag` is strong; `X-Mod-Revision` has the plain revision.
+        value: `application/json` for a JSON object or array of at most 256 levels, `text/plain; charset=utf-8` for
+        other UTF-8, and otherwise `application/octet-stream`.
+        The `ETag` is strong; `X-Mod-Revision` has the plain revision.
       parameters:
         - $ref: "#/components/parameters/at"
         - $ref: "#/components/parameters/consistency"

@@ -30,3 +30,34 @@ test('a stored URL that is longer than a registration may give is not handed out
   await api.put({ key: utf8('/muster/default/services/orders/a'), value });
   assert.equal((await json(ask('/v1/services/orders/instances/a'))).url, undefined);
 });
+
+test('a read tells JSON from text without building the value', async (t) => {
+  const { api, ask } = testV1();
+  const parses = countParses(t, '[[');
+  const text = 'text/plain; charset=utf-8';
+  for (const [value, type] of [
+    [WIDE, 'application/json'],
+    [` ${nested(256)}\n`, 'application/json'],
+    [nested(257), text],
+    [`${WIDE}]`, text],
+    [`${WIDE} 1`, text],
+    [WIDE.slice(0, -1), text],
+    ['12', text],
+  ] as const) {
+    await api.put({ key: utf8('k'), value: utf8(value) });
+    const response = await ask('/v1/kv/k', { method: 'HEAD' });
+    assert.equal(response.headers.get('content-type'), type, value.slice(-20));
+  }
+  assert.equal(parses(), 0);
+});
+
+test('encoding=json tells JSON from text without building the value', async (t) => {
+  const { api, v1 } = testV1();
+  await api.put({ key: utf8('k'), value: utf8(WIDE) });
+  const parses = countParses(t, '[[');
+  for (const path of ['/v1/kv/k?encoding=json', '/v1/kv?prefix=k&encoding=json']) {
+    const response = await v1.app.request(path, { headers: { accept: 'application/json' } });
+    assert.ok((await response.text()).includes(`"json":${WIDE}`));
+  }
+  assert.equal(parses(), 0);
+});

@@ -1,12 +1,10 @@
 /** Renders keys and values as JSON and as raw bodies. */
-import { utf8TextOrUndefined } from '@muster/base';
-import { type EntryResource, idToHex, passedBound, toBase64 } from '@muster/contract';
+import { isUtf8 } from 'node:buffer';
+import { type Steps, utf8TextOrUndefined } from '@muster/base';
+import { type EntryResource, idToHex, toBase64 } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
+import { afterBlanks, jsonFault, jsonFaultSteps } from './json-check.ts';
 import { JsonText } from './json-text.ts';
-
-/** Validating or serializing more deeply nested JSON could overflow the stack. */
-export const JSON_DEPTH_MAX = 256;
-const SHOWN_AS_JSON = { depth: JSON_DEPTH_MAX, parts: Number.POSITIVE_INFINITY };
 
 export type Encoding = 'auto' | 'base64' | 'json';
 type KeyName = { key: string } | { keyBase64: string };
@@ -34,25 +32,17 @@ function valueMembers(
   if (encoding === 'base64') return { valueBase64: toBase64(value) };
   const text = utf8TextOrUndefined(value);
   if (text === undefined) return { valueBase64: toBase64(value) };
-  const asJson = encoding === 'json' && passedBound(value, SHOWN_AS_JSON) === undefined && isJson(text);
+  const asJson = encoding === 'json' && jsonFault(value) === undefined;
   return asJson ? { json: new JsonText(text) } : { value: text };
-}
-
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 /**
  * Infers the content type from the value, so that it does not depend on which API stored it. The result is never a type
  * that a browser would execute.
  */
-export function contentTypeOf(value: Uint8Array): string {
-  const text = utf8TextOrUndefined(value);
-  if (text === undefined) return 'application/octet-stream';
-  return /^[ \n\r\t]*[{[]/.test(text) && isJson(text) ? 'application/json' : 'text/plain; charset=utf-8';
+export function* contentTypeOf(value: Uint8Array): Steps<string> {
+  if (!isUtf8(value)) return 'application/octet-stream';
+  const first = String.fromCharCode(value[afterBlanks(value, 0)] ?? 0);
+  const isJson = '{['.includes(first) && (yield* jsonFaultSteps(value)) === undefined;
+  return isJson ? 'application/json' : 'text/plain; charset=utf-8';
 }

@@ -12,7 +12,7 @@ export type Look = {
   readonly header: ResponseHeader;
   /** Absent if the key does not exist. */
   readonly etag?: string;
-  respond(): Response;
+  respond(): Response | Promise<Response>;
 };
 
 type Conditional = {

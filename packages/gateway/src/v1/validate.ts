@@ -3,8 +3,8 @@ import { utf8TextOrUndefined } from '@muster/base';
 import { JSON_PARTS_MAX, KvError, passedBound } from '@muster/contract';
 import { Ajv2020, type ErrorObject, type ValidateFunction } from 'ajv/dist/2020.js';
 import type { JsonSchema, OpenApiDocument, Operation, Parameter } from './document.ts';
-import { JSON_DEPTH_MAX } from './entries.ts';
 import { badRequest, type Violation } from './errors.ts';
+import { JSON_DEPTH_MAX } from './json-check.ts';
 import { parseQuery } from './query-string.ts';
 
 /** Returns an empty list for a valid value. */

@@ -1,3 +1,4 @@
+import { slicesOf } from '@muster/base';
 import {
   idToHex,
   ifModRevision,
@@ -52,7 +53,7 @@ export async function getKey(context: V1Context, request: KeyRequest, key: Uint8
     );
     const kv = kvs[0];
     if (!kv) return { header, respond: () => missing(context, request, header) };
-    const respond = () => keyResponse(context, header, kv, asJson, query.encoding ?? 'auto');
+    const respond = () => keyResponse(context, header, kv, asJson, query.encoding ?? 'auto', request.call);
     const etag = keyEtag(context.epochOf(header), kv.modRevision);
     return { header, etag: asJson ? jsonEtag(etag) : etag, respond };
   };
@@ -81,6 +82,7 @@ export async function putKey(context: V1Context, request: PutKeyRequest, key: Ui
       : { ...wanted, written: await write(wanted.lease) };
   const former = written.hidden ? written.former : written.prev;
   if (former?.lease !== lease) await revokeFormer(context, key, former, request.call);
+  if (query.prev && !written.hidden) await context.turnFor(written.prev, request.call);
   return putResponse(context, request, key, lease, written);
 }
 
@@ -128,6 +130,7 @@ export async function deleteKey(
   if (result.deleted === 0) throw notFound(revisionOf(header));
   const headers = storeHeaders(context, header);
   if (parsePrefer(request.header('prefer')).minimal) return new Response(null, { status: 204, headers });
+  await context.turnFor(result.prevKvs[0], request.call);
   const encoding = request.query.encoding ?? 'auto';
   return json(
     {
@@ -140,19 +143,21 @@ export async function deleteKey(
   );
 }
 
-function keyResponse(
+async function keyResponse(
   context: V1Context,
   header: ResponseHeader,
   kv: KeyValue,
   asJson: boolean,
   encoding: Encoding,
-): Response {
+  call: CallOptions,
+): Promise<Response> {
+  await context.turnFor(kv, call);
   const headers = keyHeaders(context, header, kv);
   if (asJson) {
     headers.set('etag', jsonEtag(headers.get('etag') as string));
     return json(entryOf(kv, encoding), 200, headers);
   }
-  headers.set('content-type', contentTypeOf(kv.value));
+  headers.set('content-type', await slicesOf(context.clock).run(contentTypeOf(kv.value), call.caller));
   headers.set('content-length', String(kv.value.length));
   return new Response(kv.value as Uint8Array<ArrayBuffer>, { headers });
 }
