@@ -66,7 +66,7 @@ export interface paths {
         /**
          * Set one key
          * @description The body is stored byte for byte, whatever its content type, so `curl -d world` works. A body sent as
-         *     `application/json` must be valid JSON.
+         *     `application/json` must be valid JSON of at most 256 levels.
          *
          *     `If-Match` with an `ETag` writes only if the key is unchanged. `If-Match: "42"` requires modRevision 42,
          *     without checking the store's epoch. `If-Match: *` requires that the key exists, and `If-None-Match: *` that it

@@ -2,9 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
 import { countParses, nested } from '../../test/parses.ts';
+import { GOOD, tokenApi } from '../../test/token-api.ts';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
 
 const WIDE = `[${'[],'.repeat(50_000)}[]]`;
+const asJson = (body: string, method = 'PUT', more = {}): RequestInit => ({
+  method,
+  body,
+  headers: { 'content-type': 'application/json', ...more },
+});
 
 test('an instance document of very many values or levels is malformed, and is never parsed', async (t) => {
   const { api, ask } = testV1();
@@ -60,4 +66,33 @@ test('encoding=json tells JSON from text without building the value', async (t) 
     assert.ok((await response.text()).includes(`"json":${WIDE}`));
   }
   assert.equal(parses(), 0);
+});
+
+test('a put as JSON is checked without building the value, and its nesting is limited', async (t) => {
+  const { ask } = testV1();
+  const parses = countParses(t, '[[');
+  for (const body of [WIDE, nested(256), '12', ' "a" ', 'null'])
+    assert.ok((await ask('/v1/kv/k', asJson(body))).ok);
+  for (const body of ['', '1 2', '[[]', '-', 'nul', '\ufeff1'])
+    assert.match(String((await json(ask('/v1/kv/k', asJson(body)))).detail), /not JSON/, body);
+  assert.match(String((await json(ask('/v1/kv/k', asJson(nested(257))))).detail), /deeper than 256/);
+  assert.equal(parses(), 0);
+});
+
+test('a long body without a valid login gets 401 before anybody looks at it', async () => {
+  const { ask } = testV1({ wrap: tokenApi });
+  const body = `${WIDE}]`;
+  const announced = { 'content-length': String(body.length) };
+  for (const [method, path] of [
+    ['PUT', '/v1/kv/k'],
+    ['POST', '/v1/txn'],
+    ['POST', '/v1/batch'],
+    ['POST', '/v1/leases'],
+    ['PUT', '/v1/services/s/instances/i'],
+  ] as const) {
+    for (const headers of [{}, announced, { authorization: 'Bearer nonsense.1' }])
+      assert.equal((await ask(path, asJson(body, method, headers))).status, 401, path);
+    assert.equal((await ask(path, asJson(body, method, { authorization: `Bearer ${GOOD}` }))).status, 400);
+  }
+  assert.equal((await ask('/v1/auth/login', asJson(body, 'POST'))).status, 413);
 });

@@ -93,7 +93,7 @@ function stringEnd(text: string, start: number): number {
 
 function skipBlanks(text: string, start: number): number {
   let at = start;
-  while (/\s/.test(text[at] as string)) at++;
+  while ((text[at] as string) <= ' ') at++;
   return at;
 }
 
@@ -102,13 +102,13 @@ function valueEnd(text: string, start: number): number {
   for (let at = start; at < text.length; ) {
     const char = text[at] as string;
     if (char === '"') at = stringEnd(text, at);
-    else if (depth === 0 && /[\s,}\]]/.test(char)) return at;
+    else if (depth === 0 && (char <= ' ' || char === ',' || char === '}' || char === ']')) return at;
     else {
       if (char === '{' || char === '[') depth++;
       else if (char === '}' || char === ']') depth--;
       at++;
     }
-    if (depth === 0 && /["}\]]/.test(char)) return at;
+    if (depth === 0 && (char === '"' || char === '}' || char === ']')) return at;
   }
   return text.length;
 }

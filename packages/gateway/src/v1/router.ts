@@ -28,6 +28,9 @@ type BodyOf<Op extends OperationId> = OpenApiOperations[Op] extends {
   ? B
   : never;
 
+/** A body of this size is read before its sender is known. The longest login fits. */
+export const ANONYMOUS_BYTES = 32 * 1024;
+
 /** A request that has passed the document's checks. */
 export class V1Request<Op extends OperationId> {
   readonly hono: Context;
@@ -78,12 +81,32 @@ export class V1Request<Op extends OperationId> {
     return utf8(percentDecode(this.url.path.slice('/v1/kv/'.length), 'path key'));
   }
 
-  bytes(limit = this.#context.limits.bodyBytes): Promise<Uint8Array> {
+  /** Reads a body of up to `limit` bytes. Rejects as `readBody` does, or with 401 if a long one has no valid login. */
+  async bytes(limit = this.#context.limits.bodyBytes): Promise<Uint8Array> {
+    if (limit > ANONYMOUS_BYTES && this.#mayBeLong()) await this.#requireLogin();
     return readBody(this.hono, { maxBytes: limit, budget: this.#context.budget, clock: this.#context.clock });
   }
 
-  async json(): Promise<BodyOf<Op>> {
-    return this.#validator.jsonBody(await this.bytes(), this.header('content-type')) as BodyOf<Op>;
+  /** A body without a content type is never parsed, and most such requests have none. */
+  #mayBeLong(): boolean {
+    const length = this.header('content-length');
+    return length === undefined
+      ? this.header('content-type') !== undefined
+      : Number(length) > ANONYMOUS_BYTES;
+  }
+
+  /** Only the store can judge a token, and `status` is its cheapest call that does. */
+  async #requireLogin(): Promise<void> {
+    try {
+      await this.#context.api.status(this.#context.aloneCall(this.call));
+    } catch (error) {
+      // Some versions of etcd tell their status to root only. The refusal still shows that the login is valid.
+      if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
+    }
+  }
+
+  async json(limit?: number): Promise<BodyOf<Op>> {
+    return this.#validator.jsonBody(await this.bytes(limit), this.header('content-type')) as BodyOf<Op>;
   }
 
   /** Returns the parsed body and the source text of its `json` members. */

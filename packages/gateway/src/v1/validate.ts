@@ -151,7 +151,7 @@ function absolute(schema: JsonSchema): JsonSchema {
   return JSON.parse(JSON.stringify(schema).replaceAll('"$ref":"#/', '"$ref":"gateway#/')) as JsonSchema;
 }
 
-export function parseJson(bytes: Uint8Array): unknown {
+function parseJson(bytes: Uint8Array): unknown {
   const text = utf8TextOrUndefined(bytes);
   if (text === undefined) throw badRequest('the body is not valid UTF-8');
   try {

@@ -2,10 +2,10 @@ import type { LoginResult } from '@muster/contract';
 import { sourceOf } from '../../middleware/source.ts';
 import type { V1Context } from '../context.ts';
 import { json } from '../responses.ts';
-import type { V1Request } from '../router.ts';
+import { ANONYMOUS_BYTES, type V1Request } from '../router.ts';
 
 export async function login(context: V1Context, request: V1Request<'login'>): Promise<Response> {
-  const { name, password } = await request.json();
+  const { name, password } = await request.json(Math.min(ANONYMOUS_BYTES, context.limits.bodyBytes));
   const { timeoutMs } = request.call;
   const source = sourceOf(request.hono);
   const { token } = await context.api.authenticate(

@@ -21,13 +21,14 @@ import { contentTypeOf, type Encoding, entryOf, keyName } from '../entries.ts';
 import { badRequest, problemResponse } from '../errors.ts';
 import { jsonEtag, keyEtag, matchRevisions, namesStore, parsePrefer } from '../etags.ts';
 import { requireFitting, requireValues } from '../fitting.ts';
+import { jsonFault } from '../json-check.ts';
 import { requireKeySize } from '../keys.ts';
 import { answerConditional, type Look } from '../long-poll.ts';
 import { leaseNear, revokeFormer, underOwnLease } from '../own-leases.ts';
 import { preconditionsOf } from '../preconditions.ts';
 import { json, preconditionFailed, storeHeaders } from '../responses.ts';
 import { about, type V1Request } from '../router.ts';
-import { mediaType, parseJson } from '../validate.ts';
+import { mediaType } from '../validate.ts';
 import { longPollOf } from './waits.ts';
 
 type KeyRequest = V1Request<'getKey'> | V1Request<'listKeys'>;
@@ -65,7 +66,8 @@ export async function putKey(context: V1Context, request: PutKeyRequest, key: Ui
   const { query } = request;
   requireValues(query.encoding, query.prev === true, PREV);
   const value = await request.bytes(context.limits.valueBytes);
-  if (mediaType(request.header('content-type')) === 'application/json') parseJson(value);
+  const fault = mediaType(request.header('content-type')) === 'application/json' && jsonFault(value);
+  if (fault) throw badRequest(`the body ${fault}; to store it as it is, send another content type`);
   const { compare, call } = await conditionsOf(context, request, key);
   const isSure = compare.length === 0;
   const write = async (lease: bigint): Promise<PutDone> => {
