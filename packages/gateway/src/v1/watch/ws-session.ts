@@ -9,6 +9,7 @@ import {
   type GoawayReason,
   KvError,
   parseClientFrame,
+  passedBound,
   type ServerFrame,
   WATCH_VERSION,
 } from '@muster/contract';
@@ -31,6 +32,9 @@ const BOOKMARK_WAIT_MS = 1000;
 
 /** The client's name in `hello` is truncated to this length. */
 const CLIENT_CHARS_MAX = 200;
+
+/** No valid frame comes near these bounds, and parsing 64 KiB of brackets takes several milliseconds. */
+const FRAME_BOUNDS = { depth: 64, parts: 1000 };
 
 /** The close code of a connection that ended without a close frame. */
 const BROKEN = 1006;
@@ -123,6 +127,10 @@ export class WsSession {
     if (this.#state === 'closed') return;
     if (isBinary) {
       this.#refuse('', 'a text frame');
+      return;
+    }
+    if (passedBound(data as Buffer, FRAME_BOUNDS)) {
+      this.#refuse('', `at most ${FRAME_BOUNDS.parts} values and ${FRAME_BOUNDS.depth} levels`);
       return;
     }
     const parsed = parseClientFrame(data.toString());
