@@ -148,7 +148,8 @@ export class WsSession {
   }
 
   #handle(frame: ClientFrame): void {
-    if (frame.t === 'auth') {
+    // While frames wait for `welcome`, a token waits with them, so that it applies only to those sent after it.
+    if (frame.t === 'auth' && this.#state !== 'welcoming') {
       this.#token = frame.token;
       return;
     }
@@ -221,7 +222,7 @@ export class WsSession {
     return this.#state === 'closed';
   }
 
-  #handleOpen(frame: Exclude<ClientFrame, { t: 'auth' }>): void {
+  #handleOpen(frame: ClientFrame): void {
     switch (frame.t) {
       case 'hello':
         this.#refuse('/t', 'hello once');
