@@ -416,6 +416,8 @@ describe('services', { timeout: 120_000 }, () => {
         (await ctl('drain', '--undo', 'orders', 'a')).out,
         'Instance a of orders is no longer drained\n',
       );
+      assert.equal(await forGo(), 404, 'only the owner creates the key');
+      assert.ok((await put('a')).ok);
       assert.equal(await forGo(), 200);
       assert.match(
         (await ctl('show', 'orders', '-w', 'json')).out,

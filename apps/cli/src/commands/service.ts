@@ -1,12 +1,4 @@
-import {
-  DEFAULT_NAMESPACE,
-  decodeStored,
-  etcdEndpoint,
-  ifAbsent,
-  ifLease,
-  ifModRevision,
-  servicesPrefix,
-} from '@muster/contract';
+import { decodeStored, etcdEndpoint, ifLease, ifModRevision, servicesPrefix } from '@muster/contract';
 import type { RequestOp } from '@muster/kv';
 import { watchMessages } from '../events.ts';
 import { badArgs, Failure } from '../failure.ts';
@@ -170,7 +162,7 @@ export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
         compare: [ifModRevision(key, kv.modRevision)],
         success: [
           { type: 'put', put: { key, value, ignoreLease: true } },
-          ...forGo({ namespace, service, id }, value, kv.lease),
+          ...forGo(id, value, kv.lease),
           // A second copy without a lease lets the override apply again when the instance registers anew.
           keptOverride(key, override),
         ],
@@ -191,27 +183,18 @@ export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
 
 /**
  * Updates the instance's key for Go's etcd resolver, if it has one. The document's author could name any key, to abuse
- * the operator's permissions. So only a key under the instance's lease is changed, and only the default key is created.
+ * the operator's permissions. So only a key under the instance's lease is changed, and none is created.
  */
-function forGo(
-  { namespace, service, id }: { readonly namespace: string; readonly service: string; readonly id: string },
-  document: Uint8Array,
-  lease: bigint,
-): readonly RequestOp[] {
+function forGo(id: string, document: Uint8Array, lease: bigint): readonly RequestOp[] {
   const stored = decodeStored(document);
   const endpoint = stored && etcdEndpoint(id, stored);
   if (!endpoint || lease === 0n) return [];
   const key = bytesOf(endpoint.key);
-  const isOwn = ifLease(key, lease);
-  if (endpoint.value === undefined) {
-    const success: RequestOp[] = [{ type: 'deleteRange', deleteRange: { key } }];
-    return [{ type: 'txn', txn: { compare: [isOwn], success, failure: [] } }];
-  }
-  const usual = `${namespace === DEFAULT_NAMESPACE ? '' : `${namespace}/`}${service}/${id}`;
-  const success: RequestOp[] = [{ type: 'put', put: { key, value: bytesOf(endpoint.value), lease } }];
-  return [
-    { type: 'txn', txn: { compare: [endpoint.key === usual ? ifAbsent(key) : isOwn], success, failure: [] } },
-  ];
+  const change: RequestOp =
+    endpoint.value === undefined
+      ? { type: 'deleteRange', deleteRange: { key } }
+      : { type: 'put', put: { key, value: bytesOf(endpoint.value), lease } };
+  return [{ type: 'txn', txn: { compare: [ifLease(key, lease)], success: [change], failure: [] } }];
 }
 
 /** Removes the status override of an instance that is not registered. Returns whether it did. */

@@ -727,6 +727,7 @@ export interface components {
              * @description Also publishes the instance for Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`) as
              *     `etcd:///<target>`. A string is used as the target. With `true` the target is the service's name, prefixed
              *     with `<namespace>/` unless that is `default`. The caller needs write permission on `<target>/<id>`.
+             *     A drain deletes that key, and only this request creates it: send it again after a drain is undone.
              */
             etcdNaming?: boolean | string;
         };

@@ -29,8 +29,8 @@ type Mirrored = { readonly also: readonly Compare[]; readonly with: readonly Req
 
 /**
  * Returns the compares and operations that update an instance's mirror key. `isOwner` means that the caller is
- * registering the instance. Other callers may have more rights than the owner, who chose the target, so they never
- * overwrite a foreign key and create only the default one.
+ * registering the instance. Other callers may have more rights than the owner, who chose the target, so they change
+ * only a key that the instance already has. Even the default target may be a prefix that the owner cannot write.
  */
 export async function mirrored(
   { api }: V1Context,
@@ -44,14 +44,13 @@ export async function mirrored(
   const ops: RequestOp[] = [];
   const wanted = etcdEndpoint(name.id, after.stored);
   const former = before.stored && etcdEndpoint(name.id, before.stored);
-  const usual = `${namingTarget(name, true)}/${name.id}`;
   for (const text of new Set([former, wanted].flatMap((one) => one?.key ?? []))) {
     const key = utf8(text);
     const [kv] = (await api.range({ key }, call)).kvs;
     const value = text === wanted?.key && wanted.value !== undefined ? utf8(wanted.value) : undefined;
     // Only the lease proves ownership; the document could name any key.
     const isOwn = kv !== undefined && kv.lease !== 0n && [before.kv?.lease, after.lease].includes(kv.lease);
-    const mayWrite = isOwner || isOwn || (kv === undefined && text === usual);
+    const mayWrite = isOwner || isOwn;
     if (value !== undefined ? !mayWrite : !isOwn) continue;
     if (value !== undefined && kv?.lease === after.lease && equalBytes(kv.value, value)) continue;
     also.push(ifModRevision(key, kv?.modRevision));

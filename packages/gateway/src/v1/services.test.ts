@@ -381,6 +381,7 @@ test("Go's etcd resolver finds who wants that, for as long as calls may go there
   await put('a', instance);
   assert.equal(await found('orders/a'), undefined);
   await ask(at('a'), putJson({ status: null }, 'PATCH'));
+  await put('a', instance);
   assert.deepEqual(await found('orders/a'), [endpoint('[::1]:8080'), lease]);
 
   await put('a', { ...instance, etcdNaming: 'shop/v1/orders' });

@@ -91,11 +91,13 @@ export class RegistrationSession {
   #version = 0;
   /** The current lease comes first. The others tell a late put of this process from a put of another process. */
   #leaseIds: readonly [string, ...string[]];
-  /** The three revisions below belong to this epoch. */
+  /** The four revisions below belong to this epoch. */
   #epoch = '';
   #putRev = 0;
   #missingRev = 0;
   #overwrittenRev = 0;
+  /** The latest write under the current lease that was seen since the last put was sent. */
+  #amendedRev = 0;
   #put: Put | undefined;
   #needsPut = false;
   #isBackingOff = false;
@@ -151,7 +153,7 @@ export class RegistrationSession {
       case 'epoch':
         // Revisions from before a wipe or a restore cannot be compared with those after it.
         if (this.#epoch && input.epoch !== this.#epoch) {
-          this.#putRev = this.#missingRev = this.#overwrittenRev = 0;
+          this.#putRev = this.#missingRev = this.#overwrittenRev = this.#amendedRev = 0;
         }
         this.#epoch = input.epoch;
         return;
@@ -173,6 +175,7 @@ export class RegistrationSession {
   #sendPut(): void {
     const { leaseId } = this;
     this.#needsPut = false;
+    this.#amendedRev = 0;
     this.#sent = { ...this.#sent, ...this.#unsent };
     this.#unsent = {};
     this.#put = { version: this.#version, leaseId, sentAtMs: this.#nowMs };
@@ -203,6 +206,12 @@ export class RegistrationSession {
       'confirmed by the registry',
     );
     this.#actions.push({ type: 'settle', version });
+    this.#republish();
+  }
+
+  /** An operator who undoes a drain cannot bring back the key for Go's resolver: only the owner's put creates it. */
+  #republish(): void {
+    if (this.#document.etcdNaming && this.#undoesPut(this.#amendedRev)) this.#needsPut = true;
   }
 
   #onPutFailed(error: MusterError): void {
@@ -221,7 +230,10 @@ export class RegistrationSession {
 
   /** A write under the current lease stands, such as an operator's drain. This process would not renew any other lease. */
   #onWritten(rev: number, leaseId = ''): void {
-    if (leaseId === this.leaseId) return;
+    if (leaseId === this.leaseId) {
+      this.#amendedRev = Math.max(this.#amendedRev, rev);
+      return this.#republish();
+    }
     this.#overwrittenRev = Math.max(this.#overwrittenRev, rev);
     if (!this.#undoesPut(rev)) return;
     const isOwn = this.#leaseIds.includes(leaseId);

@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ManualClock, utf8 } from '@muster/base';
+import type { Instance, InstanceList, OverrideList } from '@muster/contract';
+import { json, putJson, testV1 } from '../../test/v1-harness.ts';
+
+const AT = '/v1/services/config/instances/a';
+
+function registry() {
+  const { api, ask } = testV1({ clock: new ManualClock() });
+  return {
+    api,
+    ask,
+    raw: (path: string, document: object) =>
+      api.put({ key: utf8(`/muster/default/services/${path}`), value: utf8(JSON.stringify(document)) }),
+    patch: (body: object) => json<Instance>(ask(AT, putJson(body, 'PATCH'))),
+    overrides: async () =>
+      (await json<OverrideList>(ask('/v1/overrides'))).overrides.map((one) => one.override),
+  };
+}
+
+test("an operator's call never creates the key that a document names for Go's resolver", async () => {
+  const { api, ask, raw, patch } = registry();
+  await raw('config/a', { url: 'http://a:1', etcdNaming: 'config' });
+  await patch({ weight: 2 });
+  assert.equal((await api.range({ key: utf8('config/a') })).count, 0);
+  assert.equal((await ask(`${AT}/override`, { method: 'DELETE' })).status, 204);
+  assert.equal((await api.range({ key: utf8('config/a') })).count, 0);
+});
