@@ -7,7 +7,8 @@ export const DEFAULT_NAMESPACE = 'default';
 /** An id contains no slash, so this key cannot be mistaken for an instance's. */
 export const OVERRIDE_SUFFIX = '/override';
 
-const INSTANCE = /^\/muster\/([^/]+)\/services\/([^/]+)\/([^/]+)$/;
+/** Names and ids have the patterns of the REST API, so that an operator can address every instance that is called. */
+const INSTANCE = /^\/muster\/([^/]+)\/services\/([A-Za-z0-9][\w.-]{0,127})\/([A-Za-z0-9][\w.:@-]{0,127})$/;
 
 /** The key prefix of a namespace or of one service. It ends in `/`, so that `user` never matches `user-admin`. */
 export function servicesPrefix(namespace: string, service = ''): string {

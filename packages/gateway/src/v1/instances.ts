@@ -4,6 +4,7 @@ import {
   type Instance,
   type InstanceOverride,
   type InstancePut,
+  instanceOfKey,
   OVERRIDE_SUFFIX,
   type StoredInstance,
   servicesPrefix,
@@ -59,12 +60,8 @@ export function encodeStored(stored: StoredInstance): Uint8Array {
 
 /** Returns `undefined` unless the key is that of an instance in `ns`. */
 export function instanceName(key: Uint8Array, ns: string): Omit<InstanceId, 'ns'> | undefined {
-  const text = utf8TextOrUndefined(key);
-  const prefix = servicesPrefix(ns);
-  if (!text?.startsWith(prefix)) return undefined;
-  const slash = text.indexOf('/', prefix.length);
-  if (slash <= prefix.length || slash === text.length - 1 || text.endsWith(OVERRIDE_SUFFIX)) return undefined;
-  return { service: text.slice(prefix.length, slash), id: text.slice(slash + 1) };
+  const name = instanceOfKey(utf8TextOrUndefined(key) ?? '');
+  return name?.namespace === ns ? { service: name.service, id: name.id } : undefined;
 }
 
 /** Returns `undefined` unless the key is that of an override in `ns`. */

@@ -27,3 +27,17 @@ test("an operator's call never creates the key that a document names for Go's re
   assert.equal((await ask(`${AT}/override`, { method: 'DELETE' })).status, 204);
   assert.equal((await api.range({ key: utf8('config/a') })).count, 0);
 });
+
+test('exactly the keys that the API can name are instances', async () => {
+  const { ask, raw } = registry();
+  for (const path of ['config/x/y', 'config/x y', 'config/..', `config/${'x'.repeat(129)}`, 'con fig/a'])
+    await raw(path, { url: 'http://a:1' });
+  assert.equal((await ask('/v1/services/config/pick')).ok, false);
+  assert.deepEqual((await json(ask('/v1/services'))).services, []);
+  await ask('/v1/services/config/instances/override', putJson({}));
+  const { instances } = await json<InstanceList>(ask('/v1/services/config/instances'));
+  assert.deepEqual(
+    instances.map(({ id }) => id),
+    ['override'],
+  );
+});
