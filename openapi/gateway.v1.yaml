@@ -1563,12 +1563,17 @@ components:
           type: array
           items:
             type: object
-            required: [service, id, override, registered, modRevision]
+            required: [service, id, override, registered, applied, modRevision]
             properties:
               service: { type: string }
               id: { type: string }
               override: { $ref: "#/components/schemas/InstanceOverride" }
               registered: { type: boolean, description: Whether the instance is registered now }
+              applied:
+                type: boolean
+                description: |
+                  Whether callers see the override now. It is false if the instance is not registered, or if somebody
+                  rewrote the instance's key directly. The next `PATCH` or `PUT` of the instance applies it again.
               modRevision: { type: integer, description: The revision of its last change }
     Observer:
       type: object

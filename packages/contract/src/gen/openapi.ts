@@ -796,6 +796,11 @@ export interface components {
                 override: components["schemas"]["InstanceOverride"];
                 /** @description Whether the instance is registered now */
                 registered: boolean;
+                /**
+                 * @description Whether callers see the override now. It is false if the instance is not registered, or if somebody
+                 *     rewrote the instance's key directly. The next `PATCH` or `PUT` of the instance applies it again.
+                 */
+                applied: boolean;
                 /** @description The revision of its last change */
                 modRevision: number;
             }[];

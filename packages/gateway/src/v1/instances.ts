@@ -54,6 +54,11 @@ export function encodeOverride(override: InstanceOverride): Uint8Array {
   return utf8(JSON.stringify(override));
 }
 
+/** An absent override equals an empty one. */
+export function isSameOverride(a: InstanceOverride = {}, b: InstanceOverride = {}): boolean {
+  return a.status === b.status && a.weight === b.weight && JSON.stringify(a.tags) === JSON.stringify(b.tags);
+}
+
 export function encodeStored(stored: StoredInstance): Uint8Array {
   return utf8(JSON.stringify(stored));
 }

@@ -15,7 +15,7 @@ function registry() {
       api.put({ key: utf8(`/muster/default/services/${path}`), value: utf8(JSON.stringify(document)) }),
     patch: (body: object) => json<Instance>(ask(AT, putJson(body, 'PATCH'))),
     overrides: async () =>
-      (await json<OverrideList>(ask('/v1/overrides'))).overrides.map((one) => one.override),
+      (await json<OverrideList>(ask('/v1/overrides'))).overrides.map((one) => [one.override, one.applied]),
   };
 }
 
@@ -40,4 +40,32 @@ test('exactly the keys that the API can name are instances', async () => {
     instances.map(({ id }) => id),
     ['override'],
   );
+});
+
+test('an override that the owner wrote away is listed as not applied, and can be applied or cleared', async () => {
+  const { ask, raw, patch, overrides } = registry();
+  const rewrite = () => raw('config/a', { url: 'http://a:1' });
+  await rewrite();
+  await patch({ status: 'down' });
+  assert.deepEqual(await overrides(), [[{ status: 'down' }, true]]);
+  await rewrite();
+  assert.deepEqual(await overrides(), [[{ status: 'down' }, false]]);
+  await ask(AT, putJson({ url: 'http://a:1' }));
+  assert.equal((await json<Instance>(ask(AT))).status, 'down');
+  await rewrite();
+  assert.deepEqual((await patch({ weight: 2 })).override, { status: 'down', weight: 2 });
+  await rewrite();
+  await patch({ status: null, weight: null });
+  assert.deepEqual(await overrides(), []);
+  await patch({ status: 'down' });
+  await rewrite();
+  assert.equal((await ask(`${AT}/override`, { method: 'DELETE' })).status, 204);
+  assert.deepEqual(await overrides(), []);
+});
+
+test("an override that the owner made up does not become the operator's", async () => {
+  const { raw, patch, overrides } = registry();
+  await raw('config/a', { url: 'http://a:1', override: { weight: 1000 } });
+  await patch({ status: 'down' });
+  assert.deepEqual(await overrides(), [[{ status: 'down' }, true]]);
 });

@@ -22,7 +22,7 @@ import type { CallOptions, Compare, KeyValue, PutRequest, RequestOp, ResponseHea
 import { revisionOf, type V1Context } from './context.ts';
 import { badRequest } from './errors.ts';
 import { mirrored } from './etcd-naming.ts';
-import { encodeOverride, encodeStored, type InstanceId, instanceKey, storedFromPut } from './instances.ts';
+import { encodeStored, type InstanceId, instanceKey, isSameOverride, storedFromPut } from './instances.ts';
 import {
   forgetOverride,
   keepOverride,
@@ -78,9 +78,8 @@ export class Registry {
       for (let attempt = 0; attempt < this.#context.limits.casAttempts; attempt++) {
         const current = await this.#read(name, call);
         this.#require(conditions, current);
-        // An existing registration already contains its override.
-        const lasting = current.kv ? undefined : await readOverride(this.#context, name, call);
-        const before = current.kv ? decodeStored(current.kv.value) : withOverride(lasting);
+        const lasting = await readOverride(this.#context, name, call);
+        const before = withOverride(current.kv && decodeStored(current.kv.value), lasting);
         const stored = storedFromPut(name, put, ttlSeconds, before, this.#context.clock.wallMs());
         const value = encodeStored(stored);
         const kept = await this.#keptLease(current.kv, before, wanted, ttlSeconds, call);
@@ -93,7 +92,7 @@ export class Registry {
           return { header: current.header, created: false, ...kept, modRevision };
         }
         const write = { value, lease: held.lease };
-        const more = { ...mirror, also: [...mirror.also, ...(lasting?.unchanged ?? [])] };
+        const more = { ...mirror, also: [...mirror.also, ...lasting.unchanged] };
         const header = await this.#putIf(name, current.kv, write, call, more);
         if (header === 'conflict') continue;
         if (header === 'lease gone') {
@@ -150,17 +149,18 @@ export class Registry {
       if (!kv) throw noSuchInstance(name);
       this.#require(conditions, current);
       const before: StoredInstance = decodeStored(kv.value) ?? { status: 'up', health: 'unknown' };
+      const lasting = await readOverride(this.#context, name, call);
       const override: InstanceOverride = Object.fromEntries(
-        Object.entries({ ...before.override, ...patch }).filter(([, value]) => value !== null),
+        Object.entries({ ...lasting.override, ...patch }).filter(([, value]) => value !== null),
       );
-      if (equalBytes(encodeOverride(before.override ?? {}), encodeOverride(override)))
+      if (isSameOverride(override, before.override) && isSameOverride(override, lasting.override))
         return { ...current, kv };
       const isEmpty = Object.keys(override).length === 0;
       const value = withMembers(kv.value, { override: isEmpty ? undefined : override });
       const after = { lease: kv.lease, stored: { ...before, override } };
       const mirror = await mirrored(this.#context, name, false, { kv, stored: before }, after, call);
       const header = await this.#putIf(name, kv, { value, ignoreLease: true }, call, {
-        ...mirror,
+        also: [...mirror.also, ...lasting.unchanged],
         with: [keepOverride(name, override), ...mirror.with],
       });
       if (typeof header === 'string') continue;
@@ -175,7 +175,8 @@ export class Registry {
     const forgotten = await forgetOverride(this.#context, name, call);
     if (forgotten) return forgotten;
     const { kv } = await this.#read(name, call);
-    if (!kv || !decodeStored(kv.value)?.override) {
+    const lasting = await readOverride(this.#context, name, call);
+    if (!kv || !withOverride(decodeStored(kv.value), lasting)?.override) {
       throw new KvError('NOT_FOUND', { detail: `there is no override for ${name.service}/${name.id}` });
     }
     const nothing = { status: null, weight: null, tags: null };
@@ -360,8 +361,12 @@ export class Registry {
   }
 }
 
-function withOverride(lasting: LastingOverride | undefined): StoredInstance | undefined {
-  return lasting?.override && { status: 'up', health: 'unknown', override: lasting.override };
+/** The override's own key wins over the copy in the document, which the owner may have rewritten. */
+function withOverride(
+  stored: StoredInstance | undefined,
+  { override }: LastingOverride,
+): StoredInstance | undefined {
+  return override ? { status: 'up', health: 'unknown', ...stored, override } : stored;
 }
 
 export function noSuchInstance(name: InstanceId): KvError {

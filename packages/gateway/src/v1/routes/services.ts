@@ -2,8 +2,10 @@
 import {
   DEFAULT_NAMESPACE,
   decodeOverride,
+  decodeStored,
   type Instance,
   type InstanceList,
+  type InstanceOverride,
   idToHex,
   KvError,
   leaseIdFromHex,
@@ -23,6 +25,7 @@ import {
   instanceKey,
   instanceName,
   instanceOf,
+  isSameOverride,
   matchesFilter,
   overrideKey,
   overrideName,
@@ -288,7 +291,8 @@ export async function listOverrides(
   const ns = namespaceOf(request);
   const serializable = request.query.consistency === 'serializable';
   const span = serviceSpan(ns, '*');
-  const registered = new Set<string>();
+  /** Maps each registered instance to the override in its document. */
+  const registered = new Map<string, InstanceOverride | undefined>();
   const overrides: OverrideList['overrides'] = [];
   let heldBytes = 0;
   // An instance's key sorts before its override's key.
@@ -298,13 +302,14 @@ export async function listOverrides(
     request.call,
     ({ key, value, modRevision }) => {
       const instance = instanceName(key, ns);
-      if (instance) registered.add(`${instance.service}/${instance.id}`);
+      if (instance) registered.set(`${instance.service}/${instance.id}`, decodeStored(value)?.override);
       const name = overrideName(key, ns);
       if (!name) return;
       const isThere = registered.has(`${name.service}/${name.id}`);
       const override = decodeOverride(value);
+      const applied = isThere && isSameOverride(override, registered.get(`${name.service}/${name.id}`));
       heldBytes += key.length + value.length;
-      overrides.push(later(() => ({ ...name, override, registered: isThere, modRevision })));
+      overrides.push(later(() => ({ ...name, override, registered: isThere, applied, modRevision })));
     },
   );
   const body: OverrideList = { revision: found.revision, overrides };
