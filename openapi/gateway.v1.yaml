@@ -760,7 +760,8 @@ paths:
         response waits until all known observers have seen the change. The request needs read permission on the
         service.
 
-        Clients that poll for instances or use etcd's API acknowledge nothing and are not counted.
+        Clients that poll for instances or use etcd's API acknowledge nothing and are not counted. A member does not
+        count the clients of a `muster-gateway` either, and does not list them in `unknown`.
       parameters:
         - $ref: "#/components/parameters/ns"
         - name: revision
@@ -1593,7 +1594,9 @@ components:
           description: The requested revision. It defaults to the latest change of a registered instance.
         allSeen:
           type: boolean
-          description: True if `waiting` is 0 and `unknown` is empty.
+          description: |
+            True if `waiting` is 0 and `unknown` is empty. A member does not know the callers behind a `muster-gateway`,
+            so it can report true while they still call the instance. A `muster-gateway` always reports false.
         seen: { type: integer, description: How many observers have seen the change }
         waiting: { type: integer, description: How many have not }
         unknown:

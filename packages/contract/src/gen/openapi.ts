@@ -356,7 +356,8 @@ export interface paths {
          *     response waits until all known observers have seen the change. The request needs read permission on the
          *     service.
          *
-         *     Clients that poll for instances or use etcd's API acknowledge nothing and are not counted.
+         *     Clients that poll for instances or use etcd's API acknowledge nothing and are not counted. A member does not
+         *     count the clients of a `muster-gateway` either, and does not list them in `unknown`.
          */
         get: operations["listObservers"];
         put?: never;
@@ -819,7 +820,10 @@ export interface components {
             service: string;
             /** @description The requested revision. It defaults to the latest change of a registered instance. */
             revision: number;
-            /** @description True if `waiting` is 0 and `unknown` is empty. */
+            /**
+             * @description True if `waiting` is 0 and `unknown` is empty. A member does not know the callers behind a `muster-gateway`,
+             *     so it can report true while they still call the instance. A `muster-gateway` always reports false.
+             */
             allSeen: boolean;
             /** @description How many observers have seen the change */
             seen: number;
