@@ -57,7 +57,7 @@ function setup() {
       readyForRevision: () => true,
       hasRoom: true,
       turns: new Turns(),
-      holder: { address, connection: address },
+      holder: { address, connection: {} },
       subscribed() {},
       snapshot: (_rev, items) => told.push(`snapshot of ${JSON.parse(items).length}`),
       revision: ({ rev }) => told.push(rev),
