@@ -434,6 +434,11 @@ describe('services', { timeout: 120_000 }, () => {
       assert.equal((await ctl('drain', '--undo', 'orders', 'a')).code, 0);
       await put('a');
       assert.match((await ctl('show', 'orders')).out, /^a, http:\/\/a:80\/, up, /m);
+      // An override that the owner made up does not become the operator's.
+      const stored = `${servers.endpoints[0]}/v1/kv?key=/muster/default/services/orders/b`;
+      await fetch(stored, { method: 'PUT', body: '{"override":{"weight":1000}}' });
+      await ctl('drain', 'orders', 'b');
+      assert.equal(await (await fetch(`${stored}/override`)).text(), '{"status":"draining"}');
       const missing = await ctl('drain', 'orders', 'c');
       assert.deepEqual(
         [missing.code, missing.err],

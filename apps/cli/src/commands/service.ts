@@ -151,15 +151,17 @@ export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
     if (!kv && undo && (await undrainAbsent(call, key))) {
       return call.io.out(`Instance ${id} of ${service} is no longer drained\n`);
     }
-    if (!kv) throw new Failure(`no instance ${id} of service ${service} in namespace ${namespace}`);
-    const before = instanceOf(kv, namespace);
-    if (!before?.stored)
+    const before = kv && instanceOf(kv, namespace);
+    if (!kv || !before)
+      throw new Failure(`no instance ${id} of service ${service} in namespace ${namespace}`);
+    if (!before.stored)
       throw new Failure(`the value of instance ${id} of service ${service} is not a JSON object`);
-    const { own, override } = drained(before.stored, undo);
+    const [kept] = (await api.range({ key: overrideKey(key) }, options(call.signal))).kvs;
+    const { own, override } = drained(before.stored, kept && documentIn(kept.value), undo);
     const value = bytesOf(documentOf(own, override));
     const { succeeded } = await api.txn(
       {
-        compare: [ifModRevision(key, kv.modRevision)],
+        compare: [ifModRevision(key, kv.modRevision), ifModRevision(overrideKey(key), kept?.modRevision)],
         success: [
           { type: 'put', put: { key, value, ignoreLease: true } },
           ...forGo(id, value, kv.lease),
@@ -218,9 +220,14 @@ async function undrainAbsent(call: Call<typeof DRAIN_FLAGS>, instance: Uint8Arra
 
 type Document = Readonly<Record<string, unknown>>;
 
-function drained(stored: Document, undo: boolean): { readonly own: Document; readonly override: Document } {
-  const { override, ...own } = stored as { override?: Document };
-  const { status: _, ...others } = override ?? {};
+/** `kept` comes from the override's own key. It wins over the copy in the document, which the owner may have rewritten. */
+function drained(
+  stored: Document,
+  kept: Document | undefined,
+  undo: boolean,
+): { readonly own: Document; readonly override: Document } {
+  const { override: _copy, ...own } = stored;
+  const { status: _, ...others } = kept ?? {};
   return { own, override: undo ? others : { ...others, status: 'draining' } };
 }
 
