@@ -4,8 +4,8 @@ import { epochOf, KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
 import type { GatewayLimits } from '../limits.ts';
 import type { AskOthers } from './other-observers.ts';
+import { Pace } from './pace.ts';
 import { SharedReads } from './shared-reads.ts';
-import { Pace } from './watch/pace.ts';
 
 export type V1Deps = {
   readonly api: EtcdApi;
