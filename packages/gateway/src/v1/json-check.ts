@@ -1,4 +1,4 @@
-/** Tells whether bytes are JSON without building the value, which for many small arrays takes ten times as long. */
+/** Tells whether bytes are JSON without building the value, which cannot be paused and can take 200 ms. */
 import { isUtf8 } from 'node:buffer';
 import { runSteps, type Steps } from '@muster/base';
 import { passedBound } from '@muster/contract';
