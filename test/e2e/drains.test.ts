@@ -135,3 +135,21 @@ test('a gateway before an etcd waits for its own clients, and says that it knows
     await running.close();
   }
 });
+
+test("the key for Go's resolver returns when an operator undoes a drain", { timeout: 60_000 }, async () => {
+  const instance = { name: 'quotes', id: 'q1', url: 'http://a/', etcdNaming: true, shutdown: false } as const;
+  await muster.services.register(instance);
+  const base = `${cluster.endpoints[0]}/v1`;
+  const decide = (status: string | null) =>
+    fetch(`${base}/services/quotes/instances/q1`, {
+      method: 'PATCH',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ status }),
+    });
+  await decide('draining');
+  const drained = await fetch(`${base}/kv/quotes/q1`);
+  assert.equal(drained.status, 404);
+  await decide(null);
+  const since = drained.headers.get('x-store-cursor');
+  assert.equal((await fetch(`${base}/kv/quotes/q1?since=${since}&wait=50s`)).status, 200);
+});
