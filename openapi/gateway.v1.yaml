@@ -208,8 +208,9 @@ paths:
       summary: Read one key (HEAD works too)
       description: |
         Returns the raw bytes, unless `Accept` asks for `application/json`. The content type is inferred from the
-        value: `application/json` for a JSON object or array, `text/plain; charset=utf-8` for other UTF-8, and
-        otherwise `application/octet-stream`. The `ETag` is strong; `X-Mod-Revision` has the plain revision.
+        value: `application/json` for a JSON object or array of at most 256 levels, `text/plain; charset=utf-8` for
+        other UTF-8, and otherwise `application/octet-stream`.
+        The `ETag` is strong; `X-Mod-Revision` has the plain revision.
       parameters:
         - $ref: "#/components/parameters/at"
         - $ref: "#/components/parameters/consistency"
@@ -249,7 +250,7 @@ paths:
       summary: Set one key
       description: |
         The body is stored byte for byte, whatever its content type, so `curl -d world` works. A body sent as
-        `application/json` must be valid JSON.
+        `application/json` must be valid JSON of at most 256 levels.
 
         `If-Match` with an `ETag` writes only if the key is unchanged. `If-Match: "42"` requires modRevision 42,
         without checking the store's epoch. `If-Match: *` requires that the key exists, and `If-None-Match: *` that it
@@ -759,7 +760,8 @@ paths:
         response waits until all known observers have seen the change. The request needs read permission on the
         service.
 
-        Clients that poll for instances or use etcd's API acknowledge nothing and are not counted.
+        Clients that poll for instances or use etcd's API acknowledge nothing and are not counted. A member does not
+        count the clients of a `muster-gateway` either, and does not list them in `unknown`.
       parameters:
         - $ref: "#/components/parameters/ns"
         - name: revision
@@ -962,6 +964,7 @@ paths:
         "400": { $ref: "#/components/responses/Problem" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "409": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
@@ -1492,6 +1495,7 @@ components:
             Also publishes the instance for Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`) as
             `etcd:///<target>`. A string is used as the target. With `true` the target is the service's name, prefixed
             with `<namespace>/` unless that is `default`. The caller needs write permission on `<target>/<id>`.
+            A drain deletes that key, and only this request creates it: send it again after a drain is undone.
     InstanceOverride:
       type: object
       additionalProperties: false
@@ -1561,12 +1565,17 @@ components:
           type: array
           items:
             type: object
-            required: [service, id, override, registered, modRevision]
+            required: [service, id, override, registered, applied, modRevision]
             properties:
               service: { type: string }
               id: { type: string }
               override: { $ref: "#/components/schemas/InstanceOverride" }
               registered: { type: boolean, description: Whether the instance is registered now }
+              applied:
+                type: boolean
+                description: |
+                  Whether callers see the override now. It is false if the instance is not registered, or if somebody
+                  rewrote the instance's key directly. The next `PATCH` or `PUT` of the instance applies it again.
               modRevision: { type: integer, description: The revision of its last change }
     Observer:
       type: object
@@ -1586,7 +1595,9 @@ components:
           description: The requested revision. It defaults to the latest change of a registered instance.
         allSeen:
           type: boolean
-          description: True if `waiting` is 0 and `unknown` is empty.
+          description: |
+            True if `waiting` is 0 and `unknown` is empty. A member does not know the callers behind a `muster-gateway`,
+            so it can report true while they still call the instance. A `muster-gateway` always reports false.
         seen: { type: integer, description: How many observers have seen the change }
         waiting: { type: integer, description: How many have not }
         unknown:

@@ -58,14 +58,15 @@ export interface paths {
         /**
          * Read one key (HEAD works too)
          * @description Returns the raw bytes, unless `Accept` asks for `application/json`. The content type is inferred from the
-         *     value: `application/json` for a JSON object or array, `text/plain; charset=utf-8` for other UTF-8, and
-         *     otherwise `application/octet-stream`. The `ETag` is strong; `X-Mod-Revision` has the plain revision.
+         *     value: `application/json` for a JSON object or array of at most 256 levels, `text/plain; charset=utf-8` for
+         *     other UTF-8, and otherwise `application/octet-stream`.
+         *     The `ETag` is strong; `X-Mod-Revision` has the plain revision.
          */
         get: operations["getKey"];
         /**
          * Set one key
          * @description The body is stored byte for byte, whatever its content type, so `curl -d world` works. A body sent as
-         *     `application/json` must be valid JSON.
+         *     `application/json` must be valid JSON of at most 256 levels.
          *
          *     `If-Match` with an `ETag` writes only if the key is unchanged. `If-Match: "42"` requires modRevision 42,
          *     without checking the store's epoch. `If-Match: *` requires that the key exists, and `If-None-Match: *` that it
@@ -355,7 +356,8 @@ export interface paths {
          *     response waits until all known observers have seen the change. The request needs read permission on the
          *     service.
          *
-         *     Clients that poll for instances or use etcd's API acknowledge nothing and are not counted.
+         *     Clients that poll for instances or use etcd's API acknowledge nothing and are not counted. A member does not
+         *     count the clients of a `muster-gateway` either, and does not list them in `unknown`.
          */
         get: operations["listObservers"];
         put?: never;
@@ -726,6 +728,7 @@ export interface components {
              * @description Also publishes the instance for Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`) as
              *     `etcd:///<target>`. A string is used as the target. With `true` the target is the service's name, prefixed
              *     with `<namespace>/` unless that is `default`. The caller needs write permission on `<target>/<id>`.
+             *     A drain deletes that key, and only this request creates it: send it again after a drain is undone.
              */
             etcdNaming?: boolean | string;
         };
@@ -794,6 +797,11 @@ export interface components {
                 override: components["schemas"]["InstanceOverride"];
                 /** @description Whether the instance is registered now */
                 registered: boolean;
+                /**
+                 * @description Whether callers see the override now. It is false if the instance is not registered, or if somebody
+                 *     rewrote the instance's key directly. The next `PATCH` or `PUT` of the instance applies it again.
+                 */
+                applied: boolean;
                 /** @description The revision of its last change */
                 modRevision: number;
             }[];
@@ -812,7 +820,10 @@ export interface components {
             service: string;
             /** @description The requested revision. It defaults to the latest change of a registered instance. */
             revision: number;
-            /** @description True if `waiting` is 0 and `unknown` is empty. */
+            /**
+             * @description True if `waiting` is 0 and `unknown` is empty. A member does not know the callers behind a `muster-gateway`,
+             *     so it can report true while they still call the instance. A `muster-gateway` always reports false.
+             */
             allSeen: boolean;
             /** @description How many observers have seen the change */
             seen: number;
@@ -2386,6 +2397,7 @@ export interface operations {
             400: components["responses"]["Problem"];
             401: components["responses"]["Unauthenticated"];
             409: components["responses"]["Problem"];
+            413: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
             429: components["responses"]["Problem"];
             503: components["responses"]["Problem"];

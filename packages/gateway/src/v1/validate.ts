@@ -1,11 +1,10 @@
 /** Validates requests against the OpenAPI document. */
 import { utf8TextOrUndefined } from '@muster/base';
-import { KvError } from '@muster/contract';
-import { JSON_PARTS_MAX, passedBound } from '@muster/etcd';
+import { JSON_PARTS_MAX, KvError, passedBound } from '@muster/contract';
 import { Ajv2020, type ErrorObject, type ValidateFunction } from 'ajv/dist/2020.js';
 import type { JsonSchema, OpenApiDocument, Operation, Parameter } from './document.ts';
-import { JSON_DEPTH_MAX } from './entries.ts';
 import { badRequest, type Violation } from './errors.ts';
+import { JSON_DEPTH_MAX } from './json-check.ts';
 import { parseQuery } from './query-string.ts';
 
 /** Returns an empty list for a valid value. */
@@ -95,7 +94,7 @@ export class OperationValidator {
       const detail =
         passed === 'depth'
           ? `the body nests deeper than ${JSON_DEPTH_MAX} levels`
-          : `the body has more than ${JSON_PARTS_MAX} objects, arrays and strings`;
+          : `the body has more than ${JSON_PARTS_MAX} values and member names`;
       throw badRequest(detail);
     }
     const value = parseJson(bytes);
@@ -152,7 +151,7 @@ function absolute(schema: JsonSchema): JsonSchema {
   return JSON.parse(JSON.stringify(schema).replaceAll('"$ref":"#/', '"$ref":"gateway#/')) as JsonSchema;
 }
 
-export function parseJson(bytes: Uint8Array): unknown {
+function parseJson(bytes: Uint8Array): unknown {
   const text = utf8TextOrUndefined(bytes);
   if (text === undefined) throw badRequest('the body is not valid UTF-8');
   try {

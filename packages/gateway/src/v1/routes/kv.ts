@@ -1,3 +1,4 @@
+import { slicesOf } from '@muster/base';
 import {
   idToHex,
   ifModRevision,
@@ -20,13 +21,14 @@ import { contentTypeOf, type Encoding, entryOf, keyName } from '../entries.ts';
 import { badRequest, problemResponse } from '../errors.ts';
 import { jsonEtag, keyEtag, matchRevisions, namesStore, parsePrefer } from '../etags.ts';
 import { requireFitting, requireValues } from '../fitting.ts';
+import { jsonFault } from '../json-check.ts';
 import { requireKeySize } from '../keys.ts';
 import { answerConditional, type Look } from '../long-poll.ts';
 import { leaseNear, revokeFormer, underOwnLease } from '../own-leases.ts';
 import { preconditionsOf } from '../preconditions.ts';
 import { json, preconditionFailed, storeHeaders } from '../responses.ts';
 import { about, type V1Request } from '../router.ts';
-import { mediaType, parseJson } from '../validate.ts';
+import { mediaType } from '../validate.ts';
 import { longPollOf } from './waits.ts';
 
 type KeyRequest = V1Request<'getKey'> | V1Request<'listKeys'>;
@@ -52,7 +54,7 @@ export async function getKey(context: V1Context, request: KeyRequest, key: Uint8
     );
     const kv = kvs[0];
     if (!kv) return { header, respond: () => missing(context, request, header) };
-    const respond = () => keyResponse(context, header, kv, asJson, query.encoding ?? 'auto');
+    const respond = () => keyResponse(context, header, kv, asJson, query.encoding ?? 'auto', request.call);
     const etag = keyEtag(context.epochOf(header), kv.modRevision);
     return { header, etag: asJson ? jsonEtag(etag) : etag, respond };
   };
@@ -64,7 +66,8 @@ export async function putKey(context: V1Context, request: PutKeyRequest, key: Ui
   const { query } = request;
   requireValues(query.encoding, query.prev === true, PREV);
   const value = await request.bytes(context.limits.valueBytes);
-  if (mediaType(request.header('content-type')) === 'application/json') parseJson(value);
+  const fault = mediaType(request.header('content-type')) === 'application/json' && jsonFault(value);
+  if (fault) throw badRequest(`the body ${fault}; to store it as it is, send another content type`);
   const { compare, call } = await conditionsOf(context, request, key);
   const isSure = compare.length === 0;
   const write = async (lease: bigint): Promise<PutDone> => {
@@ -81,6 +84,7 @@ export async function putKey(context: V1Context, request: PutKeyRequest, key: Ui
       : { ...wanted, written: await write(wanted.lease) };
   const former = written.hidden ? written.former : written.prev;
   if (former?.lease !== lease) await revokeFormer(context, key, former, request.call);
+  if (query.prev && !written.hidden) await context.turnFor(written.prev, request.call);
   return putResponse(context, request, key, lease, written);
 }
 
@@ -128,6 +132,7 @@ export async function deleteKey(
   if (result.deleted === 0) throw notFound(revisionOf(header));
   const headers = storeHeaders(context, header);
   if (parsePrefer(request.header('prefer')).minimal) return new Response(null, { status: 204, headers });
+  await context.turnFor(result.prevKvs[0], request.call);
   const encoding = request.query.encoding ?? 'auto';
   return json(
     {
@@ -140,19 +145,21 @@ export async function deleteKey(
   );
 }
 
-function keyResponse(
+async function keyResponse(
   context: V1Context,
   header: ResponseHeader,
   kv: KeyValue,
   asJson: boolean,
   encoding: Encoding,
-): Response {
+  call: CallOptions,
+): Promise<Response> {
+  await context.turnFor(kv, call);
   const headers = keyHeaders(context, header, kv);
   if (asJson) {
     headers.set('etag', jsonEtag(headers.get('etag') as string));
     return json(entryOf(kv, encoding), 200, headers);
   }
-  headers.set('content-type', contentTypeOf(kv.value));
+  headers.set('content-type', await slicesOf(context.clock).run(contentTypeOf(kv.value), call.caller));
   headers.set('content-length', String(kv.value.length));
   return new Response(kv.value as Uint8Array<ArrayBuffer>, { headers });
 }

@@ -9,6 +9,7 @@ import {
   type GoawayReason,
   KvError,
   parseClientFrame,
+  passedBound,
   type ServerFrame,
   WATCH_VERSION,
 } from '@muster/contract';
@@ -31,6 +32,9 @@ const BOOKMARK_WAIT_MS = 1000;
 
 /** The client's name in `hello` is truncated to this length. */
 const CLIENT_CHARS_MAX = 200;
+
+/** No valid frame comes near these bounds, and parsing 64 KiB of brackets takes several milliseconds. */
+const FRAME_BOUNDS = { depth: 64, parts: 1000 };
 
 /** The close code of a connection that ended without a close frame. */
 const BROKEN = 1006;
@@ -125,6 +129,10 @@ export class WsSession {
       this.#refuse('', 'a text frame');
       return;
     }
+    if (passedBound(data as Buffer, FRAME_BOUNDS)) {
+      this.#refuse('', `at most ${FRAME_BOUNDS.parts} values and ${FRAME_BOUNDS.depth} levels`);
+      return;
+    }
     const parsed = parseClientFrame(data.toString());
     if (!parsed.ok) {
       const { sub: id, pointer, expected } = parsed;
@@ -140,7 +148,8 @@ export class WsSession {
   }
 
   #handle(frame: ClientFrame): void {
-    if (frame.t === 'auth') {
+    // While frames wait for `welcome`, a token waits with them, so that it applies only to those sent after it.
+    if (frame.t === 'auth' && this.#state !== 'welcoming') {
       this.#token = frame.token;
       return;
     }
@@ -213,7 +222,7 @@ export class WsSession {
     return this.#state === 'closed';
   }
 
-  #handleOpen(frame: Exclude<ClientFrame, { t: 'auth' }>): void {
+  #handleOpen(frame: ClientFrame): void {
     switch (frame.t) {
       case 'hello':
         this.#refuse('/t', 'hello once');

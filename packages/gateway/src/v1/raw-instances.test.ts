@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ManualClock, utf8 } from '@muster/base';
+import type { Instance, InstanceList, OverrideList } from '@muster/contract';
+import { json, putJson, testV1 } from '../../test/v1-harness.ts';
+
+const AT = '/v1/services/config/instances/a';
+
+function registry() {
+  const { api, ask } = testV1({ clock: new ManualClock() });
+  return {
+    api,
+    ask,
+    raw: (path: string, document: object) =>
+      api.put({ key: utf8(`/muster/default/services/${path}`), value: utf8(JSON.stringify(document)) }),
+    patch: (body: object) => json<Instance>(ask(AT, putJson(body, 'PATCH'))),
+    overrides: async () =>
+      (await json<OverrideList>(ask('/v1/overrides'))).overrides.map((one) => [one.override, one.applied]),
+  };
+}
+
+test("an operator's call never creates the key that a document names for Go's resolver", async () => {
+  const { api, ask, raw, patch } = registry();
+  await raw('config/a', { url: 'http://a:1', etcdNaming: 'config' });
+  await patch({ weight: 2 });
+  assert.equal((await api.range({ key: utf8('config/a') })).count, 0);
+  assert.equal((await ask(`${AT}/override`, { method: 'DELETE' })).status, 204);
+  assert.equal((await api.range({ key: utf8('config/a') })).count, 0);
+});
+
+test('exactly the keys that the API can name are instances', async () => {
+  const { ask, raw } = registry();
+  for (const path of ['config/x/y', 'config/x y', 'config/..', `config/${'x'.repeat(129)}`, 'con fig/a'])
+    await raw(path, { url: 'http://a:1' });
+  assert.equal((await ask('/v1/services/config/pick')).ok, false);
+  assert.deepEqual((await json(ask('/v1/services'))).services, []);
+  await ask('/v1/services/config/instances/override', putJson({}));
+  const { instances } = await json<InstanceList>(ask('/v1/services/config/instances'));
+  assert.deepEqual(
+    instances.map(({ id }) => id),
+    ['override'],
+  );
+});
+
+test('an override that the owner wrote away is listed as not applied, and can be applied or cleared', async () => {
+  const { ask, raw, patch, overrides } = registry();
+  const rewrite = () => raw('config/a', { url: 'http://a:1' });
+  await rewrite();
+  await patch({ status: 'down' });
+  assert.deepEqual(await overrides(), [[{ status: 'down' }, true]]);
+  await rewrite();
+  assert.deepEqual(await overrides(), [[{ status: 'down' }, false]]);
+  await ask(AT, putJson({ url: 'http://a:1' }));
+  assert.equal((await json<Instance>(ask(AT))).status, 'down');
+  await rewrite();
+  assert.deepEqual((await patch({ weight: 2 })).override, { status: 'down', weight: 2 });
+  await rewrite();
+  await patch({ status: null, weight: null });
+  assert.deepEqual(await overrides(), []);
+  await patch({ status: 'down' });
+  await rewrite();
+  assert.equal((await ask(`${AT}/override`, { method: 'DELETE' })).status, 204);
+  assert.deepEqual(await overrides(), []);
+});
+
+test("an override that the owner made up does not become the operator's", async () => {
+  const { raw, patch, overrides } = registry();
+  await raw('config/a', { url: 'http://a:1', override: { weight: 1000 } });
+  await patch({ status: 'down' });
+  assert.deepEqual(await overrides(), [[{ status: 'down' }, true]]);
+});
