@@ -178,6 +178,8 @@ test('a verified certificate with a name is refused while users count', () => {
   assert.match(check(named) ?? '', /will be ignored and not used as expected\n$/);
   const overHttp2 = { authorized: true, getPeerCertificate: () => ({ subject: { CN: 'ann' } }) };
   assert.match(check(overHttp2 as unknown as TLSSocket) ?? '', /^CommonName/);
+  const closed = { authorized: true, getPeerCertificate: () => null };
+  assert.match(check(closed as unknown as TLSSocket) ?? '', /^CommonName/);
   assert.equal(check(certificate('')), undefined);
   assert.equal(check(certificate(undefined)), undefined);
   assert.equal(check(certificate('ann', false)), undefined);

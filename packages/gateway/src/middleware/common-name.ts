@@ -26,8 +26,10 @@ export function commonNameCheck(authEnabled: () => boolean): CommonNameCheck {
 }
 
 function hasName(socket: TLSSocket): boolean {
-  // Without a certificate Node returns an empty object, despite its types.
-  const subject: { readonly CN?: string | readonly string[] } | undefined =
-    socket.getPeerCertificate().subject;
+  // Despite its types, Node returns null once the connection is closed, and an empty object without a certificate.
+  const certificate: { readonly subject?: { readonly CN?: string | readonly string[] } } | null =
+    socket.getPeerCertificate();
+  if (certificate === null) return true;
+  const { subject } = certificate;
   return (subject?.CN ?? '').length > 0;
 }
