@@ -157,7 +157,9 @@ describe('responses', () => {
     ] as const;
     for (const [frame, length] of steps) {
       await client.send(frame);
-      assert.deepEqual([client.body(1).length, stream.unsentBytes], [length, body.length - length]);
+      assert.equal(client.body(1).length, length);
+      // A piece stays in memory until its last byte has been sent.
+      assert.equal(stream.unsentBytes, body.length - 50 * Math.floor(length / 50));
     }
     assert.deepEqual(events, ['end']);
     await client.send(windowUpdate(0, 1));
@@ -224,9 +226,11 @@ describe('abuse', () => {
     const newest = (count: number) => Buffer.alloc(count, 0x80 | 62);
     await client.greet(
       headers(1, 0, Buffer.concat([http2Fields(POST), indexed, newest(30)])),
-      headers(3, 0, Buffer.concat([http2Fields(POST), newest(1)])),
+      headers(3, 0, Buffer.concat([http2Fields(POST), newest(3)])),
+      headers(5, 0, Buffer.concat([http2Fields(POST), newest(1)])),
     );
-    assert.deepEqual(client.of(FrameType.HEADERS, 1)[0]?.payload, encodeFields([':status', '431']));
+    for (const id of [1, 3])
+      assert.deepEqual(client.of(FrameType.HEADERS, id)[0]?.payload, encodeFields([':status', '431']));
     assert.deepEqual(
       client.served.map(({ stream }) => stream.headers.note?.length),
       [3000],
@@ -286,6 +290,16 @@ describe('the end of a connection', { timeout: 30_000 }, () => {
     assert.equal(String(client.frames.at(-1)?.payload.subarray(8)), 'a window exceeds 2^31-1');
     assert.equal(client.served.length, 1);
     await closed;
+  });
+
+  it('drops the requests that were read before the socket was destroyed', async (t) => {
+    const onStream = t.mock.fn((): void => void client.socket.destroy());
+    const client = open(t, { onStream });
+    await client.greet();
+    client.socket.emit('data', Buffer.concat([headers(1), headers(3)]));
+    client.socket.emit('data', headers(5));
+    await once(client.connection, 'close');
+    assert.equal(onStream.mock.callCount(), 1);
   });
 
   it('comes when a write fails', async (t) => {

@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import type { BudgetShare, ByteBudget, Holder } from '@muster/base';
 import { ControlFrames } from './control-frames.ts';
-import { type FieldBlock, FieldBlockReader, HEADER_LIST_BYTES_MAX } from './field-block.ts';
+import { type FieldBlock, FieldBlockReader, listBytesMax } from './field-block.ts';
 import { FrameReader, protocolError, unpadded } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { encodeFields, type Field, HpackDecoder } from './hpack.ts';
@@ -225,8 +225,13 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
     return this.#share.hold(this.socket.writableLength + this.#reader.heldBytes + this.#blocks.heldBytes);
   }
 
+  /** A destroyed socket has lost its certificate, although its `close` event is still to come. */
+  get #isGone(): boolean {
+    return this.#state === 'closed' || this.socket.destroyed;
+  }
+
   #read(chunk: Buffer): void {
-    if (this.#state === 'closed') return;
+    if (this.#isGone) return;
     try {
       this.#reader.push(chunk);
       for (let frame = this.#reader.next(); frame !== undefined; frame = this.#reader.next()) {
@@ -249,7 +254,7 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
     this.#blocks.checkOrder(frame);
     this.#control.count(frame, this.#streams.size);
     this.#dispatch(frame);
-    return this.#state === 'open';
+    return !this.#isGone;
   }
 
   /** A client's GOAWAY changes nothing, because the server opens no streams. Unknown frames must be ignored. */
@@ -302,7 +307,7 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
     if (block === undefined) return;
     const { streamId } = block;
     // Even an unwanted block is decoded, because it may change the dynamic table.
-    const fields = this.#hpack.decode(block.bytes, HEADER_LIST_BYTES_MAX);
+    const fields = this.#hpack.decode(block.bytes, listBytesMax(block));
     if (streamId > this.#lastStreamId) {
       this.#lastStreamId = streamId;
       if (streamId <= this.#acceptedIdMax) this.#openStream(block, fields);

@@ -47,7 +47,7 @@ export class ControlFrames {
     else this.#add(1, type === FrameType.PING && isAnswered ? FRAME_HEADER_BYTES + payload.length : 0);
   }
 
-  /** Counts a stream that the server has refused or reset for a mistake. Throws `ConnectionError` beyond the limit. */
+  /** Counts a stream that the server has ended for a violation of the protocol. Throws `ConnectionError` beyond the limit. */
   countMistake(): void {
     this.#add(1, MISTAKE_ANSWER_BYTES);
   }

@@ -3,7 +3,10 @@ import { PRIORITY_BYTES, protocolError, unpadded } from './frame-reader.ts';
 import { ConnectionError, Flag, type Frame, FrameType, Http2Code, NO_BYTES, UINT31_MAX } from './protocol.ts';
 
 /** The most that a request's headers may take, both on the wire and decoded, where each field counts 32 bytes more. */
-export const HEADER_LIST_BYTES_MAX = 64 * 1024;
+const HEADER_LIST_BYTES_MAX = 64 * 1024;
+/** Twice HPACK's table is more than a request can get from it, unless it repeats the same fields. */
+const FROM_TABLE_BYTES = 8 * 1024;
+const EXPANSION_MAX = 8;
 
 /** The encoded headers or trailers of one request. */
 export type FieldBlock = {
@@ -13,6 +16,11 @@ export type FieldBlock = {
   /** The frame's priority names its own stream, which is a mistake. Other priorities are ignored. */
   readonly dependsOnItself: boolean;
 };
+
+/** The most that a block may decode to. A few bytes must not cost the handlers as much as 64 KiB of headers. */
+export function listBytesMax({ bytes }: FieldBlock): number {
+  return Math.min(HEADER_LIST_BYTES_MAX, FROM_TABLE_BYTES + EXPANSION_MAX * bytes.length);
+}
 
 /** Joins a HEADERS frame with its CONTINUATION frames. */
 export class FieldBlockReader {

@@ -7,6 +7,8 @@ import { UnreadInput } from './unread-input.ts';
 
 /** How much of a request's body a client may send ahead of its handler. It fits etcd's largest message. */
 export const STREAM_WINDOW = 2.5 * 1024 * 1024;
+/** This much buffered input is delivered in one turn of the event loop, in blocks of 16 KiB. */
+const BLOCKS_PER_TURN = 4;
 
 /** Receives the events of one stream. None comes after `onClose`. */
 export type StreamListener = {
@@ -62,6 +64,8 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
   /** The body that waits for flow control or the socket, from the index `#unsentAt` on. */
   #unsent: Buffer[] | undefined;
   #unsentAt = 0;
+  /** The bytes of that first piece that have been sent. */
+  #firstSent = 0;
   #unsentBytes = 0;
   #response: 'open' | 'ended' | 'sent' = 'open';
   #trailers: Buffer | undefined;
@@ -89,7 +93,10 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
     return this.#response === 'sent';
   }
 
-  /** The bytes of the response's body that wait for the client. The handler must bound them and charge for them. */
+  /**
+   * The bytes of the response's body that wait for the client. A piece counts in full until all of it has been sent,
+   * because it stays in memory that long. The handler must bound these bytes and charge for them.
+   */
   get unsentBytes(): number {
     return this.#unsentBytes;
   }
@@ -110,17 +117,19 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
   write(data: Buffer): boolean {
     if (this.#closed) return true;
     assert(this.#response === 'open', 'nothing is written after the end of a response');
-    let rest = data;
-    while (this.#unsent === undefined && rest.length > 0) {
-      const sent = this.#send(rest);
-      if (sent === rest.length) return true;
-      if (sent === 0) break;
-      rest = rest.subarray(sent);
+    if (data.length === 0) return this.#unsent === undefined;
+    if (this.#unsent === undefined) {
+      let at = 0;
+      for (let sent = -1; sent !== 0; ) {
+        sent = this.#send(data, at);
+        at += sent;
+        if (at === data.length) return true;
+      }
+      this.#unsent = [];
+      this.#firstSent = at;
     }
-    if (rest.length === 0) return this.#unsent === undefined;
-    this.#unsent ??= [];
-    this.#unsent.push(rest);
-    this.#unsentBytes += rest.length;
+    this.#unsent.push(data);
+    this.#unsentBytes += data.length;
     this.#awaitTurn();
     return false;
   }
@@ -151,9 +160,10 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
     this.#isDeliveryDue = true;
     setImmediate(() => {
       this.#isDeliveryDue = false;
-      const chunk = this.#paused ? undefined : this.#unread?.shift();
-      if (chunk === undefined) return;
-      this.#deliver(chunk);
+      for (let blocks = 0; blocks < BLOCKS_PER_TURN && !this.#paused; blocks++) {
+        const chunk = this.#unread?.shift();
+        if (chunk !== undefined) this.#deliver(chunk);
+      }
       this.maybeDeliverEnd();
       if (!this.#paused) this.resume();
     });
@@ -184,10 +194,12 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
   sendNext(): void {
     const unsent = this.#unsent as Buffer[];
     const data = unsent[this.#unsentAt] as Buffer;
-    const sent = this.#send(data);
-    this.#unsentBytes -= sent;
-    if (sent < data.length) unsent[this.#unsentAt] = data.subarray(sent);
-    else unsent[this.#unsentAt++] = NO_BYTES;
+    this.#firstSent += this.#send(data, this.#firstSent);
+    if (this.#firstSent === data.length) {
+      unsent[this.#unsentAt++] = NO_BYTES;
+      this.#unsentBytes -= data.length;
+      this.#firstSent = 0;
+    }
     if (this.#unsentBytes > 0) {
       // A stream whose client always lags a little would otherwise grow this array for ever.
       if (2 * this.#unsentAt > unsent.length) this.#dropSent();
@@ -253,8 +265,9 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
     return this.connection.sender.initialStreamWindow + this.#sendCredit;
   }
 
-  #send(data: Buffer): number {
-    const sent = this.connection.sender.send(this.#id, data, this.#sendWindow);
+  #send(data: Buffer, from: number): number {
+    const rest = from === 0 ? data : data.subarray(from);
+    const sent = this.connection.sender.send(this.#id, rest, this.#sendWindow);
     this.#sendCredit -= sent;
     return sent;
   }

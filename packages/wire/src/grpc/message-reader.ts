@@ -7,13 +7,13 @@ const COMPRESSED = 1;
 /** The first allocation for a message, regardless of the length that it declares. */
 const FIRST_BYTES = 16 * 1024;
 
-/** Returns a view of the first message of `chunk` if it is complete, uncompressed and within the limit. */
+/** Returns a copy of the first message of `chunk` if it is complete, uncompressed and within the limit. */
 export function wholeMessage(chunk: Uint8Array, messageBytes: number): Uint8Array | undefined {
   if (chunk.length < FRAME_BYTES || chunk[0] !== 0) return undefined;
   const at = (i: number): number => chunk[i] as number;
   const length = at(1) * 0x100_0000 + ((at(2) << 16) | (at(3) << 8) | at(4));
   if (length > messageBytes || chunk.length < FRAME_BYTES + length) return undefined;
-  return new Uint8Array(chunk.buffer, chunk.byteOffset + FRAME_BYTES, length);
+  return new Uint8Array(chunk.buffer, chunk.byteOffset + FRAME_BYTES, length).slice();
 }
 
 /**
@@ -31,6 +31,8 @@ export class MessageReader {
   /** The latest chunk, which has been read up to `#at`. */
   #chunk: Uint8Array = EMPTY_BYTES;
   #at = 0;
+  /** True if `#chunk` has memory of its own. */
+  #isKept = false;
   readonly #share: BudgetShare;
   readonly #gzip: boolean;
 
@@ -61,6 +63,17 @@ export class MessageReader {
   push(chunk: Uint8Array): void {
     this.#chunk = this.unread ? concatBytes(this.#chunk.subarray(this.#at), chunk) : chunk;
     this.#at = 0;
+    this.#isKept = false;
+  }
+
+  /** Call this if unread input has to wait. It is copied, so that it keeps no read buffer alive, and charged. */
+  keep(): void {
+    if (!this.#isKept) {
+      this.#chunk = new Uint8Array(this.#chunk.subarray(this.#at));
+      this.#at = 0;
+      this.#isKept = true;
+    }
+    this.#share.hold(this.#message.length + this.#chunk.length);
   }
 
   /**
@@ -71,7 +84,10 @@ export class MessageReader {
     const chunk = this.#chunk;
     let message: Uint8Array | undefined;
     while (message === undefined && this.#at < chunk.length) message = this.#advance(chunk);
-    if (this.#at === chunk.length) this.#chunk = EMPTY_BYTES;
+    if (this.#at === chunk.length) {
+      this.#chunk = EMPTY_BYTES;
+      this.#share.hold(this.#message.length);
+    }
     return message;
   }
 
@@ -85,11 +101,7 @@ export class MessageReader {
       this.#filled = 0;
     }
     this.#at += this.#takeContent(chunk, this.#at, this.#length);
-    if (this.#filled < this.#length) {
-      this.#share.hold(this.#message.length);
-      return undefined;
-    }
-    this.#share.hold(0);
+    if (this.#filled < this.#length) return undefined;
     const message = this.#prefix[0] === COMPRESSED ? this.#unpacked() : this.#message;
     this.#message = EMPTY_BYTES;
     this.#length = undefined;

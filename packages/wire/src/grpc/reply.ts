@@ -6,12 +6,14 @@ import { EPOCH_METADATA } from './metadata.ts';
 const HEADERS = [':status', '200', 'content-type', 'application/grpc'];
 const PLAIN_HEADERS = encodeFields(HEADERS);
 const OK_TRAILERS = encodeFields(['grpc-status', '0', 'grpc-message', '']);
+/** A message can quote the client, and escaping makes it up to nine times as long. */
+const MESSAGE_CHARS_MAX = 1024;
 
 const statusFields = ({ code, message }: GrpcStatus) => [
   'grpc-status',
   String(code),
   'grpc-message',
-  percentEncoded(message),
+  percentEncoded(message.slice(0, MESSAGE_CHARS_MAX)),
 ];
 
 /** Sends the response headers; `finish` must follow. `epoch` is set only if the client asked for it. */

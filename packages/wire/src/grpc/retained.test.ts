@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { ByteBudget, deferred, utf8 } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
-import { METHODS } from '@muster/etcd';
+import { encodeFramed, METHODS } from '@muster/etcd';
 import type { WatchRequest } from '@muster/kv';
 import { RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
 
@@ -90,4 +90,32 @@ test('the names of locks and observed elections must fit into the budget', async
   assert.equal((await unary(rig.session, lock, { name, lease: 1n })).status, GrpcCode.RESOURCE_EXHAUSTED);
   assert.equal((await unary(rig.session, observe, { name })).status, GrpcCode.RESOURCE_EXHAUSTED);
   assert.equal(rig.budget.used, 0);
+});
+
+test('requests that wait behind a busy session are charged, and keep no read buffer', async (t) => {
+  const rig = await start(t);
+  const asked = deferred<void>();
+  t.mock.method(rig.api, 'leaseKeepAlive', () => {
+    asked.resolve();
+    return new Promise(() => {});
+  });
+  const { path, request } = METHODS.leaseKeepAlive;
+  const renewal = encodeFramed(request, { id: 1n });
+  new RawCall(rig.session, path).stream.write(Buffer.concat(Array(101).fill(renewal)));
+  await asked.promise;
+  assert.equal(rig.budget.used, 100 * renewal.length);
+});
+
+test('an error quotes only the beginning of a long header', async (t) => {
+  const rig = await start(t);
+  const long = '\xff'.repeat(20_000);
+  const requests = [
+    { 'grpc-timeout': long },
+    { 'grpc-encoding': long },
+    { ':path': `/${'a'.repeat(20_000)}/b` },
+  ];
+  for (const headers of requests) {
+    const { status, text } = await unary(rig.session, range, { key: utf8('a') }, headers);
+    assert.ok(status > 0 && text.length <= 1024, `${status} with ${text.length} characters`);
+  }
 });

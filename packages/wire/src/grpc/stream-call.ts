@@ -93,8 +93,10 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
     }
     if (this.over) return;
     // The stream is paused while requests wait for the session.
-    if (this.#reader.unread) this.stream.pause();
-    else if (this.#inputEnded) this.#session.inputEnded();
+    if (this.#reader.unread) {
+      this.stream.pause();
+      this.#reader.keep();
+    } else if (this.#inputEnded) this.#session.inputEnded();
     else this.stream.resume();
   }
 

@@ -1,6 +1,6 @@
 import { slicesOf } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
-import { chargedRoute, encodeFramed, framed, GrpcStatus, METHODS, type UnaryRoute } from '@muster/etcd';
+import { chargedRoute, encodeFramed, framed, GrpcStatus, type UnaryRoute } from '@muster/etcd';
 import { decodeFailure, MessageReader, wholeMessage } from './message-reader.ts';
 import { begin, finish, refuse } from './reply.ts';
 import { type CallHost, type CallStart, ServerCall } from './server-call.ts';
@@ -50,8 +50,7 @@ export class UnaryCall extends ServerCall {
   #message(chunk: Buffer): Uint8Array | undefined {
     if (this.#reader === undefined) {
       const whole = wholeMessage(chunk, this.host.limits.messageBytes);
-      // Parts of a request can outlive the call and would pin the whole chunk. Those of a range never do.
-      if (whole !== undefined) return this.#unary.method === METHODS.range ? whole : whole.slice();
+      if (whole !== undefined) return whole;
       this.#reader = new MessageReader(this.host.limits.messageBytes, this.share(), this.#gzip);
     }
     this.#reader.push(chunk);
