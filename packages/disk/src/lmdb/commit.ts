@@ -35,7 +35,7 @@ function* putLayer({ tables }: Environment, layer: Layer): Generator<undefined> 
   for (const [number, database] of tables.entries()) {
     const table = layer.table(number);
     if (!table) continue;
-    for (const [key, change] of table.changes) {
+    for (const [key, change] of table.entries()) {
       if (change === null) database.remove(key);
       else database.put(key, change);
       if (++puts % SLICE_CHANGES === 0) yield;

@@ -15,42 +15,123 @@ function order(a: string, b: string): number {
 export type Change = Uint8Array | null;
 type Tree = InstanceType<typeof BTree<string, undefined>>;
 
+/** Once a table has this many changes, further keys that come in ascending order go to its `Run`. */
+const RUN_FROM = 1024;
+
+/**
+ * Changes whose keys came in ascending order, as those of a long deletion do. Unlike a map and a tree, it needs no
+ * hashing, and no sorting that would be one long step for the first reader.
+ */
+class Run {
+  readonly keys: string[] = [];
+  /** `undefined` stands for a change that was undone. */
+  readonly changes: (Change | undefined)[] = [];
+
+  /** Returns the index of the key, or -1. */
+  indexOf(key: string): number {
+    const at = this.firstFrom(key);
+    return at < this.keys.length && this.keys[at] === key ? at : -1;
+  }
+
+  /** Returns the index of the first key that is not below `key`, or the length if there is none. */
+  firstFrom(key: string): number {
+    const { keys } = this;
+    let low = 0;
+    let high = keys.length;
+    if (high === 0 || key > (keys[high - 1] as string)) return high;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((keys[middle] as string) < key) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  *between(from: string, to: string | undefined, reverse: boolean): Generator<string, undefined> {
+    const first = this.firstFrom(from);
+    const end = to === undefined ? this.keys.length : this.firstFrom(to);
+    for (let i = first; i < end; i++) {
+      const at = reverse ? first + end - 1 - i : i;
+      if (this.changes[at] !== undefined) yield this.keys[at] as string;
+    }
+  }
+}
+
 /** The changes to one table, by binary key. Sorted only as far as someone iterates. */
 class TableLayer {
-  readonly changes = new Map<string, Change>();
+  /** A key is either here or in `#run`. */
+  readonly #changes = new Map<string, Change>();
+  readonly #run = new Run();
   #unsorted: string[] = [];
-  /** The highest key in `#unsorted`. */
+  /** The highest key that `#changes` has had. */
   #highest = '';
   #sorted: Tree | undefined;
 
+  /** Returns `undefined` if the key has no change. */
+  get(key: string): Change | undefined {
+    const at = this.#run.indexOf(key);
+    if (at >= 0) return this.#run.changes[at];
+    return key > this.#highest ? undefined : this.#changes.get(key);
+  }
+
   set(key: string, change: Change): void {
-    const before = this.changes.size;
-    this.changes.set(key, change);
-    if (this.changes.size === before) return;
+    const run = this.#run;
+    const at = run.firstFrom(key);
+    const before = this.#changes.size;
+    if (at === run.keys.length) {
+      if (before >= RUN_FROM && key > this.#highest) {
+        run.keys.push(key);
+        run.changes.push(change);
+        return;
+      }
+    } else if (run.keys[at] === key) {
+      run.changes[at] = change;
+      return;
+    }
+    this.#changes.set(key, change);
+    if (this.#changes.size === before) return;
     this.#unsorted.push(key);
     if (key > this.#highest) this.#highest = key;
   }
 
   /** Undoes a `set`. `undefined` means that the key had no change before. */
   restore(key: string, before: Change | undefined): void {
-    if (before === undefined) this.changes.delete(key);
-    else this.changes.set(key, before);
+    const at = this.#run.indexOf(key);
+    if (at >= 0) this.#run.changes[at] = before;
+    else if (before === undefined) this.#changes.delete(key);
+    else this.#changes.set(key, before);
+  }
+
+  /** Yields every change, in no particular order. */
+  *entries(): Generator<readonly [string, Change]> {
+    yield* this.#changes;
+    const { keys, changes } = this.#run;
+    for (let at = 0; at < keys.length; at++) {
+      const change = changes[at];
+      if (change !== undefined) yield [keys[at] as string, change];
+    }
   }
 
   /** Yields the keys in [from, to), ascending or descending. It is lazy, so the caller must not write meanwhile. */
-  *keys(from: string, to: string | undefined, reverse: boolean): Generator<string, undefined> {
+  keys(from: string, to: string | undefined, reverse: boolean): Generator<string, undefined> {
+    const hashed = this.#hashedKeys(from, to, reverse);
+    if (this.#run.keys.length === 0) return hashed;
+    return interleaved(hashed, this.#run.between(from, to, reverse), reverse);
+  }
+
+  *#hashedKeys(from: string, to: string | undefined, reverse: boolean): Generator<string, undefined> {
+    // A long deletion continues reading after the keys that it has written, which needs no sorting.
+    if (from > this.#highest) return;
     if (reverse) {
       for (const [key] of this.#tree().entriesReversed(to, undefined, true)) {
         if (key < from) return;
-        if (this.changes.has(key)) yield key;
+        if (this.#changes.has(key)) yield key;
       }
       return;
     }
-    // A long deletion continues reading after the keys that it has written, which needs no sorting.
-    if (this.#sorted === undefined && from > this.#highest) return;
     for (const key of this.#tree().keys(from)) {
       if (to !== undefined && key >= to) return;
-      if (this.changes.has(key)) yield key;
+      if (this.#changes.has(key)) yield key;
     }
   }
 
@@ -58,9 +139,23 @@ class TableLayer {
     this.#sorted ??= new BTree<string, undefined>(undefined, order);
     for (const key of this.#unsorted) this.#sorted.set(key, undefined);
     this.#unsorted = [];
-    this.#highest = '';
     return this.#sorted;
   }
+}
+
+/** Merges two ordered sequences that have no key in common. */
+function* interleaved(
+  some: Iterable<string>,
+  others: Generator<string, undefined>,
+  reverse: boolean,
+): Generator<string, undefined> {
+  let other = others.next().value;
+  for (const key of some) {
+    for (; other !== undefined && (reverse ? other > key : other < key); other = others.next().value)
+      yield other;
+    yield key;
+  }
+  for (; other !== undefined; other = others.next().value) yield other;
 }
 
 type OpenChange = {
@@ -100,7 +195,7 @@ export class Layer {
     }
     const bytes = key.length + (change === null ? 0 : change.length);
     this.#hasOpen = true;
-    if (this.tag !== undefined) this.#open.push({ number, key, before: table.changes.get(key), bytes });
+    if (this.tag !== undefined) this.#open.push({ number, key, before: table.get(key), bytes });
     table.set(key, change);
     this.bytes += bytes;
     this.changes++;
@@ -119,7 +214,7 @@ export class Layer {
     if (this.#open.length > 0) mark('disk: open-unit-split-off-a-layer');
     const open = new Layer();
     for (const { number, key } of this.#open) {
-      open.set(number, key, this.#tables[number]?.changes.get(key) as Change);
+      open.set(number, key, this.#tables[number]?.get(key) as Change);
     }
     for (const { number, key, before, bytes } of this.#open.reverse()) {
       this.#tables[number]?.restore(key, before);
@@ -147,7 +242,7 @@ export function* mergeChanges(
     }
     const key = keyText(entry[0]);
     while (next !== undefined && (reverse ? next > key : next < key)) {
-      const change = table.changes.get(next);
+      const change = table.get(next);
       if (change) yield [bytesOf(next), change];
       next = keys.next().value;
     }
@@ -155,12 +250,12 @@ export function* mergeChanges(
       yield entry;
       continue;
     }
-    const change = table.changes.get(key);
+    const change = table.get(key);
     next = keys.next().value;
     if (change) yield [entry[0], change];
   }
   for (; next !== undefined; next = keys.next().value) {
-    const change = table.changes.get(next);
+    const change = table.get(next);
     if (change) yield [bytesOf(next), change];
   }
 }

@@ -302,10 +302,10 @@ export class Store {
   #changeOf(table: number, key: Uint8Array): Uint8Array | null | undefined {
     if (this.#current.changes === 0 && this.#sealed.length === 0) return undefined;
     const text = keyText(key);
-    const change = this.#current.table(table)?.changes.get(text);
+    const change = this.#current.table(table)?.get(text);
     if (change !== undefined) return change;
     for (let i = this.#sealed.length - 1; i >= 0; i--) {
-      const older = (this.#sealed[i] as Layer).table(table)?.changes.get(text);
+      const older = (this.#sealed[i] as Layer).table(table)?.get(text);
       if (older !== undefined) return older;
     }
     return undefined;
