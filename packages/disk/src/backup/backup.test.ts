@@ -498,3 +498,29 @@ test('a directory is marked, durably, before a snapshot is restored into it, and
   ]);
   assert.deepEqual(calls.slice(-2), ['remove /restored/RESTORING', 'syncDirectory /restored']);
 });
+
+test('a backup is written from one buffer, and sent in reads that each fit into a short turn', async (t) => {
+  const from = site(t);
+  for (let i = 0; i < 20; i++) apply(from, put(`k${i}`, new Uint8Array(100_000)));
+  const written = new Set<ArrayBufferLike>();
+  let longestRead = 0;
+  const fs: Fs = Object.create(nodeFs);
+  fs.open = (path, mode, done) =>
+    nodeFs.open(path, mode, (error, file) => {
+      if (!file) return done(error, undefined);
+      const [read, write] = [file.read.bind(file), file.write.bind(file)];
+      file.read = (target, ...rest) => {
+        longestRead = Math.max(longestRead, target.length);
+        read(target, ...rest);
+      };
+      file.write = (bytes, position, wrote) => {
+        if (position > 0) written.add(bytes.buffer);
+        write(bytes, position, wrote);
+      };
+      done(undefined, file);
+    });
+  const backups = new Backups({ ...NO_MEMBERS, engine: from.engine, directory: `${from.root}/snap`, fs });
+  for await (const _ of backups.snapshot());
+  assert.equal(written.size, 1);
+  assert.ok(longestRead <= 128 * 1024, `${longestRead} bytes were read at once`);
+});

@@ -13,7 +13,8 @@ import { atPace, type PacedChunks } from './pace.ts';
 const BACKUPS_MAX = 2;
 /** The chunk size that etcd uses. */
 const CHUNK_BYTES = 32 * 1024;
-const READ_BYTES = 512 * 1024;
+/** What is read at once is hashed, encoded and sent in one turn of the event loop. */
+const READ_BYTES = 128 * 1024;
 /** The longest time for which writing a backup blocks the event loop. */
 const SLICE_MS = 2;
 /** The clock is read once per this many records. */

@@ -16,7 +16,7 @@ function write(content: Content): Buffer {
     writer.beginBucket(Buffer.from(name));
     for (const [key, value] of entries) {
       writer.add(Buffer.from(key, 'latin1'), value);
-      if (writer.full) blocks.push(writer.take());
+      if (writer.full) blocks.push(Buffer.from(writer.take()));
     }
     writer.endBucket();
   }

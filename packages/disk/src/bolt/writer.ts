@@ -18,8 +18,6 @@ const FREELIST_PAGE = 2;
 const TRANSACTION = 2n;
 /** Pages are gathered to this size before they are handed out. */
 const BLOCK_BYTES = 256 * 1024;
-/** Memory is allocated in pieces of this size, because many small buffers are costly to collect. */
-const PIECE_BYTES = 64 * 1024;
 /** bbolt's minimum. With fewer children, a level of long keys would be no smaller than the level below. */
 const CHILDREN_MIN = 2;
 /** bbolt refuses longer keys. */
@@ -36,8 +34,8 @@ const NO_KEY = new Uint8Array(0);
  */
 export class BoltWriter {
   #nextPage = FREELIST_PAGE;
-  #piece: Buffer = Buffer.alloc(0);
-  #block: Buffer[] = [];
+  /** One buffer serves for all blocks, because every 64 MB of new buffers cost the process a full garbage collection. */
+  #block: Buffer = Buffer.alloc(2 * BLOCK_BYTES);
   #blockBytes = 0;
   readonly #buckets: Element[] = [];
   #tree: Tree | undefined;
@@ -77,10 +75,12 @@ export class BoltWriter {
     return this.#blockBytes >= BLOCK_BYTES;
   }
 
-  /** The pages since the last call; they follow each other in the file from `PAGES_START` on. */
+  /**
+   * The pages since the last call; they follow each other in the file from `PAGES_START` on. They are valid until another
+   * method is called.
+   */
   take(): Buffer {
-    const block = this.#block.length === 1 ? (this.#block[0] as Buffer) : Buffer.concat(this.#block);
-    this.#block = [];
+    const block = this.#block.subarray(0, this.#blockBytes);
     this.#blockBytes = 0;
     return block;
   }
@@ -108,12 +108,11 @@ export class BoltWriter {
 
   /** The next pages of the file, all zero. */
   #room(bytes: number): Buffer {
-    if (this.#piece.length < bytes) this.#piece = Buffer.alloc(Math.max(bytes, PIECE_BYTES));
-    const room = this.#piece.subarray(0, bytes);
-    this.#piece = this.#piece.subarray(bytes);
+    const end = this.#blockBytes + bytes;
+    if (end > this.#block.length) this.#block = Buffer.concat([this.#block], 2 * end);
+    const room = this.#block.subarray(this.#blockBytes, end).fill(0);
     this.#nextPage += bytes / PAGE_BYTES;
-    this.#block.push(room);
-    this.#blockBytes += bytes;
+    this.#blockBytes = end;
     return room;
   }
 }
