@@ -45,9 +45,9 @@ export const WATCH: readonly Planted[] = [
     edits: [
       {
         file: HUB,
-        find: 'const slice = this.#refills.slice(group, watcher.next, this.#newest, this.#header);',
+        find: 'const slice = this.#refills.slice(watcher, watcher.next, this.#newest, this.#header);',
         replace:
-          'const end = Math.min(this.#newest, Math.max(watcher.next, watcher.createdRevision));\n    const slice = this.#refills.slice(group, watcher.next, end, this.#header);',
+          'const end = Math.min(this.#newest, Math.max(watcher.next, watcher.createdRevision));\n    const slice = this.#refills.slice(watcher, watcher.next, end, this.#header);',
       },
       {
         file: HUB,
@@ -134,7 +134,7 @@ export const WATCH: readonly Planted[] = [
         file: 'packages/kv/src/watch-refill.ts',
         find: "if (from < this.#source.compactRevision) return 'compacted';",
         replace:
-          'if (from < this.#source.compactRevision)\n      return this.slice(group, Math.min(this.#source.compactRevision, newest), newest, header);',
+          'if (from < this.#source.compactRevision)\n      return this.slice(watcher, Math.min(this.#source.compactRevision, newest), newest, header);',
       },
     ],
     oracle: ['watch'],

@@ -40,8 +40,17 @@ export class History {
   /** Listens to what a member applies, before its watchers are told. */
   follow({ id, hub }: Member): void {
     const publish = hub.publish.bind(hub);
+    const preview = hub.preview.bind(hub);
+    // An image can end a long command half way. Its revision is then never published, and its changes are ignored.
+    let previewed: Event[] = [];
+    hub.preview = (event, readPrevious) => {
+      previewed.push(event);
+      return preview(event, readPrevious);
+    };
     hub.publish = (revision, events) => {
-      this.#record(id, revision, events);
+      const changes = previewed.filter(({ kv }) => kv.modRevision === revision);
+      previewed = [];
+      this.#record(id, revision, changes.length > 0 ? changes : events);
       publish(revision, events);
     };
   }

@@ -1,10 +1,10 @@
 import { assertNever, mark, type Steps } from '@muster/base';
 import { checkCompact, checkPut } from './apply-guards.ts';
+import { tellAudience } from './audience.ts';
 import { isAuthCommand } from './auth/auth-commands.ts';
 import type { AuthResult, AuthStore } from './auth/auth-store.ts';
 import type { ClusterTable } from './cluster-table.ts';
 import type { Command } from './commands.ts';
-import { completeEvents } from './history.ts';
 import type { LateRead } from './late-reads.ts';
 import { type MvccStore, RevisionWriter } from './mvcc-store.ts';
 import { executeDeleteRange, executePut, executeTxn, isLongTxn, planTxn } from './txn.ts';
@@ -130,7 +130,7 @@ export class Applier {
     } else {
       result = yield* runTxn(store, writer, command.txn);
     }
-    if (writer.wasUnwatched && store.wantPrevValues) yield* completeEvents(store, writer);
+    if (writer.lacksEvents && store.wantPrevValues) yield* tellAudience(store, writer);
     writer.finish();
     return { result, events: writer.events };
   }
@@ -160,7 +160,7 @@ export class Applier {
       }
       from = next;
     } while (from !== undefined);
-    if (writer.wasUnwatched && store.wantPrevValues) yield* completeEvents(store, writer);
+    if (writer.lacksEvents && store.wantPrevValues) yield* tellAudience(store, writer);
     writer.finish();
     store.leases.remove(id);
     store.counters.leasesRevoked++;

@@ -1,12 +1,13 @@
-import { mark, type Steps } from '@muster/base';
+import { mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { keyRange, rangeContains } from './key-range.ts';
-import type { MvccStore, RevisionWriter } from './mvcc-store.ts';
+import type { MvccStore } from './mvcc-store.ts';
 import { type Change, decodeChange } from './records.ts';
-import { revisionKey, revisionMain } from './revision.ts';
+import { revisionKey, revisionMain, revisionSub } from './revision.ts';
 import type { Event } from './types.ts';
 import { OBJECT_BYTES } from './watch-filter.ts';
 import type { HistorySlice } from './watch-refill.ts';
+import { weightOf } from './work-meter.ts';
 
 export type EventsOptions = {
   /** The keys that are asked for, as in a range request; absent is all of them. */
@@ -21,14 +22,19 @@ export type EventsOptions = {
    * even if it is larger.
    */
   readonly maxBytes: number;
+  /** The most records to read, where a large one counts several times. If `from` alone has more, the result has a `nextSub`. */
+  readonly maxWeight?: number;
+  /** The change of revision `from` at which to begin. */
+  readonly fromSub?: number;
 };
 
 const ALL_FROM = new Uint8Array(0);
 const ALL_END = new Uint8Array(1);
 
 /**
- * Returns the changes in [from, to] as events, in whole revisions. Throws `COMPACTED` if `from` is strictly below the
- * compact revision. A previous value is the state at modRevision - 1, and is absent if that is compacted.
+ * Returns the changes in [from, to] as events, in whole revisions unless the result has a `nextSub`. Throws
+ * `COMPACTED` if `from` is strictly below the compact revision. A previous value is the state at modRevision - 1, and is
+ * absent if that is compacted.
  */
 export function eventsBetween(
   store: MvccStore,
@@ -40,11 +46,12 @@ export function eventsBetween(
   if (from < compactRevision) throw new KvError('COMPACTED', { extra: { compactRevision } });
   const range = keyRange(options.key ?? ALL_FROM, options.key === undefined ? ALL_END : options.rangeEnd);
   const last = Math.min(to, store.currentRevision, from + Math.max(1, options.maxRevisions) - 1);
-  const bounds = { from: revisionKey(Math.max(0, from), 0), to: revisionKey(last + 1, 0) };
+  const bounds = { from: revisionKey(Math.max(0, from), options.fromSub ?? 0), to: revisionKey(last + 1, 0) };
   const events: Event[] = [];
   let whole = 0;
   let bytes = 0;
   let revision = -1;
+  let weight = 0;
   for (const [key, record] of store.engine.iterate('revisions', bounds)) {
     const main = revisionMain(key);
     if (main !== revision) {
@@ -52,25 +59,21 @@ export function eventsBetween(
       revision = main;
       whole = events.length;
     }
+    if (weight >= (options.maxWeight ?? Number.POSITIVE_INFINITY)) {
+      if (main === from) return { events, nextRevision: from, nextSub: revisionSub(key) };
+      events.length = whole;
+      return { events, nextRevision: main };
+    }
+    weight += weightOf(record.length);
     const change = decodeChange(main, record);
     if (!rangeContains(range, change.kv.key)) continue;
     const event = toEvent(store, main, change, (options.prevKv ?? true) && main > compactRevision);
     events.push(event);
+    weight += weightOf(event.prevKv?.value.length ?? 0) - 1;
     bytes += OBJECT_BYTES + record.length + (event.prevKv?.value.length ?? 0);
   }
   if (bytes > options.maxBytes && whole > 0) return cut(events, whole, revision);
   return { events, nextRevision: Math.max(from, last + 1) };
-}
-
-/** Reads back the events of a revision that is still being written, for a watch that began in the middle of it. */
-export function* completeEvents(store: MvccStore, writer: RevisionWriter): Steps<void> {
-  mark('kv: watch-begins-during-a-long-command');
-  const { main, changes, events } = writer;
-  events.length = 0;
-  for (let sub = 0; sub < changes; sub++) {
-    if (writer.shouldPause()) yield* writer.pause();
-    events.push(toEvent(store, main, store.changeAt({ main, sub }) as Change, true));
-  }
 }
 
 /** Drops `revision`, which exceeded the limit, unless it is the only one with events. */

@@ -1,5 +1,6 @@
 import { assert, mark, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
+import type { Audience } from './audience.ts';
 import type { Engine, EngineReader } from './engine.ts';
 import { HeldRevisions } from './held-revisions.ts';
 import { KeyCounts } from './key-counts.ts';
@@ -20,12 +21,14 @@ import { type Revision, revisionKey } from './revision.ts';
 import { FIRST_REVISION, NEVER_COMPACTED } from './state-records.ts';
 import { StoreCounters } from './store-counters.ts';
 import type { Event, KeyValue } from './types.ts';
-import { WorkMeter } from './work-meter.ts';
+import { WorkMeter, weightOf } from './work-meter.ts';
 
 const NO_VALUE = new Uint8Array(0);
 
 /** While nobody watches, a revision with more changes keeps no events. They can be read from history if needed. */
 const UNWATCHED_EVENTS_MAX = 1000;
+/** A revision whose events weigh more than this many steps goes to the `Audience`, since `publish` is one step. */
+const PUBLISHED_STEPS_MAX = 8;
 /** A revision with more changes clears the key counts instead of updating them, to keep its last step short. */
 const COUNTED_CHANGES_MAX = 1000;
 /** Records that one step of a read looks at: a fraction of a millisecond. */
@@ -163,9 +166,11 @@ export class MvccStore extends MvccReader {
   readonly keyCounts: KeyCounts;
   /**
    * Events carry `prevKv` only while this is true: it costs one read for each change of a live key. While it is false, a
-   * revision of very many changes has no events at all. If it becomes true during a command, its events are completed.
+   * revision of very many changes has no events at all. If it becomes true during a command, `audience` gets its changes.
    */
   wantPrevValues = true;
+  /** If there is one, it gets the changes of a long command, whose outcome then has no events. */
+  audience: Audience | undefined;
 
   constructor(engine: Engine, leases: LeaseTable, readStepWeight: number = READ_STEP_WEIGHT) {
     super(engine, readStepWeight);
@@ -193,8 +198,9 @@ export class RevisionWriter {
   readonly events: Event[] = [];
   /** The number of changes written so far. */
   changes = 0;
-  /** True once a change was written while nobody watched, which leaves `events` incomplete. */
-  wasUnwatched = false;
+  /** True once `events` is incomplete, because a change was written while nobody watched or because they weigh too much. */
+  lacksEvents = false;
+  #eventsWeight = 0;
   /** Keys created (1) or deleted (-1). The counts are updated only in `finish`, since reads may run before that. */
   #counted: [key: Uint8Array, by: 1 | -1][] = [];
   readonly #store: MvccStore;
@@ -284,13 +290,13 @@ export class RevisionWriter {
     parent: KeyHead | undefined,
     wantBefore: boolean,
   ): KeyValue | undefined {
-    const { engine, wantPrevValues, counters, meter } = this.#store;
+    const { engine, counters, meter } = this.#store;
+    const wantPrevValues = this.#needsWholeEvent();
     meter.bytes += key.length + value.length;
     if (type === 'put') {
       counters.puts++;
       counters.putBytes += key.length + value.length;
     } else counters.deletes++;
-    if (!wantPrevValues) this.wasUnwatched = true;
     const readBefore = (wantBefore || wantPrevValues) && parent !== undefined && !parent.deleted;
     const before = readBefore ? this.#store.valueOf(parent) : undefined;
     const next = nextHead(parent, { main: this.main, sub: this.changes++ }, state);
@@ -322,7 +328,16 @@ export class RevisionWriter {
       lease: next.lease,
     };
     this.events.push(prevKv === undefined ? { type, kv } : { type, kv, prevKv });
+    this.#eventsWeight += weightOf(record.length + (prevKv?.value.length ?? 0));
     return wantBefore ? before : undefined;
+  }
+
+  /** Whether the next change needs an event with its previous value. Once one has not, no later one does. */
+  #needsWholeEvent(): boolean {
+    const { wantPrevValues, audience, readStepWeight } = this.#store;
+    const isHeavy = this.#hasPaused && this.#eventsWeight > PUBLISHED_STEPS_MAX * readStepWeight;
+    if (!wantPrevValues || (isHeavy && audience !== undefined)) this.lacksEvents = true;
+    return !this.lacksEvents;
   }
 }
 

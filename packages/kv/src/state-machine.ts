@@ -3,6 +3,7 @@ import { idToHex, KvError } from '@muster/contract';
 import type { HashKvResult } from './api.ts';
 import { Applier, type ApplyResult } from './applier.ts';
 import { alarmRefusal, commandCost, isReadOnlyTxn, isSerializableTxn } from './apply-guards.ts';
+import type { Audience } from './audience.ts';
 import { checkCommand, type Origin } from './auth/auth-checks.ts';
 import { AuthStore } from './auth/auth-store.ts';
 import { ClusterTable } from './cluster-table.ts';
@@ -50,7 +51,7 @@ export type StateMachineOptions = {
 export type ApplyOutcome = {
   /** The store's revision afterwards. */
   readonly revision: number;
-  /** The changes of `revision`, in order of sub-revision; see `wantPrevValues`. They must not change. */
+  /** The changes of `revision`, in order of sub-revision; see `wantPrevValues` and `audience`. They must not change. */
   readonly events: readonly Event[];
 } & (
   | { readonly result: ApplyResult }
@@ -145,6 +146,11 @@ export class StateMachine {
 
   set wantPrevValues(wanted: boolean) {
     this.#store.wantPrevValues = wanted;
+  }
+
+  /** See `MvccStore`: the outcome of a long command has no events if the audience has had its changes. */
+  set audience(audience: Audience) {
+    this.#store.audience = audience;
   }
 
   /** `index` is the command's log index, which becomes part of a login's token. */

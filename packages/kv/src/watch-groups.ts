@@ -101,6 +101,20 @@ export class WatchGroups<W> {
     return touched;
   }
 
+  /** Calls `visit` with each group that an event belongs to. `key` is its key. Returns how many ranges contain it. */
+  eachOf(key: string, event: Event, visit: (group: WatchGroup<W>) => void): number {
+    const found = this.#found;
+    found.length = 0;
+    this.#ranges.stab(key, found);
+    const ranges = found.length;
+    const exact = this.#exact.get(key);
+    if (exact) found.push(exact);
+    for (const slot of found) {
+      for (const group of slot) if (group && passesFilters(group.options, event)) visit(group);
+    }
+    return ranges;
+  }
+
   #slot(range: WatchRange): Slot<W> | undefined {
     return range.kind === 'exact' ? this.#exact.get(range.start) : this.#ranges.get(range.start, range.end);
   }

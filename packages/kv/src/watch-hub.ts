@@ -1,13 +1,15 @@
 import { assert, type Clock, mark, Prng, Shares } from '@muster/base';
 import { ERRORS, type ErrorCode } from '@muster/contract';
 import type { ResponseHeader, WatchHandle, WatchRequest, WatchResponse, WatchSink } from './api.ts';
+import type { Audience } from './audience.ts';
 import type { Origin } from './auth/auth-checks.ts';
 import { HistoryRing } from './history-ring.ts';
-import type { Event } from './types.ts';
+import type { Event, KeyValue } from './types.ts';
 import { type WatchRange, watchOptions, watchRange } from './watch-filter.ts';
 import { FutureWatchers } from './watch-future.ts';
 import { type WatchGroup, WatchGroups } from './watch-groups.ts';
 import { DEFAULT_WATCH_LIMITS, overlapVictims, type WatchLimits } from './watch-limits.ts';
+import { Preview } from './watch-preview.ts';
 import { PeriodicProgress } from './watch-progress.ts';
 import { type HistorySource, RefillCache } from './watch-refill.ts';
 import { Watcher, type WatcherOwner } from './watcher.ts';
@@ -50,7 +52,7 @@ export type WatchStats = {
  * on a handle. A sink may call any handle or `watch`; `resume` counts only after the sink has returned false.
  * A refused watch (empty range, negative start, too many) gets a lone `canceled` with no `created` before it.
  */
-export class WatchHub implements WatcherOwner {
+export class WatchHub implements WatcherOwner, Audience {
   readonly #source: HistorySource;
   readonly #clock: Clock;
   readonly #header: (revision: number) => ResponseHeader;
@@ -69,6 +71,8 @@ export class WatchHub implements WatcherOwner {
   readonly #periodic: PeriodicProgress;
   /** These watchers will be canceled because too many ranges overlap. */
   #leaving: Watcher[] = [];
+  /** The changes of the next revision, if a long command is writing it. */
+  #preview: Preview | undefined;
   #newest: number;
   #eventsSent = 0;
   #turnScheduled = false;
@@ -100,11 +104,19 @@ export class WatchHub implements WatcherOwner {
     return this.#newest;
   }
 
+  /** See `Audience`. The next call of `publish` must be for the revision of these events. */
+  preview(event: Event, readPrevious: () => KeyValue | undefined): number {
+    this.#preview ??= new Preview(this.#groups, this.#limits);
+    return this.#preview.add(event, readPrevious);
+  }
+
   /**
    * Takes the events of one applied revision; revisions ascend. The events carry `prevKv` where there was a previous
-   * value; they must not change afterwards.
+   * value; they must not change afterwards. A revision that came through `preview` has none.
    */
   publish(revision: number, events: readonly Event[]): void {
+    const preview = this.#preview;
+    this.#preview = undefined;
     if (this.#closedWith !== undefined) return;
     assert(revision > this.#newest, () => `published revision ${revision} after ${this.#newest}`);
     assert(!this.#publishing, () => `a sink published revision ${revision}`);
@@ -116,11 +128,12 @@ export class WatchHub implements WatcherOwner {
       return;
     }
     this.#publishing = true;
-    this.#ring.push(revision, events);
+    if (preview) this.#ring.clear(revision + 1);
+    else this.#ring.push(revision, events);
     this.#refills.clear();
     this.#newest = revision;
-    const touched = this.#groups.match(revision, events);
-    const { crowdedKey } = this.#groups;
+    const touched = preview ? this.#match(revision, preview) : this.#groups.match(revision, events);
+    const { crowdedKey } = preview ?? this.#groups;
     if (crowdedKey !== undefined && this.#leaving.length === 0) this.#thin(crowdedKey);
     if (touched.length > 0) {
       const header = this.#header(revision);
@@ -183,7 +196,8 @@ export class WatchHub implements WatcherOwner {
     for (const watcher of this.#watchers) watcher.next = watcher.nextRevision;
     this.#newest = this.#source.currentRevision;
     this.#ring.clear(this.#newest + 1);
-    this.#refills.clear();
+    this.#refills.close();
+    this.#preview = undefined;
     this.#future.clear();
     this.#awaitingFloor.clear();
     for (const group of this.#groups) {
@@ -258,6 +272,7 @@ export class WatchHub implements WatcherOwner {
     if (refusal !== undefined) return new Watcher(this, sink, refusal, at, holder);
     const options = watchOptions(request.filters, request.prevKv);
     const group = this.#groups.ensure(range, options, this.#newest + 1);
+    if (group.members === 0) this.#preview?.onGroupMade(group);
     return new Watcher(this, sink, group, at, holder);
   }
 
@@ -266,6 +281,27 @@ export class WatchHub implements WatcherOwner {
     if (emptyRange) return ERRORS.WATCH_EMPTY_RANGE.text;
     if (start < 0) return ERRORS.COMPACTED.text;
     return this.#shares.hasRoom(source) ? undefined : ERRORS.TOO_MANY_REQUESTS.text;
+  }
+
+  /** Returns the groups whose events the preview has kept. The watchers of its other groups become cursors. */
+  #match(revision: number, preview: Preview): WatchGroup<Watcher>[] {
+    const touched: WatchGroup<Watcher>[] = [];
+    for (const [group, { events }] of preview.shares()) {
+      group.lastMatched = revision;
+      group.events = events ?? [];
+      if (events) touched.push(group);
+      else for (const watcher of [...group.synced]) this.#fallBehind(watcher, revision);
+    }
+    return touched;
+  }
+
+  #fallBehind(watcher: Watcher, revision: number): void {
+    mark('kv: long-command-makes-a-cursor');
+    watcher.leave();
+    watcher.next = revision;
+    watcher.deferredRevision = revision;
+    watcher.state = 'lagging';
+    this.#enqueue(watcher);
   }
 
   /** Delivers one revision to a group's synced watchers. It iterates backwards, because a sink may cancel watchers. */
@@ -325,7 +361,7 @@ export class WatchHub implements WatcherOwner {
       if (this.#clock.nowMs() >= endMs) break;
     }
     if (this.#work.size > 0 || this.#leaving.length > 0) this.#scheduleTurn();
-    if (this.#work.size === 0) this.#refills.clear();
+    if (this.#work.size === 0) this.#refills.close();
   }
 
   /** Does what one watcher has to do next; returns how much work that was. */
@@ -355,7 +391,7 @@ export class WatchHub implements WatcherOwner {
       this.#settle(watcher);
       return 0;
     }
-    const slice = this.#refills.slice(group, watcher.next, this.#newest, this.#header);
+    const slice = this.#refills.slice(watcher, watcher.next, this.#newest, this.#header);
     if (slice === 'compacted') {
       mark('kv: compaction-overtakes-a-watch');
       this.#finish(watcher, this.#source.compactRevision, '');
@@ -439,7 +475,10 @@ export class WatchHub implements WatcherOwner {
     this.#periodic.delete(watcher);
     const { group } = watcher;
     if (group) this.#shares.leave(watcher.source);
-    if (group && --group.members === 0) this.#groups.remove(group);
+    if (group && --group.members === 0) {
+      this.#groups.remove(group);
+      this.#preview?.onGroupRemoved(group);
+    }
   }
 
   #finish(watcher: Watcher, compactRevision: number, reason: string): void {

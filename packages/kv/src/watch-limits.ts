@@ -15,6 +15,10 @@ export type WatchLimits = {
   readonly batchRevisions: number;
   /** A batch from history holds about this many bytes, but a revision is never split. */
   readonly batchBytes: number;
+  /** One step reads this many records of history, where a large one counts several times. */
+  readonly stepWeight: number;
+  /** About this many bytes of previous values are kept during a long command. Further ones are read from history. */
+  readonly previewBytes: number;
   /** The hub yields to the event loop after this many sink calls and revisions read, or after this time. */
   readonly turnWork: number;
   readonly turnMs: number;
@@ -31,6 +35,8 @@ export const DEFAULT_WATCH_LIMITS: WatchLimits = {
   ringBytes: 16 * 1024 * 1024,
   batchRevisions: 1000,
   batchBytes: 256 * 1024,
+  stepWeight: 1024,
+  previewBytes: 32 * 1024 * 1024,
   turnWork: 4096,
   turnMs: 5,
   progressIntervalMs: 600_000,

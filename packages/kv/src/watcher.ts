@@ -42,6 +42,8 @@ export class Watcher implements WatchHandle {
   readonly progressFloor: number;
   /** The watch asked for a revision that was compacted already; it is canceled whatever its group saw. */
   readonly startCompacted: boolean;
+  /** The last revision that the watcher was synced for but had to read from history, because of its size. */
+  deferredRevision = 0;
   wantsProgress = false;
   /** When the next periodic progress is due; Infinity when not asked for. */
   progressDueMs = Number.POSITIVE_INFINITY;

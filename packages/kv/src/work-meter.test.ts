@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { type Steps, utf8 } from '@muster/base';
 import { compare, deleteRequest, Harness, op, rangeRequest, txnRequest } from '../test/store-harness.ts';
 import type { Command } from './commands.ts';
-import type { RequestOp, TxnRequest } from './types.ts';
+import type { Event, KeyValue, RequestOp, TxnRequest } from './types.ts';
 
 const KEYS = 24;
 /** A step covers 32 operations or 128 KiB, so that all keys would fit into one if their size were ignored. */
@@ -163,12 +163,19 @@ for (const command of [DELETE, REVOKE]) {
   test(`a watch that begins during a ${command.type} gets all events, read in short steps`, () => {
     const [h, watched] = [filled('', LARGE, 70), filled('', LARGE, 70)];
     watched.machine.wantPrevValues = true;
+    const events: Event[] = [];
+    h.machine.audience = {
+      preview(event, readPrevious) {
+        events.push({ ...event, prevKv: readPrevious() as KeyValue });
+        return 1;
+      },
+    };
     const put = h.engine.put.bind(h.engine);
     h.engine.put = (...args) => {
       put(...args);
       if (h.machine.counters.deletes === 40) h.machine.wantPrevValues = true;
     };
-    const { events } = assertSliced(h, h.machine.applySteps(command));
+    assert.deepEqual(assertSliced(h, h.machine.applySteps(command)).events, []);
     assert.equal(events.filter((event) => event.prevKv).length, 70);
     assert.deepEqual(events, watched.apply(command).events);
   });

@@ -15,7 +15,7 @@ import { WatchRules } from './watch-rules.ts';
 function historyOf(...revisions: (readonly Event[])[]): History {
   let nowMs = 0;
   const history = new History(() => nowMs);
-  const member = { id: 1n, hub: { publish: () => {} } } as unknown as Member;
+  const member = { id: 1n, hub: { publish: () => {}, preview: () => 1 } } as unknown as Member;
   history.follow(member);
   for (const [i, events] of revisions.entries()) {
     nowMs += 1000;

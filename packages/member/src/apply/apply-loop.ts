@@ -98,7 +98,9 @@ export class ApplyLoop {
   #goOn(long: Long, endMs: number): boolean {
     const { entry, decoded, steps } = long;
     this.#long = long;
-    if (this.#member.hub.active) this.#member.machine.wantPrevValues = true;
+    const { machine, hub } = this.#member;
+    machine.audience = hub;
+    if (hub.active) machine.wantPrevValues = true;
     for (;;) {
       const step = steps.next();
       if (step.done) {
