@@ -1,13 +1,20 @@
 /** The two encodings of a stream, and the points at which the shared code treats their clients differently. */
 
+import type { Steps } from '@muster/base';
 import { grpcCodeOfRecipe, type KvError } from '@muster/contract';
 import type { ResponseHeader, WatchBatch } from '@muster/kv';
 import type { RequestCodec, ResponseCodec } from './derived-codec.ts';
 import type { JsonValue } from './json/requests.ts';
-import { type JsonLine, resultLine, watchBatchLine, watchFragmentLines } from './json/responses.ts';
+import {
+  type JsonLine,
+  longWatchLine,
+  resultLine,
+  watchBatchLine,
+  watchFragmentLines,
+} from './json/responses.ts';
 import type { GrpcMethod } from './methods.ts';
 import { encodeFramed } from './protobuf/codec.ts';
-import { batchFrame, fragmentFrames } from './protobuf/watch.ts';
+import { batchFrame, fragmentFrames, longWatchFrame, type WatchMessage } from './protobuf/watch.ts';
 import { GrpcStatus, statusOf } from './status.ts';
 
 /** `In` is one request as the transport received it; `Out` is one response, ready to be written. */
@@ -23,6 +30,8 @@ export interface Encoding<In, Out> {
     watchId: bigint,
     maxBytes: number,
   ): readonly Out[];
+  /** Encodes a message with very many or very large events, in steps. */
+  encodeLong(message: WatchMessage): Steps<Out>;
   /** The status of a failed lock or election call. etcd reports most of these as UNKNOWN. */
   concurrencyStatus(error: KvError, method: GrpcMethod): GrpcStatus;
   /** Stands in when a server stream's input ends without a request. Where it is absent, that is an error. */
@@ -42,6 +51,7 @@ export const PROTOBUF_FRAMES: Encoding<Uint8Array, Buffer> = {
   encode: encodeFramed,
   encodeBatch: batchFrame,
   encodeFragments: fragmentFrames,
+  encodeLong: longWatchFrame,
   concurrencyStatus: (error) => new GrpcStatus(grpcCodeOfRecipe(error), error.message, statusOf(error).fault),
   firstRefusal: 'duplicate',
   asksAsClient: false,
@@ -53,6 +63,7 @@ export const JSON_LINES: Encoding<JsonValue, JsonLine> = {
   encode: (codec, value) => resultLine(codec.toJson(value)),
   encodeBatch: watchBatchLine,
   encodeFragments: watchFragmentLines,
+  encodeLong: longWatchLine,
   concurrencyStatus(error, { type }) {
     const status = statusOf(error);
     if (error.code === 'INTERNAL' && type === 'unary') return status;

@@ -6,6 +6,7 @@ export { type TextParts, wholeText } from './json/long-responses.ts';
 export { type JsonValue, parseFirst, parseMessage } from './json/requests.ts';
 export type { JsonLine } from './json/responses.ts';
 export { JsonScanner } from './json/scanner.ts';
+export { areLong, chargeForEvents } from './long-batches.ts';
 export { type GrpcMethod, METHOD_ROWS, METHODS, type Method } from './methods.ts';
 export type { GrpcObserver } from './observer.ts';
 export { type Codec, encode, encodeFramed, framed } from './protobuf/codec.ts';

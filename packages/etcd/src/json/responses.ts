@@ -2,6 +2,7 @@
  * Writes the frequent responses as etcd's JSON. Fields have their proto names and order, 64-bit integers are strings,
  * bytes are base64, and zero values are left out. A message that is set but empty becomes `{}`.
  */
+import type { Steps } from '@muster/base';
 import type {
   DeleteRangeResult,
   Event,
@@ -14,6 +15,7 @@ import type {
   WatchBatch,
   WithHeader,
 } from '@muster/kv';
+import { partEncoder } from '../long-batches.ts';
 import { sameHeader, splitBatch, type WatchMessage } from '../protobuf/watch.ts';
 import { encodeBase64 } from './base64.ts';
 import { goString } from './errors.ts';
@@ -194,6 +196,20 @@ function batchLine(header: ResponseHeader, watchId: bigint, events: string | Buf
   const after = ']}}\n';
   if (typeof events === 'string') return Buffer.from(before + events + after);
   return [Buffer.from(before), events, Buffer.from(after)];
+}
+
+const eventParts = partEncoder((events, isFirst) =>
+  Buffer.from((isFirst ? '' : ',') + events.map(eventJson).join(',')),
+);
+
+/** Encodes a message that has events, in steps. Lines with the same events share their bytes. */
+export function* longWatchLine({ events = [], ...rest }: WatchMessage): Steps<JsonLine> {
+  const parts = yield* eventParts(events);
+  return [
+    Buffer.from(`{"result":${watchJson(rest).slice(0, -1)},"events":[`),
+    ...parts,
+    Buffer.from(']}}\n'),
+  ];
 }
 
 /** Encodes a batch for a watch that allows fragments. */

@@ -1,7 +1,8 @@
 /** Messages of a watch stream. */
-import { EMPTY_BYTES } from '@muster/base';
+import { EMPTY_BYTES, runSteps, type Steps } from '@muster/base';
 import type { Event, ResponseHeader, WatchBatch, WatchRequest } from '@muster/kv';
 import { filtersOf, WATCH_FILTERS } from '../enums.ts';
+import { partEncoder } from '../long-batches.ts';
 import { encode, encodeFramed, encodeWith, handCodec } from './codec.ts';
 import { NO_HEADER, readHeader, writeHeader } from './header.ts';
 import { readEvent, writeEvent } from './key-value.ts';
@@ -197,6 +198,25 @@ export function batchFrame(batch: WatchBatch, header: ResponseHeader, watchId: b
   return encoded.frame;
 }
 
+const eventParts = partEncoder((events) => {
+  writeEvents(scratch, events);
+  return scratch.take();
+});
+const lastLongFrame = new WeakMap<readonly Event[], { readonly head: Buffer; readonly frame: Buffer }>();
+
+/** Encodes a message in steps. Consecutive streams with the same events, watch id and header get the same buffer. */
+export function* longWatchFrame({ events = [], ...rest }: WatchMessage): Steps<Buffer> {
+  const parts = yield* eventParts(events);
+  const head = encodeFramed(watchResponse, rest);
+  const size = parts.reduce((sum, part) => sum + part.length, head.length);
+  const last = lastLongFrame.get(events);
+  if (last?.head.equals(head)) return last.frame;
+  const frame = Buffer.concat([head, ...parts], size);
+  frame.writeUInt32BE(size - FRAME_BYTES, 1);
+  lastLongFrame.set(events, { head, frame });
+  return frame;
+}
+
 export function sameHeader(a: ResponseHeader, b: ResponseHeader): boolean {
   return (
     a === b ||
@@ -233,6 +253,19 @@ export function splitBatch(
   if (batch.events.length < 2) return undefined;
   const base = encode(watchResponse, { header, watchId, fragment: true }).length;
   if (base + encodedOf(batch).events.length < maxBytes) return undefined;
+  return runSteps(splitInSteps(batch, header, watchId, maxBytes));
+}
+
+const SPLIT_STEP_EVENTS = 64;
+
+/** Like `splitBatch`, but in steps. It returns one message if the batch needs no splitting. */
+export function* splitInSteps(
+  batch: WatchBatch,
+  header: ResponseHeader,
+  watchId: bigint,
+  maxBytes: number,
+): Steps<WatchMessage[]> {
+  const base = encode(watchResponse, { header, watchId, fragment: true }).length;
   const parts: Event[][] = [[]];
   let size = base;
   for (const event of batch.events) {
@@ -245,6 +278,7 @@ export function splitBatch(
       part.push(event);
       size += more;
     }
+    if (part.length % SPLIT_STEP_EVENTS === 0 || parts.at(-1) !== part) yield;
   }
   return parts.map((events, i) => ({ header, watchId, fragment: i < parts.length - 1, events }));
 }

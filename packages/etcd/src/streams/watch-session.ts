@@ -1,9 +1,10 @@
-import { keyCharge, WaitingLine } from '@muster/base';
+import { keyCharge, type Steps, slicesOf, WaitingLine } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
 import type { Encoding } from '../encoding.ts';
+import { areLong, chargeForEvents } from '../long-batches.ts';
 import { METHODS } from '../methods.ts';
-import type { WatchMessage, WatchStreamRequest } from '../protobuf/watch.ts';
+import { splitInSteps, type WatchMessage, type WatchStreamRequest } from '../protobuf/watch.ts';
 import type { Backend } from '../routes.ts';
 import { statusOf } from '../status.ts';
 import type { CallStream, StreamSession } from './session.ts';
@@ -20,6 +21,7 @@ type Watcher = {
   progressAwaited: boolean;
 };
 
+type Events = WatchResponse & { readonly type: 'events' };
 type CreateRequest = WatchStreamRequest & { readonly type: 'create' };
 
 /** The id in responses that belong to no watch: a refused creation, or the progress of the whole stream. */
@@ -41,6 +43,8 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   #charged = 0;
   #busy = false;
   #full = false;
+  /** True while a long batch is encoded. There is one at a time, and the stream counts as full meanwhile. */
+  #isEncoding = false;
   #closed = false;
   /** The lowest revision reported so far for the pending progress request; `undefined` if none is pending. */
   #progressRevision: number | undefined;
@@ -56,13 +60,17 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     this.#options = lasting;
     this.#stalled = new WaitingLine<Watcher>(
       backend.clock,
-      () => !this.#full,
+      () => this.#hasRoom,
       (watcher) => watcher.handle?.resume(),
     );
   }
 
   get ready(): boolean {
-    return !this.#busy && !this.#full;
+    return !this.#busy && this.#hasRoom;
+  }
+
+  get #hasRoom(): boolean {
+    return !this.#full && !this.#isEncoding;
   }
 
   message(input: In): void {
@@ -84,6 +92,10 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
 
   room(): void {
     this.#full = false;
+    this.#goOn();
+  }
+
+  #goOn(): void {
     this.#stalled.advance();
     if (this.ready) this.#stream.resumeInput();
   }
@@ -179,7 +191,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   #deliver(watcher: Watcher, response: WatchResponse): boolean | 'later' {
     if (this.#closed) return true;
     this.#lastHeader = response.header;
-    if (this.#full && response.type === 'events') {
+    if (!this.#hasRoom && response.type === 'events') {
       // The events are declined, or else each of the stream's watches would add a batch to the full buffer.
       this.#stalled.add(watcher);
       return 'later';
@@ -200,14 +212,49 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
         this.#canceled(watcher, response);
         return true;
     }
-    if (this.#full) this.#stalled.add(watcher);
-    return !this.#full;
+    if (!this.#hasRoom) this.#stalled.add(watcher);
+    return this.#hasRoom;
   }
 
-  #sendEvents(watcher: Watcher, { batch, header }: WatchResponse & { readonly type: 'events' }): void {
+  #sendEvents(watcher: Watcher, response: Events): void {
+    const { batch, header } = response;
+    if (areLong(batch.events)) return void this.#sendLong(watcher, response);
     if (!watcher.fragment) return this.#sendEncoded(this.#encoding.encodeBatch(batch, header, watcher.id));
     const fragments = this.#encoding.encodeFragments(batch, header, watcher.id, this.#backend.fragmentBytes);
     for (const fragment of fragments) this.#sendEncoded(fragment);
+  }
+
+  /** The watch is paused until its batch has been sent, so that nothing overtakes the batch. */
+  async #sendLong(watcher: Watcher, response: Events): Promise<void> {
+    const slices = slicesOf(this.#backend.clock);
+    const charge = chargeForEvents(response.batch.events);
+    this.#isEncoding = true;
+    if (!this.#charge(charge)) return;
+    try {
+      // Without this, each of the streams that get the batch would use a slice of the current turn.
+      await slices.turn();
+      const messages = await slices.run(this.#encodeLong(watcher, response));
+      if (!this.#closed) this.#charge(-charge);
+      if (this.#isOpen(watcher)) for (const message of messages) this.#sendEncoded(message);
+    } catch (thrown) {
+      if (!this.#closed) this.#stream.end(statusOf(thrown));
+    }
+    this.#isEncoding = false;
+    if (!this.#closed) this.#goOn();
+  }
+
+  *#encodeLong(watcher: Watcher, { batch, header }: Events): Steps<Out[]> {
+    const encoded: Out[] = [];
+    if (!this.#isOpen(watcher)) return encoded;
+    const messages = watcher.fragment
+      ? yield* splitInSteps(batch, header, watcher.id, this.#backend.fragmentBytes)
+      : [{ header, watchId: watcher.id, events: batch.events }];
+    for (const message of messages) encoded.push(yield* this.#encoding.encodeLong(message));
+    return encoded;
+  }
+
+  #isOpen(watcher: Watcher): boolean {
+    return this.#watchers.get(watcher.id) === watcher;
   }
 
   #progress(watcher: Watcher, header: ResponseHeader): void {

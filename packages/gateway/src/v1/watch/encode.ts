@@ -1,5 +1,5 @@
 /** Serializes each batch of events once for all sockets and streams that receive it. */
-import { binaryString } from '@muster/base';
+import { binaryString, runSteps, type Steps } from '@muster/base';
 import type { Event, WatchBatch } from '@muster/kv';
 import type { Selection } from './selection.ts';
 
@@ -33,8 +33,29 @@ export class EncodedRevision {
   }
 }
 
-/** An entry is collected together with its batch. */
-const cache = new WeakMap<WatchBatch, Map<string, readonly EncodedRevision[]>>();
+type Revisions = readonly EncodedRevision[];
+
+/** An encoding that all its receivers advance, and its result once one of them has finished it. */
+type Shared = { readonly steps: Steps<Revisions>; result: Revisions | undefined };
+
+/** An entry is collected together with its events. */
+const cache = new WeakMap<readonly Event[], Map<string, Shared>>();
+
+/** One step encodes at most this many events, or about this many characters. */
+const STEP_EVENTS = 256;
+const STEP_CHARS = 32 * 1024;
+
+function sharedEncoding(batch: WatchBatch, selection: Selection, merge: boolean, partBytes: number): Shared {
+  let shapes = cache.get(batch.events);
+  if (!shapes) cache.set(batch.events, (shapes = new Map()));
+  const key = merge ? `${selection.shape} merged` : selection.shape;
+  let shared = shapes.get(key);
+  if (!shared) {
+    shared = { steps: (merge ? merged : each)(batch, selection, partBytes), result: undefined };
+    shapes.set(key, shared);
+  }
+  return shared;
+}
 
 /** Encodes the selected events by revision. `merge` yields a single revision with the last event of each key. */
 export function encodeBatch(
@@ -42,49 +63,77 @@ export function encodeBatch(
   selection: Selection,
   merge: boolean,
   partBytes: number,
-): readonly EncodedRevision[] {
-  let shapes = cache.get(batch);
-  if (!shapes) cache.set(batch, (shapes = new Map()));
-  const key = merge ? `${selection.shape} merged` : selection.shape;
-  let encoded = shapes.get(key);
-  if (!encoded)
-    shapes.set(
-      key,
-      (encoded = merge ? merged(batch, selection, partBytes) : each(batch, selection, partBytes)),
-    );
-  return encoded;
+): Revisions {
+  const shared = sharedEncoding(batch, selection, merge, partBytes);
+  return (shared.result ??= runSteps(shared.steps));
 }
 
-function each(batch: WatchBatch, selection: Selection, partBytes: number): EncodedRevision[] {
+/** Like `encodeBatch`, but in steps. */
+export function* encodeBatchInSteps(
+  batch: WatchBatch,
+  selection: Selection,
+  merge: boolean,
+  partBytes: number,
+): Steps<Revisions> {
+  const shared = sharedEncoding(batch, selection, merge, partBytes);
+  while (shared.result === undefined) {
+    const step = shared.steps.next();
+    if (!step.done) yield;
+    else if (step.value === undefined) throw new Error('the encoding of these events has failed before');
+    else shared.result = step.value;
+  }
+  return shared.result;
+}
+
+function* each(batch: WatchBatch, selection: Selection, partBytes: number): Steps<Revisions> {
   const out: EncodedRevision[] = [];
   const { events } = batch;
+  const isStepOver = stepCounter();
   for (let at = 0; at < events.length; ) {
     const rev = (events[at] as Event).kv.modRevision;
     const texts: string[] = [];
     for (; events[at]?.kv.modRevision === rev; at++) {
       const text = selection.event(events[at] as Event);
       if (text !== undefined) texts.push(text);
+      if (isStepOver(text)) yield;
     }
-    if (texts.length > 0) out.push(new EncodedRevision(rev, jsonArrays(texts, partBytes)));
+    if (texts.length > 0) out.push(new EncodedRevision(rev, yield* packed(texts, partBytes)));
   }
   return out;
 }
 
-function merged(batch: WatchBatch, selection: Selection, partBytes: number): EncodedRevision[] {
+function* merged(batch: WatchBatch, selection: Selection, partBytes: number): Steps<Revisions> {
   const last = new Map<string, string>();
+  const isStepOver = stepCounter();
   for (const event of batch.events) {
     const text = selection.event(event);
+    if (isStepOver(text)) yield;
     if (text === undefined) continue;
     const key = binaryString(event.kv.key);
     last.delete(key);
     last.set(key, text);
   }
   if (last.size === 0) return [];
-  return [new EncodedRevision(batch.lastRevision, jsonArrays([...last.values()], partBytes))];
+  return [new EncodedRevision(batch.lastRevision, yield* packed(last.values(), partBytes))];
+}
+
+/** Returns a function that counts the text of one event, and tells whether it completes a step. */
+function stepCounter(): (text: string | undefined) => boolean {
+  let chars = 0;
+  return (text) => {
+    chars += Math.max(text?.length ?? 0, STEP_CHARS / STEP_EVENTS);
+    if (chars < STEP_CHARS) return false;
+    chars = 0;
+    return true;
+  };
 }
 
 /** Packs JSON texts into arrays of up to about `partBytes` characters. A single text is never split. */
 export function jsonArrays(texts: readonly string[], partBytes: number): string[] {
+  return runSteps(packed(texts, partBytes));
+}
+
+function* packed(texts: Iterable<string>, partBytes: number): Steps<string[]> {
   const out: string[] = [];
   let part: string[] = [];
   let size = 0;
@@ -93,6 +142,7 @@ export function jsonArrays(texts: readonly string[], partBytes: number): string[
       out.push(`[${part.join(',')}]`);
       part = [];
       size = 0;
+      yield;
     }
     part.push(text);
     size += text.length;

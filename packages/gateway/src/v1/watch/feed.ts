@@ -1,12 +1,20 @@
 /** Feeds a selection's snapshot and events to a socket or stream. It buffers at most one shared batch. */
 import { type BudgetShare, type Holder, headerCharge, keyCharge, slicesOf, type Turns } from '@muster/base';
 import { type GapReason, KvError } from '@muster/contract';
-import type { CallOptions, KeyValue, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
+import { areLong, chargeForEvents } from '@muster/etcd';
+import type {
+  CallOptions,
+  KeyValue,
+  ResponseHeader,
+  WatchBatch,
+  WatchHandle,
+  WatchResponse,
+} from '@muster/kv';
 import { revisionOf, type V1Context } from '../context.ts';
 import { type Cursor, formatCursor } from '../cursors.ts';
 import { cancelReason } from '../long-poll.ts';
 import { scan } from '../scan.ts';
-import { type EncodedRevision, encodeBatch, jsonArrays } from './encode.ts';
+import { type EncodedRevision, encodeBatch, encodeBatchInSteps, jsonArrays } from './encode.ts';
 import type { Selection } from './selection.ts';
 
 /** Receives a feed's output, in the order in which the client must see it. */
@@ -70,6 +78,8 @@ export class Feed {
   #handle: WatchHandle | undefined;
   /** The rest of a batch that was interrupted by backpressure. */
   #pending: Pending | undefined;
+  /** True while a long batch is encoded. The watch is paused meanwhile. */
+  #isEncoding = false;
   #heldCancel: (WatchResponse & { type: 'canceled' }) | undefined;
   /** The next watch's start revision has been verified to exist in this store. */
   #vouched = false;
@@ -96,7 +106,7 @@ export class Feed {
   /** All events up to this revision have reached the outlet. It is `undefined` during a snapshot. */
   get delivered(): number | undefined {
     if (!this.#subscribed || this.#snapshotting) return undefined;
-    if (this.#pending || !this.#handle) return this.#delivered;
+    if (this.#pending || this.#isEncoding || !this.#handle) return this.#delivered;
     return Math.max(this.#delivered, this.#handle.nextRevision - 1);
   }
 
@@ -122,7 +132,7 @@ export class Feed {
 
   /** Call this when the outlet may have room again. */
   pump(): void {
-    if (this.#closed) return;
+    if (this.#closed || this.#isEncoding) return;
     this.#wake();
     const pending = this.#pending;
     if (pending && !this.#deliver(pending)) return;
@@ -145,6 +155,7 @@ export class Feed {
     this.#closed = true;
     this.#retained?.hold(0);
     this.#keep(undefined);
+    if (this.#isEncoding) this.#held.hold(0);
     this.#handle?.cancel();
     this.#abort.abort();
     this.#wake();
@@ -189,6 +200,10 @@ export class Feed {
           return 'later';
         }
         const { batch } = response;
+        if (areLong(batch.events)) {
+          void this.#deliverLong(batch);
+          return false;
+        }
         const merge = this.#options.coalesce;
         const revisions = encodeBatch(batch, this.#selection, merge, this.#context.limits.outFrameBytes);
         return this.#deliver({ revisions, at: 0, last: batch.lastRevision });
@@ -198,7 +213,7 @@ export class Feed {
         this.#outlet.progress(this.#delivered);
         return true;
       case 'canceled':
-        if (this.#pending) this.#heldCancel = response;
+        if (this.#pending || this.#isEncoding) this.#heldCancel = response;
         else this.#canceled(response);
         return true;
     }
@@ -244,6 +259,25 @@ export class Feed {
     if (this.#context.epochOf(header) === this.#epoch) return false;
     this.#end(new KvError('FOREIGN_EPOCH'));
     return true;
+  }
+
+  async #deliverLong(batch: WatchBatch): Promise<void> {
+    const { clock, limits } = this.#context;
+    const { holder } = this.#outlet;
+    this.#isEncoding = true;
+    this.#stalled = true;
+    this.#held.hold(chargeForEvents(batch.events));
+    try {
+      await slicesOf(clock).turn(holder);
+      if (this.#closed) return;
+      const steps = encodeBatchInSteps(batch, this.#selection, this.#options.coalesce, limits.outFrameBytes);
+      const revisions = await slicesOf(clock).run(steps, holder);
+      this.#isEncoding = false;
+      this.#held.hold(0);
+      if (!this.#closed && this.#deliver({ revisions, at: 0, last: batch.lastRevision })) this.pump();
+    } catch (thrown) {
+      this.#end(KvError.from(thrown));
+    }
   }
 
   /** Delivers as much as fits and keeps the rest. Returns true if everything was delivered. */

@@ -257,3 +257,21 @@ test('a slow reader still gets the newest state of the cluster', { timeout: 10_0
   t.after(() => slow.close());
   assert.deepEqual([await leaderIn(slow), await leaderIn(slow)], [1, 2]);
 });
+
+test('a revision of very many events is encoded in later turns, and the next one does not overtake it', async () => {
+  const made = testV1();
+  const keys = 6000;
+  for (let i = 0; i < keys; i++) await put(made, `k${i}`);
+  const lines = new Lines(await made.ask('/v1/watch?prefix=k'));
+  await lines.frame();
+  await made.api.deleteRange({ key: utf8('k'), rangeEnd: utf8('l') });
+  assert.equal(made.api.hub.stats().stalledWatchers, 1);
+  await put(made, 'k');
+  const counts = new Map<number, number>();
+  while (!counts.has(keys + 3)) {
+    const { rev, events } = (await lines.frame()) as StreamFrame & { t: 'ev' };
+    counts.set(rev, (counts.get(rev) ?? 0) + events.length);
+  }
+  assert.deepEqual([...counts].flat(), [keys + 2, keys, keys + 3, 1]);
+  await lines.close();
+});

@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ManualClock, utf8 } from '@muster/base';
+import type { Event, WatchSink } from '@muster/kv';
+import { type Encoding, JSON_LINES, PROTOBUF_FRAMES } from '../encoding.ts';
+import type { Backend } from '../routes.ts';
+import { WatchStreamSession } from './watch-session.ts';
+
+const EVENTS = 10_000;
+const FRAGMENT_BYTES = 100_000;
+const HEADER = { clusterId: 1n, memberId: 2n, raftTerm: 3, revision: 9 };
+
+type Out = Buffer | readonly Buffer[];
+const whole = (out: Out): Buffer => (Buffer.isBuffer(out) ? out : Buffer.concat(out));
+
+/** Each reading of this clock takes a millisecond, so that a slice has a fixed number of steps. */
+class TickingClock extends ManualClock {
+  readonly turns: (() => void)[] = [];
+  #readings = 0;
+
+  override nowMs(): number {
+    return this.#readings++;
+  }
+
+  override defer(run: () => void): void {
+    this.turns.push(run);
+  }
+}
+
+/** A session with one watch, whose store is the test. */
+function open(encoding: Encoding<unknown, Out>, fragment: boolean) {
+  const watch = {
+    sink: (() => true) as WatchSink,
+    sent: [] as Buffer[],
+    resumed: 0,
+    clock: new TickingClock(),
+  };
+  const api = {
+    watch(_: unknown, sink: WatchSink) {
+      watch.sink = sink;
+      return { cancel() {}, resume: () => watch.resumed++ };
+    },
+  };
+  const backend = {
+    api,
+    clock: watch.clock,
+    watchesPerStream: 1,
+    fragmentBytes: FRAGMENT_BYTES,
+  } as unknown as Backend;
+  const create = { type: 'create', watch: { key: utf8('k') }, watchId: 7n, fragment };
+  const session = new WatchStreamSession(
+    backend,
+    { ...encoding, decode: () => create as never },
+    {
+      options: {},
+      send: (out) => watch.sent.push(whole(out)) > 0,
+      end: (error) => assert.ifError(error),
+      resumeInput() {},
+      retain: () => true,
+    },
+  );
+  session.message(undefined);
+  watch.sink({ type: 'created', header: HEADER });
+  watch.sent.length = 0;
+  return watch;
+}
+
+/** `onEncode` is called whenever an event's type is read, which only its encoding does. */
+function longBatch(onEncode: () => void = () => {}) {
+  const events = Array.from({ length: EVENTS }, (_, i): Event => {
+    const kv = {
+      key: utf8(`k${i}`),
+      value: utf8('v'),
+      createRevision: 9,
+      modRevision: 9,
+      version: 1,
+      lease: 0n,
+    };
+    return {
+      get type() {
+        onEncode();
+        return 'put' as const;
+      },
+      kv,
+      prevKv: { ...kv, modRevision: 8 },
+    };
+  });
+  return { headerRevision: 9, lastRevision: 9, events };
+}
+
+for (const [name, encoding] of Object.entries<Encoding<unknown, Out>>({
+  JSON: JSON_LINES,
+  protobuf: PROTOBUF_FRAMES,
+})) {
+  for (const fragment of [false, true]) {
+    test(`a long batch is encoded over several turns, to the same bytes: ${name}${fragment ? ' in fragments' : ''}`, async () => {
+      const watch = open(encoding, fragment);
+      let encoded = 0;
+      assert.equal(watch.sink({ type: 'events', header: HEADER, batch: longBatch(() => encoded++) }), false);
+      assert.equal(watch.sink({ type: 'events', header: HEADER, batch: longBatch() }), 'later');
+      while (watch.sent.length === 0) {
+        assert.ok(encoded < EVENTS / 2, `one turn encoded ${encoded} events`);
+        assert.equal(watch.resumed, 0);
+        encoded = 0;
+        watch.clock.turns.shift()?.();
+        await new Promise(setImmediate);
+      }
+      const atOnce = fragment
+        ? encoding.encodeFragments(longBatch(), HEADER, 7n, FRAGMENT_BYTES)
+        : [encoding.encodeBatch(longBatch(), HEADER, 7n)];
+      assert.deepEqual(watch.sent, atOnce.map(whole));
+      assert.equal(watch.resumed, 1);
+    });
+  }
+}
