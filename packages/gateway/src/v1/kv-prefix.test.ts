@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ByteBudget, utf8 } from '@muster/base';
 import type { KeyPage } from '@muster/contract';
 import { json, testV1 } from '../../test/v1-harness.ts';
 
@@ -268,3 +269,16 @@ test('a page behind which more has come is another one: its count and its next p
   const page = await json<{ count: number; more: boolean }>(after);
   assert.deepEqual([page.count, page.more], [3, true]);
 });
+
+for (const grouping of ['', '&delimiter=:']) {
+  test(`pages that are still being collected count against the budget${grouping && ', also with a delimiter'}`, async () => {
+    const budget = new ByteBudget(1_000_000);
+    const made = testV1({ deps: { budget }, limits: { sliceItemsFirst: 1, sliceBytes: 20_000 } });
+    for (let i = 0; i < 20; i++) await made.api.put({ key: utf8(`k${i}`), value: new Uint8Array(20_000) });
+    const responses = await Promise.all(
+      Array.from({ length: 10 }, () => made.ask(`/v1/kv?prefix=k${grouping}`)),
+    );
+    assert.deepEqual([...new Set(responses.map(({ status }) => status))].sort(), [200, 429]);
+    assert.equal(budget.used, 0);
+  });
+}

@@ -3,6 +3,7 @@ import { binaryString, fromBinaryString, prefixEnd, utf8 } from '@muster/base';
 import { type EntryResource, type KeyPage, KvError } from '@muster/contract';
 import { bytesOf } from '@muster/etcd';
 import type { CallOptions, KeyValue, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
+import { holderIn } from '../../middleware/request-body.ts';
 import { revisionOf, type V1Context } from '../context.ts';
 import {
   type Cursor,
@@ -247,14 +248,38 @@ async function readPage(
     descending,
     ...filter,
   };
-  if (query.delimiter !== undefined) return readGrouped(context, query, options, limit, call);
-  return readPlain(context, { ...options, limit, counted: true }, call);
+  return charged(context, request, (hold) =>
+    query.delimiter === undefined
+      ? readPlain(context, { ...options, limit, counted: true }, call, hold)
+      : readGrouped(context, query, options, limit, call, hold),
+  );
+}
+
+/** Sets the bytes that an unfinished page holds. Throws TOO_MANY_REQUESTS if the client has been evicted. */
+type Hold = (bytes: number) => void;
+
+/** Charges a page to the client while it is collected, because hundreds of pages may grow side by side. */
+async function charged(
+  context: V1Context,
+  request: ListRequest,
+  read: (hold: Hold) => Promise<Page>,
+): Promise<Page> {
+  let isEvicted = false;
+  const share = context.budget.share(holderIn(request.hono), () => (isEvicted = true));
+  try {
+    return await read((bytes) => {
+      if (isEvicted || !share.hold(bytes)) throw new KvError('TOO_MANY_REQUESTS');
+    });
+  } finally {
+    share.hold(0);
+  }
 }
 
 async function readPlain(
   context: V1Context,
   options: Parameters<typeof scan>[1],
   call: CallOptions,
+  hold: Hold,
 ): Promise<Page> {
   const { limits } = context;
   const kvs: KeyValue[] = [];
@@ -267,7 +292,10 @@ async function readPlain(
       bytes += kv.key.length + kv.value.length;
     }
     const full = kvs.length >= (options.limit as number) || bytes >= limits.pageBytes;
-    if (slice.more && !full) continue;
+    if (slice.more && !full) {
+      hold(bytes);
+      continue;
+    }
     const last = kvs.at(-1);
     const page = { header: slice.header, revision: slice.revision, kvs, count, more: slice.more };
     if (!slice.more || !last) return page;
@@ -283,6 +311,7 @@ async function readGrouped(
   options: Parameters<typeof scan>[1],
   limit: number,
   call: CallOptions,
+  hold: Hold,
 ): Promise<Page> {
   const { limits } = context;
   const prefixLength = prefixOfQuery(query).length;
@@ -324,6 +353,7 @@ async function readGrouped(
     if (!slice.more || !next) return { ...page, more: false };
     const full = kvs.length + groups.length >= limit || bytes >= limits.pageBytes;
     if (full) return { ...page, more: true, next };
+    hold(bytes);
     at = { ...at, key: next };
   }
 }
