@@ -15,6 +15,8 @@ export const JSON_PARTS_MAX = 100_000;
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
+const POINT = 0x2e;
+const LOWER_E = 0x65;
 
 /** Returns the bound that the UTF-8 text exceeds, if any. The text need not be valid JSON. */
 export function passedBound(bytes: Uint8Array, { depth, parts }: JsonBounds): keyof JsonBounds | undefined {
@@ -36,6 +38,24 @@ export function passedBound(bytes: Uint8Array, { depth, parts }: JsonBounds): ke
     }
   }
   return undefined;
+}
+
+const isDigit = (byte: number): boolean => byte >= 0x30 && byte <= 0x39;
+
+/**
+ * Whether the UTF-8 text has a number with 16 digits or more, a fraction or an exponent. It skips strings, which are
+ * nearly all of a large request.
+ */
+export function hasInexactNumber(bytes: Uint8Array): boolean {
+  let digits = 0;
+  for (let i = 0; i < bytes.length; i++) {
+    const byte = bytes[i] as number;
+    if (byte === QUOTE) i = endOfString(bytes, i + 1);
+    else if (digits > 0 && (byte === POINT || (byte | 0x20) === LOWER_E)) return true;
+    digits = isDigit(byte) ? digits + 1 : 0;
+    if (digits >= 16) return true;
+  }
+  return false;
 }
 
 /** This much of a string is scanned byte by byte; beyond it, `indexOf` finds the next quote faster. */

@@ -259,3 +259,16 @@ test('base64 survives a round trip, and is as strict as etcd whatever is changed
     { numRuns: 5000 },
   );
 });
+
+test('no regular expression reads the values of a large body, and its numbers stay exact', (t) => {
+  const value = `:1.5${'A'.repeat(100_000)}`;
+  const parsed = (member: string, lease: string) =>
+    (parseFirst(`{"value":"${member}","lease":${lease}}`) as { lease: unknown }).lease;
+  for (const lease of ['7', '-999999999999999', '9007199254740993', '-1.0', '1e3', '1E3', 'true']) {
+    assert.deepEqual(parsed(value, lease), parsed('', lease));
+  }
+  const tests = t.mock.method(RegExp.prototype, 'test');
+  parsed(value, '7');
+  tests.mock.restore();
+  assert.ok(tests.mock.calls.every(({ arguments: [text] }) => text.length < value.length));
+});

@@ -27,7 +27,7 @@ import {
 import type { WatchStreamRequest } from '../protobuf/watch.ts';
 import { invalidArgument } from '../status.ts';
 import { decodeBase64 } from './base64.ts';
-import { JSON_PARTS_MAX, passedBound } from './bounds.ts';
+import { hasInexactNumber, JSON_PARTS_MAX, passedBound } from './bounds.ts';
 import { JsonScanner, MAX_JSON_DEPTH } from './scanner.ts';
 
 // ---- From bytes to a JSON value ----
@@ -54,6 +54,8 @@ export type JsonValue =
  * string only costs time.
  */
 const INEXACT = /[:[,\s]-?(?:\d{16}|\d+[.eE])|^-?\d/;
+/** From this size on, `INEXACT` would take longer to read the values in a body than `JSON.parse` does. */
+const LARGE_BYTES = 16 * 1024;
 
 const BOUNDS = { depth: MAX_JSON_DEPTH, parts: JSON_PARTS_MAX };
 
@@ -73,7 +75,8 @@ function checkBounds(bytes: Uint8Array): void {
 export function parseFirst(body: Buffer): JsonValue | undefined {
   checkBounds(body);
   const text = body.toString();
-  if (!INEXACT.test(text)) {
+  const isLargeObject = body.length >= LARGE_BYTES && text[0] === '{';
+  if (!(isLargeObject ? hasInexactNumber(body) : INEXACT.test(text))) {
     try {
       return JSON.parse(text) as JsonValue;
     } catch {
