@@ -162,6 +162,8 @@ export class ByteWriter {
   }
 }
 
+const SCRATCH_64 = new DataView(new ArrayBuffer(8));
+
 /**
  * Reads what `ByteWriter` wrote. Malformed input throws `Failure`. The default suits stored records, which lower layers guard
  * against damage; readers of the network pass an error class of their own.
@@ -219,7 +221,10 @@ export class ByteReader {
   }
 
   u64(): bigint {
-    return this.#view.getBigUint64(this.#skip(8));
+    // A view of a short record would make V8 move it off its heap, which costs more than decoding all of it.
+    const at = this.#skip(8);
+    for (let i = 0; i < 8; i++) SCRATCH_64.setUint8(i, this.#bytes[at + i] as number);
+    return SCRATCH_64.getBigUint64(0);
   }
 
   u64le(): bigint {
