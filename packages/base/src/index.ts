@@ -24,6 +24,7 @@ export { crc32c } from './crc32c.ts';
 export { type Deferred, deferred } from './deferred.ts';
 export { FairQueue } from './fair-queue.ts';
 export { goDurationMs } from './go-duration.ts';
+export { notedPayloadBytes, notePayloadBytes } from './list-sizes.ts';
 export { type Log, LogThrottle } from './log.ts';
 export { longStepsOf } from './long-steps.ts';
 export { LoopTurns } from './loop-turns.ts';

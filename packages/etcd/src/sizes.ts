@@ -1,4 +1,5 @@
 /** Estimates the size of results, to decide how to encode them and to charge them to a client's memory budget. */
+import { notedPayloadBytes } from '@muster/base';
 import type { KeyValue, TxnResult } from '@muster/kv';
 
 /** Results up to this many items and bytes are encoded at once. */
@@ -16,7 +17,8 @@ export const sum = <T>(items: readonly T[], of: (item: T) => number): number => 
 };
 
 /** Estimates the memory that the pairs occupy. */
-export const bytesOf = (kvs: readonly KeyValue[]): number => sum(kvs, (kv) => ITEM_BYTES + payloadBytes(kv));
+export const bytesOf = (kvs: readonly KeyValue[]): number =>
+  kvs.length * ITEM_BYTES + (notedPayloadBytes(kvs) ?? sum(kvs, payloadBytes));
 
 export const txnBytes = ({ responses }: TxnResult): number =>
   sum(responses, (op) => {

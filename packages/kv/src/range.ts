@@ -1,4 +1,4 @@
-import { compareBytes, runSteps, type Steps } from '@muster/base';
+import { compareBytes, notePayloadBytes, runSteps, type Steps } from '@muster/base';
 import type { Entry } from './engine.ts';
 import { countKeys } from './key-counts.ts';
 import { type KeyRange, keyAfter, keyRange } from './key-range.ts';
@@ -65,16 +65,18 @@ export function* rangeSteps(
   const kvs: KeyValue[] = [];
   let weight = 0;
   let bytes = 0;
+  let yieldedBytes = 0;
   for (const each of found) {
     const kv = toKeyValue(store, each, request.keysOnly === true);
     kvs.push(kv);
     weight += weightOf(kv.key.length + kv.value.length);
     bytes += kv.key.length + kv.value.length;
     if (weight < store.readStepWeight) continue;
-    yield bytes;
+    yield bytes - yieldedBytes;
     weight = 0;
-    bytes = 0;
+    yieldedBytes = bytes;
   }
+  notePayloadBytes(kvs, bytes);
   return { revision: visibleRevision, kvs, more, count };
 }
 
