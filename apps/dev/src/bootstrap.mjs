@@ -62,6 +62,7 @@ const [target, ...extra] = process.argv.slice(2);
 /** Longer hunts and measurements, each a program of its own. */
 const PROGRAMS = {
   bench: 'test/bench/main.ts',
+  neighbours: 'test/neighbours/main.ts',
   fuzz: 'test/fuzz/main.ts',
   sim: 'test/sim/main.ts',
   planted: 'test/planted/main.ts',
