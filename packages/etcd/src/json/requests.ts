@@ -4,7 +4,7 @@
  */
 
 import { EMPTY_BYTES } from '@muster/base';
-import { JSON_PARTS_MAX, KvError, passedBound } from '@muster/contract';
+import { hasInexactNumber, JSON_PARTS_MAX, KvError, passedBound } from '@muster/contract';
 import type {
   Compare,
   DeleteRangeRequest,
@@ -53,6 +53,8 @@ export type JsonValue =
  * string only costs time.
  */
 const INEXACT = /[:[,\s]-?(?:\d{16}|\d+[.eE])|^-?\d/;
+/** From this size on, `INEXACT` would take longer to read the values in a body than `JSON.parse` does. */
+const LARGE_BYTES = 16 * 1024;
 
 const BOUNDS = { depth: MAX_JSON_DEPTH, parts: JSON_PARTS_MAX };
 
@@ -72,7 +74,8 @@ function checkBounds(bytes: Uint8Array): void {
 export function parseFirst(body: Buffer): JsonValue | undefined {
   checkBounds(body);
   const text = body.toString();
-  if (!INEXACT.test(text)) {
+  const isLargeObject = body.length >= LARGE_BYTES && text[0] === '{';
+  if (!(isLargeObject ? hasInexactNumber(body) : INEXACT.test(text))) {
     try {
       return JSON.parse(text) as JsonValue;
     } catch {

@@ -1,6 +1,6 @@
 /** Serializes each batch of events once for all sockets and streams that receive it. */
-import { binaryString, type Steps } from '@muster/base';
-import type { WatchBatch } from '@muster/kv';
+import { binaryString, runSteps, type Steps } from '@muster/base';
+import type { Event, WatchBatch } from '@muster/kv';
 import type { Selection } from './selection.ts';
 
 /** A revision caches frames for this many subscription ids and formats. Others are built per socket. */
@@ -60,9 +60,8 @@ export class BatchEncoding {
   }
 }
 
-/** An entry is collected together with its batch. */
-const cache = new WeakMap<WatchBatch, Map<string, BatchEncoding>>();
-const charged = new WeakSet<WatchBatch>();
+/** An entry is collected together with its events. */
+const cache = new WeakMap<readonly Event[], Map<string, BatchEncoding>>();
 
 /** Selected events are encoded by revision. `merge` yields a single revision with the last event of each key. */
 export function encodingOf(
@@ -71,24 +70,14 @@ export function encodingOf(
   merge: boolean,
   partBytes: number,
 ): BatchEncoding {
-  let shapes = cache.get(batch);
-  if (!shapes) cache.set(batch, (shapes = new Map()));
+  let shapes = cache.get(batch.events);
+  if (!shapes) cache.set(batch.events, (shapes = new Map()));
   const key = merge ? `${selection.shape} merged` : selection.shape;
   const known = shapes.get(key);
   if (known) return known;
   const encoding = new BatchEncoding(batch, (merge ? merged : each)(batch, selection, partBytes));
   if (shapes.size < SHAPES_CACHED_MAX) shapes.set(key, encoding);
   return encoding;
-}
-
-/** Returns the size of a batch in bytes to the first feed that keeps it, and 0 to the others, which share it. */
-export function chargeFor(batch: WatchBatch): number {
-  if (charged.has(batch)) return 0;
-  charged.add(batch);
-  return batch.events.reduce(
-    (sum, { kv, prevKv }) => sum + kv.key.length + kv.value.length + (prevKv?.value.length ?? 0),
-    0,
-  );
 }
 
 function* each({ events }: WatchBatch, selection: Selection, partBytes: number): Steps<EncodedRevision[]> {
@@ -99,7 +88,7 @@ function* each({ events }: WatchBatch, selection: Selection, partBytes: number):
     if (text !== undefined) texts.push(text);
     const rev = event.kv.modRevision;
     if (texts.length > 0 && events[at + 1]?.kv.modRevision !== rev) {
-      out.push(new EncodedRevision(rev, jsonArrays(texts, partBytes)));
+      out.push(new EncodedRevision(rev, yield* packed(texts, partBytes)));
       texts = [];
     }
     yield text?.length;
@@ -118,11 +107,15 @@ function* merged(batch: WatchBatch, selection: Selection, partBytes: number): St
     last.set(key, text);
   }
   if (last.size === 0) return [];
-  return [new EncodedRevision(batch.lastRevision, jsonArrays([...last.values()], partBytes))];
+  return [new EncodedRevision(batch.lastRevision, yield* packed(last.values(), partBytes))];
 }
 
 /** Packs JSON texts into arrays of up to about `partBytes` characters. A single text is never split. */
 export function jsonArrays(texts: readonly string[], partBytes: number): string[] {
+  return runSteps(packed(texts, partBytes));
+}
+
+function* packed(texts: Iterable<string>, partBytes: number): Steps<string[]> {
   const out: string[] = [];
   let part: string[] = [];
   let size = 0;
@@ -131,6 +124,7 @@ export function jsonArrays(texts: readonly string[], partBytes: number): string[
       out.push(`[${part.join(',')}]`);
       part = [];
       size = 0;
+      yield;
     }
     part.push(text);
     size += text.length;

@@ -1,6 +1,7 @@
 /** Feeds a selection's snapshot and events to a socket or stream. It buffers at most one shared batch. */
 import { type BudgetShare, type Holder, headerCharge, keyCharge, type Steps, type Turns } from '@muster/base';
 import { type GapReason, KvError } from '@muster/contract';
+import { chargeForEvents } from '@muster/etcd';
 import type {
   CallOptions,
   KeyValue,
@@ -13,7 +14,7 @@ import { revisionOf, type V1Context } from '../context.ts';
 import { type Cursor, formatCursor } from '../cursors.ts';
 import { cancelReason } from '../long-poll.ts';
 import { type Slice, scan } from '../scan.ts';
-import { type BatchEncoding, chargeFor, type EncodedRevision, encodingOf, jsonArrays } from './encode.ts';
+import { type BatchEncoding, type EncodedRevision, encodingOf, jsonArrays } from './encode.ts';
 import type { Selection } from './selection.ts';
 
 /** Receives a feed's output, in the order in which the client must see it. */
@@ -225,7 +226,7 @@ export class Feed {
     const rest = pace.run(this.#outlet.holder, this.#encode());
     if (rest === undefined) return this.#pending === undefined;
     this.#stalled = true;
-    this.#chargeEncoding(chargeFor(batch));
+    this.#chargeEncoding(chargeForEvents(batch.events));
     rest.then(() => this.pump()).catch((thrown) => this.#end(KvError.from(thrown)));
     return false;
   }
