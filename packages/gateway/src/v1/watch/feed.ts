@@ -370,7 +370,9 @@ export class Feed {
       await pace.run(this.#outlet.holder, this.#sendItems(slice, replace));
       return slice.more && !this.#closed;
     };
-    while (await this.#outlet.turns.take(sendSlice)) {}
+    // The store charges the caller for what it reads, and the request that would release it has long been answered.
+    const release = () => call.caller?.hold?.(0);
+    while (await this.#outlet.turns.take(() => sendSlice().finally(release))) {}
     return revision;
   }
 
