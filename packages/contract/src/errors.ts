@@ -180,6 +180,13 @@ export const ERRORS = {
     503,
     true,
   ),
+  // Unlike TOO_MANY_REQUESTS, this does not promise that the request had no effect.
+  RESPONSE_DROPPED: row(
+    'etcdserver: the request may have been applied, but there was no room for its response: ask for less, or raise --max-client-bytes',
+    G.UNKNOWN,
+    503,
+    true,
+  ),
   SNAPSHOT_TOO_SLOW: row(
     'etcdserver: the snapshot was read too slowly, at less than 32 KiB/s: save it nearer to the member',
     G.ABORTED,

@@ -17,6 +17,7 @@ export { FRAME_BYTES } from './protobuf/writer.ts';
 export { createRoutes, type Route, type StreamRoute, type UnaryRoute } from './routes.ts';
 export { bytesOf, txnBytes } from './sizes.ts';
 export {
+  evicted,
   GrpcStatus,
   invalidArgument,
   messageTooLarge,

@@ -32,6 +32,14 @@ export function tooManyRequests(): GrpcStatus {
   return new GrpcStatus(GrpcCode.RESOURCE_EXHAUSTED, ERRORS.TOO_MANY_REQUESTS.text);
 }
 
+/**
+ * The status of a running call whose response finds no room. Clients take `too many requests` to mean that nothing has
+ * happened, so only a call that can be repeated gets that.
+ */
+export function evicted(isRepeatable: boolean): GrpcStatus {
+  return isRepeatable ? tooManyRequests() : statusOf(new KvError('RESPONSE_DROPPED'));
+}
+
 /** The status of a call that the server's shutdown interrupts. */
 export function transportClosing(): GrpcStatus {
   return new GrpcStatus(GrpcCode.UNAVAILABLE, 'transport is closing');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, utf8, utf8Text } from '@muster/base';
+import { expectMarks, type Steps, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { RangeResult, RequestOp } from '@muster/kv';
 import type { Member } from '../src/index.ts';
@@ -99,4 +99,21 @@ test('a transaction whose reads an image overtakes says that it took place', asy
   await cutOff();
   cluster.deliverImage(leader, follower);
   await cluster.wait(asked);
+});
+
+test('a write whose reads find no room is not called refused', async () => {
+  const { cluster, m } = await filled();
+  const { slices } = m.member as Member;
+  let isBusy = true;
+  function* busy(): Steps<void> {
+    while (isBusy) yield;
+  }
+  for (let i = 0; i < 500; i++) void slices.run(busy());
+  const ops: RequestOp[] = [{ type: 'put', put: { key: utf8('other'), value: utf8('v') } }];
+  for (let i = 0; i < 20; i++) ops.push({ type: 'range', range: ALL });
+  const answer = m.api.txn({ compare: [], success: ops, failure: [] }).finally(() => {
+    isBusy = false;
+  });
+  await cluster.wait(assert.rejects(answer, { code: 'RESPONSE_DROPPED' }));
+  assert.equal((await cluster.wait(m.api.range({ key: utf8('other') }))).count, 1);
 });

@@ -5,6 +5,7 @@ import { GrpcCode, httpStatusOfGrpc } from '@muster/contract';
 import {
   chargedRoute,
   errorBody,
+  evicted,
   GrpcStatus,
   type JsonLine,
   type JsonValue,
@@ -106,16 +107,22 @@ export class EtcdHttpHandler {
       try {
         const said = callOptions((name) => headerOf(req, name));
         const known = withSource(route, said, req.socket.remoteAddress);
+        let isRepeatable = true;
         const share = bodies.budget.share(holderOf(req), () => {
           caller.cut = true;
-          reply(bodyError({ why: 'crowded' }, bodies.maxBytes));
+          reply(this.#json.failure(evicted(isRepeatable)));
         });
         const caller = new HttpCaller(holderOf(req), res, share);
         const options = { ...known, caller };
+        const charged = chargedRoute(route, body.length, bodies.budget, caller);
+        const call: UnaryRoute['call'] = (request, given) => {
+          isRepeatable = route.method.repeatable(request);
+          return charged.call(request, given);
+        };
         const turnEnd = TurnEnd.current;
         this.#json
           .unary(
-            chargedRoute(route, body.length, bodies.budget, caller),
+            { ...route, call },
             bufferOf(body),
             route.method.duration === 'blocking' ? untilGone(req, res, options) : options,
           )

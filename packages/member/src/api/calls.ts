@@ -292,7 +292,8 @@ export class Calls {
       throw new KvError('TIMEOUT', { detail: 'the write was applied, but the values it read are lost' });
     } catch (error) {
       if (result.type === 'txn') options.tookPlace?.(result.txn);
-      throw error;
+      const isRefusal = error instanceof KvError && error.code === 'TOO_MANY_REQUESTS';
+      throw isRefusal ? new KvError('RESPONSE_DROPPED') : error;
     } finally {
       reads.return();
     }

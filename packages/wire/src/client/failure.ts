@@ -70,12 +70,17 @@ const BY_CODE: readonly ErrorCode[] = [
   'INVALID_AUTH_TOKEN',
 ];
 
+/** grpc-js reports RESOURCE_EXHAUSTED with these texts when a response is lost, which is after the call has run. */
+const RESPONSE_LOST = /^(Bandwidth exhausted|Received message)/;
+
 /** Returns the known error with this text, or else an error that preserves the server's code and text. */
 export function kvErrorOf(code: number, text: string, cause?: unknown): KvError {
   const known = KvError.fromText(text);
   if (known && ERRORS[known.code].grpc === code) return known;
   // grpc-js words a missed deadline differently from Go, and callers expect etcd's text.
   if (code === GrpcCode.DEADLINE_EXCEEDED) return new KvError('DEADLINE', { detail: text });
+  if (code === GrpcCode.RESOURCE_EXHAUSTED && RESPONSE_LOST.test(text))
+    return new KvError('RESPONSE_DROPPED', { detail: text, cause });
   const row = text.startsWith(DISK_FULL_PREFIX) ? 'DISK_FULL' : (known?.code ?? BY_CODE[code] ?? 'INTERNAL');
   return new KvError(row, { remote: { code, text }, ...(cause === undefined ? {} : { cause }) });
 }

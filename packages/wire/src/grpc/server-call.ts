@@ -1,13 +1,6 @@
 import type { BudgetShare, ByteBudget, Clock, Shares, Timer } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
-import {
-  FRAME_BYTES,
-  type GrpcObserver,
-  GrpcStatus,
-  type Method,
-  statusOf,
-  tooManyRequests,
-} from '@muster/etcd';
+import { evicted, FRAME_BYTES, type GrpcObserver, GrpcStatus, type Method, statusOf } from '@muster/etcd';
 import type { Caller, CallOptions } from '@muster/kv';
 import { Http2Code, type ServerStream, type StreamListener } from '@muster/port';
 import type { GrpcConnection } from './connection.ts';
@@ -41,7 +34,6 @@ export type CallStart = {
   readonly gzip: boolean;
 };
 
-const TOO_MUCH = tooManyRequests();
 const DEADLINE = new GrpcStatus(GrpcCode.DEADLINE_EXCEEDED, 'context deadline exceeded');
 
 /**
@@ -53,6 +45,8 @@ export abstract class ServerCall implements Caller, StreamListener {
   protected readonly host: CallHost;
   readonly connection: GrpcConnection;
   readonly options: CallOptions;
+  /** False once the store has been given a request that must not be sent twice. */
+  protected isRepeatable = true;
   readonly #method: Method;
   readonly #startedMs: number;
   readonly #wantsEpoch: boolean;
@@ -155,9 +149,10 @@ export abstract class ServerCall implements Caller, StreamListener {
   }
 
   #cut(): void {
-    if (this.stream.unsentBytes === 0) return this.fail(TOO_MUCH);
+    const status = evicted(this.isRepeatable);
+    if (this.stream.unsentBytes === 0) return this.fail(status);
     // Only closing the stream frees its unsent data.
-    this.conclude(TOO_MUCH.code);
+    this.conclude(status.code);
     this.stream.reset(Http2Code.ENHANCE_YOUR_CALM);
   }
 

@@ -64,6 +64,7 @@ export class UnaryCall extends ServerCall {
     } catch (thrown) {
       return this.fail(decodeFailure(thrown, true));
     }
+    this.isRepeatable = this.#unary.method.repeatable(request);
     const route = chargedRoute(this.#unary, message.length, this.host.budget, this.connection.holder);
     route.call(request, this.options).then(
       (response) => this.#answer(response),
