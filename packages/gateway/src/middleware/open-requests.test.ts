@@ -60,7 +60,10 @@ test('answers that are not read are counted, and forgotten with their client', a
 test('who reads nothing is cut when there is no room, and who reads is answered', async () => {
   const refusals = new Refusals(new RealClock(), { warn() {} });
   await startWith(new ByteBudget(2_000_000, refusals));
-  const greedy = send(PAGE + PAGE);
+  // A page of `/v1` would be refused while it is collected, before there is a response to cut.
+  const body = JSON.stringify({ key: b64('k'), range_end: b64('l') });
+  const range = `POST /v3/kv/range HTTP/1.1\r\nHost: test\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
+  const greedy = send(range + range);
   await until(() => (refusals.totals.get('memory') ?? 0) > 0);
   assert.equal(refusals.totals.get('memory'), 1);
   const small = await ask(server.port, '/v3/kv/range', { body: JSON.stringify({ key: b64('k1') }) });
@@ -68,7 +71,7 @@ test('who reads nothing is cut when there is no room, and who reads is answered'
   const closed = new Promise((resolve) => greedy.once('close', resolve));
   greedy.resume();
   await closed;
-  assert.ok(greedy.bytesRead < 18_000_000);
+  assert.ok(greedy.bytesRead < KEYS * 1_000_000);
 });
 
 test('a client that has gone is not read to its end, whatever it sent before in chunks of a byte', {
