@@ -1,3 +1,4 @@
+import type { Readable } from 'node:stream';
 import type { Clock, Log } from '@muster/base';
 import type { Redis } from 'ioredis';
 import { RateLimiterMemory, RateLimiterRedis, RateLimiterRes } from 'rate-limiter-flexible';
@@ -43,6 +44,7 @@ export async function openLedger({
   });
   const health = new RedisHealth(clock, log);
   redis.on('error', (error: Error) => health.failed(error));
+  redis.on('connect', () => containErrors(redis.stream));
   redis.on('ready', () => health.isBack());
   const heard = {
     // Without a connection, the `error` event gives the better reason.
@@ -50,6 +52,20 @@ export async function openLedger({
     answered: () => health.answered(),
   };
   return { ledger: sharedLedger(redis, budget, memory, heard), close: () => redis.disconnect() };
+}
+
+/** Makes an exception in a `data` listener an error of the stream. ioredis lets those of its parser end the process. */
+export function containErrors(stream: Readable): void {
+  const emit = stream.emit.bind(stream) as (event: string | symbol, ...args: unknown[]) => boolean;
+  stream.emit = (event: string | symbol, ...args: unknown[]) => {
+    if (event !== 'data') return emit(event, ...args);
+    try {
+      return emit(event, ...args);
+    } catch (error) {
+      stream.destroy(error as Error);
+      return true;
+    }
+  };
 }
 
 /** Counts in Redis, and in `meanwhile` whenever Redis fails. */
