@@ -53,11 +53,16 @@ export function* rangeSteps(
   store.meter.beginStep();
   const scan = new Scan(store, request, revision, changes);
   const range = keyRange(request.key, request.rangeEnd);
+  let yieldedBytes = 0;
   if (range.kind === 'single') {
     const record = store.engine.get('keys', request.key);
     if (record !== undefined) scan.take(request.key, record);
   } else if (range.kind === 'interval') {
-    yield* scanInterval(store, range, scan);
+    const steps = scanInterval(store, range, scan);
+    while (!steps.next().done) {
+      yield scan.keyBytes > yieldedBytes ? scan.keyBytes - yieldedBytes : undefined;
+      yieldedBytes = scan.keyBytes;
+    }
   }
   const { count, more } = scan;
   if (request.countOnly) return { revision: visibleRevision, kvs: [], more: false, count };
@@ -65,16 +70,15 @@ export function* rangeSteps(
   const kvs: KeyValue[] = [];
   let weight = 0;
   let bytes = 0;
-  let yieldedBytes = 0;
   for (const each of found) {
     const kv = toKeyValue(store, each, request.keysOnly === true);
     kvs.push(kv);
     weight += weightOf(kv.key.length + kv.value.length);
     bytes += kv.key.length + kv.value.length;
     if (weight < store.readStepWeight) continue;
-    yield bytes - yieldedBytes;
+    yield Math.max(0, bytes - yieldedBytes);
     weight = 0;
-    yieldedBytes = bytes;
+    yieldedBytes = Math.max(yieldedBytes, bytes);
   }
   notePayloadBytes(kvs, bytes);
   return { revision: visibleRevision, kvs, more, count };
@@ -137,6 +141,8 @@ function limitOf({ limit }: RangeRequest): number {
 
 class Scan {
   count = 0;
+  /** The length of the keys that are kept, estimated by the first ones if a sort will choose among them. */
+  keyBytes = 0;
   /** Whether keys are scanned in descending order. */
   readonly descends: boolean;
   readonly #store: MvccStore;
@@ -206,6 +212,7 @@ class Scan {
 
   #add(found: Found): number {
     if (!passesFilters(found, this.#request) || ++this.#passed > this.#collectMax) return 1;
+    if (this.#passed <= this.#limit) this.keyBytes += found.key.length;
     if (this.#sorter === undefined) {
       this.#found.push(found);
       return 1;

@@ -7,6 +7,9 @@ import { isCaughtUp } from './membership/checks.ts';
 import type { MemberAnswer, MemberCall } from './requests/member-call-codec.ts';
 import { hashKeys } from './upkeep/hashing.ts';
 
+/** The most long lists of a lease's keys that are collected at a time. No client is charged for them meanwhile. */
+const LISTS_MAX = 16;
+
 /**
  * Answers calls from members, including this one. Only the leader answers about leases. Like etcd 3.6 it first confirms
  * its leadership with a read-index round, so that a deposed leader renews nothing. Many renewals share one round.
@@ -15,6 +18,7 @@ export class PeerAnswers {
   readonly #member: Member;
   /** The running hashes by revision. A peer that repeats its call shares the running one. */
   readonly #hashes = new Map<number, Promise<HashKvResult>>();
+  #lists = 0;
 
   constructor(member: Member) {
     this.#member = member;
@@ -37,6 +41,7 @@ export class PeerAnswers {
     }
     const notLeader = () => done({ type: 'error', code: 'NOT_LEADER' });
     if (!this.#member.lessor.primary) return notLeader();
+    if (call.type === 'keepAlive') this.#member.lessor.holdForRenewal(call.id);
     this.#member.reads.wait(undefined, (error) => {
       if (error) return done({ type: 'error', code: error.code });
       if (!this.#member.lessor.primary) {
@@ -86,9 +91,17 @@ export class PeerAnswers {
         grantedTtlSeconds: lease.ttlSeconds,
         keys,
       });
-    const keys = withKeys ? this.#member.slices.run(leases.keysInSteps(id)) : [];
-    if (keys instanceof Promise) {
-      keys.then(answer, (error: unknown) => done({ type: 'error', code: KvError.from(error).code }));
-    } else answer(keys);
+    if (!withKeys) return answer([]);
+    const fail = (error: unknown) => done({ type: 'error', code: KvError.from(error).code });
+    const steps = leases.keysInSteps(id);
+    if (this.#lists >= LISTS_MAX) {
+      // A list that takes a single step is still served.
+      const first = steps.next();
+      return first.done ? answer(first.value) : fail(new KvError('TOO_MANY_REQUESTS'));
+    }
+    const keys = this.#member.slices.run(steps);
+    if (!(keys instanceof Promise)) return answer(keys);
+    this.#lists++;
+    keys.finally(() => this.#lists--).then(answer, fail);
   }
 }

@@ -55,8 +55,8 @@ test('what a long read has found counts for its client while it goes on, and end
     },
   };
   await assert.rejects(cluster.wait(m.api.range(ALL, { caller })), { code: 'CANCELED' });
-  // Each step reads four pairs of three and six bytes.
-  assert.deepEqual(held, [36, 72, 108]);
+  // Each step of the scan finds four keys of three bytes, before any value is read.
+  assert.deepEqual(held, [12, 24, 36, 48, 60, 72, 84, 96, 108]);
 });
 
 /** Three members, one of them behind a cut and about to get an image; its long reads take hundreds of turns. */
@@ -116,4 +116,34 @@ test('a write whose reads find no room is not called refused', async () => {
   });
   await cluster.wait(assert.rejects(answer, { code: 'RESPONSE_DROPPED' }));
   assert.equal((await cluster.wait(m.api.range({ key: utf8('other') }))).count, 1);
+});
+
+test('a lease outlives its TTL while its renewal waits for slow writes, and ends afterwards', async () => {
+  const { cluster, m } = await filled();
+  const { reads } = m.member as Member;
+  await cluster.wait(m.api.leaseGrant({ id: 1n, ttlSeconds: 2 }));
+  const wait = reads.wait.bind(reads);
+  reads.wait = (...args) => void (m.member as Member).clock.schedule(4000, () => wait(...args));
+  assert.equal((await cluster.wait(m.api.leaseKeepAlive({ id: 1n }))).ttlSeconds, 2);
+  await cluster.run(3000);
+  assert.equal((m.member as Member).machine.leases.get(1n), undefined);
+});
+
+test("only a few long lists of a lease's keys are collected at a time", async () => {
+  const { cluster, m } = await filled();
+  await cluster.wait(m.api.leaseGrant({ id: 1n, ttlSeconds: 600 }));
+  for (let from = 0; from < 2000; from += 100) {
+    const success = Array.from({ length: 100 }, (_, i): RequestOp => {
+      return { type: 'put', put: { key: utf8(`l${from + i}`), lease: 1n } };
+    });
+    await cluster.wait(m.api.txn({ compare: [], success, failure: [] }));
+  }
+  const list = () =>
+    m.api.leaseTimeToLive({ id: 1n, keys: true }).then(
+      ({ keys }) => keys.length,
+      (error: KvError) => error.code,
+    );
+  const answers = await cluster.wait(Promise.all(Array.from({ length: 40 }, list)));
+  assert.deepEqual(new Set(answers), new Set([2000, 'TOO_MANY_REQUESTS']));
+  assert.equal(await cluster.wait(list()), 2000);
 });

@@ -6,6 +6,8 @@ import type { Requesting } from '../requests/requests.ts';
 type Deadline = {
   readonly id: bigint;
   expiresMs: number;
+  /** The lease does not expire before this time either, because a renewal arrived and has not succeeded yet. */
+  heldUntilMs: number;
   checkpointDueMs: number;
   /** A checkpoint of less than the full time was proposed since the last renewal, applied or not. */
   checkpointed: boolean;
@@ -23,6 +25,8 @@ const POSTPONED_MS = 1000;
 const UNCHECKED_SHARE = 0.01;
 
 const slotOf = (atMs: number): number => Math.floor(atMs / SLOT_MS);
+const isExpired = ({ expiresMs, heldUntilMs }: Deadline, nowMs: number): boolean =>
+  Math.max(expiresMs, heldUntilMs) <= nowMs;
 
 /** Lists of up to this many leases are sorted, which takes 1 to 2 ms. */
 const SORTED_MAX = 10_000;
@@ -80,6 +84,18 @@ export class Lessor {
   }
 
   /**
+   * Keeps a lease alive while its renewal waits for other clients' writes to be applied, and for one TTL after that wait
+   * has timed out, so that the holder can try again. Ending a lease late is always safe.
+   */
+  holdForRenewal(id: bigint): void {
+    const lease = this.#member.machine.leases.get(id);
+    const deadline = this.#deadlines.get(id);
+    const now = this.#member.clock.nowMs();
+    if (!lease || !deadline || isExpired(deadline, now)) return;
+    deadline.heldUntilMs = now + this.#member.timeoutMs() + lease.ttlSeconds * 1000;
+  }
+
+  /**
    * Restarts a lease's TTL. `done` gets the granted seconds, or 0 if the lease is unknown or expired. The caller must
    * have confirmed leadership. A checkpoint is cleared first, or the next leader would end the lease early.
    */
@@ -88,8 +104,8 @@ export class Lessor {
     const lease = this.#member.machine.leases.get(id);
     const deadline = this.#deadlines.get(id);
     const now = this.#member.clock.nowMs();
-    if (deadline && (deadline.revoking || deadline.expiresMs <= now)) mark('member: renewal-comes-too-late');
-    if (!lease || !deadline || deadline.revoking || deadline.expiresMs <= now) return done(0, undefined);
+    if (deadline && (deadline.revoking || isExpired(deadline, now))) mark('member: renewal-comes-too-late');
+    if (!lease || !deadline || deadline.revoking || isExpired(deadline, now)) return done(0, undefined);
     const finish = () => {
       const current = this.#deadlines.get(id);
       if (!this.#primary) {
@@ -134,9 +150,10 @@ export class Lessor {
     this.#slots.clear();
     for (const [id, deadline] of this.#deadlines) {
       deadline.expiresMs -= ms;
+      deadline.heldUntilMs -= ms;
       deadline.checkpointDueMs -= ms;
       this.#file(deadline);
-      if (deadline.expiresMs <= this.#member.clock.nowMs()) over.push(id);
+      if (isExpired(deadline, this.#member.clock.nowMs())) over.push(id);
     }
     return over;
   }
@@ -167,8 +184,8 @@ export class Lessor {
       this.#slots.delete(this.#slot);
       for (const deadline of deadlines) {
         if (!this.#isCurrent(deadline)) continue;
-        if (deadline.expiresMs <= now) this.#over.add(deadline);
-        else if (deadline.checkpointDueMs > now) early.push(deadline);
+        if (isExpired(deadline, now)) this.#over.add(deadline);
+        else if (deadline.expiresMs <= now || deadline.checkpointDueMs > now) early.push(deadline);
         else if (deadline.renewing === 0 && due.length < most) due.push(deadline);
         else {
           deadline.checkpointDueMs = now + POSTPONED_MS;
@@ -226,6 +243,7 @@ export class Lessor {
     const deadline: Deadline = {
       id,
       expiresMs: now + forMs,
+      heldUntilMs: now,
       checkpointDueMs: now + this.#uncheckedMs(forMs),
       checkpointed: false,
       renewing: 0,
