@@ -94,6 +94,8 @@ export class WalWriter implements Wal {
   /** Index of the newest entry accepted, written or not. */
   #acceptedIndex: number;
   #queue: Work[] = [];
+  /** The callbacks of batches that needed no sync, until they are called. */
+  readonly #settled: Done[] = [];
   #round: number;
   /** The end of the range in the current segment that writes have touched, including failed ones. */
   #touchedEnd = 0;
@@ -201,17 +203,18 @@ export class WalWriter implements Wal {
 
   /** Completes the batches that need no sync at once. They go to the file with the next write. */
   #settleUnsynced(): void {
-    const dones: Done[] = [];
+    const before = this.#settled.length;
     for (const work of this.#queue) {
       if (work.kind !== 'append' || !work.done) continue;
-      dones.push(work.done);
+      this.#settled.push(work.done);
       work.done = undefined;
     }
-    if (dones.length > 0)
-      this.#fs.defer(() => {
-        for (const done of dones) done();
-      });
+    if (this.#settled.length > before) this.#fs.defer(() => this.#reportSettled());
     this.#idle();
+  }
+
+  #reportSettled(): void {
+    for (const done of this.#settled.splice(0)) done();
   }
 
   #startRound(): void {
@@ -314,6 +317,8 @@ export class WalWriter implements Wal {
   }
 
   #fail(items: readonly Work[], cause: Error): void {
+    // A success that is reported after this failure would look like a write behind a gap.
+    this.#reportSettled();
     const retryable = isFull(cause) || lacksDescriptors(cause);
     const error = new WalError(failureText(this.#options.directory, cause), { retryable, cause });
     if (retryable) mark('disk: full-disk-fails-what-waits');
