@@ -102,3 +102,15 @@ test('a key of a megabyte and a half is as good as any', async () => {
   await engine.close();
   rmSync(directory, { recursive: true });
 });
+
+test('a key that a raised request limit allows does not overflow the stack of a scan', async () => {
+  const directory = mkdtempSync(`${tmpdir()}/muster-long-`);
+  const engine = openEngine(directory);
+  engine.put('keys', new Uint8Array(20_000_000).fill(120), Uint8Array.of(1));
+  assert.deepEqual(
+    [...engine.iterate('keys')].map(([key]) => key.length),
+    [20_000_000],
+  );
+  await engine.close();
+  rmSync(directory, { recursive: true });
+});

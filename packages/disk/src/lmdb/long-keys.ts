@@ -90,30 +90,50 @@ export function deleteLong(store: Store, table: number, key: Uint8Array): void {
 
 /** The entries of a table in order, long keys among the others. */
 export function iterateWithLong(store: StoreReader, table: number, bounds: Bounds): Iterable<Entry> {
-  return expand(store, store.iterate(table, outerBounds(bounds)), tableRoom(table), [], bounds);
+  return expand(store, table, bounds);
 }
 
-/** Replaces markers by their long keys. `chunks` is the common prefix, which `room` stands for in stored keys. */
-function* expand(
-  store: StoreReader,
-  entries: Iterable<Entry>,
-  room: Uint8Array,
-  chunks: readonly Uint8Array[],
-  bounds: Bounds,
-): Generator<Entry> {
-  const skip = chunks.length === 0 ? 0 : ROOM_BYTES;
-  for (const entry of entries) {
-    const [stored, value] = entry;
-    if (stored.length - skip <= CHUNK_BYTES) {
-      yield skip === 0 ? entry : [concatBytes(...chunks, stored.subarray(skip)), value];
-      continue;
+/** The iteration over one room. Its `bounds` are those of the remainders of keys. */
+type Level = { readonly entries: Iterator<Entry>; readonly room: Uint8Array; readonly bounds: Bounds };
+
+/** Replaces markers by their long keys. It keeps its own stack, because a key can have thousands of chunks. */
+function* expand(store: StoreReader, table: number, bounds: Bounds): Generator<Entry> {
+  const top = store.iterate(table, outerBounds(bounds))[Symbol.iterator]();
+  const levels: Level[] = [{ entries: top, room: tableRoom(table), bounds }];
+  /** The common prefix, which the innermost room stands for in stored keys. */
+  const chunks: Uint8Array[] = [];
+  try {
+    while (levels.length > 0) {
+      const level = levels[chunks.length] as Level;
+      const next = level.entries.next();
+      if (next.done) {
+        levels.pop();
+        chunks.pop();
+        continue;
+      }
+      const [stored, value] = next.value;
+      const skip = chunks.length === 0 ? 0 : ROOM_BYTES;
+      if (stored.length - skip <= CHUNK_BYTES) {
+        yield skip === 0 ? next.value : [keyOf(chunks, stored.subarray(skip)), value];
+        continue;
+      }
+      const chunk = stored.subarray(skip, skip + CHUNK_BYTES);
+      const room = roomOf(level.room, chunk);
+      const rest = boundsBehind(chunk, level.bounds);
+      const entries = store.iterate(OVERFLOW, roomBounds(room, outerBounds(rest)))[Symbol.iterator]();
+      levels.push({ entries, room, bounds: rest });
+      chunks.push(chunk);
     }
-    const chunk = stored.subarray(skip, skip + CHUNK_BYTES);
-    const inner = roomOf(room, chunk);
-    const rest = boundsBehind(chunk, bounds);
-    const within = store.iterate(OVERFLOW, roomBounds(inner, outerBounds(rest)));
-    yield* expand(store, within, inner, [...chunks, chunk], rest);
+  } finally {
+    for (const { entries } of levels.reverse()) entries.return?.();
   }
+}
+
+function keyOf(chunks: readonly Uint8Array[], rest: Uint8Array): Uint8Array {
+  const key = new Uint8Array(chunks.length * CHUNK_BYTES + rest.length);
+  for (const [i, chunk] of chunks.entries()) key.set(chunk, i * CHUNK_BYTES);
+  key.set(rest, chunks.length * CHUNK_BYTES);
+  return key;
 }
 
 /** Bounds cut to the first chunk, wide enough to include the markers that long bounds lead to. */
