@@ -143,6 +143,14 @@ export function decodeCommand(bytes: Uint8Array): {
   return { requestId, command, origin };
 }
 
+/** Returns the lease that an encoded command revokes, if any. It decodes no other kind of command. */
+export function revokedLease(bytes: Uint8Array): bigint | undefined {
+  const kind = KINDS[(bytes[1] ?? 0) & KIND_BITS];
+  if (kind !== 'leaseRevoke' && kind !== 'leaseRevokeUnused') return undefined;
+  const { command } = decodeCommand(bytes);
+  return command.type === kind ? command.id : undefined;
+}
+
 function readOrigin(tag: number, reader: ByteReader): Origin {
   if (tag & OF_USER) return { username: reader.text(), authRevision: reader.varint() } satisfies Identity;
   return tag & INTERNAL ? 'internal' : 'anonymous';

@@ -7,6 +7,7 @@ import type { Audience } from './audience.ts';
 import { checkCommand, type Origin } from './auth/auth-checks.ts';
 import { AuthStore } from './auth/auth-store.ts';
 import { ClusterTable } from './cluster-table.ts';
+import { type OpenRead, weighReads } from './command-work.ts';
 import type { Command } from './commands.ts';
 import { Compactor } from './compaction.ts';
 import type { Engine } from './engine.ts';
@@ -247,6 +248,11 @@ export class StateMachine {
   *tryTxn(request: TxnRequest): Steps<object> {
     yield* tryTxn(this.#store, request);
     return {};
+  }
+
+  /** Returns the weight of what `reads` would visit now, or `Infinity` if that is more than one step. */
+  weighReads(reads: readonly OpenRead[]): number {
+    return weighReads(this.#store, reads);
   }
 
   /** Runs a read-only transaction in steps, like `rangeSteps`. */

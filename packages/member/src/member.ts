@@ -125,16 +125,18 @@ export class Member extends MemberState {
       if (round === ROUNDS_MAX || isOver || applyLoop.busy) return this.wake();
     }
     // A long command that the gate has paused still holds the open engine unit.
-    if ((!applyLoop.busy && this.compactions.step()) || proposer.takeRoom()) this.wake();
+    if (!applyLoop.busy && this.compactions.step()) this.wake();
+    if (this.soft.leader !== NONE && proposer.hasRoom) this.wake();
     trimLog(this);
   }
 
   #onReady(ready: Ready): void {
     if (ready.softState) this.#onSoftState(ready.softState);
+    // A read may depend on what is queued to be applied, so the entries come first.
+    if (!ready.snapshot) this.applyLoop.push(ready.committedEntries);
     for (const { context, index } of ready.readStates) this.reads.onIndex(context, index, this.applied);
     for (const { context, reason } of ready.refusedProposals) this.proposer.onRefused(context, reason);
     if (ready.snapshot) return this.installer.install(ready);
-    this.applyLoop.push(ready.committedEntries);
     this.persister.persist(ready);
   }
 

@@ -42,7 +42,7 @@ export class PeerAnswers {
     const notLeader = () => done({ type: 'error', code: 'NOT_LEADER' });
     if (!this.#member.lessor.primary) return notLeader();
     if (call.type === 'keepAlive') this.#member.lessor.holdForRenewal(call.id);
-    this.#member.reads.wait(undefined, (error) => {
+    const confirmed = (error: KvError | undefined): void => {
       if (error) return done({ type: 'error', code: error.code });
       if (!this.#member.lessor.primary) {
         mark('member: leadership-lost-while-it-was-confirmed');
@@ -54,7 +54,14 @@ export class PeerAnswers {
       this.#member.lessor.renew(call.id, (ttlSeconds, failure) =>
         done(failure ? { type: 'error', code: failure.code } : { type: 'keepAlive', ttlSeconds }),
       );
-    });
+    };
+    const isUnaffected = call.type === 'keepAlive' ? () => this.#outlastsQueue(call.id) : undefined;
+    this.#member.reads.wait(undefined, confirmed, isUnaffected);
+  }
+
+  /** Whether the lease exists now and after all committed entries. Its renewal then need not wait for a slow write. */
+  #outlastsQueue(id: bigint): boolean {
+    return this.#member.machine.leases.has(id) && !this.#member.applyLoop.willRevoke(id);
   }
 
   #sharedHash(revision: number): Promise<HashKvResult> {

@@ -172,3 +172,27 @@ test('a compaction waits for a long command that is paused by the backlog of the
   assert.equal((await cluster.wait(gone, 60_000)).deleted, KEYS);
   await cluster.wait(compacted, 60_000);
 });
+
+test('a lease is renewed beside a long command, unless a revoke of it is committed behind that', async (t) => {
+  expectMarks(t, 'member: renewal-passes-unapplied-entries');
+  const { cluster, leader } = await slowCluster();
+  const followers = cluster.members.filter((m) => m !== leader) as [SimMember, SimMember];
+  for (const m of followers) m.clock.spend = () => {};
+  for (const id of [1n, 2n]) await cluster.wait(leader.api.leaseGrant({ id, ttlSeconds: 60 }));
+  const gone = leader.api.deleteRange(ALL);
+  await cluster.run(100);
+  await cluster.wait(followers[0].api.leaseRevoke({ id: 2n }));
+  await cluster.wait(followers[0].api.leaseGrant({ id: 3n, ttlSeconds: 60 }));
+  const [kept, revoked, granted] = [1n, 2n, 3n].map((id) =>
+    leader.api.leaseKeepAlive({ id }).then(({ ttlSeconds }) => ({
+      ttlSeconds,
+      beside: (leader.member as Member).applyLoop.busy,
+    })),
+  );
+  assert.deepEqual(await cluster.wait(Promise.all([kept, revoked, granted]), 60_000), [
+    { ttlSeconds: 60, beside: true },
+    { ttlSeconds: 0, beside: false },
+    { ttlSeconds: 60, beside: false },
+  ]);
+  await cluster.wait(gone, 60_000);
+});

@@ -1,5 +1,5 @@
 import { assert, mark, type Steps } from '@muster/base';
-import { type ApplyOutcome, decodeCommand } from '@muster/kv';
+import { type ApplyOutcome, decodeCommand, revokedLease } from '@muster/kv';
 import { type ConfState, decodeConfChange, type Entry, type SnapshotMeta } from '@muster/raft';
 import { commitAt } from '../replication/raft-meta.ts';
 import { type Applying, afterResponse, beforeResponse, onTermApplied } from './effects.ts';
@@ -23,6 +23,8 @@ export class ApplyLoop {
   #queue: Entry[] = [];
   #head = 0;
   #long: Long | undefined;
+  /** The leases that queued entries revoke, each with the index of the last such entry. */
+  readonly #revoked = new Map<bigint, number>();
   /** The newest revision that was published to the watch hub. */
   #revision: number;
 
@@ -36,8 +38,17 @@ export class ApplyLoop {
     return this.#long !== undefined;
   }
 
+  /** Whether a committed entry that is not applied yet revokes the lease. */
+  willRevoke(lease: bigint): boolean {
+    return (this.#revoked.get(lease) ?? 0) > this.#member.meta.index;
+  }
+
   push(entries: readonly Entry[]): void {
-    for (const entry of entries) this.#queue.push(entry);
+    for (const entry of entries) {
+      this.#queue.push(entry);
+      const lease = entry.type === 'config' ? undefined : revokedLease(entry.data);
+      if (lease !== undefined) this.#revoked.set(lease, entry.index);
+    }
     this.#member.committed += entries.length;
     this.#member.counters.proposalsCommitted += entries.length;
   }
@@ -51,6 +62,7 @@ export class ApplyLoop {
     this.#member.meta = meta;
     this.#queue = [];
     this.#head = 0;
+    this.#revoked.clear();
   }
 
   /** Applies one batch, or continues a long command. Returns whether more is left. */
@@ -180,5 +192,7 @@ export class ApplyLoop {
     if (this.#head < 4096 && this.#head < this.#queue.length) return;
     this.#queue = this.#queue.slice(this.#head);
     this.#head = 0;
+    const first = this.#queue[0]?.index ?? Number.POSITIVE_INFINITY;
+    for (const [lease, index] of this.#revoked) if (index < first) this.#revoked.delete(lease);
   }
 }

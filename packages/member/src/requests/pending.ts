@@ -14,9 +14,9 @@ export type PendingWrite = {
   /** The deadline is a time on the monotonic clock. */
   readonly deadlineMs: number;
   readonly done: WriteDone;
-  /** Writes with the same owner, usually a connection, keep their order. Others may overtake a large write. */
+  /** Heavy writes take turns by owner, which is usually a connection. */
   readonly owner: unknown;
-  /** If this is set, the write is proposed only while this member leads in that term. */
+  /** If this is set, the write is proposed only while this member leads in that term, and after its owner's earlier ones. */
   readonly onlyInTerm: number | undefined;
   /** If this is true, `done` is called a second time when the write is applied after its deadline. */
   readonly wantsLate: boolean;
@@ -40,9 +40,6 @@ export class PendingWrites {
   readonly #countMax: number;
   readonly #bytesMax: number;
   #bytes = 0;
-  /** Large writes that were proposed and are not applied yet. */
-  readonly large = new Set<PendingWrite>();
-  #hasRoom = false;
 
   constructor(limits: { readonly pendingMax: number; readonly pendingBytesMax: number }) {
     this.#countMax = limits.pendingMax;
@@ -82,27 +79,10 @@ export class PendingWrites {
     if (this.#overdue.size > this.#countMax && oldest !== undefined) this.#overdue.delete(oldest);
   }
 
-  largeBytes(): number {
-    let bytes = 0;
-    for (const write of this.large) {
-      if (write.proposedAs === 0 || !this.has(write.sequence)) this.large.delete(write);
-      else bytes += write.data.length;
-    }
-    return bytes;
-  }
-
-  /** Returns whether a large write has completed since the last call. */
-  takeRoom(): boolean {
-    const hasRoom = this.#hasRoom;
-    this.#hasRoom = false;
-    return hasRoom;
-  }
-
   /** Passes the outcome of an applied command to the request that waits for it. */
   complete(sequence: number, outcome: ApplyOutcome): void {
     const write = this.take(sequence);
     if (write === undefined) return this.#completeLate(sequence, outcome);
-    if (this.large.delete(write)) this.#hasRoom = true;
     write.done(outcome, undefined);
   }
 

@@ -112,48 +112,6 @@ test('what was refused for a transfer goes again in its order, what is over by t
   assert.deepEqual([batches, errors, proposer.pending.size], [[2, 1], ['TIMEOUT'], 1]);
 });
 
-test('a small write passes large ones that wait for room, but none of its own connection', (t) => {
-  expectMarks(t, 'member: large-write-lets-others-pass');
-  const proposed: number[][] = [];
-  const node = {
-    id: 1n,
-    term: 3,
-    role: 'leader',
-    propose: (data: readonly Uint8Array[]) => {
-      proposed.push(data.map((one) => one.length));
-      return { accepted: true } as const;
-    },
-  };
-  const member = standIn(
-    { clock: new ManualClock(), limits: { largeFromBytes: 1000, largeBytesMax: 1500 } },
-    { raft: node as unknown as RaftNode },
-  );
-  const proposer = new Proposer(member, { beforeChange() {} });
-  const put = (bytes: number, owner?: string) =>
-    proposer.submit({ type: 'put', put: { key: utf8('k'), value: new Uint8Array(bytes) } }, 5000, () => {}, {
-      owner,
-    });
-  const sizes = () => proposed.splice(0).map((batch) => batch.map((bytes) => Math.floor(bytes / 100)));
-  for (const owner of ['a', 'b', 'c', 'c']) put(1000, owner);
-  put(200, 'c');
-  put(300, 'd');
-  put(400);
-  proposer.proposeQueued();
-  assert.deepEqual(sizes(), [[10, 10, 3, 4]]);
-  assert.equal(proposer.takeRoom(), false);
-  proposer.proposeQueued();
-  assert.deepEqual(sizes(), []);
-  proposer.pending.complete(1, { revision: 2, events: [], result: { type: 'noop' } });
-  assert.deepEqual([proposer.takeRoom(), proposer.takeRoom()], [true, false]);
-  proposer.proposeQueued();
-  assert.deepEqual(sizes(), [[10]]);
-  for (const sequence of [2, 3])
-    proposer.pending.complete(sequence, { revision: 2, events: [], result: { type: 'noop' } });
-  proposer.proposeQueued();
-  assert.deepEqual(sizes(), [[10, 2]]);
-  assert.equal(proposer.queued, 0);
-});
-
 test("a leader's decisions keep their order when a large one has to wait", () => {
   const proposed: Command[] = [];
   const propose = (batch: readonly Uint8Array[]) => {
@@ -174,8 +132,10 @@ test("a leader's decisions keep their order when a large one has to wait", () =>
   proposer.propose({ type: 'put', put: { key: utf8('k'), value: new Uint8Array(100) } }, () => {});
   for (const decision of decisions) proposer.proposeAsLeader(decision, () => {});
   proposer.proposeQueued();
-  proposer.pending.complete(1, { revision: 2, events: [], result: { type: 'noop' } });
-  proposer.proposeQueued();
+  for (const sequence of [1, 2]) {
+    proposer.pending.complete(sequence, { revision: 2, events: [], result: { type: 'noop' } });
+    proposer.proposeQueued();
+  }
   assert.deepEqual(proposed.slice(1), decisions);
 });
 

@@ -3,6 +3,7 @@ import { type ErrorCode, KvError } from '@muster/contract';
 import { type Command, encodeCommand, type Origin } from '@muster/kv';
 import type { ConfChangeResult, ConfChangeStep, ProposalRefusal } from '@muster/raft';
 import type { MemberState } from '../state.ts';
+import { HeavyWrites } from './heavy-writes.ts';
 import { type PendingWrite, PendingWrites, type WriteDone } from './pending.ts';
 
 type Done = (error: KvError | undefined) => void;
@@ -19,6 +20,7 @@ export class Proposer {
   readonly #member: MemberState;
   readonly #leadership: Leadership;
   readonly pending: PendingWrites;
+  readonly #heavy: HeavyWrites;
   #queue: PendingWrite[] = [];
   #unsent: PendingWrite[] = [];
   #sequence: number;
@@ -28,13 +30,14 @@ export class Proposer {
     this.#member = member;
     this.#leadership = leadership;
     this.pending = new PendingWrites(member.limits);
+    this.#heavy = new HeavyWrites(member, this.pending);
     this.#sequence = member.firstRequestId();
     this.#context = this.#sequence;
   }
 
   /** The number of writes that wait to be proposed. */
   get queued(): number {
-    return this.#queue.length + this.#unsent.length;
+    return this.#queue.length + this.#unsent.length + this.#heavy.size;
   }
 
   /**
@@ -45,11 +48,6 @@ export class Proposer {
     const member = this.#member;
     const sequence = ++this.#sequence;
     const data = encodeCommand({ member: member.id, sequence }, command, options.origin ?? 'internal');
-    const refusal = this.#refusal(data.length);
-    if (refusal) {
-      member.counters.proposalsFailed++;
-      return done(undefined, refusal);
-    }
     const write: PendingWrite = {
       sequence,
       data,
@@ -63,9 +61,19 @@ export class Proposer {
       proposedAs: 0,
       sawLeaderLoss: false,
     };
+    const refusal = this.#refusal(data.length) ?? this.#enqueue(write, command);
+    if (refusal) {
+      member.counters.proposalsFailed++;
+      return done(undefined, refusal);
+    }
     this.pending.add(write);
-    this.#queue.push(write);
     member.wake();
+  }
+
+  #enqueue(write: PendingWrite, command: Command): KvError | undefined {
+    const verdict = this.#heavy.offer(write, command);
+    if (verdict === 'light') this.#queue.push(write);
+    return verdict === 'refused' ? new KvError('TOO_MANY_REQUESTS') : undefined;
   }
 
   /** Submits a command of the member's own. `done` gets the error of proposing it or of applying it. */
@@ -84,41 +92,10 @@ export class Proposer {
 
   /**
    * Proposes the queued writes. They stay queued while there is no leader or leadership is being transferred. Only a
-   * few large writes are in flight at a time, which bounds how long a small one waits behind them.
+   * few heavy writes are in flight at a time, which bounds how long a light one waits behind them.
    */
   proposeQueued(): void {
-    const heldBack = this.#holdBack();
-    this.#proposeAll();
-    if (heldBack.length > 0) this.#queue.push(...heldBack);
-  }
-
-  /** Returns true, once, if a large write has completed while others are queued. */
-  takeRoom(): boolean {
-    return this.pending.takeRoom() && this.#queue.length > 0;
-  }
-
-  /** Removes from the queue the large writes that must wait, and later writes of the same owners. */
-  #holdBack(): PendingWrite[] {
-    const { largeFromBytes, largeBytesMax } = this.#member.limits;
-    if (!this.#queue.some((write) => write.data.length >= largeFromBytes)) return [];
-    const heldBack: PendingWrite[] = [];
-    const owners = new Set<unknown>();
-    let bytes = this.pending.largeBytes();
-    this.#queue = this.#queue.filter((write) => {
-      const isLarge = write.data.length >= largeFromBytes;
-      if (!owners.has(write.owner) && (!isLarge || bytes < largeBytesMax)) {
-        if (isLarge) bytes += write.data.length;
-        return true;
-      }
-      mark('member: large-write-lets-others-pass');
-      if (write.owner !== undefined) owners.add(write.owner);
-      heldBack.push(write);
-      return false;
-    });
-    return heldBack;
-  }
-
-  #proposeAll(): void {
+    this.#heavy.release(this.#queue);
     while (this.#queue.length > 0) {
       const { batch, taken } = this.#nextBatch();
       if (batch.length > 0) {
@@ -128,7 +105,6 @@ export class Proposer {
           for (const write of batch) {
             write.proposedInTerm = this.#member.raft.term;
             write.proposedAs = context;
-            if (write.data.length >= this.#member.limits.largeFromBytes) this.pending.large.add(write);
           }
         } else if (result.reason === 'noLeader' || result.reason === 'transferring') {
           mark('member: writes-wait-for-a-leader');
@@ -139,6 +115,11 @@ export class Proposer {
       }
       this.#queue.splice(0, taken);
     }
+  }
+
+  /** Whether a heavy write waits although there is room for it. */
+  get hasRoom(): boolean {
+    return this.#heavy.ready;
   }
 
   /** Passes a batch to raft. A membership change is always a batch of its own. */
@@ -204,12 +185,14 @@ export class Proposer {
     const alive = (write: PendingWrite) => this.pending.has(write.sequence);
     this.#queue = this.#queue.filter(alive);
     this.#unsent = this.#unsent.filter(alive);
+    this.#heavy.dropEnded();
   }
 
   failAll(error: KvError): void {
     this.#queue = [];
     this.#unsent = [];
     this.pending.failAll(error);
+    this.#heavy.dropEnded();
   }
 
   #nextBatch(): { batch: PendingWrite[]; taken: number } {

@@ -7,6 +7,8 @@ import type { MemberState } from '../state.ts';
 type ReadWaiter = {
   readonly deadlineMs: number;
   readonly done: (error: KvError | undefined) => void;
+  /** Whether the committed entries that are not applied yet leave the result of the read as it is. */
+  readonly isUnaffected: (() => boolean) | undefined;
 };
 
 type Round = { readonly context: number; readonly startedMs: number; readonly waiters: ReadWaiter[] };
@@ -34,12 +36,12 @@ export class ReadBarrier {
   }
 
   /** Calls `done` once a local read is linearizable, or with the reason why it is not. */
-  wait(timeoutMs: number | undefined, done: ReadWaiter['done']): void {
+  wait(timeoutMs: number | undefined, done: ReadWaiter['done'], isUnaffected?: () => boolean): void {
     const member = this.#member;
     if (!member.isServing) return done(new KvError('STOPPED'));
     if (this.#count >= member.limits.pendingReadsMax) return done(new KvError('TOO_MANY_REQUESTS'));
     this.#count++;
-    this.#queued.push({ deadlineMs: member.clock.nowMs() + member.timeoutMs(timeoutMs), done });
+    this.#queued.push({ deadlineMs: member.clock.nowMs() + member.timeoutMs(timeoutMs), done, isUnaffected });
     member.wake();
   }
 
@@ -63,8 +65,20 @@ export class ReadBarrier {
     if (index <= applied) this.#complete(round.waiters, undefined);
     else {
       mark('member: read-waits-for-its-index');
-      this.#known.push({ index, waiters: round.waiters });
+      this.#known.push({ index, waiters: this.#withoutUnaffected(round.waiters, index) });
     }
+  }
+
+  /** Completes the reads that need not wait for the entries up to `index`, and returns the others. */
+  #withoutUnaffected(waiters: ReadWaiter[], index: number): ReadWaiter[] {
+    // Only the entries that raft has handed over can be judged.
+    if (index > this.#member.committed) return waiters;
+    const waiting: ReadWaiter[] = [];
+    const free: ReadWaiter[] = [];
+    for (const waiter of waiters) (waiter.isUnaffected?.() ? free : waiting).push(waiter);
+    if (free.length > 0) mark('member: renewal-passes-unapplied-entries');
+    this.#complete(free, undefined);
+    return waiting;
   }
 
   onApplied(applied: number): void {

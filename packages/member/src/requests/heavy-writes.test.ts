@@ -1,0 +1,118 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { expectMarks, ManualClock, utf8 } from '@muster/base';
+import { type Command, decodeCommand, type RequestOp } from '@muster/kv';
+import type { RaftNode } from '@muster/raft';
+import { standIn } from '../../test/stand-in.ts';
+import type { MemberLimits } from '../limits.ts';
+import { Proposer } from './proposer.ts';
+
+const put = (key: string, bytes = 1): Command => ({
+  type: 'put',
+  put: { key: utf8(key), value: new Uint8Array(bytes) },
+});
+const rangeOf = (prefix: string) => ({ key: utf8(prefix), rangeEnd: utf8(`${prefix}~`) });
+const deletion = (prefix: string): Command => ({ type: 'deleteRange', deleteRange: rangeOf(prefix) });
+
+function stage(limits: Partial<MemberLimits> = {}) {
+  const clock = new ManualClock();
+  const names: string[] = [''];
+  const refused: string[] = [];
+  let inFlight: number[] = [];
+  const propose = (batch: readonly Uint8Array[]) => {
+    inFlight.push(...batch.map((data) => decodeCommand(data).requestId.sequence));
+    return { accepted: true } as const;
+  };
+  const raft = { id: 1n, term: 3, role: 'leader', propose } as unknown as RaftNode;
+  const member = standIn({ clock, limits }, { raft });
+  const proposer = new Proposer(member, { beforeChange() {} });
+  return {
+    clock,
+    proposer,
+    refused,
+    machine: member.machine,
+    submit(owner: string, command: Command, count = 1): void {
+      for (let i = 0; i < count; i++) {
+        names.push(owner);
+        proposer.submit(command, 5000, (_, error) => error && refused.push(`${owner} ${error.code}`), {
+          owner,
+        });
+      }
+    },
+    /** Proposes until nothing more fits, completes those writes, and returns their owners. */
+    round(): string {
+      do proposer.proposeQueued();
+      while (proposer.hasRoom);
+      const done = inFlight;
+      inFlight = [];
+      for (const sequence of done)
+        proposer.pending.complete(sequence, { revision: 2, events: [], result: { type: 'noop' } });
+      return done.map((sequence) => names[sequence]).join('');
+    },
+  };
+}
+
+test('small writes pass large ones, whose owners take turns', (t) => {
+  expectMarks(t, 'member: large-write-lets-others-pass');
+  const { submit, round, proposer } = stage();
+  submit('a', put('k', 600_000), 4);
+  submit('b', put('k', 600_000), 2);
+  // The clients of a stand-alone gateway share its connection.
+  submit('a', put('k'));
+  submit('c', put('k'));
+  assert.deepEqual([round(), round(), round(), round()], ['acab', 'ab', 'aa', '']);
+  assert.equal(proposer.queued, 0);
+});
+
+test('a write that visits much of the state is in flight alone, and cheaper ones go before the next', (t) => {
+  expectMarks(t, 'member: slow-write-travels-alone');
+  const compareValue = { key: utf8('big'), target: 'value', result: 'equal' } as const;
+  const success: RequestOp[] = [{ type: 'deleteRange', deleteRange: { key: utf8('x') } }];
+  const slow: Record<string, Command> = {
+    'many keys': deletion('many'),
+    'a long deleted key': deletion('long'),
+    'a nested delete': {
+      type: 'txn',
+      txn: { compare: [], success: [], failure: [{ type: 'deleteRange', deleteRange: rangeOf('many') }] },
+    },
+    'a compared range': {
+      type: 'txn',
+      txn: { compare: [{ ...rangeOf('many'), target: 'mod', result: 'greater' }], success, failure: [] },
+    },
+    'a compared value': { type: 'txn', txn: { compare: [compareValue], success, failure: [] } },
+    'a kept value': { type: 'put', put: { key: utf8('big'), ignoreValue: true } },
+    'a full lease': { type: 'leaseRevoke', id: 7n },
+  };
+  for (const [name, command] of Object.entries(slow)) {
+    const { submit, round, machine } = stage();
+    machine.apply({ type: 'leaseGrant', id: 7n, ttlSeconds: 60 });
+    for (let i = 0; i < 200; i++) machine.apply({ type: 'put', put: { key: utf8(`many${i}`), lease: 7n } });
+    machine.apply(put('big', 1_000_000));
+    machine.apply(put(`long${'k'.repeat(1_000_000)}`));
+    machine.apply(deletion('long'));
+    submit('a', command, 25);
+    assert.equal(round(), 'a', name);
+    submit('b', deletion('none'), 3);
+    submit('c', put('k', 500_000));
+    assert.deepEqual([round(), round()], ['bbbca', 'a'], name);
+  }
+});
+
+test('writes that turn out to be cheap are in flight by the dozen', () => {
+  const { submit, round } = stage();
+  submit('a', deletion('none'), 100);
+  assert.equal(round().length, 61);
+});
+
+test('waiting heavy writes leave places for others, and give them up at their deadline', () => {
+  const { submit, refused, proposer, clock, round } = stage({ pendingMax: 8 });
+  submit('a', deletion('k'), 5);
+  for (const owner of ['b', 'c', 'd']) submit(owner, deletion('k'));
+  submit('e', put('k'));
+  assert.deepEqual(refused, ['a TOO_MANY_REQUESTS', 'd TOO_MANY_REQUESTS']);
+  clock.advance(5000);
+  proposer.expire(clock.nowMs());
+  assert.equal(proposer.queued, 0);
+  submit('a', deletion('k'));
+  assert.equal(round(), 'a');
+});
