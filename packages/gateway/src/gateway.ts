@@ -8,11 +8,13 @@ import { Hono } from 'hono';
 import { EtcdJson } from './etcd-json/etcd-json.ts';
 import { EtcdHttpHandler } from './etcd-json/http-handler.ts';
 import { etcdTarget, isEtcdPath } from './etcd-json/paths.ts';
+import { UnaryExchange } from './etcd-json/unary-exchange.ts';
 import type { GatewayLimits } from './limits.ts';
 import { hasOddHost, isHostReplaced, replaceHost } from './middleware/any-host.ts';
 import { BodyDeadline } from './middleware/body-deadline.ts';
 import { type CommonNameCheck, commonNameCheck } from './middleware/common-name.ts';
 import { etcdCors, NOT_EMBEDDED, preflightHeaders, type RawHeaders, restCors } from './middleware/cors.ts';
+import type { RequestHead, Responder } from './middleware/exchange.ts';
 import { OpenRequests } from './middleware/open-requests.ts';
 import { PageGuard, type PageRefusal } from './middleware/page-guard.ts';
 import { oneAtATime } from './middleware/pipeline.ts';
@@ -75,6 +77,8 @@ export type Gateway = {
   readonly app: Hono;
   /** Handles Node's `request` event. It serves etcd's JSON API itself and passes the rest to `app`. */
   readonly listener: (req: IncomingMessage, res: ServerResponse) => void;
+  /** Serves a POST whose body is at hand, if it is an ordinary call of etcd's JSON API. Otherwise it returns false. */
+  readonly short: (req: RequestHead, body: Buffer, res: Responder) => boolean;
   /** Handles Node's `upgrade` event. */
   readonly upgrade: (req: IncomingMessage, socket: Duplex, head: Buffer) => void;
   /** The options that make `http.createServer` enforce the gateway's limits. */
@@ -126,6 +130,7 @@ export function createGateway(given: GatewayOptions): Gateway {
   return {
     app,
     listener: makeListener(options, json, app, cors, pages, checkName, bodyDeadline),
+    short: makeShort(options, json, cors, pages, checkName),
     upgrade: (req, socket, head) => {
       req.url = plainTarget(req.url as string);
       sockets.upgrade(req, socket, head);
@@ -246,6 +251,26 @@ function refuse(res: ServerResponse, status: number, text: string): void {
   res.end(text);
 }
 
+/** Leaves every refusal but that of the rate limit to `makeListener`. */
+function makeShort(
+  { rate, etcdJson = true }: GatewayOptions,
+  json: EtcdJson,
+  cors: Cors,
+  pages: PageGuard,
+  checkName: CommonNameCheck,
+): Gateway['short'] {
+  return (req, body, res) => {
+    const route = etcdJson ? json.routes.get(req.url as string) : undefined;
+    if (route?.type !== 'unary' || route.method.duration === 'blocking') return false;
+    if (body.length > json.bodies.maxBytes) return false;
+    if ((pages.judge(req.headers, req.socket) ?? checkName(req.socket)) !== undefined) return false;
+    const headers = cors(req.headers.origin);
+    if (rate === undefined || !refusedByRate(rate, req, res, headers))
+      new UnaryExchange(json, req, res, headers).run(route, body);
+    return true;
+  };
+}
+
 function makeListener(
   options: GatewayOptions & { readonly budget: ByteBudget },
   json: EtcdJson,
@@ -282,7 +307,7 @@ function makeListener(
         const ignored = checkName(req.socket);
         if (ignored !== undefined) return refuse(res, 400, ignored);
         const headers = cors(req.headers.origin);
-        if (rate !== undefined && refusedByRate(rate, req, res, headers)) return;
+        if (rate !== undefined && refusedByRate(rate, req, res, headers)) return void req.resume();
         return handler.handle(req, res, headers);
       }
     }

@@ -19,6 +19,7 @@ import { shutDown } from './http2/shutdown.ts';
 import { InputTurns } from './input-turns.ts';
 import { NodeClock } from './node-clock.ts';
 import type { Places } from './places.ts';
+import { ShortConnection, type ShortHandler, type ShortWayOptions } from './short-way.ts';
 import { sniff } from './sniff.ts';
 import { guardTls } from './tls/guard.ts';
 import type { TlsIdentity } from './tls/identity.ts';
@@ -27,6 +28,8 @@ import type { TlsIdentity } from './tls/identity.ts';
 export type HttpHandler = {
   /** The port looks this up for every request, so its owner can replace it. */
   request(req: IncomingMessage, res: ServerResponse): void;
+  /** Is offered small, plain HTTP/1.1 POSTs before `node:http` has parsed them. */
+  readonly short?: ShortHandler | undefined;
   upgrade(req: IncomingMessage, socket: Duplex, head: Buffer): void;
   /** Chooses the upgrade offers that go to `upgrade`. Other offers are ignored and the request is served as usual. */
   readonly shouldUpgrade: (req: IncomingMessage) => boolean;
@@ -82,6 +85,7 @@ export class ClientPort {
   readonly #behind: Server[] = [];
   /** The HTTP/2 connections that have not been told to shut down. */
   readonly #http2 = new Set<Http2Connection>();
+  readonly #short = new Set<ShortConnection>();
   readonly #sockets = new Set<Socket>();
   /** The connections whose protocol is not known yet. */
   readonly #undecided = new Set<Socket>();
@@ -135,6 +139,7 @@ export class ClientPort {
     const cut = setTimeout(() => this.destroy(), graceMs);
     const sweep = () => {
       for (const server of [...this.#servers, ...this.#behind]) server.closeIdleConnections();
+      for (const connection of this.#short) connection.closeIfIdle();
       for (const socket of this.#undecided) socket.destroy();
     };
     const closed = closeServers(this.#servers, graceMs, sweep, lingerMs);
@@ -229,7 +234,7 @@ export class ClientPort {
   /** Dispatches each connection by its first bytes. TLS connections go to `secure`, if it is given. */
   #plainServer(secure: Server | undefined): Server {
     const server = createHttpServer(this.#httpOptions());
-    const serveHttp1 = takeListener(server, 'connection');
+    const serveHttp1 = this.#http1(takeListener(server, 'connection'));
     server.on('connection', (socket: Socket) => {
       if (!this.#admit(socket)) return;
       this.#undecided.add(socket);
@@ -262,12 +267,34 @@ export class ClientPort {
     server.on('connection', (socket: Socket) => {
       if (this.#admit(socket)) shakeHands(socket);
     });
-    const serveHttp1 = takeListener(server, 'secureConnection');
+    const serveHttp1 = this.#http1(takeListener(server, 'secureConnection'));
     guardTls(server, tls, (socket: TLSSocket) => {
       if (socket.alpnProtocol === 'h2') this.#serveHttp2(socket);
       else this.#inputs.serve(socket, serveHttp1);
     });
     return server;
+  }
+
+  /** Returns the reader of HTTP/1.1 connections, which tries the short way before `parse`. */
+  #http1(parse: (socket: Socket) => void): (socket: Socket) => void {
+    const { http, limits, places } = this.#options;
+    const passOn = (socket: Socket): void => {
+      parse(socket);
+      // Without a second listener, Node's parser would bypass the socket's events, and with them the pacing.
+      socket.on('data', () => {});
+    };
+    if (http?.short === undefined) return passOn;
+    const options: ShortWayOptions = {
+      serve: http.short,
+      passOn,
+      isClosing: () => this.#closing,
+      all: this.#short,
+      budget: this.#budget,
+      headerBytes: limits.headerBytes,
+      firstMs: Math.ceil(limits.headersTimeoutMs / 10),
+      keepAliveMs: KEEP_ALIVE_MS,
+    };
+    return (socket) => void new ShortConnection(socket, places.of(socket), options);
   }
 
   #serveHttp2(socket: Socket): void {

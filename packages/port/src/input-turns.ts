@@ -34,8 +34,6 @@ export class InputTurns {
     );
     this.#known.set(socket, new PacedInput(socket, this.#clock, this.#turns, share));
     reader(socket);
-    // Without a second listener, Node's HTTP/1.1 parser would bypass the socket's events.
-    socket.on('data', () => {});
   }
 
   /** Counts a request as unanswered until `end` is called. */

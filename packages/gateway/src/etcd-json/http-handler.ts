@@ -3,9 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ByteBudget, Clock } from '@muster/base';
 import { GrpcCode, httpStatusOfGrpc } from '@muster/contract';
 import {
-  chargedRoute,
   errorBody,
-  evicted,
   GrpcStatus,
   type JsonLine,
   type JsonValue,
@@ -16,22 +14,17 @@ import {
   tooManyRequests,
   type UnaryRoute,
 } from '@muster/etcd';
-import type { CallOptions } from '@muster/kv';
 import type { BodyDeadline } from '../middleware/body-deadline.ts';
 import type { RawHeaders } from '../middleware/cors.ts';
-import { HttpCaller } from '../middleware/http-caller.ts';
 import type { OpenRequests } from '../middleware/open-requests.ts';
 import { type BodyFailure, holderOf, readRequestBody } from '../middleware/request-body.ts';
 import { apart, httpChunks } from '../outbox/framing.ts';
 import { Outbox, Outboxes } from '../outbox/outbox.ts';
-import { callOptions, type EtcdJson, type Reply, withSource } from './etcd-json.ts';
+import type { EtcdJson, Reply } from './etcd-json.ts';
 import { decodePath, NO_SUCH_CALL } from './paths.ts';
-import { sendParts } from './send-parts.ts';
 import type { JsonStream, LineOutput } from './streams.ts';
-import { TurnEnd } from './turn-end.ts';
+import { GRPC_TYPE, JSON_TYPE, optionsOf, send, UnaryExchange } from './unary-exchange.ts';
 
-const JSON_TYPE: RawHeaders = ['Content-Type', 'application/json'];
-const GRPC_TYPE: RawHeaders = [...JSON_TYPE, 'Grpc-Metadata-Content-Type', 'application/grpc'];
 const TEXT_TYPE: RawHeaders = [
   'Content-Type',
   'text/plain; charset=utf-8',
@@ -88,53 +81,17 @@ export class EtcdHttpHandler {
   }
 
   #unary(req: IncomingMessage, res: ServerResponse, cors: RawHeaders, route: UnaryRoute): void {
-    const reply = ({ status, body }: Reply): void => {
-      const headers = status === 200 ? [...cors, ...GRPC_TYPE] : [...cors, ...JSON_TYPE];
-      if (typeof body === 'string') return send(res, status, headers, body);
-      if (res.destroyed || res.headersSent) return;
-      res.writeHead(status, headers);
-      const { slices, bodies } = this.#json;
-      sendParts(req, res, body, { slices, budget: bodies.budget }).catch((thrown) => {
-        this.#json.failure(thrown);
-        res.destroy();
-      });
-    };
+    const exchange = new UnaryExchange(this.#json, req, res, cors);
     this.#limitBodyTime(req);
     this.#options.requests.add(req, res);
     const { bodies } = this.#json;
     readRequestBody(req, bodies, (body) => {
-      if ('why' in body) return reply(bodyError(body, bodies.maxBytes));
-      try {
-        const said = callOptions((name) => headerOf(req, name));
-        const known = withSource(route, said, req.socket.remoteAddress);
-        let isRepeatable = true;
-        const share = bodies.budget.share(holderOf(req), () => {
-          caller.cut = true;
-          reply(this.#json.failure(evicted(isRepeatable)));
-        });
-        const caller = new HttpCaller(holderOf(req), res, share);
-        const options = { ...known, caller };
-        const charged = chargedRoute(route, body.length, bodies.budget, caller);
-        const call: UnaryRoute['call'] = (request, given) => {
-          isRepeatable = route.method.repeatable(request);
-          return charged.call(request, given);
-        };
-        const turnEnd = TurnEnd.current;
-        this.#json
-          .unary(
-            { ...route, call },
-            bufferOf(body),
-            route.method.duration === 'blocking' ? untilGone(req, res, options) : options,
-          )
-          .then((answer) =>
-            turnEnd.run(() => {
-              share.hold(0);
-              reply(answer);
-            }),
-          );
-      } catch (thrown) {
-        reply(this.#json.failure(thrown));
-      }
+      if ('why' in body) return exchange.reply(bodyError(body, bodies.maxBytes));
+      exchange.run(
+        route,
+        bufferOf(body),
+        route.method.duration === 'blocking' ? goneSignal(req, res) : undefined,
+      );
     });
   }
 
@@ -148,7 +105,7 @@ export class EtcdHttpHandler {
     const output = new HttpOutput(req, res, cors, this.#outboxes, { ...this.#options, budget });
     let call: JsonStream | undefined;
     try {
-      const options = callOptions((name) => headerOf(req, name));
+      const options = optionsOf(req);
       call = this.#json.streams.open({ route, output, options, holder: holderOf(req) });
     } catch (thrown) {
       output.refuse(statusOf(thrown));
@@ -170,7 +127,7 @@ function bufferOf(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-function untilGone({ socket }: IncomingMessage, res: ServerResponse, options: CallOptions): CallOptions {
+function goneSignal({ socket }: IncomingMessage, res: ServerResponse): AbortSignal {
   const gone = new AbortController();
   const leave = (): void => gone.abort();
   // Node cannot respond to a client that has half-closed, but emits `close` only later.
@@ -180,20 +137,7 @@ function untilGone({ socket }: IncomingMessage, res: ServerResponse, options: Ca
     leave();
   });
   if (res.destroyed) gone.abort();
-  return { ...options, signal: gone.signal };
-}
-
-function headerOf(req: IncomingMessage, name: string): string | undefined {
-  const value = req.headers[name];
-  return Array.isArray(value) ? value[0] : value;
-}
-
-function send(res: ServerResponse, status: number, headers: RawHeaders, body: string): void {
-  if (res.destroyed || res.headersSent) return;
-  const length = Buffer.byteLength(body);
-  res.writeHead(status, [...headers, 'Content-Length', String(length)]);
-  // Nearly every body is ASCII, and latin1 writes that without transcoding.
-  res.end(body, length === body.length ? 'latin1' : 'utf8');
+  return gone.signal;
 }
 
 /** Builds the response to a body that was refused. */

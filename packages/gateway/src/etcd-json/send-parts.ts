@@ -1,6 +1,6 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ByteBudget, Slices, Steps } from '@muster/base';
 import type { TextParts } from '@muster/etcd';
+import type { RequestHead, Responder } from '../middleware/exchange.ts';
 import { cutAnswer } from '../middleware/open-requests.ts';
 import { holderOf } from '../middleware/request-body.ts';
 
@@ -9,8 +9,8 @@ import { holderOf } from '../middleware/request-body.ts';
  * at a time. The result is charged to the client's memory budget until everything is written.
  */
 export async function sendParts(
-  req: IncomingMessage,
-  res: ServerResponse,
+  req: RequestHead,
+  res: Responder,
   { texts, heldBytes }: TextParts,
   shared: { readonly slices: Slices; readonly budget: ByteBudget },
 ): Promise<void> {
@@ -30,7 +30,7 @@ export async function sendParts(
 }
 
 /** Returns true when everything is written. */
-function* writeUntilFull(res: ServerResponse, texts: TextParts['texts']): Steps<boolean> {
+function* writeUntilFull(res: Responder, texts: TextParts['texts']): Steps<boolean> {
   while (!res.destroyed) {
     const text = texts.next();
     if (text.done) return true;
@@ -40,7 +40,7 @@ function* writeUntilFull(res: ServerResponse, texts: TextParts['texts']): Steps<
   return false;
 }
 
-function roomOrEnd(res: ServerResponse): Promise<void> {
+function roomOrEnd(res: Responder): Promise<void> {
   return new Promise((resolve) => {
     const settle = (): void => {
       res.off('drain', settle);

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { BudgetShare, ByteBudget, Clock } from '@muster/base';
 import type { Context } from 'hono';
+import type { RequestHead } from './exchange.ts';
 import { holderOf } from './request-body.ts';
 import { nodeEnv } from './source.ts';
 
@@ -107,7 +108,7 @@ function askWhetherThere({ req, pieces, bytes }: Open, res: ServerResponse): voi
 }
 
 /** Aborts a response by destroying its HTTP/2 stream or its HTTP/1.1 connection. */
-export function cutAnswer(req: IncomingMessage): void {
+export function cutAnswer(req: RequestHead): void {
   req.socket.destroy();
 }
 

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { type ByteBudget, type Clock, Collector, EMPTY_BYTES, type Holder, longStepsOf } from '@muster/base';
 import type { Context } from 'hono';
+import type { RequestHead } from './exchange.ts';
 import { nodeEnv } from './source.ts';
 
 export type BodyFailure =
@@ -15,12 +16,12 @@ export type BodyOptions = { readonly maxBytes: number; readonly budget: ByteBudg
 const LARGE_BYTES = 128 * 1024;
 
 /** Identifies the connection. Under HTTP/2, each request has a socket object of its own, with the connection as `parent`. */
-function connectionOf(req: IncomingMessage): object {
+function connectionOf(req: RequestHead): object {
   return (req.socket as { readonly parent?: object }).parent ?? req.socket;
 }
 
 /** Identifies the client whose budget a request is charged to. */
-export function holderOf(req: IncomingMessage): Holder {
+export function holderOf(req: RequestHead): Holder {
   return { address: req.socket.remoteAddress ?? '', connection: connectionOf(req) };
 }
 

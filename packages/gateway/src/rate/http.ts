@@ -1,10 +1,10 @@
 /** Applies the rate limit to HTTP requests. */
-import type { IncomingMessage, ServerResponse } from 'node:http';
 import { KvError } from '@muster/contract';
 import { errorBody, tooManyRequests } from '@muster/etcd';
 import type { MiddlewareHandler } from 'hono';
 import { callOptions } from '../etcd-json/etcd-json.ts';
 import type { RawHeaders } from '../middleware/cors.ts';
+import type { RequestHead, Responder } from '../middleware/exchange.ts';
 import { firstValue, nodeEnv, sourceOf } from '../middleware/source.ts';
 import { bearerToken } from '../v1/credentials.ts';
 import { problemResponse } from '../v1/errors.ts';
@@ -45,12 +45,7 @@ export function rateLimited(rate: RateLimit | undefined): MiddlewareHandler {
 }
 
 /** Limits `/v3`. Returns true if it has refused the request with etcd's error. */
-export function refusedByRate(
-  rate: RateLimit,
-  req: IncomingMessage,
-  res: ServerResponse,
-  cors: RawHeaders,
-): boolean {
+export function refusedByRate(rate: RateLimit, req: RequestHead, res: Responder, cors: RawHeaders): boolean {
   const { token } = callOptions((name) =>
     name === 'grpc-timeout' ? undefined : firstValue(req.headers[name]),
   );
@@ -68,8 +63,6 @@ export function refusedByRate(
     seconds(verdict.resetMs),
   ];
   res.writeHead(429, [...cors, ...own]);
-  res.end(body);
-  // Discard the rest of the body.
-  req.resume();
+  res.end(body, 'utf8');
   return true;
 }
