@@ -113,7 +113,10 @@ export function userRecord(bytes: Uint8Array): Entry {
     }
   }
   if (name === '') throw new BackendDamaged('a user without a name');
-  return [userKey(name), encodeAuthUser({ name, hashedPassword, noPassword, roles: roles.sort() })];
+  return [
+    userKey(name),
+    encodeAuthUser({ name, hashedPassword, noPassword, roles: roles.sort(), addedAt: 0 }),
+  ];
 }
 
 export function roleRecord(bytes: Uint8Array): Entry {

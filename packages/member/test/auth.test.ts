@@ -19,6 +19,13 @@ async function cluster3(seed: number): Promise<SimCluster> {
   return cluster;
 }
 
+/** Deletes the user ann, and adds another user with that name and the same role. */
+async function replaceAnn(cluster: SimCluster, { api }: SimMember, by: CallOptions): Promise<void> {
+  await cluster.wait(api.userDelete({ name: 'ann' }, by));
+  await cluster.wait(api.userAdd({ name: 'ann', password: 'other' }, by));
+  await cluster.wait(api.userGrantRole({ user: 'ann', role: 'r' }, by));
+}
+
 describe('tokens', () => {
   test('are good on every member at once, and each restarted member forgets them', async () => {
     const cluster = await cluster3(1);
@@ -490,6 +497,41 @@ describe('watches', () => {
     cluster.network.heal();
     await cluster.run(3000);
     assert.equal(await cluster.wait(codeOf(get(cut, 'a', ann))), 'INVALID_AUTH_TOKEN');
+  });
+
+  test('an image in which a user was deleted and added again ends what the old user held, at once', async (t) => {
+    const cluster = await cluster3(37);
+    const leader = await cluster.elect();
+    const cut = cluster.members.find((m) => m !== leader) as SimMember;
+    const root = await login(cluster, leader, 'root');
+    const ann = await login(cluster, cut, 'ann');
+    const [anns, roots] = [watched(cut, 'a', 'b', ann), watched(cut, 'a', 'b', root)];
+    await cluster.run(500);
+    for (const m of cluster.members) if (m !== cut) cluster.network.cut(m.id, cut.id);
+    await replaceAnn(cluster, leader, root);
+    await cluster.wait(leader.api.userChangePassword({ name: 'root', password: 'new' }, root));
+    await cluster.wait(put(leader, 'a', INTERNAL));
+    const { wal } = (cut.member as Member).options;
+    const reset = t.mock.method(wal, 'reset', () => {});
+    cluster.deliverImage(leader, cut);
+    await cluster.run(2000, () => reset.mock.callCount() > 0);
+    // The new state is readable now, although the log has not started over yet.
+    assert.equal(await cluster.wait(codeOf(get(cut, 'a', ann, true))), 'INVALID_AUTH_TOKEN');
+    assert.deepEqual(anns, ['created', DENIED]);
+    reset.mock.restore();
+    for (const call of reset.mock.calls) wal.reset(...(call.arguments as Parameters<typeof wal.reset>));
+    await cluster.run(500);
+    assert.deepEqual(roots, ['created', 'put a@2']);
+  });
+
+  test('do not pass to a user who got the name while authentication was off', async () => {
+    const cluster = await cluster3(38);
+    const leader = await cluster.elect();
+    const anns = watched(leader, 'a', 'b', await login(cluster, leader, 'ann'));
+    await cluster.wait(leader.api.authDisable(INTERNAL));
+    await replaceAnn(cluster, leader, {});
+    await cluster.wait(leader.api.authEnable());
+    assert.deepEqual(anns, ['created', DENIED]);
   });
 });
 

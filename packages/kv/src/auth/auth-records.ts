@@ -4,6 +4,7 @@ import type { Permission, PermissionType } from '../auth-api.ts';
 
 const FORMAT = 1;
 const NO_PASSWORD = 1;
+const HAS_ADDED_AT = 2;
 const HAS_RANGE_END = 0x80;
 const USER = 0x75;
 const ROLE = 0x72;
@@ -20,6 +21,11 @@ export type AuthUser = {
   readonly noPassword: boolean;
   /** Ascending. */
   readonly roles: readonly string[];
+  /**
+   * The first auth revision that has this user, which tells it from an earlier user of the same name. It is 0 for a user
+   * from a backup, because etcd's format has no place for it.
+   */
+  readonly addedAt: number;
 };
 
 /** `permissions` ascend by key, then by range end. */
@@ -67,10 +73,11 @@ export function decodeAuthMeta(bytes: Uint8Array): AuthMeta {
 
 export function encodeAuthUser(user: AuthUser): Uint8Array {
   writer.u8(FORMAT);
-  writer.u8(user.noPassword ? NO_PASSWORD : 0);
+  writer.u8((user.noPassword ? NO_PASSWORD : 0) | (user.addedAt === 0 ? 0 : HAS_ADDED_AT));
   writer.text(user.hashedPassword);
   writer.varint(user.roles.length);
   for (const role of user.roles) writer.text(role);
+  if (user.addedAt !== 0) writer.varint(user.addedAt);
   return writer.take();
 }
 
@@ -79,7 +86,8 @@ export function decodeAuthUser(name: string, bytes: Uint8Array): AuthUser {
   const flags = reader.u8();
   const hashedPassword = reader.text();
   const roles = reader.list(() => reader.text());
-  return { name, hashedPassword, noPassword: (flags & NO_PASSWORD) !== 0, roles };
+  const addedAt = (flags & HAS_ADDED_AT) === 0 ? 0 : reader.varint();
+  return { name, hashedPassword, noPassword: (flags & NO_PASSWORD) !== 0, roles, addedAt };
 }
 
 export function encodeAuthRole(role: AuthRole): Uint8Array {

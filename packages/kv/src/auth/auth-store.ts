@@ -162,7 +162,8 @@ export class AuthStore {
     const { name, hashedPassword, noPassword } = command;
     if (name === '') throw new KvError('USER_EMPTY');
     if (this.#users.has(name)) throw new KvError('USER_EXISTS');
-    this.#putUser({ name, hashedPassword: noPassword ? '' : hashedPassword, noPassword, roles: [] });
+    const addedAt = this.#revision + 1;
+    this.#putUser({ name, hashedPassword: noPassword ? '' : hashedPassword, noPassword, roles: [], addedAt });
     return true;
   }
 

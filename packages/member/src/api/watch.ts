@@ -9,7 +9,7 @@ import {
   type WatchRequest,
   type WatchSink,
 } from '@muster/kv';
-import { reasonAgainstWatch, watchReason } from '../apply/watch-rights.ts';
+import { ANY_USER_OF_THE_NAME, reasonAgainstWatch, watchReason } from '../apply/watch-rights.ts';
 import type { Member } from '../member.ts';
 import type { Calls, Check } from './calls.ts';
 import { lateWatch } from './late-watch.ts';
@@ -69,7 +69,7 @@ function start(
   // If authentication is enabled while the watch lasts, it belongs to the user that the certificate names.
   // A token takes precedence over the certificate, so a watch that came with one ends instead.
   const isNamed = origin === 'anonymous' && token === undefined && certificateName !== undefined;
-  const holder: Origin = isNamed ? { username: certificateName, authRevision: 0 } : origin;
+  const holder: Origin = isNamed ? { username: certificateName, authRevision: ANY_USER_OF_THE_NAME } : origin;
   const watch = (into: WatchSink) => member.hub.watch(request, into, holder, source);
   return options.requireLeader ? untilLeaderIsLost(member, watch, sink) : watch(sink);
 }

@@ -82,6 +82,9 @@ export class ImageInstaller {
       assert(meta.index > member.applied, () => `image ${meta.index} would undo entry ${member.applied}`);
       member.machine = openMachine(member.options, member.limits);
       member.applyLoop.restart(meta);
+      // Clients can read the new state from now on, and the entries that it stands for may have ended tokens and rights.
+      member.tokens.clear();
+      revokeWatches(member);
       member.memoryLog.reset(meta.index, meta.term);
       member.proposer.pending.forbidRetry();
       member.persister.reset(ready, meta.index, meta.term, () => this.#finish(ready, meta));
@@ -108,10 +111,8 @@ export class ImageInstaller {
     this.#onIdle = [];
     for (const run of waiting) run();
     member.persister.acknowledge(ready);
-    // The entries that the image stands for may have changed the members, and ended tokens and rights.
+    // The entries that the image stands for may have changed the members.
     member.membership.refresh();
-    member.tokens.clear();
-    revokeWatches(member);
     member.hub.reset();
     member.reads.onApplied(member.applied);
     member.compactions.settle();

@@ -9,6 +9,9 @@ const CODE_NAMES: Readonly<Record<number, string>> = {
   [GrpcCode.UNAVAILABLE]: 'Unavailable',
 };
 
+/** The auth revision of a holder who was never identified: a certificate's name while authentication was off. */
+export const ANY_USER_OF_THE_NAME = 0;
+
 /** Cancels every watch whose user has lost the right to read its range, for example with a role. */
 export function revokeWatches({ hub, machine }: MemberState): void {
   hub.revoke((holder, range) => reasonAgainstWatch(machine.auth, holder, range));
@@ -26,6 +29,7 @@ export function reasonAgainstWatch(
   holder: Origin,
   range: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array },
 ): string | undefined {
+  if (isReplaced(auth, holder)) return watchReason(new KvError('PERMISSION_DENIED'));
   const now = typeof holder === 'object' ? { ...holder, authRevision: auth.revision } : holder;
   try {
     checkRead(auth, now, range.key, range.rangeEnd);
@@ -33,4 +37,14 @@ export function reasonAgainstWatch(
   } catch (error) {
     return watchReason(error);
   }
+}
+
+/**
+ * Returns whether another user has the holder's name by now. The deletion of a user ends no watch if an image stands for
+ * it, or if authentication is off at the time.
+ */
+function isReplaced(auth: AuthStore, holder: Origin): boolean {
+  if (!auth.enabled || typeof holder !== 'object' || holder.authRevision === ANY_USER_OF_THE_NAME)
+    return false;
+  return (auth.user(holder.username)?.addedAt ?? 0) > holder.authRevision;
 }
