@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
 import { after, before, test } from 'node:test';
-import { utf8 } from '@muster/base';
+import { utf8, utf8Text } from '@muster/base';
+import type { CallOptions, WatchResponse } from '@muster/kv';
 import { connect } from '@muster/sdk';
 import { connectEtcd, type RemoteEtcd } from '@muster/wire';
 import { temporaryDirectory } from '../support/at-exit.ts';
@@ -72,6 +74,41 @@ test('a user who connected before authentication was enabled does not fall back 
   await assert.rejects(early.api.range(secret), { code: 'PERMISSION_DENIED' });
   await root.api.put({ ...secret, value: utf8('1') });
   assert.equal(await next.promise, 'canceled');
+});
+
+/** Opens a watch of the key `secret`. `next` resolves with its next response: the type, the values or the reason. */
+function watching({ api }: RemoteEtcd, options?: CallOptions) {
+  const responses = new PassThrough({ objectMode: true });
+  const sink = (response: WatchResponse) => {
+    if (response.type === 'events')
+      responses.write(response.batch.events.map(({ kv }) => utf8Text(kv.value)).join());
+    else responses.write(response.type === 'canceled' ? response.reason : response.type);
+    return true;
+  };
+  api.watch(secret, sink, options);
+  const iterator = responses[Symbol.asyncIterator]();
+  return { next: async () => (await iterator.next()).value as string };
+}
+
+test('any number of watches at once get over a token that is no longer valid', async (t) => {
+  const remote = connectEtcd({ endpoints, tls, credentials: { name: 'root', password: 'pw' } });
+  t.after(() => remote.close());
+  await remote.api.roleAdd({ name: 'ends the token' });
+  const watches = Array.from({ length: 100 }, () => watching(remote));
+  for (const watch of watches) assert.equal(await watch.next(), 'created');
+});
+
+test('when authentication is enabled, open watches go on as the configured user, unless they came with a token', async (t) => {
+  await root.api.authDisable();
+  const remote = connectEtcd({ endpoints, tls, credentials: { name: 'root', password: 'pw' } });
+  t.after(() => remote.close());
+  const own = Array.from({ length: 10 }, () => watching(remote));
+  const foreign = watching(remote, { token: 'made up' });
+  for (const watch of [...own, foreign]) assert.equal(await watch.next(), 'created');
+  await root.api.authEnable();
+  await root.api.put({ ...secret, value: utf8('2') });
+  for (const watch of own) assert.equal(await watch.next(), '2');
+  assert.match(await foreign.next(), /user name is empty/);
 });
 
 test('the SDK logs in again when a change of roles invalidates its signed token', async () => {

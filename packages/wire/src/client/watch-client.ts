@@ -291,7 +291,9 @@ class WatchGroup implements WatchOwner {
     const reason = answer.cancelReason ?? '';
     // The reason for a refusal is a gRPC status formatted as one line.
     const message = reason.replace(/^rpc error: code = \w+ desc = /, '');
-    if (answer.created && this.#renews({ message }, stream.token)) {
+    // All watches of a stream share its token, so their refusals count as one try.
+    const isCounted = stream.stale && this.#sender.tokens.renewable(this.#options, { message });
+    if (isCounted || this.#renews({ message }, stream.token)) {
       stream.stale = true;
       this.attach(watch);
       return;
