@@ -16,7 +16,7 @@ export type OpenRead =
   | { readonly lease: bigint };
 
 /** What a command shows of its work. Both branches of a transaction count. */
-export type CommandWork = { operations: number; readonly reads: OpenRead[] };
+type CommandWork = { operations: number; readonly reads: OpenRead[] };
 
 export function workOf(command: Command): CommandWork {
   const work: CommandWork = { operations: 0, reads: [] };

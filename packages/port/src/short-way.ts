@@ -11,7 +11,7 @@ import type { Place } from './places.ts';
 import { parseShortHead, type ShortHead } from './short-head.ts';
 
 /** A POST without its body. The names of its headers are in lower case. */
-export type ShortRequest = ShortHead & { readonly socket: Socket };
+type ShortRequest = ShortHead & { readonly socket: Socket };
 
 /** Returns false, without any effect, if `node:http` should serve the request instead. */
 export type ShortHandler = (req: ShortRequest, body: Buffer, res: ShortResponse) => boolean;
