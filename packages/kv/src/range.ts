@@ -35,7 +35,17 @@ export function readRange(
   revision: number,
   visibleRevision: number,
 ): RangeResult {
-  return runSteps(rangeSteps(store, request, revision, visibleRevision));
+  if (!isPlainGet(request)) return runSteps(rangeSteps(store, request, revision, visibleRevision));
+  store.counters.ranges++;
+  const head = store.head(request.key);
+  const kv = head === undefined ? undefined : store.stateAt(head, revision);
+  const kvs = kv === undefined ? [] : [kv];
+  return { revision: visibleRevision, kvs, more: false, count: kvs.length };
+}
+
+/** Most reads ask for one whole key, and setting up a scan would cost them more than finding it. */
+function isPlainGet(request: RangeRequest): boolean {
+  return !request.rangeEnd?.length && !request.countOnly && !request.keysOnly && !hasBounds(request);
 }
 
 /**

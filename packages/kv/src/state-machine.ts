@@ -79,6 +79,7 @@ export class StateMachine {
   #metaChanged = false;
   /** The epochs that this store has had, the current one first. */
   #names: readonly bigint[];
+  #printed: { readonly name: bigint; readonly text: string | undefined } = { name: 0n, text: undefined };
   /** The engine's size at the last `flushMeta`, and an estimate of the bytes written since. */
   #bytesInUse = 0;
   #bytesSince = 0;
@@ -120,8 +121,10 @@ export class StateMachine {
    * has proposed one. Images carry it. Backups do not, so a restored store gets a new one.
    */
   get epoch(): string | undefined {
-    const [name = 0n] = this.#names;
-    return name === 0n ? undefined : idToHex(name);
+    const name = this.#names[0] ?? 0n;
+    // Every response header asks for it.
+    if (name !== this.#printed.name) this.#printed = { name, text: name === 0n ? undefined : idToHex(name) };
+    return this.#printed.text;
   }
 
   /** The store's current and recent epochs. Two members that share none have unrelated histories. */

@@ -142,8 +142,11 @@ export abstract class MemberState {
 
   header(revision: number | undefined): ResponseHeader {
     const { epoch } = this.machine;
-    const base = { clusterId: this.options.clusterId, memberId: this.id, raftTerm: this.soft.term, epoch };
-    return revision === undefined ? base : { ...base, revision };
+    const { clusterId } = this.options;
+    const raftTerm = this.soft.term;
+    return revision === undefined
+      ? { clusterId, memberId: this.id, raftTerm, epoch }
+      : { clusterId, memberId: this.id, raftTerm, epoch, revision };
   }
 
   /** How long a request may take: what its client asks for, but no more than etcd's request timeout. */

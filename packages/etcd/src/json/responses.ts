@@ -45,14 +45,15 @@ function headerJson(header: ResponseHeader): string {
 }
 
 export function keyValueJson(kv: KeyValue): string {
-  let text = '';
-  if (kv.key.length > 0) text += `,"key":"${encodeBase64(kv.key)}"`;
+  const hasKey = kv.key.length > 0;
+  let text = hasKey ? `{"key":"${encodeBase64(kv.key)}"` : '';
   if (kv.createRevision !== 0) text += `,"create_revision":"${kv.createRevision}"`;
   if (kv.modRevision !== 0) text += `,"mod_revision":"${kv.modRevision}"`;
   if (kv.version !== 0) text += `,"version":"${kv.version}"`;
   if (kv.value.length > 0) text += `,"value":"${encodeBase64(kv.value)}"`;
   if (kv.lease !== 0n) text += `,"lease":"${kv.lease}"`;
-  return `{${text.slice(1)}}`;
+  // Slicing would copy the whole text.
+  return hasKey ? `${text}}` : `{${text.slice(1)}}`;
 }
 
 function keyValuesJson(name: string, kvs: readonly KeyValue[]): string {

@@ -74,11 +74,13 @@ export class ProtoReader {
     return this.#low !== 0 || this.#high !== 0;
   }
 
-  /** Returns a view of the input, not a copy. */
+  /** The result may be a view of the input. */
   bytes(): Uint8Array {
     const end = this.message();
     if (end === this.#at) return EMPTY_BYTES;
-    const part = this.#bytes.subarray(this.#at, end);
+    // V8 keeps a tiny array on its heap, and a view of it would allocate a buffer.
+    const isTiny = this.#bytes.length <= 64;
+    const part = isTiny ? this.#bytes.slice(this.#at, end) : this.#bytes.subarray(this.#at, end);
     this.#at = end;
     return part;
   }

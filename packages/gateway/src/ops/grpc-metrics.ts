@@ -104,7 +104,9 @@ export class GrpcMetrics {
     const count = this.#countOf(method);
     count.started++;
     const type = method.type === 'unary' ? 'unary' : 'stream';
-    const key = `${type} ${this.#knownVersion(type, clientVersion)}`;
+    const version = this.#knownVersion(type, clientVersion);
+    // A constant is hashed only once.
+    const key = type === 'unary' && version === 'unknown' ? 'unary unknown' : `${type} ${version}`;
     this.#clients.set(key, (this.#clients.get(key) ?? 0) + 1);
   }
 
