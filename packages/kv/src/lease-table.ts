@@ -99,6 +99,11 @@ export class LeaseTable {
     return { keys };
   }
 
+  /** Whether `keysInSteps` takes more than one step. */
+  hasManyKeys(id: bigint): boolean {
+    return this.keyBatch(id, STEP_KEYS).next !== undefined;
+  }
+
   /** The keys attached to any lease. */
   *attachedKeys(): Generator<Uint8Array> {
     for (const [key] of this.#engine.iterate('leaseKeys')) yield key.subarray(ID_BYTES);

@@ -3,15 +3,20 @@ import { checkLease, checkReadAll, checkUser, type EtcdApi } from '@muster/kv';
 import type { Member } from '../member.ts';
 import type { MemberCall } from '../requests/member-call-codec.ts';
 import type { Calls, Check } from './calls.ts';
+import { FairTurns } from './fair-turns.ts';
 import { LeaseEviction } from './lease-eviction.ts';
 
 /** The errors of a client that is not logged in, as opposed to a user who lacks a right. */
 const UNIDENTIFIED: ReadonlySet<string> = new Set(['USER_EMPTY', 'INVALID_AUTH_TOKEN', 'AUTH_OLD_REVISION']);
 
+/** The long lists of a lease's keys that one member asks for at a time. The leader has room for those of eight members. */
+const LISTS_AT_ONCE = 2;
+
 /** etcd's Lease service. Grants and revokes go through the log; the leader's `Lessor` answers for renewals and time. */
 export function leaseService(calls: Calls) {
   const { member } = calls;
   const eviction = new LeaseEviction(calls);
+  const lists = new FairTurns(LISTS_AT_ONCE);
   // As in etcd, a lease lives at least one and a half election timeouts.
   const minTtlSeconds = Math.ceil((1.5 * member.options.electionMs) / 1000);
   return {
@@ -47,9 +52,16 @@ export function leaseService(calls: Calls) {
     },
 
     async leaseTimeToLive(request, options = {}) {
-      const call: MemberCall = { type: 'timeToLive', id: request.id, keys: request.keys ?? false };
+      const call = { type: 'timeToLive', id: request.id, keys: request.keys ?? false } satisfies MemberCall;
       await calls.permit(options, checkUser);
-      const { ttlSeconds, grantedTtlSeconds, keys } = await calls.callLeader(call, options, 'timeToLive');
+      const { caller } = options;
+      const ask = async () => {
+        if (caller?.over) throw new KvError('CANCELED');
+        return calls.callLeader(call, options, 'timeToLive');
+      };
+      const isLong = call.keys && member.machine.leases.hasManyKeys(call.id);
+      const answer = isLong ? lists.run(caller?.address ?? '', String(call.id), ask) : ask();
+      const { ttlSeconds, grantedTtlSeconds, keys } = await answer;
       await calls.permit(options, (auth, origin) => checkReadAll(auth, origin, keys));
       return calls.withHeader({ id: request.id, ttlSeconds, grantedTtlSeconds, keys });
     },
