@@ -4,6 +4,7 @@ import type { EtcdApi } from '@muster/kv';
 import type { SimCluster } from './cluster.ts';
 import type { SimNode } from './node.ts';
 import { notedApi } from './noted-api.ts';
+import { Violation } from './violation.ts';
 
 /** The outcome of a call, as far as the client can know it. */
 export type Outcome<T> =
@@ -84,10 +85,20 @@ export class SimClient {
         };
         process.track(invoke(this.#noted(api, node))).then(
           (value) => answer({ type: 'ok', value }),
-          (error: unknown) => answer(failed(error)),
+          (thrown: unknown) => {
+            const error = KvError.from(thrown);
+            if (error.code === 'INTERNAL' && !process.dead) this.#failInternal(node, error);
+            answer(failed(error));
+          },
         );
       });
     });
+  }
+
+  /** A member turns an exception during a call into an internal error and goes on, so no other oracle sees it. */
+  #failInternal({ id }: SimNode, error: KvError): void {
+    const text = `a call of ${this.name} at m${id} threw ${error.cause ?? error}`;
+    this.cluster.fail(new Violation('fatal', text, error));
   }
 
   /** Records calls in the timeline, if that is enabled. */
@@ -98,7 +109,6 @@ export class SimClient {
   }
 }
 
-function failed<T>(thrown: unknown): Outcome<T> {
-  const error = KvError.from(thrown);
+function failed<T>(error: KvError): Outcome<T> {
   return WITHOUT_EFFECT.has(error.code) ? { type: 'refused', error } : { type: 'unknown' };
 }

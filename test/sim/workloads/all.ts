@@ -2,6 +2,7 @@ import type { WorkloadMaker } from '../workload.ts';
 import { Leases } from './leases.ts';
 import { elections, locks } from './locks.ts';
 import { LongCommands } from './long-commands.ts';
+import { LongReads } from './long-reads.ts';
 import { Caretaker, Changes } from './membership.ts';
 import { Register } from './register.ts';
 import { Tallies } from './tallies.ts';
@@ -21,6 +22,7 @@ export const WORKLOADS: Readonly<Record<string, WorkloadMaker>> = {
   bulk: { chance: 0.4, make: bulkWrites },
   burst: { chance: 0.4, make: bursts },
   long: { chance: 0.25, make: (cluster) => new LongCommands(cluster) },
+  rewrites: { chance: 0.2, make: (cluster) => new LongReads(cluster) },
   moveLeader: { chance: 0.6, make: leaderMoves },
   /** This comes last, because its counters drop only when the other workloads have ended. */
   tallies: { chance: 1, make: (cluster) => new Tallies(cluster) },
