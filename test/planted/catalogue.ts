@@ -5,6 +5,7 @@ import { MEMBER } from './catalogue-member.ts';
 import { MEMBERSHIP } from './catalogue-membership.ts';
 import { READS } from './catalogue-reads.ts';
 import { REPLICATION } from './catalogue-replication.ts';
+import { SLICES } from './catalogue-slices.ts';
 import { STORE } from './catalogue-store.ts';
 import { WATCH } from './catalogue-watch.ts';
 import type { Planted } from './planted.ts';
@@ -15,6 +16,7 @@ export const CATALOGUE: readonly Planted[] = [
   ...REPLICATION,
   ...MEMBERSHIP,
   ...READS,
+  ...SLICES,
   ...MEMBER,
   ...LEASES,
   ...STORE,
