@@ -10,6 +10,7 @@ import {
   equalBytes,
   mark,
   prefixEnd,
+  TextMap,
   utf8,
 } from '@muster/base';
 import { KvError } from '@muster/contract';
@@ -122,7 +123,7 @@ export function revisionOf(header: ResponseHeader): number {
 export class Queue {
   readonly #api: EtcdApi;
   readonly #clock: Clock | undefined;
-  readonly #standings = new Map<string, Standing>();
+  readonly #standings = new TextMap<Standing>();
   /** The newest key that this process wrote to each queue. It is the next key's likely predecessor. */
   readonly #last = new Map<string, Uint8Array>();
 

@@ -1,5 +1,5 @@
 /** Serializes each batch of events once for all sockets and streams that receive it. */
-import { binaryString, runSteps, type Steps } from '@muster/base';
+import { binaryString, runSteps, type Steps, TextMap } from '@muster/base';
 import type { Event, WatchBatch } from '@muster/kv';
 import type { Selection } from './selection.ts';
 
@@ -97,7 +97,7 @@ function* each({ events }: WatchBatch, selection: Selection, partBytes: number):
 }
 
 function* merged(batch: WatchBatch, selection: Selection, partBytes: number): Steps<EncodedRevision[]> {
-  const last = new Map<string, string>();
+  const last = new TextMap<string>();
   for (const event of batch.events) {
     const text = selection.event(event);
     yield text?.length;

@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Prng } from './prng.ts';
+import { TextMap } from './text-map.ts';
+
+test('it behaves like a Map, also for long keys that begin with one another', () => {
+  const prng = new Prng(1);
+  const keys = [1, 16_383, 16_384, 32_766, 32_767, 49_149].flatMap((length) =>
+    ['a', 'b'].map((last) => 'a'.repeat(length - 1) + last),
+  );
+  const map = new TextMap<number>();
+  const twin = new Map<string, number>();
+  for (let i = 0; i < 1000; i++) {
+    const key = prng.pick(keys);
+    const isSet = prng.chance(0.5);
+    for (const each of [map, twin]) void (isSet ? each.set(key, i) : each.delete(key));
+    const other = prng.pick(keys);
+    assert.deepEqual(
+      [map.get(other), map.size, ...map.values()],
+      [twin.get(other), twin.size, ...twin.values()],
+    );
+  }
+});
+
+test('many long keys of one length cost no more than keys that V8 hashes itself', () => {
+  const cpuOf = (length: number): number => {
+    const keys = Array.from({ length: 1000 }, (_, i) => String(i).padStart(length, 'a'));
+    const map = new TextMap<number>();
+    const before = process.cpuUsage();
+    for (const key of keys) map.set(key, 0);
+    for (const key of keys) map.delete(key);
+    const { user, system } = process.cpuUsage(before);
+    return user + system;
+  };
+  const [hashed, long] = [cpuOf(16_000), cpuOf(17_000)];
+  assert.ok(long < 10 * hashed, `${long} µs against ${hashed} µs`);
+});
