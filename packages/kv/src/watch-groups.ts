@@ -1,4 +1,4 @@
-import { binaryString } from '@muster/base';
+import { binaryString, TextMap } from '@muster/base';
 import { IntervalIndex } from './interval-index.ts';
 import type { Event } from './types.ts';
 import { passesFilters, type WatchOptions, type WatchRange, withoutPrevKv } from './watch-filter.ts';
@@ -40,7 +40,7 @@ type Slot<W> = (WatchGroup<W> | undefined)[];
  * different ranges cost a few comparisons an event and not a walk over all of them.
  */
 export class WatchGroups<W> {
-  readonly #exact = new Map<string, Slot<W>>();
+  readonly #exact = new TextMap<Slot<W>>();
   readonly #ranges = new IntervalIndex<Slot<W>>();
   readonly #found: Slot<W>[] = [];
   readonly #all = new Set<WatchGroup<W>>();
@@ -54,6 +54,11 @@ export class WatchGroups<W> {
 
   get size(): number {
     return this.#all.size;
+  }
+
+  /** The number of different ranges, without single keys. */
+  get ranges(): number {
+    return this.#ranges.size;
   }
 
   [Symbol.iterator](): IterableIterator<WatchGroup<W>> {
@@ -102,10 +107,10 @@ export class WatchGroups<W> {
   }
 
   /** Calls `visit` with each group that an event belongs to. `key` is its key. Returns how many ranges contain it. */
-  eachOf(key: string, event: Event, visit: (group: WatchGroup<W>) => void): number {
+  eachOf(key: string, event: Event, withRanges: boolean, visit: (group: WatchGroup<W>) => void): number {
     const found = this.#found;
     found.length = 0;
-    this.#ranges.stab(key, found);
+    if (withRanges) this.#ranges.stab(key, found);
     const ranges = found.length;
     const exact = this.#exact.get(key);
     if (exact) found.push(exact);

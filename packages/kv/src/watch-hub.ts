@@ -5,11 +5,11 @@ import type { Audience } from './audience.ts';
 import type { Origin } from './auth/auth-checks.ts';
 import { HistoryRing } from './history-ring.ts';
 import type { Event, KeyValue } from './types.ts';
-import { type WatchRange, watchOptions, watchRange } from './watch-filter.ts';
+import { type WatchRange, watchOptions, watchRange, withoutPrevKv } from './watch-filter.ts';
 import { FutureWatchers } from './watch-future.ts';
 import { type WatchGroup, WatchGroups } from './watch-groups.ts';
 import { DEFAULT_WATCH_LIMITS, overlapVictims, type WatchLimits } from './watch-limits.ts';
-import { Preview } from './watch-preview.ts';
+import { Preview, USUAL_OVERLAPS } from './watch-preview.ts';
 import { PeriodicProgress } from './watch-progress.ts';
 import { type HistorySource, RefillCache } from './watch-refill.ts';
 import { Watcher, type WatcherOwner } from './watcher.ts';
@@ -115,7 +115,7 @@ export class WatchHub implements WatcherOwner, Audience {
    * value; they must not change afterwards. A revision that came through `preview` has none.
    */
   publish(revision: number, events: readonly Event[]): void {
-    const preview = this.#preview;
+    const previewed = this.#preview;
     this.#preview = undefined;
     if (this.#closedWith !== undefined) return;
     assert(revision > this.#newest, () => `published revision ${revision} after ${this.#newest}`);
@@ -128,10 +128,11 @@ export class WatchHub implements WatcherOwner, Audience {
       return;
     }
     this.#publishing = true;
-    if (preview) this.#ring.clear(revision + 1);
+    if (previewed) this.#ring.clear(revision + 1);
     else this.#ring.push(revision, events);
     this.#refills.clear();
     this.#newest = revision;
+    const preview = previewed ?? this.#previewIfCrowded(events);
     const touched = preview ? this.#match(revision, preview) : this.#groups.match(revision, events);
     const { crowdedKey } = preview ?? this.#groups;
     if (crowdedKey !== undefined && this.#leaving.length === 0) this.#thin(crowdedKey);
@@ -281,6 +282,15 @@ export class WatchHub implements WatcherOwner, Audience {
     if (emptyRange) return ERRORS.WATCH_EMPTY_RANGE.text;
     if (start < 0) return ERRORS.COMPACTED.text;
     return this.#shares.hasRoom(source) ? undefined : ERRORS.TOO_MANY_REQUESTS.text;
+  }
+
+  /** Plain matching has no bound, so events that may lie in very many ranges go through a preview too. */
+  #previewIfCrowded(events: readonly Event[]): Preview | undefined {
+    const matchesMax = events.length * (this.#groups.ranges - USUAL_OVERLAPS);
+    if (events.length === 1 || matchesMax <= this.#limits.overlapMatches) return undefined;
+    const preview = new Preview(this.#groups, this.#limits);
+    for (const event of events) preview.add(withoutPrevKv(event), () => event.prevKv);
+    return preview;
   }
 
   /** Returns the groups whose events the preview has kept. The watchers of its other groups become cursors. */

@@ -7,6 +7,11 @@ export type WatchLimits = {
   readonly watchers: number;
   /** This many different ranges may contain one key. Beyond it, watches of the address with the most are canceled. */
   readonly overlaps: number;
+  /**
+   * A revision's events are matched against overlapping ranges about this often. The watchers of those ranges then read it
+   * from history, so that they do not hold up writes.
+   */
+  readonly overlapMatches: number;
   /** The ring of recent history holds this many revisions, which must be a power of two. */
   readonly ringRevisions: number;
   /** The ring holds about this many bytes. */
@@ -31,6 +36,7 @@ export type WatchLimits = {
 export const DEFAULT_WATCH_LIMITS: WatchLimits = {
   watchers: 200_000,
   overlaps: 2000,
+  overlapMatches: 50_000,
   ringRevisions: 8192,
   ringBytes: 16 * 1024 * 1024,
   batchRevisions: 1000,

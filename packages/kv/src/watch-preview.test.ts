@@ -6,6 +6,7 @@ import { deleteRequest, eventText, Harness } from '../test/store-harness.ts';
 import type { WatchRequest } from './api.ts';
 import type { Command } from './commands.ts';
 import { WatchHub } from './watch-hub.ts';
+import type { WatchLimits } from './watch-limits.ts';
 
 const KEYS = 400;
 const STEP_WEIGHT = 16;
@@ -39,12 +40,12 @@ class World {
   /** Counts the records of history that are read one by one, and those that are iterated over. */
   readonly reads = { single: 0, iterated: 0 };
 
-  constructor() {
+  constructor(more: Partial<WatchLimits> = {}) {
     const { engine, machine } = this.store;
     this.store.grant(1n);
     for (let i = 0; i < KEYS; i++) this.store.put(keyAt(i), 'v', { lease: 1n });
     const header = (revision: number) => ({ clusterId: 1n, memberId: 2n, raftTerm: 3, revision });
-    const limits = { batchBytes: 4000, stepWeight: STEP_WEIGHT, turnWork: STEP_WEIGHT };
+    const limits = { batchBytes: 4000, stepWeight: STEP_WEIGHT, turnWork: STEP_WEIGHT, ...more };
     this.hub = new WatchHub({ source: machine, clock: this.#clock, header, limits });
     machine.audience = this.hub;
     const { reads } = this;
@@ -173,3 +174,27 @@ test('a compaction during a long read takes all previous values or the whole rev
     assert.deepEqual(batches, [expected]);
   }
 });
+
+for (const [length, keys] of [
+  ['long', KEYS],
+  ['short', 10],
+] as const) {
+  test(`very many overlapping ranges read a ${length} command later, and other watches get it at once`, (t) => {
+    expectMarks(t, 'kv: overlapping-ranges-read-from-history');
+    const world = new World({ overlapMatches: 100, batchBytes: 1_000_000 });
+    const crowd = Array.from({ length: 50 }, (_, i) =>
+      world.watch({ key: ALL.key, rangeEnd: utf8(`l${i}`), prevKv: i === 0 }),
+    );
+    const one = world.watch({ key: utf8(keyAt(9)) });
+    const elsewhere = world.watch({ key: utf8('m'), rangeEnd: utf8('n') });
+    world.settle();
+    const kept = world.apply({ type: 'deleteRange', deleteRange: deleteRequest('k/', keyAt(keys)) });
+    assert.equal(kept, length === 'long' ? 0 : keys);
+    assert.deepEqual([crowd.flat(), one], [[], [[REVISION, ...deletions(9, 10, false)]]]);
+    assert.equal(world.hub.stats().slowWatchers, crowd.length);
+    world.settle();
+    for (const [i, batches] of crowd.entries())
+      assert.deepEqual(batches, [[REVISION, ...deletions(0, keys, i === 0)]]);
+    assert.deepEqual(elsewhere, []);
+  });
+}

@@ -7,6 +7,9 @@ import type { Watcher } from './watcher.ts';
 
 type Group = WatchGroup<Watcher>;
 
+/** This many ranges may contain a key before they count against `overlapMatches`. */
+export const USUAL_OVERLAPS = 16;
+
 /** What a revision holds for one group. Without `events`, the group's watchers have to read them from history. */
 type Share = { events: Event[] | undefined; bytes: number };
 
@@ -25,6 +28,7 @@ export class Preview {
   #lowest: string | undefined;
   #highest = '';
   #previousBytes = 0;
+  #overlapMatches = 0;
 
   constructor(groups: WatchGroups<Watcher>, limits: WatchLimits) {
     this.#groups = groups;
@@ -37,7 +41,7 @@ export class Preview {
     if (this.#lowest === undefined || key < this.#lowest) this.#lowest = key;
     if (key > this.#highest) this.#highest = key;
     let whole: Event | undefined;
-    const ranges = this.#groups.eachOf(key, event, (group) => {
+    const ranges = this.#groups.eachOf(key, event, !this.#isCrowded, (group) => {
       let share = this.#shares.get(group);
       if (share === undefined) this.#shares.set(group, (share = { events: [], bytes: 0 }));
       const { prevKv } = group.options;
@@ -49,7 +53,13 @@ export class Preview {
       share.bytes += eventBytes(shown);
     });
     if (ranges > this.#limits.overlaps) this.crowdedKey = event.kv.key;
+    this.#overlapMatches += Math.max(0, ranges - USUAL_OVERLAPS);
     return 1 + ranges;
+  }
+
+  /** From then on, only single keys are matched. */
+  get #isCrowded(): boolean {
+    return this.#overlapMatches > this.#limits.overlapMatches;
   }
 
   onGroupMade(group: Group): void {
@@ -63,13 +73,20 @@ export class Preview {
 
   /** Returns the groups that the revision may concern. */
   shares(): ReadonlyMap<Group, Readonly<Share>> {
-    for (const group of this.#late) {
-      const { start, end } = group.range;
-      if (start > this.#highest || end <= (this.#lowest ?? '')) continue;
-      mark('kv: watch-begins-during-a-preview');
-      this.#shares.set(group, { events: undefined, bytes: 0 });
-    }
+    for (const group of this.#late)
+      if (this.#leaveToHistory(group)) mark('kv: watch-begins-during-a-preview');
+    if (!this.#isCrowded) return this.#shares;
+    mark('kv: overlapping-ranges-read-from-history');
+    for (const group of this.#groups) if (group.range.kind !== 'exact') this.#leaveToHistory(group);
     return this.#shares;
+  }
+
+  /** Returns false if the group lies outside the changed keys. */
+  #leaveToHistory(group: Group): boolean {
+    const { start, end } = group.range;
+    if (start > this.#highest || end <= (this.#lowest ?? '')) return false;
+    this.#shares.set(group, { events: undefined, bytes: 0 });
+    return true;
   }
 
   #withPrevious(event: Event, prevKv: KeyValue | undefined): Event {
