@@ -44,7 +44,7 @@ export type MemberOptions = {
   readonly snapshots: ImageStore;
   readonly log: MemberLog;
   /** Answers a question from another member's gateway, or returns `undefined` if it does not know the question. */
-  readonly answerGateway?: (question: Uint8Array) => Uint8Array | undefined;
+  readonly answerGateway?: (question: Uint8Array) => Promise<Uint8Array | undefined>;
   /** Reports an unrecoverable error, such as a failed sync or a broken invariant. The process must exit. */
   readonly onFatal: (error: Error) => void;
   /** Reports, once, that this member was removed from the cluster. The caller should stop it. */

@@ -29,8 +29,10 @@ export class PeerAnswers {
       return done(this.#isKnown(call.id));
     }
     if (call.type === 'gateway') {
+      const reply = (answer?: Uint8Array): void =>
+        done(answer ? { type: 'gateway', answer } : { type: 'error', code: 'BAD_REQUEST' });
       const answer = this.#member.options.answerGateway?.(call.question);
-      return done(answer ? { type: 'gateway', answer } : { type: 'error', code: 'BAD_REQUEST' });
+      return answer ? void answer.then(reply, () => reply()) : reply();
     }
     if (call.type === 'hashKv') {
       this.#sharedHash(Number(call.id)).then(

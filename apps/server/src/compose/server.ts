@@ -96,7 +96,7 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
   const startup = { ...options, undo, runtime: createRuntime(config, logger, metrics) };
   const data = await openData(startup);
   let v1: V1 | undefined;
-  const opened = await openMember(startup, data, (question) => v1?.answerMember(question));
+  const opened = await openMember(startup, data, async (question) => v1?.answerMember(question));
   const { member, api, corruption } = opened;
   addMemberMetrics(startup, data, opened);
   const stalls = new StallMonitor(clock, config.stallWarningMs, (stalledMs) =>

@@ -1,5 +1,6 @@
 /** `/v1`: Muster's own REST API and watch protocol, built on `EtcdApi` alone. */
 import type { IncomingMessage } from 'node:http';
+import { slicesOf } from '@muster/base';
 import { type GoawayReason, WATCH_PROTOCOL } from '@muster/contract';
 import { Hono } from 'hono';
 import type { WebSocket } from 'ws';
@@ -8,7 +9,7 @@ import { V1Context, type V1Deps } from './context.ts';
 import { loadDocument, type OpenApiDocument } from './document.ts';
 import { requireQueryKey } from './keys.ts';
 import { Observers } from './observers.ts';
-import { answerMember, OtherObservers } from './other-observers.ts';
+import { memberAnswers, OtherObservers } from './other-observers.ts';
 import { Registry } from './registry.ts';
 import { V1Router } from './router.ts';
 import { login } from './routes/auth.ts';
@@ -55,7 +56,7 @@ export type V1 = {
   readonly sockets: readonly SocketRoute[];
   readonly document: OpenApiDocument;
   /** Answers a question that another member's gateway sent with `V1Deps.askOthers`. */
-  answerMember(question: Uint8Array): Uint8Array | undefined;
+  answerMember(question: Uint8Array): Promise<Uint8Array | undefined>;
   /** `streams` includes long polls. */
   stats(): { readonly sockets: number; readonly streams: number };
   /**
@@ -107,7 +108,7 @@ export function createV1(deps: V1Deps): V1 {
       },
     ],
     document,
-    answerMember: (question) => answerMember(observers, question),
+    answerMember: memberAnswers(observers, slicesOf(context.clock)),
     stats: () => ({ sockets: watch.sockets, streams: context.streams }),
     drain: (reason = 'shutdown', withinMs) => {
       context.releaseHeld();

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ManualClock } from '@muster/base';
+import { ManualClock, runSteps } from '@muster/base';
 import type { ObserverList } from '@muster/contract';
 import { json, putJson, serveV1, type TestOptions, type TestServer, Watcher } from '../../test/v1-harness.ts';
 import { Observers } from './observers.ts';
@@ -108,7 +108,7 @@ test('what is not known is said, and then nobody claims that all have seen it', 
   const two = await serve({
     deps: {
       askOthers: async (question) => [
-        { member: 'one', answer: one.server.v1.answerMember(question) },
+        { member: 'one', answer: await one.server.v1.answerMember(question) },
         { member: 'old', answer: undefined },
       ],
     },
@@ -141,7 +141,7 @@ test('many questions go to the other members in few messages, one at a time', as
         assert.equal(++underWay, 1);
         await nextTurn();
         underWay--;
-        return [{ member: 'other', answer: other.server.v1.answerMember(question) }];
+        return [{ member: 'other', answer: await other.server.v1.answerMember(question) }];
       },
     },
   });
@@ -159,14 +159,16 @@ test('many questions go to the other members in few messages, one at a time', as
 
 test('a question that this version does not know is not answered', async () => {
   const { server } = await serve();
-  assert.equal(server.v1.answerMember(new TextEncoder().encode('{"somethingNew":1}')), undefined);
+  assert.equal(await server.v1.answerMember(new TextEncoder().encode('{"somethingNew":1}')), undefined);
 });
 
 test('the table is bounded, says so, and keeps a client whose connection broke for two seconds', () => {
   const clock = new ManualClock();
   const table = new Observers(clock, 100);
   const orders = { ns: 'default', name: 'orders' };
-  const report = (revision = 5) => table.report({ ns: 'default', service: 'orders', revision, named: true });
+  const report = (revision = 5) =>
+    runSteps(table.reports([{ ns: 'default', service: 'orders', revision, named: true }]))[0] ??
+    assert.fail();
   const greedy = { client: 'greedy', address: '10.0.0.1' };
   const leave = Array.from({ length: 5120 }, (_, i) =>
     table.add({ ns: 'default', name: `s${i}` }, greedy, () => 9),
@@ -185,4 +187,15 @@ test('the table is bounded, says so, and keeps a client whose connection broke f
   assert.equal(report().waiting, 1, 'it has not seen anything since');
   clock.advance(1);
   assert.deepEqual(report(), { seen: 0, waiting: 0, unknown: [], observers: [] });
+});
+
+test('many questions about a service with many subscriptions look at each of them once, in short steps', () => {
+  const table = new Observers(new ManualClock(), 100_000);
+  const client = { client: 'greedy', address: '10.0.0.1' };
+  let looks = 0;
+  for (let i = 0; i < 8000; i++) table.add({ ns: 'default', name: 'orders' }, client, () => ++looks);
+  const question = { ns: 'default', service: 'orders', named: true };
+  const steps = table.reports(Array.from({ length: 32 }, (_, revision) => ({ ...question, revision })));
+  for (let before = 0; !steps.next().done; before = looks) assert.ok(looks - before <= 512);
+  assert.equal(looks, 8000);
 });

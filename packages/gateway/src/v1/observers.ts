@@ -1,11 +1,14 @@
 /** Tracks which clients of this gateway call which service, and the revision that each has seen. */
-import { type Clock, Shares } from '@muster/base';
+import { type Clock, Shares, type Steps } from '@muster/base';
 import type { Observer, ObserverList } from '@muster/contract';
 
 /** A disconnected client may keep calling from its stale view, so it stays listed this long while it reconnects. */
 const LOST_MS = 2_000;
 /** One gateway's report names at most this many observers. */
 const NAMED_MAX = 100;
+
+/** One step of a report looks at this many subscriptions. */
+const STEP_ENTRIES = 512;
 
 /** A client on one socket. */
 export type ObserverClient = Pick<Observer, 'client' | 'address'>;
@@ -27,7 +30,10 @@ export type ObserverQuestion = {
 
 export type ObserverReport = Pick<ObserverList, 'seen' | 'waiting' | 'unknown' | 'observers'>;
 
-/** Holds one entry per subscription with `calls`. Acknowledgements cost nothing here: `report` polls for them. */
+/** The revision that each client of a service has seen, and the number of subscriptions that do not tell. */
+type Callers = { readonly clients: Map<ObserverClient, number>; silent: number };
+
+/** Holds one entry per subscription with `calls`. Acknowledgements cost nothing here: `reports` polls for them. */
 export class Observers {
   readonly #clock: Clock;
   readonly #places: Shares;
@@ -66,16 +72,36 @@ export class Observers {
     };
   }
 
-  report({ ns, service, revision, named }: ObserverQuestion): ObserverReport {
+  /** Answers questions in steps. Those about one service share one look at its subscriptions. */
+  *reports(questions: readonly ObserverQuestion[]): Steps<ObserverReport[]> {
     this.#forgetLost();
-    const clients = new Map<ObserverClient, number>();
-    let silent = 0;
+    const known = new Map<string, Callers>();
+    const reports: ObserverReport[] = [];
+    for (const question of questions) {
+      const key = keyOf(question.ns, question.service);
+      const callers = known.get(key) ?? (yield* this.#callersOf(question));
+      known.set(key, callers);
+      reports.push(this.#report(callers, question));
+      yield;
+    }
+    return reports;
+  }
+
+  *#callersOf({ ns, service }: ObserverQuestion): Steps<Callers> {
+    const callers: Callers = { clients: new Map(), silent: 0 };
+    const { clients } = callers;
+    let count = 0;
     for (const name of [service, '*']) {
       for (const { client, seen } of this.#byService.get(keyOf(ns, name)) ?? []) {
         if (seen) clients.set(client, Math.min(seen(), clients.get(client) ?? Number.POSITIVE_INFINITY));
-        else silent++;
+        else callers.silent++;
+        if (++count % STEP_ENTRIES === 0) yield;
       }
     }
+    return callers;
+  }
+
+  #report({ clients, silent }: Callers, { revision, named }: ObserverQuestion): ObserverReport {
     let waiting = 0;
     for (const upTo of clients.values()) if (upTo < revision) waiting++;
     const unknown = [];
@@ -101,8 +127,14 @@ export class Observers {
 
 /** Clients that have not seen the revision come first. */
 function namesOf(clients: ReadonlyMap<ObserverClient, number>, revision: number): Observer[] {
-  const all = [...clients].map(([client, upTo]) => ({ ...client, revision: upTo, seen: upTo >= revision }));
-  return [...all.filter(({ seen }) => !seen), ...all.filter(({ seen }) => seen)].slice(0, NAMED_MAX);
+  const names: Observer[] = [];
+  for (const seen of [false, true]) {
+    for (const [client, upTo] of clients) {
+      if (names.length === NAMED_MAX) return names;
+      if (upTo >= revision === seen) names.push({ ...client, revision: upTo, seen });
+    }
+  }
+  return names;
 }
 
 const keyOf = (ns: string, service: string): string => `${ns}/${service}`;

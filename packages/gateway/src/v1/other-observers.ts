@@ -1,5 +1,5 @@
 /** Collects reports on observers from the other members' gateways. */
-import { utf8, utf8Text } from '@muster/base';
+import { type Slices, utf8, utf8Text } from '@muster/base';
 import type { ObserverQuestion, ObserverReport, Observers } from './observers.ts';
 
 /** Asks all other members. `answer` is `undefined` if a member times out or does not understand the question. */
@@ -17,8 +17,10 @@ type Asked = { readonly observers?: readonly ObserverQuestion[] };
 
 type Message = { readonly questions: ObserverQuestion[]; readonly answers: Promise<Answers> };
 
-/** Bounds one message, because a member answers all its questions without yielding. */
+/** Bounds one message, so that its answer comes before the member who asks gives up. */
 const QUESTIONS_MAX = 32;
+/** Each member has one message in flight, so only messages that it has given up can exceed this number. */
+const ANSWERING_MAX = 16;
 
 /** Keeps one message in flight. Questions that arrive meanwhile are batched into the next. */
 export class OtherObservers {
@@ -60,8 +62,25 @@ export class OtherObservers {
   }
 }
 
-/** Returns `undefined` for a kind of question that this version does not know. */
-export function answerMember(table: Observers, question: Uint8Array): Uint8Array | undefined {
-  const { observers } = JSON.parse(utf8Text(question)) as Asked;
-  return observers && utf8(JSON.stringify(observers.map((one) => table.report(one))));
+/**
+ * Returns the function that answers other members, in slices. Its result is `undefined` for a kind of question that this
+ * version does not know, or if too many are being answered.
+ */
+export function memberAnswers(
+  table: Observers,
+  slices: Slices,
+): (question: Uint8Array) => Promise<Uint8Array | undefined> {
+  const members = { connection: table };
+  let answering = 0;
+  return async (question) => {
+    const { observers } = JSON.parse(utf8Text(question)) as Asked;
+    if (observers === undefined || answering === ANSWERING_MAX) return undefined;
+    answering++;
+    try {
+      await slices.turn(members);
+      return utf8(JSON.stringify(await slices.run(table.reports(observers), members)));
+    } finally {
+      answering--;
+    }
+  };
 }

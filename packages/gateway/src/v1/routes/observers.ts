@@ -111,8 +111,9 @@ export class ObserversRoute {
 
   async #look(question: ObserverQuestion, holder: Holder): Promise<Found> {
     const others = await this.#others?.ask(question);
-    await slicesOf(this.#context.clock).turn(holder);
-    const reports = [this.#table.report(question)];
+    const slices = slicesOf(this.#context.clock);
+    await slices.turn(holder);
+    const reports = await slices.run(this.#table.reports([question]), holder);
     const unknown = others ? [] : [NOBODY_TO_ASK];
     for (const { member, report } of others ?? []) {
       if (report) reports.push(report);
