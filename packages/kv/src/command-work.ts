@@ -5,10 +5,9 @@
 import type { Command } from './commands.ts';
 import { keyRange } from './key-range.ts';
 import type { MvccStore } from './mvcc-store.ts';
-import { headsIn } from './range.ts';
-import { decodeHead } from './records.ts';
+import { decodeHead, type KeyHead } from './records.ts';
 import type { PutRequest, TxnRequest } from './types.ts';
-import { weightOf } from './work-meter.ts';
+import { WEIGHED_KEY_BYTES, weightOf } from './work-meter.ts';
 
 /** A part of a command whose work depends on the state: the keys of a range or of a lease, or a stored value. */
 export type OpenRead =
@@ -69,19 +68,22 @@ export function weighReads(store: MvccStore, reads: readonly OpenRead[]): number
 
 function* weightsOf(store: MvccStore, read: OpenRead): Generator<number> {
   if ('lease' in read) {
-    for (const key of store.leases.keyBatch(read.lease, store.readStepWeight).keys)
-      yield weightOf(key.length);
+    const { keys } = store.leases.keyBatch(read.lease, store.readStepWeight, undefined, WEIGHED_KEY_BYTES);
+    for (const key of keys) yield key.length >= WEIGHED_KEY_BYTES ? Number.POSITIVE_INFINITY : 1;
     return;
   }
-  const range = keyRange(read.key, read.rangeEnd);
-  if (range.kind === 'single') {
-    const head = store.liveHead(read.key);
-    if (head !== undefined) yield weightOf(store.valueOf(head).value.length);
-    return;
-  }
+  const { key, rangeEnd, values } = read;
+  if (Math.max(key.length, rangeEnd?.length ?? 0) >= WEIGHED_KEY_BYTES) return yield Number.POSITIVE_INFINITY;
+  const range = keyRange(key, rangeEnd);
+  if (range.kind === 'single') yield weightOfValue(store, store.head(key));
+  if (range.kind !== 'interval') return;
   // Deleted keys count, because a scan passes them until they are compacted.
-  for (const [key, record] of headsIn(store, range)) {
-    const head = read.values ? decodeHead(record) : undefined;
-    yield weightOf(key.length + (head === undefined || head.deleted ? 0 : store.valueOf(head).value.length));
+  for (const [each, record] of store.engine.iterate('keys', { ...range, keyBytes: WEIGHED_KEY_BYTES })) {
+    if (each.length >= WEIGHED_KEY_BYTES) yield Number.POSITIVE_INFINITY;
+    else yield values ? weightOfValue(store, decodeHead(record)) : 1;
   }
+}
+
+function weightOfValue(store: MvccStore, head: KeyHead | undefined): number {
+  return weightOf(head === undefined || head.deleted ? 0 : store.valueOf(head).value.length);
 }

@@ -24,6 +24,11 @@ export type Bounds = {
   readonly to?: Uint8Array;
   /** Highest key first. */
   readonly reverse?: boolean;
+  /**
+   * Only this many bytes of each key are needed, and `from` and `to` have no more. An engine may then cut
+   * longer keys to that length or more, show several of them as one, and leave their values out.
+   */
+  readonly keyBytes?: number;
 };
 
 export type Entry = readonly [key: Uint8Array, value: Uint8Array];

@@ -1,9 +1,9 @@
 import { assert, mark, runSteps, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { Engine } from './engine.ts';
+import type { Bounds, Engine } from './engine.ts';
 import { keyAfter } from './key-range.ts';
 import { decodeLease, encodeLease, idKey, idOfKey, type LeaseRecord } from './state-records.ts';
-import { weightOf } from './work-meter.ts';
+import { WEIGHED_KEY_BYTES, weightOf } from './work-meter.ts';
 
 /** etcd's upper bound of a time to live, in seconds. */
 export const MAX_LEASE_TTL_SECONDS = 9_000_000_000;
@@ -82,15 +82,20 @@ export class LeaseTable {
 
   /**
    * Returns up to `weightMax` of a lease's keys, fewer if they are long, in ascending order from `start` on. If there
-   * may be more, `next` is the start of the next batch.
+   * may be more, `next` is the start of the next batch. With `keyBytes`, longer keys may be cut: see `Bounds`.
    */
-  keyBatch(id: bigint, weightMax: number, start?: Uint8Array): { keys: Uint8Array[]; next?: Uint8Array } {
+  keyBatch(
+    id: bigint,
+    weightMax: number,
+    start?: Uint8Array,
+    keyBytes?: number,
+  ): { keys: Uint8Array[]; next?: Uint8Array } {
     const from = start === undefined ? idKey(id) : attachmentKey(id, start);
     const next = BigInt.asUintN(64, id) + 1n;
     const bounds = next > 0xffff_ffff_ffff_ffffn ? { from } : { from, to: idKey(next) };
     const keys: Uint8Array[] = [];
     let weight = 0;
-    for (const [key] of this.#engine.iterate('leaseKeys', bounds)) {
+    for (const [key] of this.#engine.iterate('leaseKeys', { ...bounds, ...cutTo(keyBytes) })) {
       // For a short key a copy is much cheaper than a view, which needs an ArrayBuffer.
       keys.push(key.slice(ID_BYTES));
       weight += weightOf(key.length);
@@ -99,14 +104,15 @@ export class LeaseTable {
     return { keys };
   }
 
-  /** Whether `keysInSteps` takes more than one step. */
+  /** Whether `keysInSteps` may take more than one step. */
   hasManyKeys(id: bigint): boolean {
-    return this.keyBatch(id, STEP_KEYS).next !== undefined;
+    const { keys, next } = this.keyBatch(id, STEP_KEYS, undefined, WEIGHED_KEY_BYTES);
+    return next !== undefined || keys.some((key) => key.length >= WEIGHED_KEY_BYTES);
   }
 
-  /** The keys attached to any lease. */
-  *attachedKeys(): Generator<Uint8Array> {
-    for (const [key] of this.#engine.iterate('leaseKeys')) yield key.subarray(ID_BYTES);
+  /** The keys attached to any lease. With `keyBytes`, longer keys may be cut. */
+  *attachedKeys(keyBytes?: number): Generator<Uint8Array> {
+    for (const [key] of this.#engine.iterate('leaseKeys', cutTo(keyBytes))) yield key.subarray(ID_BYTES);
   }
 
   /** Throws etcd's error if the lease cannot be granted. The proposer must already have replaced id 0. */
@@ -128,7 +134,7 @@ export class LeaseTable {
     const used = new Set<bigint>();
     for (let next = 0n; next <= 0xffff_ffff_ffff_ffffn; yield) {
       let count = 0;
-      for (const [key] of this.#engine.iterate('leaseKeys', { from: idKey(next) })) {
+      for (const [key] of this.#engine.iterate('leaseKeys', { from: idKey(next), ...cutTo(1) })) {
         const id = idOfKey(key);
         used.add(BigInt.asIntN(64, id));
         // The next step skips this lease's remaining keys.
@@ -143,11 +149,11 @@ export class LeaseTable {
 
   /** Whether the lease exists and has no keys. */
   isUnused(id: bigint): boolean {
-    return this.#leases.has(id) && this.keyBatch(id, 1).keys.length === 0;
+    return this.#leases.has(id) && this.keyBatch(id, 1, undefined, 1).keys.length === 0;
   }
 
   checkUnused(id: bigint): void {
-    if (this.keyBatch(id, 1).keys.length > 0) {
+    if (this.keyBatch(id, 1, undefined, 1).keys.length > 0) {
       throw new KvError('CONFLICT', { detail: `keys are attached to lease ${id}` });
     }
   }
@@ -186,6 +192,9 @@ export class LeaseTable {
     return lease;
   }
 }
+
+const cutTo = (keyBytes: number | undefined): Bounds =>
+  keyBytes === undefined ? {} : { keyBytes: ID_BYTES + keyBytes };
 
 /** The key in table `leases` of the lease that a key of table `leaseKeys` belongs to. */
 export function leaseOfAttachment(key: Uint8Array): Uint8Array {

@@ -135,7 +135,7 @@ function headsStep(heads: Iterable<Entry>, take: TakeHead, meter: WorkMeter): Ui
 }
 
 /** The records of table `keys` in a range that is not a single key. */
-export function headsIn(
+function headsIn(
   store: MvccStore,
   range: Exclude<KeyRange, { kind: 'single' }>,
   reverse = false,

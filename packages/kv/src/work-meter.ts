@@ -1,6 +1,9 @@
 /** Work is measured in weight: one operation weighs 1, and so does reading or writing this many bytes. */
 const WEIGHT_BYTES = 4096;
 
+/** An estimate reads at most this much of a key, and counts a longer one as slow, since reading it may be slow too. */
+export const WEIGHED_KEY_BYTES = 4096;
+
 /** Returns the weight of visiting one record of this size. */
 export function weightOf(bytes: number): number {
   return 1 + Math.floor(bytes / WEIGHT_BYTES);

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { test } from 'node:test';
-import { binaryString, expectMarks, fromBinaryString, Prng } from '@muster/base';
-import type { Bounds } from '@muster/kv';
+import { type TestContext, test } from 'node:test';
+import { binaryString, expectMarks, fromBinaryString, Prng, utf8 } from '@muster/base';
+import { type Bounds, type Command, checkLease, StateMachine } from '@muster/kv';
 import { type LmdbEngine, openEngine } from './engine.ts';
 import { CHUNK_BYTES } from './long-keys.ts';
+import { Store } from './store.ts';
 
 const flush = (engine: LmdbEngine): Promise<void> =>
   new Promise((resolve, reject) => engine.flush((error) => (error ? reject(error) : resolve())));
@@ -113,4 +114,61 @@ test('a key that a raised request limit allows does not overflow the stack of a 
   );
   await engine.close();
   rmSync(directory, { recursive: true });
+});
+
+function opened(t: TestContext): LmdbEngine {
+  const directory = mkdtempSync(`${tmpdir()}/muster-long-`);
+  const engine = openEngine(directory);
+  t.after(async () => {
+    await engine.close();
+    rmSync(directory, { recursive: true });
+  });
+  return engine;
+}
+
+test('deleting long keys in order does not pass the earlier deletions again and again', async (t) => {
+  const engine = opened(t);
+  const keys = Array.from({ length: 200 }, (_, i) => utf8(String(1000 + i).padStart(2 * CHUNK_BYTES, 'a')));
+  for (const key of keys) engine.put('leaseKeys', key, Uint8Array.of(1));
+  engine.commit(1);
+  await flush(engine);
+  const scans = t.mock.method(Store.prototype, 'iterate');
+  for (const key of keys.slice(0, -1)) engine.delete('leaseKeys', key);
+  const starts = scans.mock.calls.map(({ arguments: [, bounds] }) => binaryString(bounds?.from ?? utf8('')));
+  assert.ok(starts.length === 199 && starts.every((start, i) => start.endsWith(String(1000 + i))));
+});
+
+test("the right to a lease, and the cost of a write, are found without reading all of the lease's long keys", (t) => {
+  const machine = new StateMachine(opened(t), { minLeaseTtlSeconds: 1 });
+  const apply = (command: Command) => assert.ok('result' in machine.apply(command, 'internal'), command.type);
+  const long = 'a'.repeat(500_000);
+  // The permission of `near` ends between the two keys, in their second chunk.
+  const ends = { all: 'k0', none: 'j0', near: `k/${long.slice(0, 3000)}b` };
+  for (const name of ['root', ...Object.keys(ends)]) {
+    apply({ type: 'userAdd', name, hashedPassword: '', noPassword: true });
+    apply({ type: 'roleAdd', name });
+    apply({ type: 'userGrantRole', user: name, role: name });
+  }
+  for (const [name, end] of Object.entries(ends)) {
+    const permission = { type: 'write', key: utf8('j'), rangeEnd: utf8(end) } as const;
+    apply({ type: 'roleGrantPermission', name, permission });
+  }
+  apply({ type: 'authEnable' });
+  apply({ type: 'leaseGrant', id: 1n, ttlSeconds: 60 });
+  apply({ type: 'put', put: { key: utf8(`k/${long}`), lease: 1n } });
+  const mayRenew = (username: string): boolean => {
+    try {
+      checkLease(machine.auth, { username, authRevision: machine.auth.revision }, machine.leases, 1n);
+      return true;
+    } catch {
+      return false;
+    }
+  };
+  const scans = t.mock.method(Store.prototype, 'iterate');
+  assert.deepEqual(Object.keys(ends).map(mayRenew), [true, false, true]);
+  apply({ type: 'put', put: { key: utf8(`${ends.near}${long}`), lease: 1n } });
+  assert.deepEqual(Object.keys(ends).map(mayRenew), [true, false, false]);
+  for (const read of [{ lease: 1n }, { key: utf8('k'), rangeEnd: utf8('l'), values: false }])
+    assert.equal(machine.weighReads([read]), Number.POSITIVE_INFINITY);
+  assert.ok(scans.mock.callCount() < 50, `${scans.mock.callCount()} scans`);
 });

@@ -81,8 +81,13 @@ export function putLong(store: Store, table: number, key: Uint8Array, value: Uin
 export function deleteLong(store: Store, table: number, key: Uint8Array): void {
   const path = pathOf(table, key);
   store.delete(OVERFLOW, path.key);
+  let removed = path.key;
   for (const marker of [...path.markers].reverse()) {
-    for (const _ of store.iterate(OVERFLOW, roomBounds(marker.room, {}))) return;
+    // Keys are mostly deleted in ascending order, and a scan from the room's start would pass all earlier deletions.
+    const room = roomBounds(marker.room, {});
+    for (const _ of store.iterate(OVERFLOW, { ...room, from: removed })) return;
+    for (const _ of store.iterate(OVERFLOW, { ...room, to: removed, reverse: true })) return;
+    removed = marker.key;
     mark('disk: room-of-long-keys-emptied');
     store.delete(marker.table, marker.key);
   }
@@ -118,6 +123,10 @@ function* expand(store: StoreReader, table: number, bounds: Bounds): Generator<E
         continue;
       }
       const chunk = stored.subarray(skip, skip + CHUNK_BYTES);
+      if (bounds.keyBytes !== undefined && (chunks.length + 1) * CHUNK_BYTES >= bounds.keyBytes) {
+        yield [keyOf(chunks, chunk), EMPTY_BYTES];
+        continue;
+      }
       const room = roomOf(level.room, chunk);
       const rest = boundsBehind(chunk, level.bounds);
       const entries = store.iterate(OVERFLOW, roomBounds(room, outerBounds(rest)))[Symbol.iterator]();

@@ -48,13 +48,18 @@ export function checkRead(auth: AuthStore, origin: Origin, key: Uint8Array, rang
   requireRead(rightsOf(auth, origin), key, rangeEnd);
 }
 
-/** Requires read permission on every key. */
-export function checkReadAll(auth: AuthStore, origin: Origin, keys: Iterable<Uint8Array>): void {
+/** Requires read permission on every key. `keys` may cut each to the given number of bytes. */
+export function checkReadAll(
+  auth: AuthStore,
+  origin: Origin,
+  keys: (keyBytes: number) => Iterable<Uint8Array>,
+): void {
   const rights = rightsOf(auth, origin);
   if (rights === undefined || rights === EVERY_RIGHT) return;
-  for (const key of keys) {
+  for (const key of keys(rights.keyBytes)) {
     // The message must not reveal the key.
-    if (!rights.mayRead(key)) throw denied('there are keys on leases that this user may not read');
+    if (!rights.mayRead(key.length > rights.keyBytes ? key.subarray(0, rights.keyBytes) : key))
+      throw denied('there are keys on leases that this user may not read');
   }
 }
 
@@ -165,7 +170,7 @@ function requireOp(rights: KeyRights, leases: LeaseTable, op: RequestOp, checked
 /** Skips the ranges that the user may write, so the cost depends on the user's permissions and not on the lease's size. */
 function requireLease(rights: KeyRights, leases: LeaseTable, id: bigint): void {
   for (let from = rights.nextUnwritable(LOWEST_KEY); from !== undefined; ) {
-    const { keys, next } = leases.keyBatch(id, LEASE_BATCH, from);
+    const { keys, next } = leases.keyBatch(id, LEASE_BATCH, from, rights.keyBytes);
     from = next && rights.nextUnwritable(next);
     if (keys.every((key) => rights.mayWrite(key))) continue;
     // The message must not reveal the keys or their owners.

@@ -5,6 +5,8 @@ import { OPEN_END, watchRange } from '../watch-filter.ts';
 
 /** What one user may do with keys. */
 export interface KeyRights {
+  /** All keys that share their first this many bytes have the same rights. It exceeds the length of every bound. */
+  readonly keyBytes: number;
   /** Whether every key of the range may be read. An empty range is treated as its start key. */
   mayRead(key: Uint8Array, rangeEnd?: Uint8Array): boolean;
   mayWrite(key: Uint8Array, rangeEnd?: Uint8Array): boolean;
@@ -14,6 +16,7 @@ export interface KeyRights {
 
 /** The rights of a user with the root role. */
 export const EVERY_RIGHT: KeyRights = {
+  keyBytes: 1,
   mayRead: () => true,
   mayWrite: () => true,
   nextUnwritable: () => undefined,
@@ -21,12 +24,14 @@ export const EVERY_RIGHT: KeyRights = {
 
 /** The union of the intervals granted: a range that no single permission covers may still be covered by several. */
 export class GrantedRights implements KeyRights {
+  readonly keyBytes: number = 2;
   readonly #read = new IntervalSet();
   readonly #write = new IntervalSet();
 
   constructor(permissions: Iterable<Permission>) {
     for (const { type, key, rangeEnd } of permissions) {
       const [start, end] = interval(key, rangeEnd);
+      this.keyBytes = Math.max(this.keyBytes, start.length + 1, end.length + 1);
       if (type !== 'write') this.#read.add(start, end);
       if (type !== 'read') this.#write.add(start, end);
     }

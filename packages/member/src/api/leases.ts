@@ -1,5 +1,5 @@
 import { KvError } from '@muster/contract';
-import { checkLease, checkReadAll, checkUser, type EtcdApi } from '@muster/kv';
+import { type CallOptions, checkLease, checkReadAll, checkUser, type EtcdApi } from '@muster/kv';
 import type { Member } from '../member.ts';
 import type { MemberCall } from '../requests/member-call-codec.ts';
 import type { Calls, Check } from './calls.ts';
@@ -54,26 +54,43 @@ export function leaseService(calls: Calls) {
     async leaseTimeToLive(request, options = {}) {
       const call = { type: 'timeToLive', id: request.id, keys: request.keys ?? false } satisfies MemberCall;
       await calls.permit(options, checkUser);
-      const { caller } = options;
-      const ask = async () => {
-        if (caller?.over) throw new KvError('CANCELED');
-        return calls.callLeader(call, options, 'timeToLive');
-      };
       const isLong = call.keys && member.machine.leases.hasManyKeys(call.id);
-      const answer = isLong ? lists.run(caller?.address ?? '', String(call.id), ask) : ask();
+      const answer = isLong
+        ? longList(calls, lists, call, options)
+        : calls.callLeader(call, options, 'timeToLive');
       const { ttlSeconds, grantedTtlSeconds, keys } = await answer;
-      await calls.permit(options, (auth, origin) => checkReadAll(auth, origin, keys));
+      await calls.permit(options, (auth, origin) => checkReadAll(auth, origin, () => keys));
       return calls.withHeader({ id: request.id, ttlSeconds, grantedTtlSeconds, keys });
     },
 
     async leaseLeases(options = {}) {
-      const check: Check = (auth, origin) => checkReadAll(auth, origin, member.machine.leases.attachedKeys());
+      const check: Check = (auth, origin) =>
+        checkReadAll(auth, origin, (keyBytes) => member.machine.leases.attachedKeys(keyBytes));
       return calls.permitRead(options, false, check, () => {
         const ids = member.machine.leases.list().map((lease) => lease.id);
         return calls.withHeader({ leases: member.lessor.byExpiry(ids) });
       });
     },
   } satisfies Partial<EtcdApi>;
+}
+
+/** Asks for a long list of a lease's keys when it is the client's turn, unless its first key is denied already. */
+async function longList(
+  calls: Calls,
+  lists: FairTurns,
+  call: MemberCall & { id: bigint },
+  options: CallOptions,
+) {
+  const { member } = calls;
+  const { caller, timeoutMs } = options;
+  const deadlineMs = member.clock.nowMs() + member.timeoutMs(timeoutMs);
+  const first = (keyBytes: number) => member.machine.leases.keyBatch(call.id, 1, undefined, keyBytes).keys;
+  await calls.permit(options, (auth, origin) => checkReadAll(auth, origin, first));
+  return lists.run(caller?.address ?? '', String(call.id), async () => {
+    if (caller?.over) throw new KvError('CANCELED');
+    if (member.clock.nowMs() >= deadlineMs) throw new KvError('TIMEOUT');
+    return calls.callLeader(call, options, 'timeToLive');
+  });
 }
 
 /** Returns a positive id that is unused here. If another member picks the same, the second grant fails at apply. */
