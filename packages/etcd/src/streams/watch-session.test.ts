@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { ManualClock, utf8 } from '@muster/base';
 import type { Event, WatchSink } from '@muster/kv';
 import { type Encoding, JSON_LINES, PROTOBUF_FRAMES } from '../encoding.ts';
+import type { WatchMessage } from '../protobuf/watch.ts';
 import type { Backend } from '../routes.ts';
 import { WatchStreamSession } from './watch-session.ts';
 
@@ -113,3 +114,57 @@ for (const [name, encoding] of Object.entries<Encoding<unknown, Out>>({
     });
   }
 }
+
+/** A session whose watches report their progress when the test says so. */
+function progressing() {
+  const sinks: WatchSink[] = [];
+  const answers: (number | undefined)[] = [];
+  const api = {
+    watch: (_: unknown, sink: WatchSink) =>
+      sinks.push(sink) && { cancel() {}, resume() {}, requestProgress() {} },
+  };
+  const backend = { api, clock: new ManualClock(), watchesPerStream: 100_000 } as unknown as Backend;
+  const plain = { decode: (_: unknown, input: unknown) => input, encode: (_: unknown, out: unknown) => out };
+  const session = new WatchStreamSession(backend, plain as unknown as Encoding<object, WatchMessage>, {
+    options: {},
+    send: ({ created, header }) => created === true || answers.push(header.revision) > 0,
+    end: (error) => assert.ifError(error),
+    resumeInput() {},
+    retain: () => true,
+  });
+  return {
+    answers,
+    create(): void {
+      session.message({ type: 'create', watch: { key: utf8('k') }, watchId: 0n });
+      sinks.at(-1)?.({ type: 'created', header: HEADER });
+    },
+    ask: () => session.message({ type: 'progress' }),
+    report: (at: number, revision: number) =>
+      sinks[at]?.({ type: 'progress', header: { ...HEADER, revision } }),
+  };
+}
+
+test('progress waits for a watch that was created after the request, whose history may still be on its way', () => {
+  const { create, ask, report, answers } = progressing();
+  create();
+  ask();
+  create();
+  report(0, 9);
+  assert.deepEqual(answers, []);
+  report(1, 10);
+  assert.deepEqual(answers, [9]);
+});
+
+test('a flood of progress requests costs no more than creating the watches did', () => {
+  const { create, ask, report, answers } = progressing();
+  const cpuOf = (work: (i: number) => void): number => {
+    const before = process.cpuUsage();
+    for (let i = 0; i < 20_000; i++) work(i);
+    const { user, system } = process.cpuUsage(before);
+    return user + system;
+  };
+  const creating = cpuOf(create);
+  const asking = cpuOf(ask) + cpuOf((i) => report(i, 9));
+  assert.deepEqual(answers, [9]);
+  assert.ok(asking < 5 * creating, `${asking} µs against ${creating} µs`);
+});

@@ -17,8 +17,6 @@ type Watcher = {
   readonly charge: number;
   handle: WatchHandle | undefined;
   created: boolean;
-  /** True while a progress request waits for this watch. */
-  progressAwaited: boolean;
 };
 
 type Events = WatchResponse & { readonly type: 'events' };
@@ -37,6 +35,8 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   readonly #stream: CallStream<Out>;
   readonly #options: CallOptions;
   readonly #watchers = new Map<bigint, Watcher>();
+  /** The watches that no progress request waits for. A flood of requests thus visits each watch only once. */
+  readonly #unasked = new Set<Watcher>();
   /** The watches that are paused by backpressure. */
   readonly #stalled: WaitingLine<Watcher>;
   #nextId = 0n;
@@ -104,6 +104,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     this.#closed = true;
     for (const watcher of this.#watchers.values()) watcher.handle?.cancel();
     this.#watchers.clear();
+    this.#unasked.clear();
     this.#stalled.clear();
   }
 
@@ -119,10 +120,10 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
       charge,
       handle: undefined,
       created: false,
-      progressAwaited: false,
     };
     this.#busy = true;
     this.#watchers.set(watcher.id, watcher);
+    this.#unasked.add(watcher);
     const { api } = this.#backend;
     try {
       watcher.handle = api.watch(
@@ -130,6 +131,8 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
         (response) => this.#deliver(watcher, response),
         this.#options,
       );
+      // The client applies a progress response to all its watches, so one that is pending must wait for this one too.
+      if (this.#progressRevision !== undefined) this.#ask(watcher);
     } catch (thrown) {
       this.#forgetRefused(watcher);
       this.#refuse(KvError.from(thrown).message);
@@ -181,11 +184,11 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   #requestProgress(): void {
     if (this.#watchers.size === 0) return;
     this.#progressRevision = Number.MAX_SAFE_INTEGER;
-    for (const watcher of this.#watchers.values()) {
-      if (watcher.progressAwaited) continue;
-      watcher.progressAwaited = true;
-      watcher.handle?.requestProgress();
-    }
+    for (const watcher of [...this.#unasked]) this.#ask(watcher);
+  }
+
+  #ask(watcher: Watcher): void {
+    if (this.#unasked.delete(watcher)) watcher.handle?.requestProgress();
   }
 
   #deliver(watcher: Watcher, response: WatchResponse): boolean | 'later' {
@@ -258,11 +261,11 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   }
 
   #progress(watcher: Watcher, header: ResponseHeader): void {
-    if (!watcher.progressAwaited) {
+    if (this.#unasked.has(watcher) || !this.#isOpen(watcher)) {
       if (watcher.progressNotify) this.#send({ header, watchId: watcher.id });
       return;
     }
-    watcher.progressAwaited = false;
+    this.#unasked.add(watcher);
     this.#progressRevision = Math.min(this.#progressRevision ?? 0, header.revision ?? 0);
     this.#answerProgress(header);
   }
@@ -270,7 +273,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   #answerProgress(header: ResponseHeader): void {
     const revision = this.#progressRevision;
     if (revision === undefined || revision === Number.MAX_SAFE_INTEGER) return;
-    for (const watcher of this.#watchers.values()) if (watcher.progressAwaited) return;
+    if (this.#unasked.size < this.#watchers.size) return;
     this.#progressRevision = undefined;
     this.#send({ header: { ...header, revision }, watchId: NO_WATCH_ID });
   }
@@ -300,7 +303,9 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   #forget(watcher: Watcher): void {
     if (this.#watchers.delete(watcher.id)) this.#charge(-watcher.charge);
     this.#stalled.delete(watcher);
-    if (watcher.progressAwaited && this.#lastHeader !== undefined) this.#answerProgress(this.#lastHeader);
+    const wasAsked = !this.#unasked.delete(watcher);
+    if (wasAsked && this.#lastHeader !== undefined) this.#answerProgress(this.#lastHeader);
+    if (this.#watchers.size === 0) this.#progressRevision = undefined;
   }
 
   #send(message: WatchMessage): void {
