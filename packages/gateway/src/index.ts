@@ -8,6 +8,7 @@ export {
   type StaticFile,
 } from './gateway.ts';
 export { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from './limits.ts';
+export type { RequestHead, Responder } from './middleware/exchange.ts';
 export { listensOnLoopback, normalOrigin, PageGuard } from './middleware/page-guard.ts';
 export { asksForRights } from './ops/health.ts';
 export type { HistogramName, SampledName } from './ops/metric-names.ts';
