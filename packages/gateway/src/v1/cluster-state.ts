@@ -1,4 +1,4 @@
-import type { Timer } from '@muster/base';
+import { slicesOf, type Timer } from '@muster/base';
 import { type ClusterState, idToHex, KvError, type MemberResource } from '@muster/contract';
 import type { CallOptions, MemberInfo } from '@muster/kv';
 import { asksForRights } from '../ops/health.ts';
@@ -13,6 +13,8 @@ type ClusterListener = {
 };
 
 const PROBE_TIMEOUT_MS = 1000;
+/** This many listeners are told at a time, because each has its permission checked first. */
+const TOLD_AT_ONCE = 64;
 
 /** Any response counts, because a member that cannot serve is still running. */
 async function probeUrl(clientUrl: string): Promise<boolean> {
@@ -39,6 +41,7 @@ export class ClusterWatch {
   /** The latest caller's token, for a gateway that has no login of its own. */
   #token: string | undefined;
   #state: ClusterState | undefined;
+  #isTelling = false;
   #looking: Promise<ClusterState> | undefined;
   #lookedAtMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
@@ -174,11 +177,25 @@ export class ClusterWatch {
   #publish(state: ClusterState): void {
     this.#lookedAtMs = this.#context.clock.nowMs();
     this.#state = state;
-    const text = JSON.stringify(state);
-    for (const listener of this.#listeners.keys()) {
-      // If the permission cannot be checked now, the next poll tries again.
-      this.#tell(listener, state, text).catch(() => {});
+    if (!this.#isTelling) void this.#tellAll();
+  }
+
+  /** Gives each listener the state that is the newest when its turn comes. */
+  async #tellAll(): Promise<void> {
+    this.#isTelling = true;
+    for (let first: ClusterState | undefined; first !== this.#state; ) {
+      first = this.#state;
+      const listeners = [...this.#listeners.keys()];
+      for (let at = 0; at < listeners.length; at += TOLD_AT_ONCE) {
+        if (at > 0) await slicesOf(this.#context.clock).turn({ connection: this });
+        const state = this.#state as ClusterState;
+        const text = JSON.stringify(state);
+        const some = listeners.slice(at, at + TOLD_AT_ONCE).filter((one) => this.#listeners.has(one));
+        // If the permission cannot be checked now, the next poll tries again.
+        await Promise.allSettled(some.map((one) => this.#tell(one, state, text)));
+      }
     }
+    this.#isTelling = false;
   }
 
   async #tell(listener: ClusterListener, state: ClusterState, text: string): Promise<void> {

@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { ManualClock } from '@muster/base';
+import { ClusterWatch } from './cluster-state.ts';
+import type { V1Context } from './context.ts';
+
+test('a change of the cluster reaches a crowd of listeners a few at a time', async () => {
+  const clock = new ManualClock();
+  let revision = 1;
+  let checks = 0;
+  const api = {
+    async status() {
+      checks++;
+      return { header: { memberId: 1n, revision }, leader: 1n, raftTerm: 2 };
+    },
+    memberList: async () => ({ members: [] }),
+  };
+  const calls = { aloneCall: () => ({}), ownCall: () => ({}) };
+  const context = { api, clock, limits: { clusterPollMs: 1000 }, ...calls } as unknown as V1Context;
+  const cluster = new ClusterWatch(context, {});
+  const told = Array.from({ length: 1000 }, () => 0);
+  for (const at of told.keys()) {
+    cluster.listen({
+      call: () => ({}),
+      told: (state) => told.fill(state.revision, at, at + 1),
+      refused: assert.ifError,
+    });
+  }
+  const settle = async (checksMax: number): Promise<void> => {
+    while (told.some((seen) => seen !== revision)) {
+      checks = 0;
+      clock.advance(1000);
+      await nextTurn();
+      assert.ok(checks <= checksMax, `${checks} permissions were checked in one turn`);
+    }
+  };
+  await settle(Number.POSITIVE_INFINITY);
+  revision++;
+  await settle(200);
+});
