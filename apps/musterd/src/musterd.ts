@@ -36,8 +36,7 @@ const SERVE = ['start', 'serve', 'up', 'dev'];
 
 export async function musterd(argv: readonly string[]): Promise<void> {
   const [first = '', ...rest] = argv[0] === 'help' ? [...argv.slice(1), '--help'] : argv;
-  // A server enables the compile cache itself.
-  if (first !== 'server' && first !== 'container') keepCompiledCode();
+  keepCompiledCode();
   try {
     if (/^(-h|--?help)$/.test(first)) process.stdout.write(helpText());
     else if (Object.hasOwn(COMMANDS, first)) await COMMANDS[first]?.(rest);

@@ -1,4 +1,7 @@
 /** Runs one member: `muster-server [flags]`. */
-import { runMember } from './run.ts';
+import { keepCompiledCode } from './compiled-code.ts';
 
+// The cache serves only modules that are loaded after this call, so the import below must not be static.
+keepCompiledCode();
+const { runMember } = await import('./run.ts');
 await runMember(process.argv.slice(2), { program: 'muster-server' });

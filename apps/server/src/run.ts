@@ -5,7 +5,6 @@ import { failStart, Lifecycle } from '@muster/daemon/lifecycle';
 import { createLogger, type Logger } from '@muster/daemon/logger';
 import { refuseEtcdData } from './bootstrap/etcd-data.ts';
 import { LostMember } from './bootstrap/lost-member.ts';
-import { keepCompiledCode } from './compiled-code.ts';
 import type { Server } from './compose/server.ts';
 import { readCommandLine, refusalText } from './config/command-line.ts';
 import { type Config, configOf } from './config/config.ts';
@@ -62,7 +61,6 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
     // Importing the class would load the whole member even for a start that is refused.
     if (error instanceof Error && error.name === 'DataLost') onUseless?.(config);
   });
-  keepCompiledCode();
   // Importing these late keeps --help, --version and refused starts fast.
   const [compose, { openStorage }] = await Promise.all([
     import('./compose/server.ts'),

@@ -3,7 +3,6 @@ import { availableParallelism } from 'node:os';
 import type { Refusals } from '@muster/base';
 import type { AuthPorts, MemberLog, PasswordHasher } from '@muster/member';
 import type { Config } from '../config/config.ts';
-import { JwtTokens } from './jwt-tokens.ts';
 import { tokenOptions } from './token-options.ts';
 
 const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
@@ -22,7 +21,9 @@ export async function openAuthPorts(
     log,
     ...(refusals && { refusals }),
   };
-  return options.type === 'simple' ? common : { ...common, signedTokens: await JwtTokens.open(options) };
+  if (options.type === 'simple') return common;
+  const { JwtTokens } = await import('./jwt-tokens.ts');
+  return { ...common, signedTokens: await JwtTokens.open(options) };
 }
 
 /** Loading bcrypt on first use shortens the start. */

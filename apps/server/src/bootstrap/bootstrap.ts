@@ -4,7 +4,7 @@ import { idText } from '@muster/base';
 import { clusterIdOf, memberIdOf } from '@muster/disk/member-ids';
 import type { MemberInfo } from '@muster/kv';
 import { StartRefused } from '@muster/port/start-refused';
-import { peerAddressOf } from '@muster/wire';
+import { peerAddressOf } from '@muster/wire/server';
 import type { Config } from '../config/config.ts';
 import { type AskMember, joinedCluster } from './join.ts';
 import { resolved, sameTexts } from './peer-urls.ts';

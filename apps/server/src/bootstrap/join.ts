@@ -3,7 +3,8 @@
 import { idText } from '@muster/base';
 import type { MemberInfo } from '@muster/kv';
 import { StartRefused } from '@muster/port/start-refused';
-import { type ClusterInfo, speaksWith } from '@muster/wire';
+import type { ClusterInfo } from '@muster/wire';
+import { speaksWith } from '@muster/wire/server';
 import type { Config } from '../config/config.ts';
 import { LostMember } from './lost-member.ts';
 import { sameUrls } from './peer-urls.ts';

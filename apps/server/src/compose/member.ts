@@ -7,7 +7,7 @@ import type { V1 } from '@muster/gateway';
 import { CorruptionMonitor, localApi, Member, type MemberLog } from '@muster/member';
 import { bindRefusal, tcpAddress } from '@muster/port';
 import { StartRefused } from '@muster/port/start-refused';
-import { TcpPeerTransport } from '@muster/wire';
+import { TcpPeerTransport } from '@muster/wire/server';
 import { openAuthPorts } from '../auth/auth-ports.ts';
 import { checkEnvironment } from '../bootstrap/environment.ts';
 import { OBSERVED } from '../monitoring/member-metrics.ts';

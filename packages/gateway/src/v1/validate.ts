@@ -127,6 +127,7 @@ export function makeValidators(document: OpenApiDocument): Validators {
     allErrors: false,
     validateFormats: false,
     validateSchema: false,
+    meta: false,
   });
   ajv.addSchema(document.root, 'gateway');
   const lazily = (schema: JsonSchema): Check => {
