@@ -12,6 +12,7 @@ import { discovered } from './config/discovery.ts';
 import { helpText } from './config/flags.ts';
 import type { Arrival } from './container/place.ts';
 import { versionText } from './version.ts';
+import { limitYoungGeneration } from './young-generation.ts';
 
 /** Node 20 lacks this function. */
 const { flushCompileCache } = nodeModule as { readonly flushCompileCache?: () => void };
@@ -93,6 +94,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
     throw error;
   }
   lifecycle.server = server;
+  limitYoungGeneration();
   onStarted?.(server, logger);
   if (leaving !== undefined) return leave(leaving);
   server.serving().then(
