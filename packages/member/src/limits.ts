@@ -30,7 +30,7 @@ export type MemberLimits = {
   readonly logEntriesMax: number;
   /** Trimming keeps this many entries for slow followers: etcd's `snapshot-catchup-entries`. */
   readonly logCatchUpEntries: number;
-  /** A log of twice this size is trimmed to it, even if fewer catch-up entries remain. */
+  /** A log of twice this size is trimmed to it, even if fewer catch-up entries remain. See log-keeper.ts. */
   readonly logCatchUpBytes: number;
   /** A leader's log may grow to this size while a connected follower catches up. */
   readonly logHoldBytes: number;
