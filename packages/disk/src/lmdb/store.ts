@@ -6,8 +6,11 @@ import { keyText, Layer, mergeChanges } from './overlay.ts';
 import { type Environment, fileBytes, type StoreDatabase } from './schema.ts';
 import type { ReadTransaction } from './view.ts';
 
-/** A layer is closed to further units at this size, and made durable as one transaction. */
-const LAYER_CHANGES_MAX = 2048;
+/**
+ * A layer is closed to further units at this size, and made durable as one transaction. Handing it to LMDB takes about
+ * 3 ms. Smaller layers cost resident memory, because each transaction maps the pages around those that it changes.
+ */
+const LAYER_CHANGES_MAX = 4096;
 export const LAYER_BYTES_MAX: number = 1024 * 1024;
 /** A layer that is not full waits this long for more: fewer, larger transactions write fewer pages. */
 const FLUSH_DELAY_MS = 50;
