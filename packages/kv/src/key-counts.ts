@@ -11,8 +11,12 @@ type Interval = Extract<KeyRange, { kind: 'interval' }>;
 
 /** Enough for twenty million keys. A stretch takes a few hundred bytes. */
 const STRETCHES_MAX = 100_000;
-/** The most changes that are undone one by one to get the count at an older revision. */
-const CHANGES_MAX = 1000;
+/** The count at an older revision undoes as many changes as the range has keys, but this many in any case. */
+const UNDONE_MIN = 1000;
+/** One step caches at most this many stretches. Writes that overfill a stretch leave a gap of three. */
+const LOOKS_MAX = 4;
+/** A count that has found stretches missing in so many passes gives up, because writes outrun it. */
+const PASSES_MAX = 4;
 /** A stretch with more bytes of keys is too slow to count in one step, and its bounds are too large to cache. */
 const STRETCH_BYTES_MAX = 256 * 1024;
 
@@ -30,6 +34,8 @@ type Stretch = {
  * range is counted, and writes keep them up to date.
  */
 export class KeyCounts {
+  /** How often the cache has been emptied. */
+  clears = 0;
   /** Sorted and disjoint. */
   #stretches: Stretch[] = [];
   readonly #stretchRecords: number;
@@ -41,6 +47,7 @@ export class KeyCounts {
 
   clear(): void {
     this.#stretches = [];
+    this.clears++;
   }
 
   /** Records that a key was created (1) or deleted (-1). */
@@ -56,10 +63,11 @@ export class KeyCounts {
   }
 
   /**
-   * Returns the number of live keys in a range, or `undefined` if it has only cached one more stretch and must be
-   * called again. A call takes a millisecond or two. It returns 'too long' if the range needs a plain scan.
+   * Returns the number of live keys in a range, or 'too long' if the range needs a plain scan. A call takes a
+   * millisecond or two. If too many stretches are missing for that, it caches some and returns the key after them.
    */
-  count(engine: EngineReader, { from, to }: Interval): number | 'too long' | undefined {
+  count(engine: EngineReader, { from, to }: Interval): number | 'too long' | Uint8Array {
+    let looks = 0;
     let sum = 0;
     let next = this.#indexOf(from);
     if (next < 0 || !isBelow(from, this.#stretches[next]?.to)) next++;
@@ -69,14 +77,12 @@ export class KeyCounts {
         const end = lowest(stretch?.from, to);
         const found = this.#look(engine, at, end);
         if (found === undefined) return 'too long';
-        if (found.to !== end) {
-          this.#keep(next, found);
-          return undefined;
-        }
         // A stretch that ends at this request's own bound is of no use to others, so it is not cached.
-        if (end === undefined || end === stretch?.from) this.#keep(next++, found);
+        const isUseful = to === undefined || found.to !== to;
+        if (isUseful && !this.#keep(next++, found)) return 'too long';
         sum += found.live;
-        at = end;
+        at = found.to;
+        if (++looks === LOOKS_MAX && at !== undefined && isBelow(at, to)) return at;
         continue;
       }
       next++;
@@ -109,9 +115,12 @@ export class KeyCounts {
     return { from, to, live, records };
   }
 
-  #keep(at: number, stretch: Stretch): void {
-    if (this.#stretches.length >= STRETCHES_MAX) this.clear();
-    else this.#stretches.splice(at, 0, stretch);
+  /** Returns false if the cache was full. It is empty then. */
+  #keep(at: number, stretch: Stretch): boolean {
+    const hasRoom = this.#stretches.length < STRETCHES_MAX;
+    if (hasRoom) this.#stretches.splice(at, 0, stretch);
+    else this.clear();
+    return hasRoom;
   }
 
   /** Returns the index of the last stretch that begins at or before `key`, or -1. */
@@ -132,30 +141,49 @@ export class KeyCounts {
  * since then, or the keys are so long, that a plain scan is better.
  */
 export function* countKeys(store: MvccStore, range: Interval, revision: number): Steps<number | undefined> {
-  while (store.currentRevision - revision <= CHANGES_MAX) {
-    const now = store.keyCounts.count(store.engine, range);
-    if (now === 'too long') return undefined;
-    // There is no yield between the two counts, so no write can come between them.
-    if (now !== undefined) {
-      const since = changeSince(store.engine, range, revision);
-      return since === undefined ? undefined : now - since;
+  const { keyCounts, engine } = store;
+  const { clears } = keyCounts;
+  for (let pass = 0; pass < PASSES_MAX; pass++) {
+    let counted = keyCounts.count(engine, range);
+    if (typeof counted === 'number') return yield* countBefore(store, range, counted, revision);
+    // Writes come between these steps, so they only fill the cache. The next pass sums it up in one step.
+    while (typeof counted !== 'number') {
+      yield;
+      if (counted === 'too long' || keyCounts.clears !== clears) return undefined;
+      counted = keyCounts.count(engine, { ...range, from: counted });
     }
     yield;
   }
   return undefined;
 }
 
-/** By how many keys a range has grown since `revision`. */
-function changeSince(engine: EngineReader, range: Interval, revision: number): number | undefined {
-  let change = 0;
-  let looked = 0;
-  for (const [at, record] of engine.iterate('revisions', { from: revisionKey(revision + 1, 0) })) {
-    looked += weightOf(record.length);
-    if (looked > CHANGES_MAX) return undefined;
-    const { deleted, kv } = decodeChange(revisionMain(at), record);
-    if ((deleted || kv.version === 1) && rangeContains(range, kv.key)) change += deleted ? -1 : 1;
+/** Turns the count of the current revision into that of `revision`, unless a scan of the range is less work. */
+function* countBefore(
+  { engine, meter, currentRevision }: MvccStore,
+  range: Interval,
+  current: number,
+  revision: number,
+): Steps<number | undefined> {
+  let left = Math.max(UNDONE_MIN, current);
+  if (currentRevision - revision > left) return undefined;
+  let count = current;
+  const to = revisionKey(currentRevision + 1, 0);
+  for (let from: Uint8Array | undefined = revisionKey(revision + 1, 0); from !== undefined; ) {
+    const changes = engine.iterate('revisions', { from, to });
+    from = undefined;
+    for (const [at, record] of changes) {
+      left -= weightOf(record.length);
+      if (left < 0) return undefined;
+      const { deleted, kv } = decodeChange(revisionMain(at), record);
+      if ((deleted || kv.version === 1) && rangeContains(range, kv.key)) count += deleted ? 1 : -1;
+      meter.bytes += record.length;
+      if (!meter.spend()) continue;
+      from = keyAfter(at);
+      break;
+    }
+    if (from !== undefined) yield;
   }
-  return change;
+  return count;
 }
 
 function keysIn(engine: EngineReader, from: Uint8Array, to: Uint8Array | undefined): Iterable<Entry> {
