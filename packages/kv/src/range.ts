@@ -6,11 +6,16 @@ import { ALL_CHANGES, type MvccStore } from './mvcc-store.ts';
 import { decodeHead, isDeletion, type KeyHead, mainOfRecord } from './records.ts';
 import { Sorter } from './sorter.ts';
 import type { KeyValue, RangeRequest, RangeResult, SortTarget } from './types.ts';
-import { type WorkMeter, weightOf } from './work-meter.ts';
+import type { WorkMeter } from './work-meter.ts';
 
 const NO_VALUE = new Uint8Array(0);
 /** The weight of a key that has changed since the read's revision, because its history must be walked. */
 const WEIGHT_OF_HISTORY = 16;
+
+/** Roughly the memory that a pair of the result takes besides its payload. It exceeds the payload of most pairs. */
+const PAIR_BYTES = 200;
+/** The same for a key that waits to be sorted. */
+const FOUND_BYTES = 300;
 
 /** After this many steps of counting key by key, the cached counts take over. */
 const COUNTED_SINGLY = 4;
@@ -63,34 +68,25 @@ export function* rangeSteps(
   store.meter.beginStep();
   const scan = new Scan(store, request, revision, changes);
   const range = keyRange(request.key, request.rangeEnd);
-  let yieldedBytes = 0;
   if (range.kind === 'single') {
     const record = store.engine.get('keys', request.key);
     if (record !== undefined) scan.take(request.key, record);
   } else if (range.kind === 'interval') {
     const steps = scanInterval(store, range, scan);
     while (!steps.next().done) {
-      yield scan.keyBytes > yieldedBytes ? scan.keyBytes - yieldedBytes : undefined;
-      yieldedBytes = scan.keyBytes;
+      yield scan.newlyHeldBytes();
+      if (scan.sorter?.isCrowded) yield* scan.sorter.prune();
     }
   }
-  const { count, more } = scan;
+  const { count, more, kvs, sorter } = scan;
   if (request.countOnly) return { revision: visibleRevision, kvs: [], more: false, count };
-  const found = yield* scan.inOrder();
-  const kvs: KeyValue[] = [];
-  let weight = 0;
-  let bytes = 0;
-  for (const each of found) {
-    const kv = toKeyValue(store, each, request.keysOnly === true);
-    kvs.push(kv);
-    weight += weightOf(kv.key.length + kv.value.length);
-    bytes += kv.key.length + kv.value.length;
-    if (weight < store.readStepWeight) continue;
-    yield Math.max(0, bytes - yieldedBytes);
-    weight = 0;
-    yieldedBytes = Math.max(yieldedBytes, bytes);
+  if (sorter !== undefined) {
+    for (const found of yield* sorter.finish()) {
+      scan.keep(found);
+      if (store.meter.spend()) yield scan.newlyHeldBytes();
+    }
   }
-  notePayloadBytes(kvs, bytes);
+  notePayloadBytes(kvs, scan.payloadBytes);
   return { revision: visibleRevision, kvs, more, count };
 }
 
@@ -151,8 +147,11 @@ function limitOf({ limit }: RangeRequest): number {
 
 class Scan {
   count = 0;
-  /** The length of the keys that are kept, estimated by the first ones if a sort will choose among them. */
-  keyBytes = 0;
+  /** The result so far. If there is a sorter, it stays empty until the scan has ended. */
+  readonly kvs: KeyValue[] = [];
+  /** The length of all keys and values in `kvs`. */
+  payloadBytes = 0;
+  readonly sorter: Sorter<Found> | undefined;
   /** Whether keys are scanned in descending order. */
   readonly descends: boolean;
   readonly #store: MvccStore;
@@ -161,8 +160,7 @@ class Scan {
   readonly #changes: number;
   readonly #limit: number;
   readonly #collectMax: number;
-  readonly #found: Found[] = [];
-  readonly #sorter: Sorter<Found> | undefined;
+  #newlyHeldBytes = 0;
   /** Keys that passed the filters, as far as they were looked at. */
   #passed = 0;
 
@@ -175,7 +173,7 @@ class Scan {
     this.#collectMax = request.countOnly ? 0 : collectMax(request);
     const { sortTarget = 'key', sortOrder } = request;
     this.descends = sortTarget === 'key' && sortOrder === 'descend';
-    if (sortTarget !== 'key') this.#sorter = new Sorter(comparison(sortTarget, sortOrder), this.#limit);
+    if (sortTarget !== 'key') this.sorter = new Sorter(comparison(sortTarget, sortOrder), this.#limit);
   }
 
   /** Whether there are more keys than were asked for. */
@@ -211,8 +209,21 @@ class Scan {
     return !this.#wantsMore && !this.#request.uncounted && this.#changes === ALL_CHANGES;
   }
 
-  *inOrder(): Steps<readonly Found[]> {
-    return this.#sorter === undefined ? this.#found : yield* this.#sorter.finish();
+  /** Adds a key to the result. */
+  keep(found: Found): void {
+    const kv = toKeyValue(this.#store, found, this.#request.keysOnly === true);
+    const bytes = kv.key.length + kv.value.length;
+    this.kvs.push(kv);
+    this.payloadBytes += bytes;
+    // A value that was read for sorting has been counted already.
+    this.#newlyHeldBytes += this.sorter !== undefined && kv === found.kv ? 0 : PAIR_BYTES + bytes;
+  }
+
+  /** Estimates by how much the memory of this read has grown since the last call. */
+  newlyHeldBytes(): number | undefined {
+    const bytes = this.#newlyHeldBytes;
+    this.#newlyHeldBytes = 0;
+    return bytes > 0 ? bytes : undefined;
   }
 
   /** False once enough keys are collected and only the count remains. */
@@ -222,13 +233,17 @@ class Scan {
 
   #add(found: Found): number {
     if (!passesFilters(found, this.#request) || ++this.#passed > this.#collectMax) return 1;
-    if (this.#passed <= this.#limit) this.keyBytes += found.key.length;
-    if (this.#sorter === undefined) {
-      this.#found.push(found);
-      return 1;
+    if (this.sorter === undefined) {
+      this.keep(found);
+      // The value is a record of its own.
+      return this.#request.keysOnly ? 1 : 2;
     }
     if (this.#request.sortTarget === 'value') found.kv ??= this.#store.valueOf(found.head);
-    this.#sorter.push(found);
+    this.sorter.push(found);
+    // The sorter keeps up to twice the limit, and the first keys stand for those that it chooses.
+    if (this.#passed > 2 * this.#limit) return 1;
+    const { key, kv } = found;
+    this.#newlyHeldBytes += FOUND_BYTES + key.length + (kv ? PAIR_BYTES + key.length + kv.value.length : 0);
     return 1;
   }
 }

@@ -3,12 +3,14 @@ import type { Steps } from '@muster/base';
 /** Items sorted at a time: a fraction of a millisecond. */
 const RUN = 512;
 
-/** A stable sort in small steps that keeps the first `limit` items. A small limit needs little memory. */
+/** A stable sort in small steps that keeps the first `limit` items. If it is pruned, it holds about twice as many. */
 export class Sorter<T> {
   readonly #compare: (a: T, b: T) => number;
   readonly #limit: number;
   #run: T[] = [];
   #runs: T[][] = [];
+  /** The number of items in `#runs`. */
+  #size = 0;
 
   constructor(compare: (a: T, b: T) => number, limit: number) {
     this.#compare = compare;
@@ -20,8 +22,19 @@ export class Sorter<T> {
     if (this.#run.length === RUN) this.#closeRun();
   }
 
-  /** Returns the sorted items. Nothing may be pushed afterwards. */
+  /** Whether `prune` would drop most of the items. */
+  get isCrowded(): boolean {
+    return this.#size > 2 * this.#limit;
+  }
+
+  /** Returns the sorted items. */
   *finish(): Steps<T[]> {
+    yield* this.prune();
+    return this.#runs[0] ?? [];
+  }
+
+  /** Drops all items beyond the limit. Nothing may be pushed between its steps. */
+  *prune(): Steps<void> {
     this.#closeRun();
     while (this.#runs.length > 1) {
       const merged: T[][] = [];
@@ -31,7 +44,7 @@ export class Sorter<T> {
       }
       this.#runs = merged;
     }
-    return this.#runs[0] ?? [];
+    this.#size = this.#runs[0]?.length ?? 0;
   }
 
   #closeRun(): void {
@@ -42,10 +55,12 @@ export class Sorter<T> {
       // Earlier items go first, to keep the sort stable.
       run.unshift(...last);
       this.#runs.pop();
+      this.#size -= last.length;
     }
     run.sort(this.#compare);
     if (run.length > this.#limit) run.length = this.#limit;
     this.#runs.push(run);
+    this.#size += run.length;
   }
 
   *#merge(first: readonly T[], second: readonly T[]): Steps<T[]> {

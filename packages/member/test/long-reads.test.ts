@@ -51,12 +51,12 @@ test('what a long read has found counts for its client while it goes on, and end
     over: false,
     hold(bytes: number) {
       held.push(bytes);
-      this.over = bytes > 100;
+      this.over = bytes > 1500;
     },
   };
   await assert.rejects(cluster.wait(m.api.range(ALL, { caller })), { code: 'CANCELED' });
-  // Each step of the scan finds four keys of three bytes, before any value is read.
-  assert.deepEqual(held, [12, 24, 36, 48, 60, 72, 84, 96, 108]);
+  // Each step of the scan finds two pairs of nine bytes, and each counts 200 more.
+  assert.deepEqual(held, [418, 836, 1254, 1672]);
 });
 
 /** Three members, one of them behind a cut and about to get an image; its long reads take hundreds of turns. */
