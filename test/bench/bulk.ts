@@ -5,7 +5,7 @@ const PUTS_PER_TXN = 100;
 const IN_FLIGHT = 8;
 
 /** Key `n` as the wrk scripts name it, in base64. */
-function benchKey(n: number): string {
+export function benchKey(n: number): string {
   return Buffer.from(`bench/${String(n).padStart(10, '0')}`).toString('base64');
 }
 

@@ -86,7 +86,7 @@ export function page(options: {
   return `# Benchmarks
 
 Muster and etcd in turn on one machine, each with fresh data, load and server sharing the CPUs. Written by
-\`${options.command}\` on ${options.date}.
+\`${options.command}\` on ${options.date}. Muster runs bundled, as it is released.
 
 - Machine: ${machine()}
 ${options.versions.map((version) => `- ${version}`).join('\n')}

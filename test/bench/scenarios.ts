@@ -4,8 +4,9 @@ import { debianProgram } from '../support/debian.ts';
 import { bulkLoad } from './bulk.ts';
 import { fanOut } from './fan-out.ts';
 import { grpcLoad } from './h2load.ts';
+import { hugeStore } from './huge-store.ts';
 import { leaderGaps } from './leader-gap.ts';
-import { type Cluster, leaderOf, type Node, post, residentBytes, serving } from './servers.ts';
+import { type Cluster, leaderOf, type Node, post, residentBytes, restartSeconds } from './servers.ts';
 import type { WatchKind } from './watchers.ts';
 import { load, type WrkOptions } from './wrk.ts';
 
@@ -21,6 +22,9 @@ export type Size = {
   /** Least number of values put under the watches; fast servers get more. */
   readonly events: number;
   readonly manyKeys: number;
+  readonly hugeKeys: number;
+  /** The huge store is read in pages of this many keys. */
+  readonly pageKeys: number;
   readonly leaderKills: number;
 };
 
@@ -33,6 +37,8 @@ export const FULL: Size = {
   watches: 1000,
   events: 200,
   manyKeys: 1_000_000,
+  hugeKeys: 10_000_000,
+  pageKeys: 10_000,
   leaderKills: 10,
 };
 
@@ -45,6 +51,8 @@ export const QUICK: Size = {
   watches: 10,
   events: 20,
   manyKeys: 2000,
+  hugeKeys: 2000,
+  pageKeys: 300,
   leaderKills: 1,
 };
 
@@ -104,11 +112,22 @@ export const ROWS: readonly Row[] = [
   rate('put3', 'JSON put, three nodes on the machine', 2.5),
   { id: 'put3.p99', title: '- p99', unit: 'ms', target: undefined },
   { id: 'gap', title: 'Leader killed: writes accepted again, median', unit: 'ms', target: { limit: 200 } },
+  { id: 'huge.start', title: 'Huge store: restart, to the first read', unit: 's', target: { limit: 1 } },
+  { id: 'huge.paged', title: 'Huge store: all keys in pages', unit: 's', target: undefined },
+  { id: 'huge.paged.first', title: '- the first page, which counts them', unit: 's', target: undefined },
+  { id: 'huge.paged.wait', title: '- longest put beside the pages', unit: 'ms', target: { limit: 100 } },
+  { id: 'huge.paged.memory', title: '- peak resident memory', unit: 'MB', target: { limit: 1000 } },
+  { id: 'huge.paged.anonymous', title: '- without pages of files', unit: 'MB', target: { limit: 1000 } },
+  { id: 'huge.whole', title: 'Huge store: all keys at once, or the refusal', unit: 's', target: undefined },
+  { id: 'huge.whole.wait', title: '- longest put beside the range', unit: 'ms', target: { limit: 100 } },
+  { id: 'huge.whole.anonymous', title: '- peak without pages of files', unit: 'MB', target: { limit: 1000 } },
 ];
 
 type Stage = {
   readonly name: string;
   readonly nodes: number;
+  /** A long stage runs only if it is named, and its data can be kept for the next run. */
+  readonly isLong?: true;
   run(cluster: Cluster, size: Size, wrk: string): Promise<Figure[]>;
 };
 
@@ -118,7 +137,10 @@ export const STAGES: readonly Stage[] = [
   { name: 'watch', nodes: 1, run: watch },
   { name: 'many keys', nodes: 1, run: manyKeys },
   { name: 'three nodes', nodes: 3, run: threeNodes },
+  { name: 'huge store', nodes: 1, isLong: true, run: hugeStore },
 ];
+
+export const USUAL_STAGES: readonly string[] = STAGES.filter(({ isLong }) => !isLong).map(({ name }) => name);
 
 function wrkOptions(node: Node, size: Size, wrk: string): Omit<WrkOptions, 'script' | 'args' | 'seconds'> {
   return { wrk, url: node.url, connections: size.connections, threads: size.threads };
@@ -193,11 +215,7 @@ async function manyKeys(cluster: Cluster, size: Size): Promise<Figure[]> {
   const node = cluster.nodes[0] as Node;
   const bulk = await bulkLoad(node.url, size.manyKeys, VALUE_BYTES);
   const memory = residentBytes(node.pid);
-  await node.stop('SIGTERM');
-  const start = performance.now();
-  node.start();
-  await serving(node);
-  const restart = (performance.now() - start) / 1000;
+  const restart = await restartSeconds(node);
   const restarted = residentBytes(node.pid);
   const { count } = (await post(node.url, '/v3/kv/range', ALL_KEYS, COUNT_TIMEOUT_MS)) as { count?: string };
   if (Number(count) !== size.manyKeys)

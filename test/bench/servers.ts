@@ -57,9 +57,17 @@ export type Cluster = {
   close(): Promise<void>;
 };
 
-/** Starts `size` fresh members on the ports from `firstPort` on, with data in a temporary directory. */
-export async function startCluster(program: Program, size: number, firstPort: number): Promise<Cluster> {
-  const directory = temporaryDirectory('bench');
+/**
+ * Starts `size` members on the ports from `firstPort` on. Their data is fresh and temporary, unless a directory is given
+ * in which it is `kept`.
+ */
+export async function startCluster(
+  program: Program,
+  size: number,
+  firstPort: number,
+  kept?: string,
+): Promise<Cluster> {
+  const directory = kept ?? temporaryDirectory('bench');
   const urls = Array.from({ length: size }, (_, i) => ({
     client: firstPort + 2 * i,
     peer: `http://127.0.0.1:${firstPort + 2 * i + 1}`,
@@ -70,7 +78,7 @@ export async function startCluster(program: Program, size: number, firstPort: nu
   );
   const close = async (): Promise<void> => {
     await Promise.all(nodes.filter((node) => node.running).map((node) => node.stop('SIGKILL')));
-    rmSync(directory, { recursive: true, force: true });
+    if (kept === undefined) rmSync(directory, { recursive: true, force: true });
   };
   try {
     for (const node of nodes) node.start();
@@ -90,7 +98,7 @@ function makeNode(
   directory: string,
   initialCluster: string,
 ): Node {
-  mkdirSync(directory, { mode: 0o700 });
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
   const url = `http://127.0.0.1:${port}`;
   const args = [
     ...program.args,
@@ -138,6 +146,15 @@ export async function serving(node: Node, timeoutMs: number = START_TIMEOUT_MS):
       await new Promise((resolve) => setTimeout(resolve, 5));
     }
   }
+}
+
+/** Stops the member, and returns the time from its next start to its first linearizable read. */
+export async function restartSeconds(node: Node): Promise<number> {
+  await node.stop('SIGTERM');
+  const start = performance.now();
+  node.start();
+  await serving(node);
+  return (performance.now() - start) / 1000;
 }
 
 /** One JSON call; rejects unless the answer is 200. */
