@@ -234,23 +234,21 @@ export function* mergeChanges(
   keys: Generator<string, undefined>,
   reverse: boolean,
 ): Generator<Entry> {
+  const direction = reverse ? -1 : 1;
   let next = keys.next().value;
   for (const entry of below) {
-    if (next === undefined) {
-      yield entry;
-      continue;
-    }
-    const key = keyText(entry[0]);
-    while (next !== undefined && (reverse ? next > key : next < key)) {
+    let position = 1;
+    for (; next !== undefined; next = keys.next().value) {
+      position = direction * compareText(next, entry[0]);
+      if (position >= 0) break;
       const change = table.get(next);
       if (change) yield [bytesOf(next), change];
-      next = keys.next().value;
     }
-    if (next !== key) {
+    if (next === undefined || position > 0) {
       yield entry;
       continue;
     }
-    const change = table.get(key);
+    const change = table.get(next);
     next = keys.next().value;
     if (change) yield [entry[0], change];
   }
@@ -258,6 +256,16 @@ export function* mergeChanges(
     const change = table.get(next);
     if (change) yield [bytesOf(next), change];
   }
+}
+
+/** Compares a binary key with the bytes of another. Making text of each stored key would slow down a scan. */
+function compareText(text: string, bytes: Uint8Array): number {
+  const length = Math.min(text.length, bytes.length);
+  for (let i = 0; i < length; i++) {
+    const difference = text.charCodeAt(i) - (bytes[i] as number);
+    if (difference !== 0) return difference;
+  }
+  return text.length - bytes.length;
 }
 
 function bytesOf(key: string): Uint8Array {
