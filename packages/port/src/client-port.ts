@@ -20,7 +20,7 @@ import { InputTurns } from './input-turns.ts';
 import { NodeClock } from './node-clock.ts';
 import type { Places } from './places.ts';
 import { ShortConnection, type ShortHandler, type ShortWayOptions } from './short-way.ts';
-import { sniff } from './sniff.ts';
+import { type Sniffed, sniff } from './sniff.ts';
 import { guardTls } from './tls/guard.ts';
 import type { TlsIdentity } from './tls/identity.ts';
 
@@ -240,7 +240,7 @@ export class ClientPort {
       this.#undecided.add(socket);
       socket.once('close', () => this.#undecided.delete(socket));
       const { headersTimeoutMs } = this.#options.limits;
-      sniff(socket, headersTimeoutMs, (what) => {
+      const serve = (what: Sniffed): void => {
         // Only Node's HTTP/1.1 server handles half-closed connections. The others would leak them.
         if (what !== 'http1') socket.allowHalfOpen = false;
         this.#undecided.delete(socket);
@@ -248,7 +248,8 @@ export class ClientPort {
         else if (what === 'tls' && secure !== undefined) secure.emit('connection', socket);
         else if (what !== 'late') this.#inputs.serve(socket, serveHttp1);
         else refuseBadRequest(Object.assign(new Error('late'), { code: 'ERR_HTTP_REQUEST_TIMEOUT' }), socket);
-      });
+      };
+      sniff(socket, headersTimeoutMs, (what) => this.#inputs.open(socket, () => serve(what)));
     });
     return server;
   }

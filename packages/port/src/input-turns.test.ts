@@ -156,3 +156,44 @@ test('what waits to be read counts for its client, who goes when it is too much'
   other.destroy();
   await settle(() => budget.used < 32 * KIB);
 });
+
+test('connections that close at one moment are cleaned up over several turns, and requests come in between', async () => {
+  const order: string[] = [];
+  const { clock, open, settle } = openInputs(() => order.push('request'));
+  const sockets = Array.from({ length: 200 }, (_, i) =>
+    open('proxy')
+      .on('error', () => order.push(`error ${i}`))
+      .on('close', () => {
+        order.push(`close ${i}`);
+        clock.workedMs += 1;
+      }),
+  );
+  const staying = open('proxy');
+  await turn();
+  for (const socket of sockets) socket.destroy(new Error('reset'));
+  await turn();
+  staying.push(Buffer.alloc(100));
+  await settle(() => order.length === 401);
+  const closedBefore = order.slice(0, order.indexOf('request')).filter((each) => each.startsWith('close'));
+  assert.ok(closedBefore.length < 20, `${closedBefore.length} were cleaned up before the request`);
+  for (const i of sockets.keys()) assert.ok(order.indexOf(`error ${i}`) < order.indexOf(`close ${i}`));
+});
+
+test('connections that begin at one moment are set up over several turns, unless they are gone by then', async () => {
+  const { clock, inputs, settle } = openInputs(() => {});
+  const sockets = Array.from({ length: 50 }, () => new Duplex({ read() {} }) as unknown as Socket);
+  const begun: Socket[] = [];
+  for (const socket of sockets) {
+    inputs.open(socket, () => {
+      begun.push(socket);
+      clock.workedMs += 1;
+    });
+  }
+  assert.equal(begun.length, 3);
+  for (const gone of sockets.splice(20, 10)) gone.destroy();
+  await settle(() => begun.length === sockets.length);
+  assert.deepEqual(
+    begun.map((socket) => sockets.indexOf(socket)),
+    [...sockets.keys()],
+  );
+});

@@ -9,11 +9,13 @@ const CHEAP_MS = 0.2;
 const OPEN_MAX = 32;
 /** The estimated memory of one waiting request. */
 const REQUEST_BYTES = 8192;
+/** The events that make the reader clean up after a connection. */
+const ENDINGS: ReadonlySet<string | symbol> = new Set(['end', 'error', 'close']);
 
 /**
  * Shares parsing time fairly among clients. One packet can hold thousands of requests or frames, and Node delivers up
  * to two megabytes in one turn of the event loop. This class delivers input in pieces over several turns, alternating
- * between client addresses.
+ * between client addresses. Thousands of connections can also begin or end at one moment, so that is spread out too.
  */
 export class InputTurns {
   readonly #clock: Clock;
@@ -27,7 +29,14 @@ export class InputTurns {
     this.#turns = new LoopTurns(clock);
   }
 
-  /** Paces the socket's `data` events and passes the socket to `reader`. */
+  /** Runs `begin` when it is this new connection's turn, unless it has been destroyed by then. */
+  open(socket: Socket, begin: () => void): void {
+    this.#turns.begin({ address: `${socket.remoteAddress} new`, connection: socket }, () => {
+      if (!socket.destroyed) begin();
+    });
+  }
+
+  /** Paces the socket's events and passes the socket to `reader`. */
   serve(socket: Socket, reader: (socket: Socket) => void): void {
     const share = this.#budget?.share({ address: socket.remoteAddress ?? '', connection: socket }, () =>
       socket.destroy(),
@@ -71,7 +80,9 @@ class PacedInput {
   #ended = false;
   #open = 0;
   #closed = false;
-  readonly #end: () => void;
+  readonly #emit: (event: string | symbol, args: readonly unknown[]) => boolean;
+  /** The endings that wait for their turn. Later ones must not overtake them. */
+  #endings = 0;
 
   constructor(socket: Socket, clock: Clock, turns: LoopTurns, share: BudgetShare | undefined) {
     this.#clock = clock;
@@ -81,13 +92,14 @@ class PacedInput {
     const emit = socket.emit as (event: string | symbol, ...args: unknown[]) => boolean;
     const { pause, resume } = socket;
     this.#give = (piece) => void emit.call(socket, 'data', piece);
-    this.#end = () => void emit.call(socket, 'end');
+    this.#emit = (event, args) => Reflect.apply(emit, socket, [event, ...args]);
     this.#pause = () => void pause.call(socket);
     this.#resume = () => void resume.call(socket);
     socket.emit = (event: string | symbol, ...args: unknown[]) => {
       if (event === 'data') this.#take(args[0] as Buffer);
       else if (event === 'end' && this.#rest.length > 0) this.#ended = true;
-      else return Reflect.apply(emit, socket, [event, ...args]);
+      else if (ENDINGS.has(event)) this.#finish(event, args);
+      else return this.#emit(event, args);
       return true;
     };
     socket.pause = () => {
@@ -100,11 +112,6 @@ class PacedInput {
       this.#goOn();
       return socket;
     };
-    socket.once('close', () => {
-      this.#closed = true;
-      this.takeRest();
-      share?.hold(0);
-    });
   }
 
   begin(): void {
@@ -139,6 +146,21 @@ class PacedInput {
     else this.#goOn();
   }
 
+  /** Emits an ending when it is its turn. Endings queue separately, so that requests do not wait for them. */
+  #finish(event: string | symbol, args: readonly unknown[]): void {
+    if (event === 'close') {
+      this.#closed = true;
+      this.takeRest();
+      this.#share?.hold(0);
+    }
+    if (this.#endings === 0 && this.#turns.isFree()) return void this.#emit(event, args);
+    this.#endings++;
+    this.#turns.later({ address: `${this.#address} gone`, connection: this }, () => {
+      this.#endings--;
+      this.#emit(event, args);
+    });
+  }
+
   /** Schedules the next piece, or resumes the socket if nothing is buffered. */
   #goOn(): void {
     if (this.#closed) return;
@@ -148,7 +170,7 @@ class PacedInput {
     if (this.#rest.length === 0) {
       if (!this.#ended) return this.#resume();
       this.#ended = false;
-      return this.#end();
+      return this.#finish('end', []);
     }
     this.#waiting = true;
     // Long input queues separately, so that it does not delay health checks and heartbeats.

@@ -8,7 +8,7 @@ const TLS_HANDSHAKE = 0x16;
 
 const EMPTY = Buffer.alloc(0);
 
-type Sniffed = 'http1' | 'http2' | 'tls' | 'late';
+export type Sniffed = 'http1' | 'http2' | 'tls' | 'late';
 
 /**
  * Detects a connection's protocol from its first bytes, puts them back, and calls `done`. The result is `late` after
