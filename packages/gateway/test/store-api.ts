@@ -1,5 +1,5 @@
 /** EtcdApi over the real state machine and watch hub in memory: one member without a log. */
-import type { Clock } from '@muster/base';
+import { type Clock, runSteps } from '@muster/base';
 import type { KvError } from '@muster/contract';
 import {
   type Alarm,
@@ -22,7 +22,7 @@ import {
   validateDeleteRange,
   validatePut,
   validateRange,
-  validateTxn,
+  validateTxnSteps,
   WatchHub,
   type WatchLimits,
   type WatchRequest,
@@ -97,7 +97,7 @@ export class StoreApi extends RefusingAdmin implements EtcdApi {
 
   async txn(request: TxnRequest) {
     this.#begin();
-    validateTxn(request, 128);
+    runSteps(validateTxnSteps(request, 128));
     if (isReadOnlyTxn(request)) return { ...this.machine.readTxn(request), ...this.#now() };
     return { ...this.#apply({ type: 'txn', txn: request }, 'txn').txn, ...this.#now() };
   }

@@ -3,7 +3,7 @@ import { mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Command } from './commands.ts';
 import type { MvccStore } from './mvcc-store.ts';
-import type { AlarmType, PutRequest, RangeRequest, RequestOp, TxnRequest } from './types.ts';
+import type { AlarmType, PutRequest, RequestOp, TxnRequest } from './types.ts';
 
 /** Bytes that a put or a grant is taken to need beyond its key and value (docs/etcd-behaviour.md#85-nospace). */
 const PUT_COST = 256;
@@ -112,22 +112,15 @@ export function isReadOnlyTxn({ success, failure }: TxnRequest): boolean {
  * compares. A bare compare such as "do I still hold the lock?" must not be answered by a partitioned member.
  */
 export function isSerializableTxn(request: TxnRequest): boolean {
-  const ranges = rangesOf(request);
-  return ranges.length > 0
-    ? ranges.every((range) => range.serializable === true)
-    : !comparesSomething(request);
-}
-
-function rangesOf({ success, failure }: TxnRequest): RangeRequest[] {
-  return [...success, ...failure].flatMap((op) => {
-    if (op.type === 'range') return [op.range];
-    return op.type === 'txn' ? rangesOf(op.txn) : [];
-  });
-}
-
-function comparesSomething({ compare, success, failure }: TxnRequest): boolean {
+  if (hasOp(request, (op) => op.type === 'range' && op.range.serializable !== true)) return false;
+  if (hasOp(request, (op) => op.type === 'range')) return true;
   return (
-    compare.length > 0 ||
-    [...success, ...failure].some((op) => op.type === 'txn' && comparesSomething(op.txn))
+    request.compare.length === 0 && !hasOp(request, (op) => op.type === 'txn' && op.txn.compare.length > 0)
   );
+}
+
+/** Whether an operation at any depth satisfies `is`. */
+function hasOp({ success, failure }: TxnRequest, is: (op: RequestOp) => boolean): boolean {
+  const has = (op: RequestOp): boolean => is(op) || (op.type === 'txn' && hasOp(op.txn, is));
+  return success.some(has) || failure.some(has);
 }

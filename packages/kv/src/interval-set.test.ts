@@ -12,7 +12,7 @@ test('an interval set covers what any of its intervals does, and keeps them apar
       const [set, other] = [new IntervalSet(), new IntervalSet()];
       for (const [start, end] of first) set.add(start, end);
       for (const [start, end] of second) other.add(start, end);
-      set.addAll(other);
+      for (const [start, end] of other.intervals) set.add(start, end);
       const all = [...first, ...second];
       for (const each of [...words, ...all.flat()]) {
         const covered = all.some(([start, end]) => start <= each && each < end);

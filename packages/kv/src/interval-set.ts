@@ -26,10 +26,6 @@ export class IntervalSet {
     this.#ends.splice(from, to - from, high);
   }
 
-  addAll(other: IntervalSet): void {
-    for (const [start, end] of other.intervals) this.add(start, end);
-  }
-
   remove(key: string): void {
     if (!this.has(key)) return;
     const at = firstAtLeast(this.#ends, `${key}\0`);

@@ -23,6 +23,7 @@ export function* readTxnSteps(store: MvccStore, request: TxnRequest): Steps<TxnR
   try {
     const chosen = yield* chooseTxn(store, request, currentRevision);
     for (const { revision = 0 } of rangesOf(chosen)) {
+      if (store.meter.spend()) yield;
       // Within a transaction 0 is the newest state, and a negative revision too unless it is below the compact one.
       if (revision !== 0) store.checkReadable(revision, { currentRevision, compactRevision });
     }

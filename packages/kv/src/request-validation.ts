@@ -2,10 +2,14 @@
  * Validates incoming requests without looking at the store (docs/etcd-behaviour.md#2-semantics). The checks are not
  * repeated when a command is applied, because limits may differ between members and the outcome must not.
  */
-import { binaryString } from '@muster/base';
+import { binaryString, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { IntervalSet } from './interval-set.ts';
 import type { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from './types.ts';
+import { WorkMeter } from './work-meter.ts';
+
+/** The operations in one step. By default only a nested transaction has that many. */
+const STEP_OPERATIONS = 1024;
 
 const SORT_ORDERS: readonly unknown[] = [undefined, 'none', 'ascend', 'descend'];
 const SORT_TARGETS: readonly unknown[] = [undefined, 'key', 'version', 'create', 'mod', 'value'];
@@ -35,27 +39,37 @@ export function validateDeleteRange(request: DeleteRangeRequest): void {
  * Throws what the operations' own checks throw, and `TOO_MANY_OPS`, `KEY_NOT_FOUND` (an operation with nothing set) or
  * `DUPLICATE_KEY`. `maxOps` bounds the longest of the three lists; a nested transaction gets what its parents left.
  */
-export function validateTxn(request: TxnRequest, maxOps: number): void {
-  checkShape(request, maxOps);
-  checkDuplicates(request.success);
-  checkDuplicates(request.failure);
+export function* validateTxnSteps(request: TxnRequest, maxOps: number): Steps<void> {
+  const meter = new WorkMeter(STEP_OPERATIONS);
+  yield* checkShape(request, maxOps, meter);
+  yield* checkDuplicates(request.success, meter);
+  yield* checkDuplicates(request.failure, meter);
 }
 
 function checkKey(key: Uint8Array): void {
   if (key.length === 0) throw new KvError('EMPTY_KEY');
 }
 
-function checkShape({ compare, success, failure }: TxnRequest, maxOps: number): void {
+function* checkShape(
+  { compare, success, failure }: TxnRequest,
+  maxOps: number,
+  meter: WorkMeter,
+): Steps<void> {
   const ops = Math.max(compare.length, success.length, failure.length);
   if (ops > maxOps) {
     throw new KvError('TOO_MANY_OPS', { detail: `${ops} operations, but only ${maxOps} are allowed` });
   }
   for (const { key } of compare) checkKey(key);
-  for (const op of success) checkOp(op, maxOps - ops);
-  for (const op of failure) checkOp(op, maxOps - ops);
+  for (const branch of [success, failure]) {
+    for (const op of branch) {
+      if (op.type === 'txn') yield* checkShape(op.txn, maxOps - ops, meter);
+      else checkOp(op);
+      if (meter.spend()) yield;
+    }
+  }
 }
 
-function checkOp(op: RequestOp, opsLeft: number): void {
+function checkOp(op: Exclude<RequestOp, { readonly type: 'txn' }>): void {
   switch (op.type) {
     case 'range':
       return validateRange(op.range);
@@ -63,8 +77,6 @@ function checkOp(op: RequestOp, opsLeft: number): void {
       return validatePut(op.put);
     case 'deleteRange':
       return validateDeleteRange(op.deleteRange);
-    case 'txn':
-      return checkShape(op.txn, opsLeft);
     case 'none':
       throw new KvError('KEY_NOT_FOUND', { detail: 'an operation with nothing set' });
   }
@@ -78,14 +90,15 @@ type Touched = { readonly puts: Set<string>; readonly deletes: IntervalSet };
  * may put a key that a later sibling deletes. And a range end of `\0` is compared literally, so a deletion "to the end"
  * overlaps nothing.
  */
-function checkDuplicates(ops: readonly RequestOp[]): Touched {
+function* checkDuplicates(ops: readonly RequestOp[], meter: WorkMeter): Steps<Touched> {
   const puts = new Set<string>();
   const deletes = new IntervalSet();
   for (const op of ops) {
     if (op.type === 'deleteRange') addDelete(deletes, op.deleteRange);
+    if (meter.spend()) yield;
   }
   for (const op of ops) {
-    if (op.type === 'txn') addNested(puts, deletes, op.txn);
+    if (op.type === 'txn') yield* addNested(puts, deletes, op.txn, meter);
   }
   for (const op of ops) {
     if (op.type === 'put') addPut(puts, deletes, binaryString(op.put.key));
@@ -99,17 +112,22 @@ function addDelete(deletes: IntervalSet, { key, rangeEnd }: DeleteRangeRequest):
   deletes.add(start, single ? `${start}\0` : binaryString(rangeEnd));
 }
 
-function addNested(puts: Set<string>, deletes: IntervalSet, txn: TxnRequest): void {
-  const success = checkDuplicates(txn.success);
-  const failure = checkDuplicates(txn.failure);
-  for (const key of success.puts) addPut(puts, deletes, key);
+function* addNested(puts: Set<string>, deletes: IntervalSet, txn: TxnRequest, meter: WorkMeter): Steps<void> {
+  const success = yield* checkDuplicates(txn.success, meter);
+  const failure = yield* checkDuplicates(txn.failure, meter);
+  for (const key of success.puts) {
+    addPut(puts, deletes, key);
+    if (meter.spend()) yield;
+  }
   for (const key of failure.puts) {
     // Both branches may put the same key, since only one of them runs.
-    if (success.puts.has(key)) continue;
-    addPut(puts, deletes, key);
+    if (!success.puts.has(key)) addPut(puts, deletes, key);
+    if (meter.spend()) yield;
   }
-  deletes.addAll(success.deletes);
-  deletes.addAll(failure.deletes);
+  for (const [start, end] of [...success.deletes.intervals, ...failure.deletes.intervals]) {
+    deletes.add(start, end);
+    if (meter.spend()) yield;
+  }
 }
 
 function addPut(puts: Set<string>, deletes: IntervalSet, key: string): void {

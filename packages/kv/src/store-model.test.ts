@@ -8,7 +8,7 @@ import { type ModelOutcome, StoreModel } from '../test/store-model.ts';
 import type { ApplyResult } from './applier.ts';
 import { isReadOnlyTxn } from './apply-guards.ts';
 import type { Command } from './commands.ts';
-import { validateTxn } from './request-validation.ts';
+import { validateTxnSteps } from './request-validation.ts';
 import type {
   Compare,
   DeleteRangeRequest,
@@ -182,7 +182,7 @@ function outcomeOf(body: () => string): string {
 }
 
 function isValid(txn: TxnRequest): boolean {
-  return outcomeOf(() => String(validateTxn(txn, 128))) === 'undefined';
+  return outcomeOf(() => String(runSteps(validateTxnSteps(txn, 128)))) === 'undefined';
 }
 
 function checkCommand(h: Harness, model: StoreModel, command: Command): void {

@@ -13,14 +13,15 @@ import {
   txnRequest,
 } from '../test/store-harness.ts';
 import { isReadOnlyTxn, isSerializableTxn } from './apply-guards.ts';
-import { validateTxn } from './request-validation.ts';
+import { validateTxnSteps } from './request-validation.ts';
 import { needsTrial } from './txn-trial.ts';
 import type { Compare, RequestOp, ResponseOp, TxnRequest } from './types.ts';
 
 const MAX_OPS = 128;
 const times = <T>(count: number, make: (i: number) => T): T[] =>
   Array.from({ length: count }, (_, i) => make(i));
-const check = (request: Partial<TxnRequest>) => errorCode(() => validateTxn(txnRequest(request), MAX_OPS));
+const check = (request: Partial<TxnRequest>) =>
+  errorCode(() => runSteps(validateTxnSteps(txnRequest(request), MAX_OPS)));
 const responseText = (response: ResponseOp): string => {
   switch (response.type) {
     case 'put':
@@ -49,7 +50,7 @@ test('128 operations of a kind pass, 129 do not; a nested transaction gets what 
   ];
   assert.equal(check({ success: nested(28) }), 'no error');
   assert.equal(check({ success: nested(29) }), 'TOO_MANY_OPS');
-  assert.throws(() => validateTxn(txnRequest({ success: puts(129) }), MAX_OPS), {
+  assert.throws(() => runSteps(validateTxnSteps(txnRequest({ success: puts(129) }), MAX_OPS)), {
     message: 'etcdserver: too many operations in txn request',
   });
 });
@@ -448,4 +449,17 @@ test('a writing transaction may hold more ranges than a function takes arguments
   const success = [op.put('b'), nest(4)];
   assert.equal(check({ success }), 'no error');
   assert.equal(new Harness().txn({ success }).succeeded, true);
+});
+
+test('a transaction of thousands of operations is validated in steps, and an ordinary one at once', () => {
+  const puts = (prefix: string, count: number) => times(count, (i) => op.put(`${prefix}/${i}`, 'v'));
+  const stepsOf = (request: Partial<TxnRequest>) =>
+    [...validateTxnSteps(txnRequest(request), MAX_OPS)].length;
+  assert.equal(stepsOf({ success: puts('a', MAX_OPS), failure: puts('a', MAX_OPS) }), 0);
+  const nested = times(
+    60,
+    (i): RequestOp => ({ type: 'txn', txn: txnRequest({ success: puts(`${i}`, 60) }) }),
+  );
+  assert.ok(stepsOf({ success: nested }) >= 8);
+  assert.equal(check({ success: [...nested, op.put('59/59', 'v')] }), 'DUPLICATE_KEY');
 });

@@ -95,6 +95,11 @@ export class Calls {
     return slices.turn(caller);
   }
 
+  /** Runs work that does not look at the state, in slices if it is long. */
+  compute<T>({ caller }: CallOptions, steps: Steps<T>): T | Promise<T> {
+    return this.member.slices.run(steps, caller, tooMany);
+  }
+
   /** Runs a long read: the first slice at once, the others in later turns of the event loop. */
   inSlices<T extends object>(
     options: CallOptions,

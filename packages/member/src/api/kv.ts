@@ -9,7 +9,7 @@ import {
   validateDeleteRange,
   validatePut,
   validateRange,
-  validateTxn,
+  validateTxnSteps,
 } from '@muster/kv';
 import type { Calls, Check } from './calls.ts';
 
@@ -45,7 +45,8 @@ export function kvService(calls: Calls) {
 
     /** Needs the rights for every compare and for every operation of both branches. */
     async txn(txn, options = {}) {
-      validateTxn(txn, member.limits.txnOpsMax);
+      const validated = calls.compute(options, validateTxnSteps(txn, member.limits.txnOpsMax));
+      if (validated instanceof Promise) await validated;
       const check: Check = (auth, origin) => checkTxn(auth, origin, member.machine.leases, txn);
       if (isReadOnlyTxn(txn)) {
         calls.admit(options);
