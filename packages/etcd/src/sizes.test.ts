@@ -13,5 +13,5 @@ test("the size of a transaction's long ranges is known without a look at their e
     for (const kv of response.range.kvs)
       Object.defineProperty(kv, 'value', { get: () => assert.fail('an entry was read') });
   }
-  assert.equal(txnBytes(result), 2 * 300 * (ITEM_BYTES + 'k100value'.length));
+  assert.equal(txnBytes(result), 2 * (ITEM_BYTES + 300 * (ITEM_BYTES + 'k100value'.length)));
 });

@@ -1,6 +1,6 @@
 /** Estimates the size of results, to decide how to encode them and to charge them to a client's memory budget. */
 import { notedPayloadBytes } from '@muster/base';
-import type { KeyValue, TxnResult } from '@muster/kv';
+import type { KeyValue, ResponseOp, TxnResult } from '@muster/kv';
 
 /** Results up to this many items and bytes are encoded at once. */
 export const SHORT_ITEMS = 256;
@@ -22,22 +22,19 @@ export const bytesOf = (kvs: readonly KeyValue[]): number =>
 
 export const txnBytes = ({ responses }: TxnResult): number =>
   sum(responses, (op) => {
-    if (op.type === 'txn') return txnBytes(op.txn);
-    if (op.type === 'range') return bytesOf(op.range.kvs);
-    return op.type === 'deleteRange' ? bytesOf(op.deleteRange.prevKvs) : ITEM_BYTES;
+    if (op.type === 'txn') return ITEM_BYTES + txnBytes(op.txn);
+    if (op.type === 'range') return ITEM_BYTES + bytesOf(op.range.kvs);
+    return ITEM_BYTES + (op.type === 'deleteRange' ? bytesOf(op.deleteRange.prevKvs) : 0);
   });
 
-/** Checks the bytes per operation only. Transactions have few operations, so the total stays moderate. */
-export function isShortTxn(
-  { responses }: TxnResult,
-  isShort: (kvs: readonly KeyValue[]) => boolean,
-): boolean {
+/** Counts operations and pairs at all depths together. It checks the bytes per operation only. */
+export function isShortTxn(result: TxnResult, isShort: (kvs: readonly KeyValue[]) => boolean): boolean {
   let items = 0;
-  for (const op of responses) {
-    if (op.type === 'txn' && !isShortTxn(op.txn, isShort)) return false;
+  const fits = (op: ResponseOp): boolean => {
     const kvs = op.type === 'range' ? op.range.kvs : op.type === 'deleteRange' ? op.deleteRange.prevKvs : [];
-    items += kvs.length;
-    if (items > SHORT_ITEMS || !isShort(kvs)) return false;
-  }
-  return true;
+    items += Math.max(1, kvs.length);
+    if (items > SHORT_ITEMS) return false;
+    return op.type === 'txn' ? op.txn.responses.every(fits) : isShort(kvs);
+  };
+  return result.responses.every(fits);
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runSteps, utf8 } from '@muster/base';
-import type { KeyValue, RangeResult, TxnResult } from '@muster/kv';
+import type { KeyValue, RangeResult, ResponseOp, TxnResult } from '@muster/kv';
 import { leaseTimeToLiveResponse } from '../codecs.ts';
 import {
   longDeleteRangeJson,
@@ -81,4 +81,15 @@ test('a short answer is one text', () => {
   assert.equal(longRangeJson(short), undefined);
   const txn = { header, revision: 7, succeeded: true, responses: [{ type: 'range' as const, range: short }] };
   assert.equal(longTxnJson(txn), undefined);
+});
+
+test('a transaction of very many operations is long, although none of them has a pair', () => {
+  const nest = (op: ResponseOp): TxnResult => ({
+    revision: 0,
+    succeeded: true,
+    responses: Array(40).fill(op),
+  });
+  const txn = { ...nest({ type: 'txn', txn: nest({ type: 'range', range: range([]) }) }), header };
+  check(longTxnJson(txn), txnJson(txn));
+  assert.ok((longTxnJson(txn) as TextParts).heldBytes > 1600 * 100);
 });

@@ -75,3 +75,8 @@ test('others have their turns while a long answer is written', async () => {
   assert.ok(bytes > 4_000_000 && most < 300_000, `${bytes} bytes, ${most} at a time`);
   assert.ok(turns >= 3, `${turns} turns`);
 });
+
+test('a part of very many short values is short', () => {
+  const [first] = jsonParts(Array(50_000).fill([]));
+  assert.ok((first as string).length < 5000);
+});

@@ -9,6 +9,8 @@ import { writeJson } from './json-text.ts';
 /** A response with at most this much data is serialized at once. */
 const SHORT_BYTES = 64 * 1024;
 const PART_CHARS = 64 * 1024;
+/** A part also ends after this many texts, because very many short ones take longer than a few long ones. */
+const PART_TEXTS = 2048;
 
 /** Defers `make` until the value is serialized. */
 export function later<T>(make: () => T): T {
@@ -18,11 +20,13 @@ export function later<T>(make: () => T): T {
 /** Serializes `body` lazily. Primitives and values wrapped in `later` are never split between parts. */
 export function* jsonParts(body: unknown): Generator<string, void> {
   let part = '';
+  let count = 0;
   for (const text of texts(body)) {
     part += text;
-    if (part.length < PART_CHARS) continue;
+    if (part.length < PART_CHARS && ++count < PART_TEXTS) continue;
     yield part;
     part = '';
+    count = 0;
   }
   yield part;
 }
