@@ -17,12 +17,6 @@ const MEMBERS = 2;
 /** A long step of the product comes back in every attempt, while an unlucky garbage collection does not. */
 const ATTEMPTS = 3;
 
-/** These scenarios run in the long form only, for the reason given. */
-const LEFT_OUT: Readonly<Record<string, string>> = {
-  'nested-txn':
-    'A request is parsed, decoded and validated in one step, which is near the limit for 8,000 operations.',
-};
-
 test('a turn that computes for too long is seen, and one that waits is not', async (t) => {
   const script = `
     const cpuMs = () => (process.threadCpuUsage().user + process.threadCpuUsage().system) / 1000;
@@ -54,7 +48,7 @@ describe(`no turn takes more than ${TURN_MS_MAX} ms of CPU time`, () => {
   });
   after(() => cluster.close());
 
-  for (const scenario of SCENARIOS.filter(({ name }) => !(name in LEFT_OUT))) {
+  for (const scenario of SCENARIOS) {
     test(scenario.name, async (t) => {
       const turns: number[] = [];
       while (turns.length < ATTEMPTS && turns.every((ms) => ms > TURN_MS_MAX)) {

@@ -9,6 +9,7 @@ import {
   putFromJson,
   rangeFromJson,
   txnFromJson,
+  txnFromJsonInSteps,
   watchFromJson,
 } from './json/requests.ts';
 import { deleteRangeJson, putJson, rangeJson, txnJson, watchJson } from './json/responses.ts';
@@ -38,7 +39,7 @@ export const HAND_WRITTEN = {
     },
   },
   txn: {
-    request: { ...txnRequest, fromJson: txnFromJson },
+    request: { ...txnRequest, fromJson: txnFromJson, fromJsonInSteps: txnFromJsonInSteps },
     response: { ...txnResponse, inSteps: longTxn, toJson: txnJson, toJsonParts: longTxnJson },
   },
   compact: { request: compactRequest },

@@ -1,6 +1,6 @@
 /** Derives both encodings of a message, in both directions, from its description in the proto files. */
 import { create, type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
-import { EMPTY_BYTES } from '@muster/base';
+import { EMPTY_BYTES, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
 import { numberOfName } from './enums.ts';
@@ -16,7 +16,11 @@ import { NO_HEADER, writeHeader } from './protobuf/header.ts';
 import { ProtoError } from './protobuf/reader.ts';
 
 /** `fromJson` throws a `GrpcStatus` for JSON that is no such message, and a `KvError` for invalid content. */
-export type RequestCodec<T> = Codec<T> & { fromJson(json: JsonValue | undefined): T };
+export type RequestCodec<T> = Codec<T> & {
+  fromJson(json: JsonValue | undefined): T;
+  /** Does the work of `fromJson` in steps. Only a message that can have very many parts needs it. */
+  fromJsonInSteps?(json: JsonValue | undefined): Steps<T>;
+};
 
 export type ResponseCodec<T> = Codec<T> & {
   toJson(value: T): string;

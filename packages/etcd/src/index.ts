@@ -2,10 +2,11 @@ export { chargedRoute } from './charged-route.ts';
 export { JSON_LINES, PROTOBUF_FRAMES } from './encoding.ts';
 export { errorBody, streamErrorBody } from './json/errors.ts';
 export { type TextParts, wholeText } from './json/long-responses.ts';
-export { type JsonValue, parseFirst, parseMessage } from './json/requests.ts';
+export { type JsonValue, parseFirst, parseFirstInSteps, parseMessage } from './json/requests.ts';
 export type { JsonLine } from './json/responses.ts';
-export { JsonScanner } from './json/scanner.ts';
+export { JsonScanner, TOO_DEEP } from './json/scanner.ts';
 export { chargeForEvents } from './long-batches.ts';
+export { callWhenDecoded, LONG_REQUEST_BYTES } from './long-requests.ts';
 export { type GrpcMethod, METHOD_ROWS, METHODS, type Method } from './methods.ts';
 export type { GrpcObserver } from './observer.ts';
 export { type Codec, encode, encodeFramed, framed } from './protobuf/codec.ts';
@@ -15,7 +16,7 @@ export { ProtoError } from './protobuf/reader.ts';
 export type { WatchMessage, WatchStreamRequest } from './protobuf/watch.ts';
 export { FRAME_BYTES } from './protobuf/writer.ts';
 export { createRoutes, type Route, type StreamRoute, type UnaryRoute } from './routes.ts';
-export { bytesOf, txnBytes } from './sizes.ts';
+export { bytesOf, ITEM_BYTES, txnBytes } from './sizes.ts';
 export {
   evicted,
   GrpcStatus,

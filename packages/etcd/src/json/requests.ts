@@ -3,7 +3,7 @@
  * frequent calls, those fields to the API's request. The rules and error texts are those of etcd 3.4 and 3.5.
  */
 
-import { EMPTY_BYTES } from '@muster/base';
+import { EMPTY_BYTES, runSteps, type Steps } from '@muster/base';
 import { hasInexactNumber, JSON_PARTS_MAX, KvError, passedBound } from '@muster/contract';
 import type {
   Compare,
@@ -24,29 +24,16 @@ import {
   layoutOf,
   nearestSafe,
 } from '../layout.ts';
+import { ITEM_STEP_BYTES, ItemCount } from '../long-requests.ts';
 import type { WatchStreamRequest } from '../protobuf/watch.ts';
 import { invalidArgument } from '../status.ts';
 import { decodeBase64 } from './base64.ts';
-import { JsonScanner, MAX_JSON_DEPTH } from './scanner.ts';
+import { JsonScanner, MAX_JSON_DEPTH, TOO_DEEP } from './scanner.ts';
+import { buildValue, type JsonValue, RawNumber } from './values.ts';
+
+export type { JsonValue };
 
 // ---- From bytes to a JSON value ----
-
-/** A number kept as it was written, where a double could not hold it or its spelling matters. */
-class RawNumber {
-  readonly source: string;
-  constructor(source: string) {
-    this.source = source;
-  }
-}
-
-export type JsonValue =
-  | null
-  | boolean
-  | number
-  | string
-  | RawNumber
-  | readonly JsonValue[]
-  | { readonly [name: string]: JsonValue };
 
 /**
  * Matches numbers that `JSON.parse` would alter: 16 digits or more, a fraction or an exponent. A false match inside a
@@ -57,11 +44,13 @@ const INEXACT = /[:[,\s]-?(?:\d{16}|\d+[.eE])|^-?\d/;
 const LARGE_BYTES = 16 * 1024;
 
 const BOUNDS = { depth: MAX_JSON_DEPTH, parts: JSON_PARTS_MAX };
+/** `JSON.parse` takes well under a millisecond for this many parts, and for the 128 operations of a transaction. */
+const SPARSE = { depth: MAX_JSON_DEPTH, parts: 4096 };
 
 /** Throws INVALID_ARGUMENT for JSON that would take too long to parse. */
 function checkBounds(bytes: Uint8Array): void {
   const passed = passedBound(bytes, BOUNDS);
-  if (passed === 'depth') throw invalidArgument('exceeded max depth');
+  if (passed === 'depth') throw invalidArgument(TOO_DEEP);
   if (passed === 'parts') {
     throw invalidArgument(`the request has more than ${JSON_PARTS_MAX} values and member names`);
   }
@@ -72,27 +61,41 @@ function checkBounds(bytes: Uint8Array): void {
  * integers or `RawNumber`s. Throws INVALID_ARGUMENT with Go's error text.
  */
 export function parseFirst(body: Buffer): JsonValue | undefined {
-  checkBounds(body);
+  return parseAtOnce(body) ?? runSteps(parseScanned(body));
+}
+
+/** Like `parseFirst`, in steps if the body is dense or unusual. */
+export function* parseFirstInSteps(body: Buffer): Steps<JsonValue | undefined> {
+  return parseAtOnce(body) ?? (yield* parseScanned(body));
+}
+
+/** Returns `undefined` unless `JSON.parse` is quick and exact for this body. */
+function parseAtOnce(body: Buffer): JsonValue | undefined {
+  if (passedBound(body, SPARSE) !== undefined) return undefined;
   const text = body.toString();
   const isLargeObject = body.length >= LARGE_BYTES && text[0] === '{';
-  if (!(isLargeObject ? hasInexactNumber(body) : INEXACT.test(text))) {
-    try {
-      return JSON.parse(text) as JsonValue;
-    } catch {
-      // Either text follows the first value, or the error needs Go's wording. The scanner handles both.
-    }
+  if (isLargeObject ? hasInexactNumber(body) : INEXACT.test(text)) return undefined;
+  try {
+    return JSON.parse(text) as JsonValue;
+  } catch {
+    // Either text follows the first value, or the error needs Go's wording. The scanner handles both.
+    return undefined;
   }
+}
+
+function* parseScanned(body: Buffer): Steps<JsonValue | undefined> {
+  checkBounds(body);
   const scanner = new JsonScanner();
-  const found = scanner.scan(body, 0);
+  const found = yield* scanner.scanInSteps(body);
   if (found.type === 'error') throw invalidArgument(found.text);
-  if (found.type === 'value') return parseExact(body.toString('utf8', 0, found.end));
+  if (found.type === 'value') return yield* buildValue(body.toString('utf8', 0, found.end));
   switch (scanner.finish()) {
     case 'nothing':
       return undefined;
     case 'truncated':
       throw invalidArgument('unexpected EOF');
     case 'value':
-      return parseExact(text);
+      return yield* buildValue(body.toString());
   }
 }
 
@@ -104,18 +107,7 @@ export function parseMessage(bytes: Uint8Array): JsonValue {
 
 /** `text` is one whole value. */
 function parseExact(text: string): JsonValue {
-  if (!INEXACT.test(text)) return JSON.parse(text) as JsonValue;
-  try {
-    return JSON.parse(text, reviveNumber) as JsonValue;
-  } catch (error) {
-    // A reviver recurses, so extreme nesting overflows the stack.
-    if (error instanceof RangeError) throw invalidArgument('exceeded max depth');
-    throw error;
-  }
-}
-
-function reviveNumber(_key: string, value: unknown, context?: { readonly source: string }): unknown {
-  return typeof value === 'number' && context !== undefined ? new RawNumber(context.source) : value;
+  return INEXACT.test(text) ? runSteps(buildValue(text)) : (JSON.parse(text) as JsonValue);
 }
 
 /** Parses like Go's `json.Unmarshal`, which allows only whitespace around the value. */
@@ -156,29 +148,44 @@ const MAX_MESSAGE_DEPTH = 1000;
 export function decodeMessage(layout: Layout, value: JsonValue | undefined, depth = 0): Decoded {
   const out: Decoded = {};
   if (value === undefined || value === null) return out;
-  if (depth > MAX_MESSAGE_DEPTH) throw invalidArgument('exceeded max depth');
-  if (typeof value !== 'object' || Array.isArray(value) || value instanceof RawNumber) {
-    throw cannot(value, 'map[string]json.RawMessage');
-  }
-  const object = value as { readonly [name: string]: JsonValue };
+  const object = asMessage(value, depth);
   for (const field of layout) {
-    let raw = object[field.camel];
-    if (raw === undefined && field.camel !== field.name) raw = object[field.name];
-    if (raw === undefined || raw === null) continue;
-    out[field.camel] = field.repeated ? decodeList(field, raw, depth) : decodeField(field.type, raw, depth);
+    const raw = memberOf(object, field);
+    if (raw === undefined) continue;
+    out[field.camel] = field.repeated
+      ? asList(raw).map((item) => decodeField(field.type, asItem(field, item), depth))
+      : decodeField(field.type, raw, depth);
   }
   return out;
 }
 
-function decodeList({ name, type }: Field, value: JsonValue, depth: number): unknown[] {
+type JsonObject = { readonly [name: string]: JsonValue };
+
+function asMessage(value: JsonValue, depth: number): JsonObject {
+  if (depth > MAX_MESSAGE_DEPTH) throw invalidArgument(TOO_DEEP);
+  if (typeof value !== 'object' || Array.isArray(value) || value instanceof RawNumber) {
+    throw cannot(value, 'map[string]json.RawMessage');
+  }
+  return value as JsonObject;
+}
+
+/** A member that is null counts as absent. */
+function memberOf(object: JsonObject, { camel, name }: Field): JsonValue | undefined {
+  const raw = object[camel];
+  return (raw === undefined && camel !== name ? object[name] : raw) ?? undefined;
+}
+
+function asList(value: JsonValue): readonly JsonValue[] {
   if (!Array.isArray(value)) throw cannot(value, '[]json.RawMessage');
-  return value.map((item: JsonValue) => {
-    // Muster words this error itself, because etcd sends none here.
-    if (item === null && type.kind === 'message') {
-      throw invalidArgument(`proto: repeated field ${name} has nil element`);
-    }
-    return decodeField(type, item, depth);
-  });
+  return value;
+}
+
+function asItem({ name, type }: Field, item: JsonValue): JsonValue {
+  // Muster words this error itself, because etcd sends none here.
+  if (item === null && type.kind === 'message') {
+    throw invalidArgument(`proto: repeated field ${name} has nil element`);
+  }
+  return item;
 }
 
 function decodeField(type: FieldType, value: JsonValue, depth: number): unknown {
@@ -272,6 +279,10 @@ const RANGE = layoutOf(rpc.RangeRequestSchema);
 const PUT = layoutOf(rpc.PutRequestSchema);
 const DELETE_RANGE = layoutOf(rpc.DeleteRangeRequestSchema);
 const TXN = layoutOf(rpc.TxnRequestSchema);
+const COMPARE = layoutOf(rpc.CompareSchema);
+const OP = layoutOf(rpc.RequestOpSchema);
+const NESTED_TXN = OP.find(({ camel }) => camel === 'requestTxn') as Field;
+const FLAT_OP = OP.filter((field) => field !== NESTED_TXN);
 const WATCH = layoutOf(rpc.WatchRequestSchema);
 
 export function rangeFromJson(value: JsonValue | undefined): RangeRequest {
@@ -287,7 +298,11 @@ export function deleteRangeFromJson(value: JsonValue | undefined): DeleteRangeRe
 }
 
 export function txnFromJson(value: JsonValue | undefined): TxnRequest {
-  return toTxn(decodeMessage(TXN, value));
+  return runSteps(txnFromJsonInSteps(value));
+}
+
+export function txnFromJsonInSteps(value: JsonValue | undefined): Steps<TxnRequest> {
+  return decodeTxn(value ?? {}, 0, new ItemCount());
 }
 
 export function watchFromJson(value: JsonValue | undefined): WatchStreamRequest {
@@ -322,19 +337,27 @@ function toRange(decoded: Decoded): RangeRequest {
   return { ...withKey(decoded), sortOrder: order, sortTarget: target };
 }
 
-function toTxn(decoded: Decoded): TxnRequest {
-  const list = (name: string): Decoded[] => (decoded[name] as Decoded[] | undefined) ?? [];
-  return {
-    compare: list('compare').map(toCompare),
-    success: list('success').map(toOp),
-    failure: list('failure').map(toOp),
-  };
+function* decodeTxn(value: JsonValue, depth: number, count: ItemCount): Steps<TxnRequest> {
+  const object = asMessage(value, depth);
+  const txn = { compare: [] as Compare[], success: [] as RequestOp[], failure: [] as RequestOp[] };
+  for (const field of TXN) {
+    const list = field.camel as keyof TxnRequest;
+    for (const raw of asList(memberOf(object, field) ?? [])) {
+      if (count.endsStep()) yield ITEM_STEP_BYTES;
+      const item = asItem(field, raw);
+      const decoded = decodeMessage(list === 'compare' ? COMPARE : FLAT_OP, item, depth + 1);
+      const nested = memberOf(item as JsonObject, NESTED_TXN);
+      if (list === 'compare') txn.compare.push(toCompare(decoded));
+      else if (nested === undefined) txn[list].push(toOp(decoded));
+      else txn[list].push({ type: 'txn', txn: yield* decodeTxn(nested, depth + 2, count) });
+    }
+  }
+  return txn;
 }
 
 /** If several members of the oneof are set, the last one in the proto file wins. etcd picks any of them. */
 function toOp(decoded: Decoded): RequestOp {
-  const { requestRange, requestPut, requestDeleteRange, requestTxn } = decoded;
-  if (requestTxn !== undefined) return { type: 'txn', txn: toTxn(requestTxn as Decoded) };
+  const { requestRange, requestPut, requestDeleteRange } = decoded;
   if (requestDeleteRange !== undefined) {
     const deleteRange = withKey(requestDeleteRange as Decoded) as DeleteRangeRequest;
     return { type: 'deleteRange', deleteRange };

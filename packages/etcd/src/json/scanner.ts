@@ -2,9 +2,13 @@
  * An incremental JSON scanner over UTF-8. It finds where values end, so that a request body can be a sequence of
  * values. It reports the first syntax error in the words of Go's decoder, which etcd passes on to its clients.
  */
+import type { Steps } from '@muster/base';
 
 /** Go's JSON decoder has the same limit. */
 export const MAX_JSON_DEPTH = 10_000;
+/** Go's error for a value that nests too deeply. */
+export const TOO_DEEP = 'exceeded max depth';
+const STEP_BYTES = 32 * 1024;
 
 type ScanResult =
   /** All bytes were consumed and no value ended. */
@@ -15,90 +19,204 @@ type ScanResult =
 
 const MORE: ScanResult = { type: 'more' };
 
-type Step = (scanner: JsonScanner, c: number) => StepResult;
-type StepResult = 'go' | 'closed' | 'endBefore' | 'error';
-
 const QUOTE = 0x22;
-const BACKSLASH = 0x5c;
-const MINUS = 0x2d;
-const isSpace = (c: number): boolean => c === 0x20 || c === 0x0a || c === 0x0d || c === 0x09;
-const isDigit = (c: number): boolean => c >= 0x30 && c <= 0x39;
-const isHex = (c: number): boolean => isDigit(c) || (c >= 0x61 && c <= 0x66) || (c >= 0x41 && c <= 0x46);
+const SPACE = 0x20;
+const BLANKS = ' \n\r\t';
+const DIGITS = '0123456789';
 
-/** These states say where in its parent the current value is. */
-const IN_KEY = 0;
-const IN_VALUE = 1;
-const IN_ARRAY = 2;
+/**
+ * The scanner is a table from a state and a byte to the next state, which is several times as fast as a function for
+ * each state. Nesting needs a stack, so the table can also name one of these actions.
+ */
+const FAIL = 0;
+const OPEN_OBJECT = 1;
+const OPEN_ARRAY = 2;
+const CLOSE = 3;
+/** The outermost value ended before this byte. */
+const END = 4;
+const FIRST_STATE = 5;
+
+/** It has one row of 256 bytes for each state. */
+const TABLE = new Uint8Array(128 * 256);
+/** For each state, how Go's error for an invalid byte goes on. */
+const CONTEXTS: string[] = new Array(FIRST_STATE).fill('');
+/** For each state in which a value can begin, the state that follows the value. */
+const AFTER = new Uint8Array(128);
+
+/** Adds a state in which every byte leads to `otherwise` until `on` says something else. */
+function state(context: string, otherwise = FAIL): number {
+  const added = CONTEXTS.push(context) - 1;
+  TABLE.fill(otherwise, added << 8, (added + 1) << 8);
+  return added;
+}
+
+/** Adds a state between two tokens, which skips white space. */
+function between(context: string): number {
+  const added = state(context);
+  on([added], BLANKS, added);
+  return added;
+}
+
+function copyOf(original: number): number {
+  const added = state(CONTEXTS[original] as string);
+  TABLE.copyWithin(added << 8, original << 8, (original + 1) << 8);
+  return added;
+}
+
+function on(states: readonly number[], characters: string, next: number): void {
+  for (const from of states) for (const c of characters) TABLE[(from << 8) | c.charCodeAt(0)] = next;
+}
+
+/** Lets any value begin in the states `starts` and lead to `after`, whose own row must be complete. */
+function addValues(starts: readonly number[], after: number): void {
+  for (const start of starts) AFTER[start] = after;
+  on(starts, '{', OPEN_OBJECT);
+  on(starts, '[', OPEN_ARRAY);
+  addStrings(starts, after);
+  addNumbers(starts, after);
+  for (const word of ['true', 'false', 'null']) {
+    let next = after;
+    for (const letter of [...word.slice(1)].reverse()) {
+      const expecting = state(`in literal ${word} (expecting '${letter}')`);
+      on([expecting], letter, next);
+      next = expecting;
+    }
+    on(starts, word.charAt(0), next);
+  }
+}
+
+function addStrings(starts: readonly number[], after: number): void {
+  const plain = state('in string literal');
+  TABLE.fill(plain, (plain << 8) | SPACE, (plain + 1) << 8);
+  const escaped = state('in string escape code');
+  on(starts, '"', plain);
+  on([plain], '"', after);
+  on([plain], '\\', escaped);
+  on([escaped], 'bfnrt\\/"', plain);
+  let next = plain;
+  for (let i = 0; i < 4; i++) {
+    const digit = state('in \\u hexadecimal character escape');
+    on([digit], `${DIGITS}abcdefABCDEF`, next);
+    next = digit;
+  }
+  on([escaped], 'u', next);
+}
+
+function addNumbers(starts: readonly number[], after: number): void {
+  const minus = state('in numeric literal');
+  const point = state('after decimal point in numeric literal');
+  const letter = state('in exponent of numeric literal');
+  const sign = state('in exponent of numeric literal');
+  // In these states the number is complete, so whatever may follow a value may follow.
+  const zero = copyOf(after);
+  const whole = copyOf(after);
+  const fraction = copyOf(after);
+  const exponent = copyOf(after);
+  on(starts, '-', minus);
+  on([...starts, minus, whole], DIGITS, whole);
+  on([...starts, minus], '0', zero);
+  on([zero, whole], '.', point);
+  on([point, fraction], DIGITS, fraction);
+  on([zero, whole, fraction], 'eE', letter);
+  on([letter], '+-', sign);
+  on([letter, sign, exponent], DIGITS, exponent);
+}
+
+/** Returns the state that follows `[`. */
+function addArrays(): number {
+  const first = between('looking for beginning of value');
+  const later = between('looking for beginning of value');
+  const after = between('after array element');
+  on([first, after], ']', CLOSE);
+  on([after], ',', later);
+  addValues([first, later], after);
+  return first;
+}
+
+/** Returns the state that follows `{`. */
+function addObjects(): number {
+  const first = between('looking for beginning of object key string');
+  const later = between('looking for beginning of object key string');
+  const afterKey = between('after object key');
+  const value = between('looking for beginning of value');
+  const after = between('after object key:value pair');
+  addStrings([first, later], afterKey);
+  on([afterKey], ':', value);
+  on([first, after], '}', CLOSE);
+  on([after], ',', later);
+  addValues([value], after);
+  return first;
+}
+
+const IN_ARRAY = addArrays();
+const IN_OBJECT = addObjects();
+const OUTSIDE = between('looking for beginning of value');
+addValues([OUTSIDE], state('', END));
 
 export class JsonScanner {
-  step: Step = beginValue;
-  readonly parents: number[] = [];
+  readonly #depthMax: number;
+  /** For each open array or object, the state that follows it. */
+  readonly #parents: number[] = [];
+  #state = OUTSIDE;
   error = '';
+
+  constructor(depthMax = MAX_JSON_DEPTH) {
+    this.#depthMax = depthMax;
+  }
+
   /** True between the first character of a value and its end. */
-  inside = false;
+  get inside(): boolean {
+    return this.#state !== OUTSIDE;
+  }
 
   /** Scans `bytes` from `at` until a value ends, a syntax error occurs or the bytes run out. */
   scan(bytes: Uint8Array, at: number): ScanResult {
+    const table = TABLE;
+    const parents = this.#parents;
+    let current = this.#state;
     for (let i = at; i < bytes.length; i++) {
-      if (this.step === inString) {
-        i = skipPlain(bytes, i);
-        if (i === bytes.length) break;
-      }
       const c = bytes[i] as number;
-      if (!this.inside && !isSpace(c)) this.inside = true;
-      const result = this.step(this, c);
-      if (result === 'go') continue;
-      if (result === 'error') return { type: 'error', text: this.error };
-      if (result === 'closed' && this.parents.length > 0) continue;
-      this.#reset();
-      return { type: 'value', end: result === 'closed' ? i + 1 : i };
+      const next = table[(current << 8) | c] as number;
+      // Inside a string the state stays. Not assigning it lets the processor look several bytes up at a time.
+      if (next === current) continue;
+      if (next >= FIRST_STATE) current = next;
+      else if (next === CLOSE) {
+        current = parents.pop() as number;
+        if (parents.length === 0) return this.#ended(i + 1);
+      } else if (next === END) return this.#ended(i);
+      else if (next === FAIL)
+        return this.#failed(`invalid character ${quoteCharacter(c)} ${CONTEXTS[current]}`);
+      else if (parents.push(AFTER[current] as number) > this.#depthMax) return this.#failed(TOO_DEEP);
+      else current = next === OPEN_OBJECT ? IN_OBJECT : IN_ARRAY;
     }
+    this.#state = current;
     return MORE;
+  }
+
+  /** Like `scan` from the start of `bytes`, in steps. */
+  *scanInSteps(bytes: Uint8Array): Steps<ScanResult> {
+    for (let at = 0; ; yield) {
+      const found = this.scan(bytes.subarray(0, at + STEP_BYTES), at);
+      at += STEP_BYTES;
+      if (found !== MORE || at >= bytes.length) return found;
+    }
   }
 
   /** Signals the end of the input. Only then is a trailing number known to be complete. */
   finish(): 'value' | 'nothing' | 'truncated' {
     if (!this.inside) return 'nothing';
-    const ended = this.step(this, 0x20) === 'endBefore';
-    if (ended) this.#reset();
-    return ended ? 'value' : 'truncated';
+    return this.scan(Uint8Array.of(SPACE), 0).type === 'value' ? 'value' : 'truncated';
   }
 
-  fail(c: number, context: string): StepResult {
-    this.error = `invalid character ${quoteCharacter(c)} ${context}`;
-    return 'error';
+  #ended(end: number): ScanResult {
+    this.#state = OUTSIDE;
+    return { type: 'value', end };
   }
 
-  push(parent: number): StepResult {
-    if (this.parents.length >= MAX_JSON_DEPTH) {
-      this.error = 'exceeded max depth';
-      return 'error';
-    }
-    this.parents.push(parent);
-    return 'go';
+  #failed(text: string): ScanResult {
+    this.error = text;
+    return { type: 'error', text };
   }
-
-  pop(): StepResult {
-    this.parents.pop();
-    this.step = afterValue;
-    return 'closed';
-  }
-
-  #reset(): void {
-    this.step = beginValue;
-    this.parents.length = 0;
-    this.inside = false;
-  }
-}
-
-/** The offset of the next byte in a string that is not plain text. */
-function skipPlain(bytes: Uint8Array, from: number): number {
-  let i = from;
-  for (; i < bytes.length; i++) {
-    const c = bytes[i] as number;
-    if (c === QUOTE || c === BACKSLASH || c < 0x20) break;
-  }
-  return i;
 }
 
 /** Quotes one character as Go's error messages do. */
@@ -111,171 +229,3 @@ function quoteCharacter(c: number): string {
   // Go also quotes only the first byte of a multi-byte character.
   return `'${String.fromCharCode(c)}'`;
 }
-
-function beginValue(s: JsonScanner, c: number): StepResult {
-  if (isSpace(c)) return 'go';
-  switch (c) {
-    case 0x7b:
-      s.step = beginKeyOrEmpty;
-      return s.push(IN_KEY);
-    case 0x5b:
-      s.step = beginElementOrEmpty;
-      return s.push(IN_ARRAY);
-    case QUOTE:
-      s.step = inString;
-      return 'go';
-    case MINUS:
-      s.step = afterMinus;
-      return 'go';
-    case 0x30:
-      s.step = afterZero;
-      return 'go';
-    case 0x74:
-      s.step = inTrue;
-      return 'go';
-    case 0x66:
-      s.step = inFalse;
-      return 'go';
-    case 0x6e:
-      s.step = inNull;
-      return 'go';
-  }
-  if (isDigit(c)) {
-    s.step = inDigits;
-    return 'go';
-  }
-  return s.fail(c, 'looking for beginning of value');
-}
-
-function beginElementOrEmpty(s: JsonScanner, c: number): StepResult {
-  if (isSpace(c)) return 'go';
-  return c === 0x5d ? s.pop() : beginValue(s, c);
-}
-
-function beginKeyOrEmpty(s: JsonScanner, c: number): StepResult {
-  if (isSpace(c)) return 'go';
-  return c === 0x7d ? s.pop() : beginKey(s, c);
-}
-
-function beginKey(s: JsonScanner, c: number): StepResult {
-  if (isSpace(c)) return 'go';
-  if (c !== QUOTE) return s.fail(c, 'looking for beginning of object key string');
-  s.step = inString;
-  return 'go';
-}
-
-/** Handles the byte after a value. The enclosing array or object decides which bytes are valid. */
-function afterValue(s: JsonScanner, c: number): StepResult {
-  const top = s.parents.length - 1;
-  if (top < 0) return 'endBefore';
-  if (isSpace(c)) {
-    s.step = afterValue;
-    return 'go';
-  }
-  switch (s.parents[top]) {
-    case IN_KEY:
-      if (c !== 0x3a) return s.fail(c, 'after object key');
-      s.parents[top] = IN_VALUE;
-      s.step = beginValue;
-      return 'go';
-    case IN_VALUE:
-      if (c === 0x7d) return s.pop();
-      if (c !== 0x2c) return s.fail(c, 'after object key:value pair');
-      s.parents[top] = IN_KEY;
-      s.step = beginKey;
-      return 'go';
-    default:
-      if (c === 0x5d) return s.pop();
-      if (c !== 0x2c) return s.fail(c, 'after array element');
-      s.step = beginValue;
-      return 'go';
-  }
-}
-
-function inString(s: JsonScanner, c: number): StepResult {
-  if (c === QUOTE) s.step = afterValue;
-  else if (c === BACKSLASH) s.step = inEscape;
-  else if (c < 0x20) return s.fail(c, 'in string literal');
-  return 'go';
-}
-
-function inEscape(s: JsonScanner, c: number): StepResult {
-  if (c === 0x75) s.step = inUnicodeEscape(4);
-  else if ('bfnrt\\/"'.includes(String.fromCharCode(c))) s.step = inString;
-  else return s.fail(c, 'in string escape code');
-  return 'go';
-}
-
-const UNICODE_STEPS: Step[] = [];
-for (let left = 1; left <= 4; left++) {
-  UNICODE_STEPS[left] = (s, c) => {
-    if (!isHex(c)) return s.fail(c, 'in \\u hexadecimal character escape');
-    s.step = left === 1 ? inString : inUnicodeEscape(left - 1);
-    return 'go';
-  };
-}
-function inUnicodeEscape(left: number): Step {
-  return UNICODE_STEPS[left] as Step;
-}
-
-function afterMinus(s: JsonScanner, c: number): StepResult {
-  if (!isDigit(c)) return s.fail(c, 'in numeric literal');
-  s.step = c === 0x30 ? afterZero : inDigits;
-  return 'go';
-}
-
-function inDigits(s: JsonScanner, c: number): StepResult {
-  return isDigit(c) ? 'go' : afterZero(s, c);
-}
-
-function afterZero(s: JsonScanner, c: number): StepResult {
-  if (c === 0x2e) s.step = afterPoint;
-  else if (c === 0x65 || c === 0x45) s.step = afterExponent;
-  else return afterValue(s, c);
-  return 'go';
-}
-
-function afterPoint(s: JsonScanner, c: number): StepResult {
-  if (!isDigit(c)) return s.fail(c, 'after decimal point in numeric literal');
-  s.step = inFraction;
-  return 'go';
-}
-
-function inFraction(s: JsonScanner, c: number): StepResult {
-  if (isDigit(c)) return 'go';
-  if (c !== 0x65 && c !== 0x45) return afterValue(s, c);
-  s.step = afterExponent;
-  return 'go';
-}
-
-function afterExponent(s: JsonScanner, c: number): StepResult {
-  if (c === 0x2b || c === MINUS) {
-    s.step = afterExponentSign;
-    return 'go';
-  }
-  return afterExponentSign(s, c);
-}
-
-function afterExponentSign(s: JsonScanner, c: number): StepResult {
-  if (!isDigit(c)) return s.fail(c, 'in exponent of numeric literal');
-  s.step = inExponent;
-  return 'go';
-}
-
-function inExponent(s: JsonScanner, c: number): StepResult {
-  return isDigit(c) ? 'go' : afterValue(s, c);
-}
-
-/** Returns the step that expects the letter of `word` at `at`. */
-function literal(word: string, at: number): Step {
-  const next = at + 1 === word.length ? afterValue : literal(word, at + 1);
-  return (s, c) => {
-    if (c !== word.charCodeAt(at)) return s.fail(c, `in literal ${word} (expecting '${word[at]}')`);
-    s.step = next;
-    return 'go';
-  };
-}
-
-const inTrue = literal('true', 1);
-const inFalse = literal('false', 1);
-const inNull = literal('null', 1);

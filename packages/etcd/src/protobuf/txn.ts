@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@muster/base';
+import { EMPTY_BYTES, runSteps, type Steps } from '@muster/base';
 import type {
   Compare,
   RequestOp,
@@ -9,7 +9,8 @@ import type {
   WithHeader,
 } from '@muster/kv';
 import { COMPARE_RESULTS, COMPARE_TARGETS, numberOfName } from '../enums.ts';
-import { handCodec } from './codec.ts';
+import { ITEM_STEP_BYTES, ItemCount } from '../long-requests.ts';
+import type { Codec } from './codec.ts';
 import { NO_HEADER, readHeader, writeRevisionHeader } from './header.ts';
 import {
   readDeleteRange,
@@ -28,7 +29,7 @@ import {
   writePutResult,
   writeRangeResult,
 } from './kv-responses.ts';
-import { ProtoError, type ProtoReader } from './reader.ts';
+import { ProtoError, ProtoReader } from './reader.ts';
 import type { ProtoWriter } from './writer.ts';
 
 /** Limits the nesting of transactions, and with it the depth of recursion. */
@@ -129,10 +130,11 @@ function writeRequestOp(writer: ProtoWriter, field: number, op: RequestOp): void
   writer.message(field, mark);
 }
 
-function readRequestOp(reader: ProtoReader, depth: number): RequestOp {
+function* readRequestOp(reader: ProtoReader, depth: number, count: ItemCount): Steps<RequestOp> {
   const end = reader.message();
   let op: RequestOp = { type: 'none' };
   while (reader.more(end)) {
+    if (count.endsStep()) yield ITEM_STEP_BYTES;
     const tag = reader.tag();
     if (tag !== 0x0a && tag !== 0x12 && tag !== 0x1a && tag !== 0x22) {
       reader.unknown(tag, 4);
@@ -142,7 +144,7 @@ function readRequestOp(reader: ProtoReader, depth: number): RequestOp {
     if (tag === 0x0a) op = { type: 'range', range: readRange(reader, inner) };
     else if (tag === 0x12) op = { type: 'put', put: readPut(reader, inner) };
     else if (tag === 0x1a) op = { type: 'deleteRange', deleteRange: readDeleteRange(reader, inner) };
-    else op = { type: 'txn', txn: readTxn(reader, inner, depth + 1) };
+    else op = { type: 'txn', txn: yield* readTxn(reader, inner, depth + 1, count) };
     reader.leave(inner);
   }
   reader.leave(end);
@@ -156,22 +158,34 @@ function writeTxn(writer: ProtoWriter, request: TxnRequest): void {
   for (let i = compare.length - 1; i >= 0; i--) writeCompare(writer, 1, compare[i] as Compare);
 }
 
-function readTxn(reader: ProtoReader, end: number, depth: number): TxnRequest {
+function* readTxn(reader: ProtoReader, end: number, depth: number, count: ItemCount): Steps<TxnRequest> {
   if (depth > DEPTH_MAX) throw new ProtoError('transactions nested too deep');
   const compare: Compare[] = [];
   const success: RequestOp[] = [];
   const failure: RequestOp[] = [];
   while (reader.more(end)) {
+    if (count.endsStep()) yield ITEM_STEP_BYTES;
     const tag = reader.tag();
     if (tag === 0x0a) compare.push(readCompare(reader));
-    else if (tag === 0x12) success.push(readRequestOp(reader, depth));
-    else if (tag === 0x1a) failure.push(readRequestOp(reader, depth));
+    else if (tag === 0x12) success.push(yield* readRequestOp(reader, depth, count));
+    else if (tag === 0x1a) failure.push(yield* readRequestOp(reader, depth, count));
     else reader.unknown(tag, 3);
   }
   return { compare, success, failure };
 }
 
-export const txnRequest = handCodec(writeTxn, (reader, end) => readTxn(reader, end, 0));
+function* readInSteps(bytes: Uint8Array): Steps<TxnRequest> {
+  const reader = new ProtoReader(bytes);
+  const request = yield* readTxn(reader, reader.end, 0, new ItemCount());
+  reader.leave(reader.end);
+  return request;
+}
+
+export const txnRequest: Codec<TxnRequest> = {
+  write: writeTxn,
+  read: (bytes) => runSteps(readInSteps(bytes)),
+  readInSteps,
+};
 
 /** Inside a transaction a header has only the revision, and a nested transaction's is empty. */
 function writeResponseOp(writer: ProtoWriter, op: ResponseOp): void {

@@ -1,6 +1,7 @@
-import { type ByteBudget, type Clock, type Slices, slicesOf } from '@muster/base';
+import { type ByteBudget, type Clock, type Slices, type Steps, slicesOf } from '@muster/base';
 import { GrpcCode, httpStatusOfGrpc, type KvError } from '@muster/contract';
 import {
+  callWhenDecoded,
   createRoutes,
   errorBody,
   type GrpcObserver,
@@ -8,8 +9,11 @@ import {
   JSON_LINES,
   type JsonLine,
   type JsonValue,
+  LONG_REQUEST_BYTES,
   METHODS,
+  type Method,
   parseFirst,
+  parseFirstInSteps,
   type Route,
   statusOf,
   type TextParts,
@@ -90,16 +94,24 @@ export class EtcdJson {
    */
   async unary({ method, call }: UnaryRoute, body: Buffer, options: CallOptions): Promise<Reply> {
     const { clock, observer } = this.#deps;
-    const { request, response } = method;
+    const { response } = method;
     const startedMs = clock.nowMs();
     observer.grpcStarted(method);
     let code: number = GrpcCode.OK;
     try {
-      const json = parseFirst(body);
-      observer.grpcReceived(method, 0);
-      const result = await (method.duration === 'blocking'
-        ? this.#blocked.run(options, (bounded) => call(request.fromJson(json), bounded))
-        : call(request.fromJson(json), options));
+      const ask = (request: unknown) =>
+        method.duration === 'blocking'
+          ? this.#blocked.run(options, (bounded) => call(request, bounded))
+          : call(request, options);
+      const { length } = body;
+      const result = await (length < LONG_REQUEST_BYTES
+        ? ask(this.#decode(method, body))
+        : callWhenDecoded(
+            this.slices,
+            { steps: this.#decodeInSteps(method, body), length },
+            options.caller,
+            ask,
+          ));
       const text = response.toJsonParts?.(result) ?? response.toJson(result);
       observer.grpcSent(method, 0);
       return { status: 200, body: text };
@@ -110,6 +122,19 @@ export class EtcdJson {
     } finally {
       observer.grpcHandled(method, code, (clock.nowMs() - startedMs) / 1000);
     }
+  }
+
+  #decode(method: Method, body: Buffer): unknown {
+    const json = parseFirst(body);
+    this.#deps.observer.grpcReceived(method, 0);
+    return method.request.fromJson(json);
+  }
+
+  *#decodeInSteps(method: Method, body: Buffer): Steps<unknown> {
+    const json = yield* parseFirstInSteps(body);
+    this.#deps.observer.grpcReceived(method, 0);
+    const { request } = method;
+    return request.fromJsonInSteps ? yield* request.fromJsonInSteps(json) : request.fromJson(json);
   }
 
   failure(thrown: unknown): Reply {

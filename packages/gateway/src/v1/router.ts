@@ -1,5 +1,6 @@
-import { utf8 } from '@muster/base';
+import { runSteps, type Steps, slicesOf, utf8 } from '@muster/base';
 import { KvError, type OpenApiOperations, parseDurationMs } from '@muster/contract';
+import { callWhenDecoded, LONG_REQUEST_BYTES } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { Context, Hono } from 'hono';
 import { HttpCaller } from '../middleware/http-caller.ts';
@@ -106,14 +107,35 @@ export class V1Request<Op extends OperationId> {
   }
 
   async json(limit?: number): Promise<BodyOf<Op>> {
-    return this.#validator.jsonBody(await this.bytes(limit), this.header('content-type')) as BodyOf<Op>;
+    const bytes = await this.bytes(limit);
+    return this.decode(this.#parsed(bytes), bytes.length);
   }
 
-  /** Returns the parsed body and the source text of its `json` members. */
-  async jsonWithTexts(): Promise<{ readonly body: BodyOf<Op>; readonly texts: JsonMembers }> {
+  /** Returns what `convert` makes of the parsed body and the source text of its `json` members. */
+  async convertedJson<T>(convert: (body: BodyOf<Op>, texts: JsonMembers) => Steps<T>): Promise<T> {
     const bytes = await this.bytes();
-    const body = this.#validator.jsonBody(bytes, this.header('content-type')) as BodyOf<Op>;
-    return { body, texts: new JsonMembers(bytes) };
+    const parsed = this.#parsed(bytes);
+    function* converted(): Steps<T> {
+      const body = yield* parsed;
+      yield;
+      return yield* convert(body, new JsonMembers(bytes));
+    }
+    return this.decode(converted(), bytes.length);
+  }
+
+  #parsed(bytes: Uint8Array): Steps<BodyOf<Op>> {
+    return this.#validator.jsonBody(bytes, this.header('content-type')) as Steps<BodyOf<Op>>;
+  }
+
+  /** Runs the steps that decode a body of `length` bytes, in slices if it is long. */
+  decode<T>(steps: Steps<T>, length: number): T | Promise<T> {
+    if (length < LONG_REQUEST_BYTES) return runSteps(steps);
+    return callWhenDecoded(
+      slicesOf(this.#context.clock),
+      { steps, length },
+      this.#caller,
+      async (value) => value,
+    );
   }
 
   async optionalJson(): Promise<BodyOf<Op> | undefined> {

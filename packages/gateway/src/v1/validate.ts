@@ -1,5 +1,5 @@
 /** Validates requests against the OpenAPI document. */
-import { utf8TextOrUndefined } from '@muster/base';
+import { type Steps, utf8TextOrUndefined } from '@muster/base';
 import { JSON_PARTS_MAX, KvError, passedBound } from '@muster/contract';
 import { Ajv2020, type ErrorObject, type ValidateFunction } from 'ajv/dist/2020.js';
 import type { JsonSchema, OpenApiDocument, Operation, Parameter } from './document.ts';
@@ -78,8 +78,8 @@ export class OperationValidator {
     refuse(wrong);
   }
 
-  /** Parses and validates a body. Returns `undefined` if an optional body is absent. */
-  jsonBody(bytes: Uint8Array, contentType: string | undefined): unknown {
+  /** Parses and validates a body, each in a step of its own. Returns `undefined` if an optional body is absent. */
+  *jsonBody(bytes: Uint8Array, contentType: string | undefined): Steps<unknown> {
     if (bytes.length === 0 && !this.operation.bodyRequired) return undefined;
     const type = mediaType(contentType);
     const check = this.#body.get(type);
@@ -97,7 +97,9 @@ export class OperationValidator {
           : `the body has more than ${JSON_PARTS_MAX} values and member names`;
       throw badRequest(detail);
     }
+    yield;
     const value = parseJson(bytes);
+    yield;
     const wrong: Violation[] = [];
     collect(wrong, 'body', '', check, value);
     refuse(wrong);

@@ -22,6 +22,7 @@ import type { WebSocket } from 'ws';
 import { type EtcdJson, withoutScheme, withSource } from '../etcd-json/etcd-json.ts';
 import { NO_SUCH_CALL } from '../etcd-json/paths.ts';
 import type { JsonStream, LineOutput } from '../etcd-json/streams.ts';
+import { HttpCaller } from '../middleware/http-caller.ts';
 import { holderOf } from '../middleware/request-body.ts';
 import { Outbox, type Outboxes } from '../outbox/outbox.ts';
 
@@ -124,12 +125,25 @@ function serveUnary(
     input.clear();
     const gone = new AbortController();
     ws.on('close', () => gone.abort());
+    const share = budget.share(holder, () => ws.terminate());
+    const caller = new HttpCaller(
+      holder,
+      {
+        get destroyed() {
+          return ws.readyState !== ws.OPEN;
+        },
+      },
+      share,
+    );
     json
       .unary(
         chargedRoute(route, bytes.length, budget, holder),
         Buffer.from(bytes),
-        route.method.duration === 'blocking' ? { ...options, signal: gone.signal } : options,
+        route.method.duration === 'blocking'
+          ? { ...options, caller, signal: gone.signal }
+          : { ...options, caller },
       )
+      .finally(() => share.hold(0))
       .then(({ body }) => (typeof body === 'string' ? body : json.slices.run(wholeText(body), holder)))
       .then((body) => sendLast(ws, Buffer.from(body)));
   });

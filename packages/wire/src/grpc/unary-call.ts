@@ -1,6 +1,14 @@
-import { slicesOf } from '@muster/base';
+import { type Steps, slicesOf } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
-import { chargedRoute, encodeFramed, framed, GrpcStatus, type UnaryRoute } from '@muster/etcd';
+import {
+  callWhenDecoded,
+  chargedRoute,
+  encodeFramed,
+  framed,
+  GrpcStatus,
+  LONG_REQUEST_BYTES,
+  type UnaryRoute,
+} from '@muster/etcd';
 import { decodeFailure, MessageReader, wholeMessage } from './message-reader.ts';
 import { begin, finish, refuse } from './reply.ts';
 import { type CallHost, type CallStart, ServerCall } from './server-call.ts';
@@ -58,18 +66,32 @@ export class UnaryCall extends ServerCall {
   }
 
   #ask(message: Uint8Array): void {
-    let request: unknown;
-    try {
-      request = this.#unary.method.request.read(message);
-    } catch (thrown) {
-      return this.fail(decodeFailure(thrown, true));
+    const { length } = message;
+    const codec = this.#unary.method.request;
+    const steps = length < LONG_REQUEST_BYTES ? undefined : codec.readInSteps?.(message);
+    const call = (request: unknown) => this.#call(request, length);
+    let answer: Promise<unknown>;
+    if (steps !== undefined) {
+      answer = callWhenDecoded(slicesOf(this.host.clock), { steps: withStatus(steps), length }, this, call);
+    } else {
+      let request: unknown;
+      try {
+        request = codec.read(message);
+      } catch (thrown) {
+        return this.fail(decodeFailure(thrown, true));
+      }
+      answer = call(request);
     }
-    this.isRepeatable = this.#unary.method.repeatable(request);
-    const route = chargedRoute(this.#unary, message.length, this.host.budget, this.connection.holder);
-    route.call(request, this.options).then(
+    answer.then(
       (response) => this.#answer(response),
       (thrown) => this.fail(thrown),
     );
+  }
+
+  #call(request: unknown, length: number): Promise<unknown> {
+    this.isRepeatable = this.#unary.method.repeatable(request);
+    const route = chargedRoute(this.#unary, length, this.host.budget, this.connection.holder);
+    return route.call(request, this.options);
   }
 
   #answer(response: unknown): void {
@@ -106,6 +128,14 @@ export class UnaryCall extends ServerCall {
     if (this.#asked || this.over) return;
     const text = this.#reader?.whole !== false ? 'EOF' : 'unexpected EOF';
     this.fail(new GrpcStatus(GrpcCode.INTERNAL, text));
+  }
+}
+
+function* withStatus(decoding: Steps<unknown>): Steps<unknown> {
+  try {
+    return yield* decoding;
+  } catch (thrown) {
+    throw decodeFailure(thrown, true);
   }
 }
 

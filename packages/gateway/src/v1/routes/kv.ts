@@ -21,7 +21,7 @@ import { contentTypeOf, type Encoding, entryOf, keyName } from '../entries.ts';
 import { badRequest, problemResponse } from '../errors.ts';
 import { jsonEtag, keyEtag, matchRevisions, namesStore, parsePrefer } from '../etags.ts';
 import { requireFitting, requireValues } from '../fitting.ts';
-import { jsonFault } from '../json-check.ts';
+import { jsonFaultSteps } from '../json-check.ts';
 import { requireKeySize } from '../keys.ts';
 import { answerConditional, type Look } from '../long-poll.ts';
 import { leaseNear, revokeFormer, underOwnLease } from '../own-leases.ts';
@@ -66,7 +66,8 @@ export async function putKey(context: V1Context, request: PutKeyRequest, key: Ui
   const { query } = request;
   requireValues(query.encoding, query.prev === true, PREV);
   const value = await request.bytes(context.limits.valueBytes);
-  const fault = mediaType(request.header('content-type')) === 'application/json' && jsonFault(value);
+  const isJson = mediaType(request.header('content-type')) === 'application/json';
+  const fault = isJson && (await request.decode(jsonFaultSteps(value), value.length));
   if (fault) throw badRequest(`the body ${fault}; to store it as it is, send another content type`);
   const { compare, call } = await conditionsOf(context, request, key);
   const isSure = compare.length === 0;

@@ -1,5 +1,5 @@
 /** `/v1/txn` and `/v1/batch`. */
-import { utf8 } from '@muster/base';
+import { type Steps, utf8 } from '@muster/base';
 import {
   type BatchResultResource,
   leaseIdFromHex,
@@ -9,7 +9,7 @@ import {
   type TxnRequestResource,
   type TxnResultResource,
 } from '@muster/contract';
-import { txnBytes } from '@muster/etcd';
+import { ITEM_BYTES, txnBytes } from '@muster/etcd';
 import type { Compare, KeyValue, RequestOp, ResponseOp, TxnRequest, TxnResult } from '@muster/kv';
 import { revisionOf, type V1Context } from '../context.ts';
 import { type Encoding, entryOf } from '../entries.ts';
@@ -23,17 +23,19 @@ import type { V1Request } from '../router.ts';
 const TXN_DEPTH_MAX = 16;
 
 export async function txn(context: V1Context, request: V1Request<'txn'>): Promise<Response> {
-  const { body, texts } = await request.jsonWithTexts();
-  const result = await context.api.txn(txnOf(body, { pointer: '', depth: 1, texts }), request.call);
+  const { body, asked } = await request.convertedJson(function* (body, texts) {
+    return { body, asked: yield* txnOf(body, { pointer: '', depth: 1, texts }) };
+  });
+  const result = await context.api.txn(asked, request.call);
   const resource = txnResult(result, request.query.encoding ?? 'auto', body);
   const headers = storeHeaders(context, result.header);
   return jsonOfParts(context, request.hono, jsonParts(resource), txnBytes(result), headers);
 }
 
 export async function batch(context: V1Context, request: V1Request<'batch'>): Promise<Response> {
-  const { body: given, texts } = await request.jsonWithTexts();
-  const { ops } = given;
-  const success = ops.map((op, i) => opOf(op, { pointer: `/ops/${i}`, depth: 1, texts }));
+  const { ops, success } = await request.convertedJson(function* ({ ops }, texts) {
+    return { ops, success: yield* opsOf(ops, { pointer: '/ops', depth: 1, texts }) };
+  });
   const result = await context.api.txn({ compare: [], success, failure: [] }, request.call);
   const encoding = request.query.encoding ?? 'auto';
   const body: BatchResultResource = {
@@ -47,7 +49,7 @@ export async function batch(context: V1Context, request: V1Request<'batch'>): Pr
 /** A position in the request body. */
 type Place = { readonly pointer: string; readonly depth: number; readonly texts: JsonMembers };
 
-function txnOf(request: TxnRequestResource, place: Place): TxnRequest {
+function* txnOf(request: TxnRequestResource, place: Place): Steps<TxnRequest> {
   const { pointer, depth } = place;
   const at = (steps: string): Place => ({ ...place, pointer: `${pointer}${steps}` });
   if (depth > TXN_DEPTH_MAX) {
@@ -55,9 +57,23 @@ function txnOf(request: TxnRequestResource, place: Place): TxnRequest {
   }
   return {
     compare: (request.if ?? []).map((compare) => compareOf(compare)),
-    success: (request.then ?? []).map((op, i) => opOf(op, at(`/then/${i}`))),
-    failure: (request.else ?? []).map((op, i) => opOf(op, at(`/else/${i}`))),
+    success: yield* opsOf(request.then ?? [], at('/then')),
+    failure: yield* opsOf(request.else ?? [], at('/else')),
   };
+}
+
+function* opsOf(ops: readonly TxnOpResource[], list: Place): Steps<RequestOp[]> {
+  const converted: RequestOp[] = [];
+  for (const [i, op] of ops.entries()) {
+    const place = { ...list, pointer: `${list.pointer}/${i}` };
+    if (op.txn === undefined) converted.push(opOf(op, place));
+    else {
+      const within = { ...place, pointer: `${place.pointer}/txn`, depth: place.depth + 1 };
+      converted.push({ type: 'txn', txn: yield* txnOf(op.txn as TxnRequestResource, within) });
+    }
+    yield ITEM_BYTES;
+  }
+  return converted;
 }
 
 const RESULTS = { '=': 'equal', '!=': 'notEqual', '<': 'less', '>': 'greater' } as const;
@@ -125,14 +141,11 @@ function opOf(op: TxnOpResource, place: Place): RequestOp {
     };
     return { type: 'range', range };
   }
-  if (op.delete) {
-    return {
-      type: 'deleteRange',
-      deleteRange: { ...spanOf(op.delete), ...(op.delete.prev ? { prevKv: true } : {}) },
-    };
-  }
-  const within = { ...place, pointer: `${place.pointer}/txn`, depth: place.depth + 1 };
-  return { type: 'txn', txn: txnOf(op.txn as TxnRequestResource, within) };
+  const doomed = op.delete as NonNullable<TxnOpResource['delete']>;
+  return {
+    type: 'deleteRange',
+    deleteRange: { ...spanOf(doomed), ...(doomed.prev ? { prevKv: true } : {}) },
+  };
 }
 
 function txnResult(

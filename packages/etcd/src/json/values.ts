@@ -1,0 +1,90 @@
+/** Builds JSON values in steps and with exact numbers, neither of which `JSON.parse` can do at a bearable cost. */
+import type { Steps } from '@muster/base';
+
+/** A number kept as it was written, where a double could not hold it or its spelling matters. */
+export class RawNumber {
+  readonly source: string;
+  constructor(source: string) {
+    this.source = source;
+  }
+}
+
+export type JsonValue =
+  | null
+  | boolean
+  | number
+  | string
+  | RawNumber
+  | readonly JsonValue[]
+  | { readonly [name: string]: JsonValue };
+
+type Parent = JsonValue[] | Record<string, JsonValue>;
+
+const STEP_TOKENS = 1024;
+/** Roughly the memory of one value. */
+const TOKEN_BYTES = 32;
+const BACKSLASH = 0x5c;
+const QUOTE = 0x22;
+/** In valid JSON, colons and commas say nothing that the brackets do not. */
+const BETWEEN = /[\s,:]*/y;
+const WORD = /[^\s,\]}]+/y;
+const LITERALS = new Map<string, JsonValue>([
+  ['true', true],
+  ['false', false],
+  ['null', null],
+]);
+
+/** Builds the first value of `text`, which `JsonScanner` must have accepted. Every number becomes a `RawNumber`. */
+export function* buildValue(text: string): Steps<JsonValue> {
+  const outermost: JsonValue[] = [];
+  const parents: Parent[] = [];
+  let parent: Parent = outermost;
+  let name: string | undefined;
+  let at = 0;
+  for (let tokens = 1; outermost.length === 0 || parent !== outermost; tokens++) {
+    if (tokens % STEP_TOKENS === 0) yield STEP_TOKENS * TOKEN_BYTES;
+    const from = endOf(BETWEEN, text, at);
+    const first = text[from];
+    at = from + 1;
+    if (first === ']' || first === '}') {
+      parent = parents.pop() as Parent;
+      continue;
+    }
+    const opened: Parent | undefined = first === '[' ? [] : first === '{' ? {} : undefined;
+    if (opened === undefined) at = first === '"' ? endOfString(text, from) : endOf(WORD, text, from);
+    const value = opened ?? scalarOf(text.slice(from, at));
+    if (Array.isArray(parent)) parent.push(value);
+    else if (name === undefined) name = value as string;
+    else {
+      // No message has this field, and assigning it would replace the object's prototype.
+      if (name !== '__proto__') parent[name] = value;
+      name = undefined;
+    }
+    if (opened === undefined) continue;
+    parents.push(parent);
+    parent = opened;
+  }
+  return outermost[0] as JsonValue;
+}
+
+function endOf(pattern: RegExp, text: string, from: number): number {
+  pattern.lastIndex = from;
+  pattern.test(text);
+  return pattern.lastIndex;
+}
+
+/** Returns the offset after the closing quote. */
+function endOfString(text: string, from: number): number {
+  const quote = text.indexOf('"', from + 1);
+  if (text.charCodeAt(quote - 1) !== BACKSLASH) return quote + 1;
+  let at = from + 1;
+  while (text.charCodeAt(at) !== QUOTE) at += text.charCodeAt(at) === BACKSLASH ? 2 : 1;
+  return at + 1;
+}
+
+function scalarOf(token: string): JsonValue {
+  // This also copies the string. A slice of the text would keep the whole request alive.
+  if (token[0] === '"') return JSON.parse(token) as string;
+  const literal = LITERALS.get(token);
+  return literal === undefined ? new RawNumber(token) : literal;
+}

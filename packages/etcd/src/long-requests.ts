@@ -1,0 +1,56 @@
+/** Decodes large requests in slices, because one request can consist of a hundred thousand operations. */
+import type { Slices, Steps } from '@muster/base';
+import { KvError } from '@muster/contract';
+import type { Caller } from '@muster/kv';
+import { ITEM_BYTES } from './sizes.ts';
+
+/** A shorter request is decoded at once. */
+export const LONG_REQUEST_BYTES = 16 * 1024;
+const STEP_ITEMS = 64;
+/** A step of decoding a transaction yields this: the memory of the operations and compares that it made. */
+export const ITEM_STEP_BYTES = STEP_ITEMS * ITEM_BYTES;
+
+/** Counts the operations and compares of one transaction, at all depths. */
+export class ItemCount {
+  #items = 0;
+
+  /** Counts one item, and returns whether it ends a step. */
+  endsStep(): boolean {
+    return ++this.#items % STEP_ITEMS === 0;
+  }
+}
+
+/**
+ * Runs the steps that decode a request of `length` bytes, and passes the result to `call`. Meanwhile the request and
+ * what the steps yield are charged to the caller. If the caller is gone or evicted, `call` is never called.
+ */
+export async function callWhenDecoded<T, R>(
+  slices: Slices,
+  { steps, length }: { readonly steps: Steps<T>; readonly length: number },
+  caller: Caller | undefined,
+  call: (request: T) => Promise<R>,
+): Promise<R> {
+  const requireCaller = (): void => {
+    if (caller?.over) throw new KvError('CANCELED');
+  };
+  function* charged(): Steps<T> {
+    for (let heldBytes = length; ; requireCaller()) {
+      const step = steps.next();
+      if (step.done) return step.value;
+      heldBytes += step.value ?? 0;
+      caller?.hold?.(heldBytes);
+      yield;
+    }
+  }
+  let request: T | Promise<T>;
+  try {
+    request = slices.run(charged(), caller, () => new KvError('TOO_MANY_REQUESTS'));
+    if (request instanceof Promise) {
+      request = await request;
+      requireCaller();
+    }
+  } finally {
+    caller?.hold?.(0);
+  }
+  return call(request);
+}
