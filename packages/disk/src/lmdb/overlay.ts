@@ -17,6 +17,38 @@ type Tree = InstanceType<typeof BTree<string, undefined>>;
 
 /** Once a table has this many changes, further keys that come in ascending order go to its `Run`. */
 const RUN_FROM = 1024;
+const SLAB_BYTES = 32 * 1024;
+const PACKED_BYTES_MAX = 64;
+
+/**
+ * Keeps short values in a few buffers, each behind its length. As an array of its own, a value would give the garbage
+ * collector 200 bytes to move, which was a fifth of the time of a long deletion.
+ */
+class Packed {
+  readonly #slabs: Uint8Array[] = [];
+  #at = SLAB_BYTES;
+
+  /** Returns the number by which `get` finds the value. */
+  add(value: Uint8Array): number {
+    if (this.#at + 1 + value.length > SLAB_BYTES) {
+      this.#slabs.push(new Uint8Array(SLAB_BYTES));
+      this.#at = 0;
+    }
+    const last = this.#slabs.length - 1;
+    const slab = this.#slabs[last] as Uint8Array;
+    const at = this.#at;
+    slab[at] = value.length;
+    slab.set(value, at + 1);
+    this.#at += 1 + value.length;
+    return last * SLAB_BYTES + at;
+  }
+
+  get(place: number): Uint8Array {
+    const slab = this.#slabs[Math.floor(place / SLAB_BYTES)] as Uint8Array;
+    const at = place % SLAB_BYTES;
+    return slab.subarray(at + 1, at + 1 + (slab[at] as number));
+  }
+}
 
 /**
  * Changes whose keys came in ascending order, as those of a long deletion do. Unlike a map and a tree, it needs no
@@ -24,8 +56,18 @@ const RUN_FROM = 1024;
  */
 class Run {
   readonly keys: string[] = [];
-  /** `undefined` stands for a change that was undone. */
-  readonly changes: (Change | undefined)[] = [];
+  /** `undefined` stands for a change that was undone, and a number for a value in `#packed`. */
+  readonly #changes: (Change | number | undefined)[] = [];
+  readonly #packed = new Packed();
+
+  changeAt(at: number): Change | undefined {
+    const change = this.#changes[at];
+    return typeof change === 'number' ? this.#packed.get(change) : change;
+  }
+
+  setAt(at: number, change: Change | undefined): void {
+    this.#changes[at] = change && change.length <= PACKED_BYTES_MAX ? this.#packed.add(change) : change;
+  }
 
   /** Returns the index of the key, or -1. */
   indexOf(key: string): number {
@@ -52,7 +94,7 @@ class Run {
     const end = to === undefined ? this.keys.length : this.firstFrom(to);
     for (let i = first; i < end; i++) {
       const at = reverse ? first + end - 1 - i : i;
-      if (this.changes[at] !== undefined) yield this.keys[at] as string;
+      if (this.#changes[at] !== undefined) yield this.keys[at] as string;
     }
   }
 }
@@ -70,7 +112,7 @@ class TableLayer {
   /** Returns `undefined` if the key has no change. */
   get(key: string): Change | undefined {
     const at = this.#run.indexOf(key);
-    if (at >= 0) return this.#run.changes[at];
+    if (at >= 0) return this.#run.changeAt(at);
     return key > this.#highest ? undefined : this.#changes.get(key);
   }
 
@@ -81,11 +123,11 @@ class TableLayer {
     if (at === run.keys.length) {
       if (before >= RUN_FROM && key > this.#highest) {
         run.keys.push(key);
-        run.changes.push(change);
+        run.setAt(at, change);
         return;
       }
     } else if (run.keys[at] === key) {
-      run.changes[at] = change;
+      run.setAt(at, change);
       return;
     }
     this.#changes.set(key, change);
@@ -97,7 +139,7 @@ class TableLayer {
   /** Undoes a `set`. `undefined` means that the key had no change before. */
   restore(key: string, before: Change | undefined): void {
     const at = this.#run.indexOf(key);
-    if (at >= 0) this.#run.changes[at] = before;
+    if (at >= 0) this.#run.setAt(at, before);
     else if (before === undefined) this.#changes.delete(key);
     else this.#changes.set(key, before);
   }
@@ -105,9 +147,9 @@ class TableLayer {
   /** Yields every change, in no particular order. */
   *entries(): Generator<readonly [string, Change]> {
     yield* this.#changes;
-    const { keys, changes } = this.#run;
+    const { keys } = this.#run;
     for (let at = 0; at < keys.length; at++) {
-      const change = changes[at];
+      const change = this.#run.changeAt(at);
       if (change !== undefined) yield [keys[at] as string, change];
     }
   }

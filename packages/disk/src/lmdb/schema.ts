@@ -4,7 +4,7 @@ import { statfs } from 'node:fs/promises';
 import { assert, binaryString } from '@muster/base';
 import { TABLES, type Table } from '@muster/kv';
 import { type Database, open, type RootDatabase } from 'lmdb';
-import { ValueCodec } from './value-codec.ts';
+import { copyOf, ValueCodec } from './value-codec.ts';
 
 /** The engine's tables and two internal ones: `overflow` for long keys (see long-keys.ts), `system` for the tag. */
 export const STORE_TABLES = [...TABLES, 'overflow', 'system'] as const;
@@ -43,7 +43,7 @@ const keyEncoder = {
     return position + key.length;
   },
   readKey(source: Buffer, start: number, end: number): Uint8Array {
-    return new Uint8Array(source.buffer, source.byteOffset + start, end - start).slice();
+    return copyOf(source, start, end);
   },
 };
 

@@ -6,6 +6,14 @@ const SLAB_IN_BYTES = 16 * 1024;
 const SLAB_FROM_BYTES = 64;
 const SLAB_TO_BYTES = 4096;
 
+/** Copies a part of `source` to memory of its own. For a few bytes a loop is faster than the runtime's calls. */
+export function copyOf(source: Uint8Array, start: number, end: number): Uint8Array {
+  if (end - start >= SLAB_FROM_BYTES) return new Uint8Array(source.subarray(start, end));
+  const copy = new Uint8Array(end - start);
+  for (let i = 0; i < copy.length; i++) copy[i] = source[start + i] as number;
+  return copy;
+}
+
 /** lmdb's way to hand over part of a buffer: it reads `start` and `end`, and keeps the buffer until it is written. */
 type OutSlab = Buffer & { start: number; end: number };
 
@@ -42,13 +50,14 @@ export class ValueCodec {
   /** lmdb reuses one large buffer and overrides its `length`, so the value has to be copied out. */
   decode(bytes: Uint8Array): Uint8Array {
     const { length } = bytes;
+    if (length < SLAB_FROM_BYTES) return copyOf(bytes, 0, length);
     if (bytes.buffer !== this.#source) {
       this.#source = bytes.buffer;
       this.#sourceBytes = new Uint8Array(bytes.buffer);
     }
     const at = bytes.byteOffset;
     const source = this.#sourceBytes;
-    if (length < SLAB_FROM_BYTES || length > SLAB_TO_BYTES) return source.slice(at, at + length);
+    if (length > SLAB_TO_BYTES) return source.slice(at, at + length);
     if (this.#inAt + length > SLAB_IN_BYTES) {
       this.#in = new ArrayBuffer(SLAB_IN_BYTES);
       this.#inAt = 0;
