@@ -11,6 +11,11 @@ const OPEN_MAX = 32;
 const REQUEST_BYTES = 8192;
 /** The events that make the reader clean up after a connection. */
 const ENDINGS: ReadonlySet<string | symbol> = new Set(['end', 'error', 'close']);
+/** Beyond this many waiting connections, the next is cleaned up at once, because a closed one counts against no limit. */
+const GONE_MAX = 20_000;
+
+/** What the connections of a port share. `gone` counts those that wait to be cleaned up. */
+type Pacing = { readonly clock: Clock; readonly turns: LoopTurns; gone: number };
 
 /**
  * Shares parsing time fairly among clients. One packet can hold thousands of requests or frames, and Node delivers up
@@ -18,20 +23,18 @@ const ENDINGS: ReadonlySet<string | symbol> = new Set(['end', 'error', 'close'])
  * between client addresses. Thousands of connections can also begin or end at one moment, so that is spread out too.
  */
 export class InputTurns {
-  readonly #clock: Clock;
-  readonly #turns: LoopTurns;
+  readonly #pacing: Pacing;
   readonly #budget: ByteBudget | undefined;
   readonly #known = new WeakMap<Socket, PacedInput>();
 
   constructor(clock: Clock, budget?: ByteBudget) {
-    this.#clock = clock;
     this.#budget = budget;
-    this.#turns = new LoopTurns(clock);
+    this.#pacing = { clock, turns: new LoopTurns(clock), gone: 0 };
   }
 
   /** Runs `begin` when it is this new connection's turn, unless it has been destroyed by then. */
   open(socket: Socket, begin: () => void): void {
-    this.#turns.begin({ address: `${socket.remoteAddress} new`, connection: socket }, () => {
+    this.#pacing.turns.begin({ address: `${socket.remoteAddress} new`, connection: socket }, () => {
       if (!socket.destroyed) begin();
     });
   }
@@ -41,7 +44,7 @@ export class InputTurns {
     const share = this.#budget?.share({ address: socket.remoteAddress ?? '', connection: socket }, () =>
       socket.destroy(),
     );
-    this.#known.set(socket, new PacedInput(socket, this.#clock, this.#turns, share));
+    this.#known.set(socket, new PacedInput(socket, this.#pacing, share));
     reader(socket);
   }
 
@@ -63,8 +66,7 @@ export class InputTurns {
 
 /** Paces one socket by patching its methods. A separate stream would cost more per request than parsing does. */
 class PacedInput {
-  readonly #clock: Clock;
-  readonly #turns: LoopTurns;
+  readonly #pacing: Pacing;
   readonly #address: string;
   readonly #share: BudgetShare | undefined;
   readonly #give: (piece: Buffer) => void;
@@ -81,13 +83,12 @@ class PacedInput {
   #open = 0;
   #closed = false;
   readonly #emit: (event: string | symbol, args: readonly unknown[]) => boolean;
-  /** The endings that wait for their turn. Later ones must not overtake them. */
-  #endings = 0;
+  /** The endings that wait for this connection's turn. It waits only once, so that clean-up keeps up with arrivals. */
+  #endings: (() => void)[] | 'none' | 'served' = 'none';
 
-  constructor(socket: Socket, clock: Clock, turns: LoopTurns, share: BudgetShare | undefined) {
-    this.#clock = clock;
+  constructor(socket: Socket, pacing: Pacing, share: BudgetShare | undefined) {
+    this.#pacing = pacing;
     this.#share = share;
-    this.#turns = turns;
     this.#address = socket.remoteAddress ?? '';
     const emit = socket.emit as (event: string | symbol, ...args: unknown[]) => boolean;
     const { pause, resume } = socket;
@@ -134,7 +135,12 @@ class PacedInput {
   }
 
   #take(chunk: Buffer): void {
-    if (this.#rest.length === 0 && chunk.length <= FIRST_BYTES && this.#isWanted && this.#turns.isFree()) {
+    if (
+      this.#rest.length === 0 &&
+      chunk.length <= FIRST_BYTES &&
+      this.#isWanted &&
+      this.#pacing.turns.isFree()
+    ) {
       this.#give(chunk);
       if (!this.#isWanted) this.#pause();
       return;
@@ -142,7 +148,7 @@ class PacedInput {
     this.#rest.push(chunk);
     this.#restBytes += chunk.length;
     this.#pause();
-    if (this.#isWanted && !this.#waiting && this.#turns.isFree()) this.#read();
+    if (this.#isWanted && !this.#waiting && this.#pacing.turns.isFree()) this.#read();
     else this.#goOn();
   }
 
@@ -153,11 +159,17 @@ class PacedInput {
       this.takeRest();
       this.#share?.hold(0);
     }
-    if (this.#endings === 0 && this.#turns.isFree()) return void this.#emit(event, args);
-    this.#endings++;
-    this.#turns.later({ address: `${this.#address} gone`, connection: this }, () => {
-      this.#endings--;
-      this.#emit(event, args);
+    const emit = (): void => void this.#emit(event, args);
+    if (Array.isArray(this.#endings)) return void this.#endings.push(emit);
+    const pacing = this.#pacing;
+    if (this.#endings === 'served' || pacing.gone >= GONE_MAX || pacing.turns.isFree()) return emit();
+    const endings = [emit];
+    this.#endings = endings;
+    pacing.gone++;
+    pacing.turns.later({ address: `${this.#address} gone`, connection: this }, () => {
+      pacing.gone--;
+      for (const each of endings) each();
+      this.#endings = 'served';
     });
   }
 
@@ -175,7 +187,7 @@ class PacedInput {
     this.#waiting = true;
     // Long input queues separately, so that it does not delay health checks and heartbeats.
     const address = this.#restBytes > FIRST_BYTES ? `${this.#address} long` : this.#address;
-    this.#turns.later({ address, connection: this }, () => {
+    this.#pacing.turns.later({ address, connection: this }, () => {
       this.#waiting = false;
       if (this.#isWanted) this.#read();
     });
@@ -183,10 +195,10 @@ class PacedInput {
 
   #read(): void {
     for (let bytes = FIRST_BYTES; this.#rest.length > 0 && this.#isWanted; bytes *= 2) {
-      const beganMs = this.#clock.nowMs();
+      const beganMs = this.#pacing.clock.nowMs();
       this.#give(this.#next(bytes));
       // Let the work that this piece started run first.
-      if (this.#clock.nowMs() - beganMs > CHEAP_MS) break;
+      if (this.#pacing.clock.nowMs() - beganMs > CHEAP_MS) break;
     }
     this.#goOn();
   }
