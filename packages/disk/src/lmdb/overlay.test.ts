@@ -18,7 +18,7 @@ function assertHolds(layer: Layer, expected: ReadonlyMap<string, Change>, prng: 
   const table = layer.table(0);
   assert.ok(table);
   assert.deepEqual(new Map(table.entries()), expected);
-  for (let i = 0; i < 12_000; i++) assert.equal(table.get(keyAt(i)), expected.get(keyAt(i)));
+  for (let i = 0; i < 12_000; i++) assert.deepEqual(table.get(keyAt(i)), expected.get(keyAt(i)));
   const sorted = [...expected.keys()].sort();
   for (let i = 0; i < 20; i++) {
     const from = keyAt(prng.uint32() % 8000);
@@ -36,7 +36,7 @@ test('a large layer of mostly ascending keys reads like a sorted map, also after
     const written = new Map<string, Change>();
     for (let i = from; i < to; i++) {
       const key = keyAt(i % 5 === 0 ? prng.uint32() % (2 * i + 1) : 2 * i);
-      const change = i % 3 === 0 ? null : Uint8Array.of(i);
+      const change = i % 3 === 0 ? null : Uint8Array.from({ length: i % 70 }, (_, at) => i + at);
       layer.set(0, key, change);
       written.set(key, change);
     }
