@@ -20,7 +20,7 @@ import { InputTurns } from './input-turns.ts';
 import { NodeClock } from './node-clock.ts';
 import type { Places } from './places.ts';
 import { ShortConnection, type ShortHandler, type ShortWayOptions } from './short-way.ts';
-import { type Sniffed, sniff } from './sniff.ts';
+import { sniff } from './sniff.ts';
 import { guardTls } from './tls/guard.ts';
 import type { TlsIdentity } from './tls/identity.ts';
 
@@ -239,8 +239,8 @@ export class ClientPort {
       if (!this.#admit(socket)) return;
       this.#undecided.add(socket);
       socket.once('close', () => this.#undecided.delete(socket));
-      const { headersTimeoutMs } = this.#options.limits;
-      const serve = (what: Sniffed): void => {
+      const inTurn = (work: () => void) => this.#inputs.open(socket, work);
+      sniff(socket, { timeoutMs: this.#options.limits.headersTimeoutMs, inTurn }, (what) => {
         // Only Node's HTTP/1.1 server handles half-closed connections. The others would leak them.
         if (what !== 'http1') socket.allowHalfOpen = false;
         this.#undecided.delete(socket);
@@ -248,8 +248,7 @@ export class ClientPort {
         else if (what === 'tls' && secure !== undefined) secure.emit('connection', socket);
         else if (what !== 'late') this.#inputs.serve(socket, serveHttp1);
         else refuseBadRequest(Object.assign(new Error('late'), { code: 'ERR_HTTP_REQUEST_TIMEOUT' }), socket);
-      };
-      sniff(socket, headersTimeoutMs, (what) => this.#inputs.open(socket, () => serve(what)));
+      });
     });
     return server;
   }
@@ -270,6 +269,7 @@ export class ClientPort {
     });
     const serveHttp1 = this.#http1(takeListener(server, 'secureConnection'));
     guardTls(server, tls, (socket: TLSSocket) => {
+      this.#inputs.paceResets(socket);
       if (socket.alpnProtocol === 'h2') this.#serveHttp2(socket);
       else this.#inputs.serve(socket, serveHttp1);
     });
@@ -348,6 +348,7 @@ export class ClientPort {
       socket.destroy();
       return false;
     }
+    this.#inputs.paceResets(socket);
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
     return true;

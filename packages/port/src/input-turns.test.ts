@@ -197,3 +197,18 @@ test('connections that begin at one moment are set up over several turns, unless
     [...sockets.keys()],
   );
 });
+
+test('connections that are reset at one moment are closed over several turns', async () => {
+  const { clock, inputs, settle } = openInputs(() => {});
+  const destroy = (error: Error | null, done: (error: Error | null) => void): void => {
+    clock.workedMs += 1;
+    done(error);
+  };
+  const sockets = Array.from({ length: 50 }, () => new Duplex({ destroy }) as unknown as Socket);
+  for (const socket of sockets) inputs.paceResets(socket.on('error', () => {}));
+  const reset = Object.assign(new Error('reset'), { syscall: 'read' });
+  for (const socket of sockets) socket.destroy(reset);
+  assert.equal(sockets.filter((socket) => socket.destroyed).length, 3);
+  assert.ok(sockets.pop()?.destroy().destroyed, "the server's own close does not wait");
+  await settle(() => sockets.every((socket) => socket.errored === reset));
+});

@@ -14,8 +14,31 @@ const ENDINGS: ReadonlySet<string | symbol> = new Set(['end', 'error', 'close'])
 /** Beyond this many waiting connections, the next is cleaned up at once, because a closed one counts against no limit. */
 const GONE_MAX = 20_000;
 
-/** What the connections of a port share. `gone` counts those that wait to be cleaned up. */
-type Pacing = { readonly clock: Clock; readonly turns: LoopTurns; gone: number };
+/** What the connections of a port share. */
+class Pacing {
+  readonly clock: Clock;
+  readonly turns: LoopTurns;
+  #gone = 0;
+
+  constructor(clock: Clock) {
+    this.clock = clock;
+    this.turns = new LoopTurns(clock);
+  }
+
+  /** Whether a connection that has ended should wait to be cleaned up. */
+  get isBusy(): boolean {
+    return this.#gone < GONE_MAX && !this.turns.isFree();
+  }
+
+  /** Clean-ups queue separately, so that requests from the same address do not wait for them. */
+  cleanUpLater(address: string, connection: object, work: () => void): void {
+    this.#gone++;
+    this.turns.later({ address: `${address} gone`, connection }, () => {
+      this.#gone--;
+      work();
+    });
+  }
+}
 
 /**
  * Shares parsing time fairly among clients. One packet can hold thousands of requests or frames, and Node delivers up
@@ -29,14 +52,26 @@ export class InputTurns {
 
   constructor(clock: Clock, budget?: ByteBudget) {
     this.#budget = budget;
-    this.#pacing = { clock, turns: new LoopTurns(clock), gone: 0 };
+    this.#pacing = new Pacing(clock);
   }
 
-  /** Runs `begin` when it is this new connection's turn, unless it has been destroyed by then. */
+  /** Runs `begin` when it is this new connection's turn, unless the connection has been destroyed by then. */
   open(socket: Socket, begin: () => void): void {
     this.#pacing.turns.begin({ address: `${socket.remoteAddress} new`, connection: socket }, () => {
       if (!socket.destroyed) begin();
     });
+  }
+
+  /** Makes a socket that its client has reset wait for its turn to be closed. Node has stopped reading it by then. */
+  paceResets(socket: Socket): void {
+    const { destroy } = socket;
+    const address = socket.remoteAddress ?? '';
+    socket.destroy = (...args) => {
+      const [error] = args as [NodeJS.ErrnoException?];
+      if (error?.syscall !== 'read' || !this.#pacing.isBusy) return destroy.apply(socket, args);
+      this.#pacing.cleanUpLater(address, socket, () => destroy.apply(socket, args));
+      return socket;
+    };
   }
 
   /** Paces the socket's events and passes the socket to `reader`. */
@@ -83,7 +118,7 @@ class PacedInput {
   #open = 0;
   #closed = false;
   readonly #emit: (event: string | symbol, args: readonly unknown[]) => boolean;
-  /** The endings that wait for this connection's turn. It waits only once, so that clean-up keeps up with arrivals. */
+  /** The endings that wait for this connection's turn. Those that come after that turn do not wait again. */
   #endings: (() => void)[] | 'none' | 'served' = 'none';
 
   constructor(socket: Socket, pacing: Pacing, share: BudgetShare | undefined) {
@@ -93,7 +128,9 @@ class PacedInput {
     const emit = socket.emit as (event: string | symbol, ...args: unknown[]) => boolean;
     const { pause, resume } = socket;
     this.#give = (piece) => void emit.call(socket, 'data', piece);
-    this.#emit = (event, args) => Reflect.apply(emit, socket, [event, ...args]);
+    // As in Node, an `end` that has waited is dropped if the socket was destroyed meanwhile.
+    this.#emit = (event, args) =>
+      (event === 'end' && socket.destroyed) || Reflect.apply(emit, socket, [event, ...args]);
     this.#pause = () => void pause.call(socket);
     this.#resume = () => void resume.call(socket);
     socket.emit = (event: string | symbol, ...args: unknown[]) => {
@@ -152,7 +189,7 @@ class PacedInput {
     else this.#goOn();
   }
 
-  /** Emits an ending when it is its turn. Endings queue separately, so that requests do not wait for them. */
+  /** Emits an ending when it is this connection's turn. */
   #finish(event: string | symbol, args: readonly unknown[]): void {
     if (event === 'close') {
       this.#closed = true;
@@ -161,13 +198,10 @@ class PacedInput {
     }
     const emit = (): void => void this.#emit(event, args);
     if (Array.isArray(this.#endings)) return void this.#endings.push(emit);
-    const pacing = this.#pacing;
-    if (this.#endings === 'served' || pacing.gone >= GONE_MAX || pacing.turns.isFree()) return emit();
+    if (this.#endings === 'served' || !this.#pacing.isBusy) return emit();
     const endings = [emit];
     this.#endings = endings;
-    pacing.gone++;
-    pacing.turns.later({ address: `${this.#address} gone`, connection: this }, () => {
-      pacing.gone--;
+    this.#pacing.cleanUpLater(this.#address, this, () => {
       for (const each of endings) each();
       this.#endings = 'served';
     });

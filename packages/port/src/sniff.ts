@@ -6,48 +6,72 @@ const PREFACE = Buffer.from('PRI ');
 /** The record type with which every TLS connection begins. */
 const TLS_HANDSHAKE = 0x16;
 
+/** Reading stops once this much is held. */
+const HELD_BYTES_MAX = 16 * 1024;
+
 const EMPTY = Buffer.alloc(0);
 
-export type Sniffed = 'http1' | 'http2' | 'tls' | 'late';
+type Sniffed = 'http1' | 'http2' | 'tls' | 'late';
+
+type SniffOptions = {
+  readonly timeoutMs: number;
+  /** Runs `work` now or in a later turn of the event loop. */
+  readonly inTurn: (work: () => void) => void;
+};
 
 /**
  * Detects a connection's protocol from its first bytes, puts them back, and calls `done`. The result is `late` after
  * `timeoutMs`. If the connection ends first, `done` is not called.
+ *
+ * Node delivers the first bytes of thousands of connections in one turn. They are taken before they enter the stream,
+ * because its events would cost several times as much as the read itself.
  */
-export function sniff(socket: Socket, timeoutMs: number, done: (what: Sniffed) => void): void {
+export function sniff(
+  socket: Socket,
+  { timeoutMs, inTurn }: SniffOptions,
+  done: (what: Sniffed) => void,
+): void {
   let lastRead: NodeJS.Immediate | undefined;
   // Timers run before I/O, so after a stall of this process the bytes may be waiting unread.
   const timer = setTimeout(() => {
-    lastRead = setImmediate(finish, 'late');
+    lastRead = setImmediate(decide, 'late');
   }, timeoutMs);
+  const { push } = socket;
   let held: Buffer = EMPTY;
-  const finish = (what: Sniffed): void => {
-    cancelDeadline();
-    socket.off('readable', look);
-    socket.off('end', leave);
-    socket.off('error', ignore);
-    socket.off('close', cancelDeadline);
-    if (held.length > 0) socket.unshift(held);
-    done(what);
+  let isDecided = false;
+  let hasEnded = false;
+  const decide = (what: Sniffed | undefined): void => {
+    if (what === undefined || isDecided) return;
+    isDecided = true;
+    inTurn(() => {
+      cancelDeadline();
+      socket.off('close', cancelDeadline);
+      socket.push = push;
+      if (held.length > 0) socket.push(held);
+      if (hasEnded) socket.push(null);
+      done(what);
+    });
   };
-  const look = (): void => {
-    const bytes: Buffer | null = socket.read();
-    if (bytes === null) return;
-    held = held.length === 0 ? bytes : Buffer.concat([held, bytes]);
-    const length = Math.min(held.length, PREFACE.length);
-    if (held[0] === TLS_HANDSHAKE) finish('tls');
-    else if (PREFACE.compare(held, 0, length, 0, length) !== 0) finish('http1');
-    else if (length === PREFACE.length) finish('http2');
+  socket.push = (bytes: Buffer | null): boolean => {
+    if (bytes !== null) held = held.length === 0 ? bytes : Buffer.concat([held, bytes]);
+    else if (isDecided) hasEnded = true;
+    else inTurn(() => socket.destroy());
+    decide(protocolOf(held));
+    return held.length < HELD_BYTES_MAX;
   };
   const cancelDeadline = (): void => {
     clearTimeout(timer);
     clearImmediate(lastRead);
   };
-  // Bytes cannot be put back once the stream has ended.
-  const leave = (): void => void socket.destroy();
-  const ignore = (): void => {};
-  socket.on('readable', look);
-  socket.on('end', leave);
-  socket.on('error', ignore);
   socket.on('close', cancelDeadline);
+}
+
+/** Returns `undefined` if more bytes are needed. */
+function protocolOf(first: Buffer): Sniffed | undefined {
+  if (first[0] === TLS_HANDSHAKE) return 'tls';
+  for (let i = 0; i < PREFACE.length; i++) {
+    if (i === first.length) return undefined;
+    if (first[i] !== PREFACE[i]) return 'http1';
+  }
+  return 'http2';
 }
