@@ -2,15 +2,17 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import openapiTS, { astToString, COMMENT_HEADER } from 'openapi-typescript';
 import { parse } from 'yaml';
+import { compileSchemas } from '../packages/gateway/src/v1/compile-schemas.ts';
 
 const SOURCE = new URL('./gateway.v1.yaml', import.meta.url);
 
 type Generated = { readonly target: URL; readonly text: string };
 
-/** The generated files: types for both sides of the wire, and the document as the gateway reads and serves it. */
+/** The generated files: types for both sides of the wire, the document as the gateway serves it, and its validators. */
 export async function generate(): Promise<Generated[]> {
   const yaml = readFileSync(SOURCE, 'utf8');
   const types = await openapiTS(yaml, { silent: true, defaultNonNullable: false });
+  const json = `${JSON.stringify(parse(yaml), null, 1)}\n`;
   return [
     {
       target: new URL('../packages/contract/src/gen/openapi.ts', import.meta.url),
@@ -18,7 +20,11 @@ export async function generate(): Promise<Generated[]> {
     },
     {
       target: new URL('../packages/gateway/src/v1/gen/openapi.json', import.meta.url),
-      text: `${JSON.stringify(parse(yaml), null, 1)}\n`,
+      text: json,
+    },
+    {
+      target: new URL('../packages/gateway/src/v1/gen/validators.ts', import.meta.url),
+      text: compileSchemas(json),
     },
   ];
 }

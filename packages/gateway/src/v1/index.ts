@@ -66,7 +66,7 @@ export type V1 = {
   drain(reason?: GoawayReason, withinMs?: number): Promise<void>;
 };
 
-/** All gateways of a process share the compiled validators. */
+/** All gateways of a process share the validators. */
 let checked: { readonly document: OpenApiDocument; readonly validators: Validators } | undefined;
 
 function checkedDocument(): NonNullable<typeof checked> {

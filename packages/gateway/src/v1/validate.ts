@@ -1,9 +1,10 @@
 /** Validates requests against the OpenAPI document. */
-import { type Steps, utf8TextOrUndefined } from '@muster/base';
+import { assert, type Steps, utf8TextOrUndefined } from '@muster/base';
 import { JSON_PARTS_MAX, KvError, passedBound } from '@muster/contract';
-import { Ajv2020, type ErrorObject, type ValidateFunction } from 'ajv/dist/2020.js';
+import type { ErrorObject, ValidateFunction } from 'ajv/dist/2020.js';
 import type { JsonSchema, OpenApiDocument, Operation, Parameter } from './document.ts';
 import { badRequest, type Violation } from './errors.ts';
+import { VALIDATORS } from './gen/validators.ts';
 import { JSON_DEPTH_MAX } from './json-check.ts';
 import { parseQuery } from './query-string.ts';
 
@@ -23,7 +24,7 @@ export class OperationValidator {
   readonly #path: readonly CheckedParameter[];
   readonly #body: ReadonlyMap<string, Check>;
 
-  constructor(operation: Operation, compile: (schema: JsonSchema) => Check, document: OpenApiDocument) {
+  constructor(operation: Operation, document: OpenApiDocument) {
     this.operation = operation;
     const checked = (where: Parameter['in']): CheckedParameter[] =>
       operation.parameters
@@ -31,7 +32,7 @@ export class OperationValidator {
         .map((p) => ({
           name: p.name,
           coerce: coercion(document.resolve(p.schema)),
-          check: compile(p.schema),
+          check: checkOf(p.schema),
         }));
     const query = checked('query');
     this.#query = new Map(query.filter((p) => !p.name.endsWith('*')).map((p) => [p.name, p]));
@@ -39,7 +40,7 @@ export class OperationValidator {
     this.#headers = checked('header');
     this.#path = checked('path');
     this.#body = new Map(
-      Object.entries(operation.bodySchemas).map(([type, schema]) => [type, compile(schema)]),
+      Object.entries(operation.bodySchemas).map(([type, schema]) => [type, checkOf(schema)]),
     );
   }
 
@@ -120,38 +121,18 @@ export class OperationValidator {
 /** Keyed by operation id. */
 export type Validators = ReadonlyMap<string, OperationValidator>;
 
-/** Each schema is compiled on first use, because compiling them all would slow down startup. */
 export function makeValidators(document: OpenApiDocument): Validators {
-  // A test validates the document itself, so startup need not.
-  const ajv = new Ajv2020({
-    strict: false,
-    strictNumbers: true,
-    allErrors: false,
-    validateFormats: false,
-    validateSchema: false,
-    meta: false,
-  });
-  ajv.addSchema(document.root, 'gateway');
-  const lazily = (schema: JsonSchema): Check => {
-    let compiled: ValidateFunction | undefined;
-    return (value) => {
-      compiled ??= ajv.compile(absolute(schema));
-      return compiled(value) ? NO_ERRORS : (compiled.errors ?? NO_ERRORS);
-    };
-  };
   return new Map(
-    [...document.operations].map(([id, operation]) => [
-      id,
-      new OperationValidator(operation, lazily, document),
-    ]),
+    [...document.operations].map(([id, operation]) => [id, new OperationValidator(operation, document)]),
   );
 }
 
 const NO_ERRORS: readonly ErrorObject[] = [];
 
-/** Rewrites `$ref`s so that they resolve from outside the document. */
-function absolute(schema: JsonSchema): JsonSchema {
-  return JSON.parse(JSON.stringify(schema).replaceAll('"$ref":"#/', '"$ref":"gateway#/')) as JsonSchema;
+function checkOf(schema: JsonSchema): Check {
+  const validate = VALIDATORS.get(JSON.stringify(schema)) as ValidateFunction | undefined;
+  assert(validate !== undefined, 'a schema has no validator: run pnpm --filter @muster/openapi generate');
+  return (value) => (validate(value) ? NO_ERRORS : (validate.errors ?? NO_ERRORS));
 }
 
 function parseJson(bytes: Uint8Array): unknown {

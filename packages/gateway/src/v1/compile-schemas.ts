@@ -1,0 +1,49 @@
+/**
+ * Compiles the document's request schemas to the source of `gen/validators.ts`. A server that compiled them itself would
+ * hold up all its clients for as long as 50 ms at the first request of each kind.
+ */
+import { Ajv2020 } from 'ajv/dist/2020.js';
+import standalone from 'ajv/dist/standalone/index.js';
+import { OpenApiDocument } from './document.ts';
+
+const HEAD = `// @ts-nocheck
+// Generated from openapi/gateway.v1.yaml by \`pnpm --filter @muster/openapi generate\`. Do not edit it.
+`;
+/** Ajv's code loads its helpers with `require`, even in a module. */
+const HELPER = /require\("(ajv\/dist\/runtime\/(\w+))"\)/g;
+
+/** Returns a module that exports `VALIDATORS`, a map from the JSON of each schema to its function. */
+export function compileSchemas(documentJson: string): string {
+  const document = new OpenApiDocument(documentJson);
+  const used = [...document.operations.values()].flatMap(({ parameters, bodySchemas }) => [
+    ...parameters.map(({ schema }) => schema),
+    ...Object.values(bodySchemas),
+  ]);
+  const schemas = [...new Set(used.map((schema) => JSON.stringify(schema)))];
+  const ajv = new Ajv2020({
+    strict: false,
+    strictNumbers: true,
+    allErrors: false,
+    validateFormats: false,
+    validateSchema: false,
+    inlineRefs: false,
+    code: { source: true, esm: true },
+  });
+  ajv.addSchema(document.root, 'gateway');
+  const names = schemas.map((schema, i) => {
+    // References have to resolve from outside the document.
+    ajv.addSchema(JSON.parse(schema.replaceAll('"$ref":"#/', '"$ref":"gateway#/')), `check${i}`);
+    return `check${i}`;
+  });
+  const imports = new Set<string>();
+  const code = standalone
+    .default(ajv, Object.fromEntries(names.map((name) => [name, name])))
+    .replaceAll(HELPER, (_, path, name) => {
+      imports.add(`import ${name} from '${path}.js';\n`);
+      return name;
+    })
+    .replaceAll('export const ', '\nconst ');
+  const entries = schemas.map((schema, i) => `  [${JSON.stringify(schema)}, ${names[i]}],\n`);
+  const map = `export const VALIDATORS: ReadonlyMap<string, unknown> = new Map([\n${entries.join('')}]);\n`;
+  return `${HEAD}${[...imports].join('')}${code}\n${map}`;
+}
