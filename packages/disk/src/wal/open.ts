@@ -101,7 +101,9 @@ async function startNew(
   options: { readonly segmentBytes: number; readonly salt: Uint8Array },
 ): Promise<Start> {
   const path = `${directory}/next${SPARE_SUFFIX}`;
-  const spare = await called<Spare>((done) => createSpare(fs, path, options.segmentBytes, done));
+  const spare = await called<Spare>((done) =>
+    createSpare(fs, { path, capacity: options.segmentBytes }, done),
+  );
   const nowhere = { index: 0, term: 0 };
   const header: SegmentHeader = {
     sequence: 1,

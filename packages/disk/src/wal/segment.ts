@@ -20,6 +20,7 @@ const MAGIC = Buffer.from('MUSTRWAL', 'latin1');
 const WAL_VERSION = 1;
 export const SEGMENT_HEADER_BYTES = 128;
 const HEADER_CRC_AT = SEGMENT_HEADER_BYTES - 4;
+/** A spare is filled in writes of this size unless it is behind, so that the log's own writes do not wait for long ones. */
 const ZERO_CHUNK_BYTES = 256 * 1024;
 const FLAG_START_OVER = 1;
 const FLAG_HARD_STATE = 2;
@@ -104,14 +105,23 @@ export function decodeSegmentHeader(b: Buffer): SegmentHeader | string {
 /** A file filled with zeros that waits to become a segment. */
 export type Spare = { readonly path: string; readonly file: FsFile; readonly capacity: number };
 
+type SpareOptions = {
+  readonly path: string;
+  readonly capacity: number;
+  /** Tells before each write how many bytes should be filled by now. */
+  readonly dueBytes?: () => number;
+};
+
 /** Makes a spare of `capacity` bytes, durable when `done` is called. On failure nothing of it stays. */
-export function createSpare(fs: Fs, path: string, capacity: number, done: DoneWith<Spare>): void {
-  const zeros = new Uint8Array(Math.min(ZERO_CHUNK_BYTES, capacity));
+export function createSpare(fs: Fs, { path, capacity, dueBytes }: SpareOptions, done: DoneWith<Spare>): void {
+  let zeros = new Uint8Array(0);
   fs.open(path, 'createDurable', (openError, file) => {
     if (!file) return done(openError, undefined);
     const step = (at: number): void => {
       if (at === capacity) return done(undefined, { path, file, capacity });
-      const chunk = zeros.subarray(0, Math.min(zeros.length, capacity - at));
+      const length = Math.min(Math.max(ZERO_CHUNK_BYTES, (dueBytes?.() ?? 0) - at), capacity - at);
+      if (zeros.length < length) zeros = new Uint8Array(length);
+      const chunk = zeros.subarray(0, length);
       file.write(chunk, at, (error) => {
         if (!error) return step(at + chunk.length);
         mark('disk: spare-not-made');

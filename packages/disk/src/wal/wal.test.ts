@@ -5,6 +5,7 @@ import type { WalContents, WalError } from '@muster/member';
 import type { Entry, HardState } from '@muster/raft';
 import { append, close, entry, fileOf, names, open, reset, SEGMENT_BYTES, state } from '../testing/logs.ts';
 import { MemoryFs } from '../testing/memory-fs.ts';
+import { openWal } from './open.ts';
 import { WalDamaged } from './reader.ts';
 
 test('a fresh log is empty, and what is appended is there after opening again', async () => {
@@ -381,4 +382,32 @@ test('a write torn at any byte is cut, and the log goes on from there', async (t
     await close(third.wal);
   }
   await close(wal);
+});
+
+/** Appends entries until the log has a second segment of 4 MiB. Returns the writes to its spare, and the longest wait. */
+async function fillSegment(entryBytes: number): Promise<{ spareWrites: number[]; waitedWrites: number }> {
+  const fs = new MemoryFs();
+  const { wal } = await openWal('wal', { fs, segmentBytes: 4 * 1024 * 1024 });
+  const spareWrites: number[] = [];
+  fs.onWrite = (path, _, length) => void (path.endsWith('.wal') || spareWrites.push(length));
+  let waitedWrites = 0;
+  for (let index = 1; names(fs).length < 2; index++) {
+    const before = fs.writes;
+    await append(wal, { entries: [entry(index, 1, entryBytes)] });
+    waitedWrites = Math.max(waitedWrites, fs.writes - before);
+  }
+  await close(wal);
+  return { spareWrites, waitedWrites };
+}
+
+test('the next segment is filled with zeros as fast as large entries use up this one', async () => {
+  for (const entryBytes of [400_000, 1_500_000]) {
+    const { waitedWrites } = await fillSegment(entryBytes);
+    assert.ok(waitedWrites <= 4, `an append of ${entryBytes} bytes waited for ${waitedWrites} writes`);
+  }
+});
+
+test('beside small entries, the next segment is filled in small writes', async () => {
+  const { spareWrites } = await fillSegment(50_000);
+  assert.equal(Math.max(...spareWrites), 256 * 1024);
 });

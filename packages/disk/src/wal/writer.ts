@@ -27,6 +27,8 @@ import {
 const ROUND_BYTES_MAX: number = 4 * 1024 * 1024;
 /** Batches that asked for no sync and wait for the next one that does. */
 const UNSYNCED_BATCHES_MAX = 256;
+/** The spare is filled at least this many times as fast as the log grows. At twice, it would be ready only just in time. */
+const SPARE_PACE = 3;
 
 type Append = {
   readonly kind: 'append';
@@ -386,10 +388,14 @@ export class WalWriter implements Wal {
     const spare = this.#spare;
     if (spare && spare.capacity >= capacity) return done(undefined, spare);
     const create = (): void => {
-      createSpare(this.#fs, this.#sparePath(), capacity, (error, made) => {
-        this.#spare = made;
-        done(error, made);
-      });
+      createSpare(
+        this.#fs,
+        { path: this.#sparePath(), capacity, dueBytes: () => capacity },
+        (error, made) => {
+          this.#spare = made;
+          done(error, made);
+        },
+      );
     };
     if (spare) spare.file.close(create);
     else create();
@@ -400,7 +406,11 @@ export class WalWriter implements Wal {
     const { offset, header } = this.#current;
     if (this.#spare || this.#sparing || this.#closing || offset < header.capacity / 2) return;
     this.#sparing = true;
-    createSpare(this.#fs, this.#sparePath(), this.#options.segmentBytes, (_error, spare) => {
+    const capacity = this.#options.segmentBytes;
+    // Each write takes a turn of the event loop, so small ones alone could not keep up with large entries.
+    const dueBytes = (): number =>
+      this.#onSpare ? capacity : SPARE_PACE * (this.#touchedEnd - Math.floor(header.capacity / 2));
+    createSpare(this.#fs, { path: this.#sparePath(), capacity, dueBytes }, (_error, spare) => {
       // An error is ignored here. `#obtainSpare` tries again and reports it.
       this.#spare = spare;
       this.#sparing = false;
