@@ -111,6 +111,11 @@ export class ByteWriter {
     this.#at += value.length;
   }
 
+  /** Makes room for `bytes` more at once. A long record of many fields would be copied at each doubling. */
+  expect(bytes: number): void {
+    this.#reserve(bytes);
+  }
+
   /** Returns the current record from `offset` on, without a copy. The view is valid until the next write. */
   peek(offset = 0): Uint8Array {
     return this.#bytes.subarray(this.#start + offset, this.#at);

@@ -228,3 +228,17 @@ test('the last command keeps its number in the log, so none was inserted before 
   const bytes = encodeCommand({ member: 1n, sequence: 1 }, { type: 'leaseRevokeUnused', id: 1n }, 'internal');
   assert.equal((bytes[1] as number) & 0x3f, 27);
 });
+
+test('a transaction of many large puts is copied once when it is encoded', (t) => {
+  const put = { key: utf8('key'), value: new Uint8Array(8000) };
+  const success = Array.from({ length: 128 }, (): RequestOp => ({ type: 'put', put }));
+  const sets = t.mock.method(Uint8Array.prototype, 'set');
+  const slices = t.mock.method(Uint8Array.prototype, 'slice');
+  const { length } = encodeCommand(
+    { member: 1n, sequence: 1 },
+    { type: 'txn', txn: { compare: [], success, failure: [] } },
+  );
+  const copied = sets.mock.calls.reduce((sum, call) => sum + (call.arguments[0] as Uint8Array).length, 0);
+  assert.ok(copied <= length, `${copied} bytes were copied for ${length}`);
+  assert.equal(slices.mock.callCount(), 0);
+});

@@ -57,7 +57,27 @@ export function readDeleteRange(reader: ByteReader): DeleteRangeRequest {
   return request;
 }
 
-export function writeTxn(writer: ByteWriter, { compare, success, failure }: TxnRequest): void {
+export function writeTxn(writer: ByteWriter, txn: TxnRequest): void {
+  writer.expect(putBytes(txn.success) + putBytes(txn.failure));
+  writeLists(writer, txn);
+}
+
+/** The encoded size of the puts among `ops`. If it were too high, the record would be copied to a smaller buffer. */
+function putBytes(ops: readonly RequestOp[]): number {
+  let bytes = 0;
+  for (const op of ops) {
+    if (op.type !== 'put') continue;
+    const { key, value, lease } = op.put;
+    bytes += 2 + fieldBytes(key) + (value ? fieldBytes(value) : 0) + (lease ? 8 : 0);
+  }
+  return bytes;
+}
+
+function fieldBytes({ length }: Uint8Array): number {
+  return length + (length < 128 ? 1 : length < 16_384 ? 2 : 3);
+}
+
+function writeLists(writer: ByteWriter, { compare, success, failure }: TxnRequest): void {
   writer.varint(compare.length);
   for (const each of compare) writeCompare(writer, each);
   for (const ops of [success, failure]) {
@@ -79,7 +99,7 @@ function writeOp(writer: ByteWriter, op: RequestOp): void {
   if (op.type === 'range') writeRange(writer, op.range);
   else if (op.type === 'put') writePut(writer, op.put);
   else if (op.type === 'deleteRange') writeDeleteRange(writer, op.deleteRange);
-  else if (op.type === 'txn') writeTxn(writer, op.txn);
+  else if (op.type === 'txn') writeLists(writer, op.txn);
 }
 
 function readOp(reader: ByteReader): RequestOp {
