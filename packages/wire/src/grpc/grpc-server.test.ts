@@ -118,6 +118,18 @@ describe('requests on the wire', () => {
       13,
       'grpc: error unmarshalling request: unexpected EOF',
     ],
+    [
+      'a long transaction that is cut short',
+      METHODS.txn.path,
+      Buffer.concat([
+        Buffer.from([0, 0, 1, 0, 2]),
+        Buffer.alloc(65_536, '1200', 'hex'),
+        Buffer.from([0x12, 9]),
+      ]),
+      {},
+      13,
+      'grpc: error unmarshalling request: unexpected EOF',
+    ],
     ['no message', PUT, Buffer.alloc(0), {}, 13, 'EOF'],
     ['half a message', PUT, put('a').subarray(0, 6), {}, 13, 'unexpected EOF'],
     ['a timeout without a unit', PUT, put('a'), { 'grpc-timeout': '5' }, 13, 'malformed grpc-timeout: "5"'],
