@@ -12,8 +12,8 @@ export const LEASES: readonly Planted[] = [
     edits: [
       {
         file: 'packages/member/src/requests/proposer.ts',
-        find: 'done, { onlyInTerm: this.#member.raft.term, owner: this });',
-        replace: 'done, { owner: this });',
+        find: 'done, { onlyInTerm: this.#member.raft.term });',
+        replace: 'done);',
       },
     ],
     oracle: ['lease'],
@@ -31,8 +31,8 @@ export const LEASES: readonly Planted[] = [
       },
       {
         file: 'packages/member/src/requests/proposer.ts',
-        find: 'done, { onlyInTerm: this.#member.raft.term, owner: this });',
-        replace: 'done, { owner: this });',
+        find: 'done, { onlyInTerm: this.#member.raft.term });',
+        replace: 'done);',
       },
     ],
     oracle: ['lease'],

@@ -11,6 +11,8 @@ import { WEIGHED_KEY_BYTES, weightOf } from './work-meter.ts';
 
 /** A part of a command whose work depends on the state: the keys of a range or of a lease, or a stored value. */
 export type OpenRead =
+  /** The value of one key is only compared, which is cheap however large it has become. */
+  | { readonly key: Uint8Array; readonly isCompared: true }
   | { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array | undefined; readonly values: boolean }
   | { readonly lease: bigint };
 
@@ -36,7 +38,8 @@ function addRange(
   { key, rangeEnd }: { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array | undefined },
   values: boolean,
 ): void {
-  if (values || rangeEnd?.length) work.reads.push({ key, rangeEnd, values });
+  if (rangeEnd?.length) work.reads.push({ key, rangeEnd, values });
+  else if (values) work.reads.push({ key, isCompared: true });
 }
 
 function addTxn(work: CommandWork, { compare, success, failure }: TxnRequest): void {
@@ -72,7 +75,8 @@ function* weightsOf(store: MvccStore, read: OpenRead): Generator<number> {
     for (const key of keys) yield key.length >= WEIGHED_KEY_BYTES ? Number.POSITIVE_INFINITY : 1;
     return;
   }
-  const { key, rangeEnd, values } = read;
+  const { key, rangeEnd, values } =
+    'isCompared' in read ? { ...read, rangeEnd: undefined, values: true } : read;
   if (Math.max(key.length, rangeEnd?.length ?? 0) >= WEIGHED_KEY_BYTES) return yield Number.POSITIVE_INFINITY;
   const range = keyRange(key, rangeEnd);
   if (range.kind === 'single') yield weightOfValue(store, store.head(key));

@@ -15,7 +15,7 @@ export type { AuthCommand } from './auth/auth-commands.ts';
 export type { AuthRole, AuthUser } from './auth/auth-records.ts';
 export { type AuthStore, ROOT } from './auth/auth-store.ts';
 export type * from './auth-api.ts';
-export { workOf } from './command-work.ts';
+export { type OpenRead, workOf } from './command-work.ts';
 export { type Command, decodeCommand, encodeCommand, type RequestId, revokedLease } from './commands.ts';
 export {
   type Bounds,

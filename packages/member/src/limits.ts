@@ -18,7 +18,7 @@ export type MemberLimits = {
   /** One proposal to raft holds at most this many entries and bytes. */
   readonly proposalBatchMax: number;
   readonly proposalBatchBytesMax: number;
-  /** A write that costs `largeFromBytes` or more waits while `largeBytesMax` of such cost is in flight: see `HeavyWrites`. */
+  /** A write of `largeFromBytes` or more waits while `largeBytesMax` of such writes are in flight: see `HeavyWrites`. */
   readonly largeFromBytes: number;
   readonly largeBytesMax: number;
   /** A batch of applied entries ends at this count, or after about this time. */

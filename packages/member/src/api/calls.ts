@@ -275,7 +275,7 @@ export class Calls {
         } else resolve(outcome.result as Result<T>);
       };
       const wantsLate = options.tookPlace !== undefined;
-      const owner = options.caller?.connection;
+      const owner = options.caller;
       this.member.proposer.submit(command, options.timeoutMs, done, { origin, owner, wantsLate });
     });
   }

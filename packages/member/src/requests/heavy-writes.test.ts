@@ -28,13 +28,15 @@ function stage(limits: Partial<MemberLimits> = {}) {
   const proposer = new Proposer(member, { beforeChange() {} });
   return {
     clock,
+    inFlight: () => inFlight.length,
     proposer,
     refused,
     machine: member.machine,
-    submit(owner: string, command: Command, count = 1): void {
+    submit(name: string, command: Command, count = 1, timeoutMs = 5000): void {
+      const owner = { connection: name };
       for (let i = 0; i < count; i++) {
-        names.push(owner);
-        proposer.submit(command, 5000, (_, error) => error && refused.push(`${owner} ${error.code}`), {
+        names.push(name);
+        proposer.submit(command, timeoutMs, (_, error) => error && refused.push(`${name} ${error.code}`), {
           owner,
         });
       }
@@ -64,7 +66,7 @@ test('small writes pass large ones, whose owners take turns', (t) => {
   assert.equal(proposer.queued, 0);
 });
 
-test('a write that visits much of the state is in flight alone, and cheaper ones go before the next', (t) => {
+test('a write that visits much of the state is in flight alone, and other kinds do not wait for the next', (t) => {
   expectMarks(t, 'member: slow-write-travels-alone');
   const compareValue = { key: utf8('big'), target: 'value', result: 'equal' } as const;
   const success: RequestOp[] = [{ type: 'deleteRange', deleteRange: { key: utf8('x') } }];
@@ -98,10 +100,10 @@ test('a write that visits much of the state is in flight alone, and cheaper ones
   }
 });
 
-test('writes that turn out to be cheap are in flight by the dozen', () => {
+test('ranges that turn out to be short are in flight by the dozen', () => {
   const { submit, round } = stage();
   submit('a', deletion('none'), 100);
-  assert.equal(round().length, 61);
+  assert.equal(round().length, 16);
 });
 
 test('waiting heavy writes leave places for others, and give them up at their deadline', () => {
@@ -115,4 +117,32 @@ test('waiting heavy writes leave places for others, and give them up at their de
   assert.equal(proposer.queued, 0);
   submit('a', deletion('k'));
   assert.equal(round(), 'a');
+});
+
+test('a crowd that compares and swaps starves no other write, and no decision of the leader', () => {
+  const { submit, round, machine, proposer } = stage();
+  for (let i = 0; i < 200; i++) machine.apply(put(`many${i}`));
+  const compare = [{ key: utf8('many1'), target: 'value', result: 'equal' }] as const;
+  submit('a', { type: 'txn', txn: { compare, success: [], failure: [] } }, 5000);
+  submit('b', deletion('many'));
+  submit('c', put('k', 1_000_000));
+  assert.match(round(), /^a{150,}cb$/);
+  proposer.proposeAsLeader({ type: 'leaseRevoke', id: 7n }, assert.ifError);
+  round();
+  assert.equal(proposer.pending.has(5003), false);
+});
+
+test('a slow write that has timed out keeps its room until it is applied, or for the longest timeout', () => {
+  const { submit, round, machine, proposer, clock, inFlight } = stage();
+  for (let i = 0; i < 200; i++) machine.apply(put(`many${i}`));
+  const tryOne = (afterMs: number): number => {
+    clock.advance(afterMs);
+    proposer.expire(clock.nowMs());
+    submit('a', deletion('many'), 1, 1);
+    proposer.proposeQueued();
+    return inFlight();
+  };
+  assert.deepEqual([tryOne(0), tryOne(100), tryOne(100)], [1, 1, 1]);
+  round();
+  assert.deepEqual([tryOne(100), tryOne(100), tryOne(7000)], [1, 1, 2]);
 });

@@ -1,48 +1,64 @@
-import { mark } from '@muster/base';
-import { type Command, decodeCommand, workOf } from '@muster/kv';
+import { mark, OwnerQueue } from '@muster/base';
+import { type Command, type OpenRead, workOf } from '@muster/kv';
 import type { MemberState } from '../state.ts';
 import type { PendingWrite, PendingWrites } from './pending.ts';
 
-/** Costs are in bytes. Applying one operation, or visiting one record, takes about as long as writing this many. */
-const RECORD_COST = 2048;
-/** The state may grow between an estimate and the apply, so a write that depends on it costs at least this much. */
-const OPEN_COST = 16 * 1024;
-/** A write that is too long to estimate counts as this many times `largeBytesMax`. */
-const SLOW_FACTOR = 4;
+/** Applying one operation takes about as long as writing this many bytes. */
+const OPERATION_BYTES = 2048;
+/** The room for small writes that read the state, in records. It holds about 170 compares of a short value. */
+const READING_RECORDS_MAX = 512;
+/**
+ * The state may grow between the estimate of a range or a kept value and its apply, so it counts as this many more
+ * records. That bounds how many wrong estimates are in flight.
+ */
+const UNCERTAIN_RECORDS = 32;
+/** One turn of the pump makes at most this many estimates that find a slow write. */
+const SLOW_ESTIMATES_MAX = 16;
 
-/** `isOpen` means that the cost depends on the state and has not been estimated yet. */
-type Heavy = { readonly write: PendingWrite; cost: number; isOpen: boolean };
-/** The waiting writes of one owner. `finish` is the virtual time at which the first of them is due. */
-type Line = { readonly owner: unknown; writes: Heavy[]; finish: number };
+/** `reads` is empty once they have been estimated. */
+type Heavy = { readonly write: PendingWrite; cost: number; reads: readonly OpenRead[] };
+
+/** The writes of one kind. The next is admitted while the cost of those in flight is below `costMax`. */
+type Lane = {
+  readonly costMax: number;
+  readonly waiting: OwnerQueue<Heavy>;
+  /** Each has the time after which it is given up, if its client has not waited for it. */
+  readonly inFlight: Map<Heavy, number>;
+};
+
+const laneOf = (costMax: number): Lane => ({ costMax, waiting: new OwnerQueue(), inFlight: new Map() });
 
 /**
- * Limits the work that is in the log ahead of a small write. A write is heavy if it is large, has many operations, or
- * visits a part of the state of unknown size. Only `largeBytesMax` of their cost is in flight at a time. The others
- * wait here, and their owners share the room by self-clocked fair queueing (Golestani, INFOCOM 1994).
+ * Limits the work that is in the log ahead of a light write. Heavy writes are of three kinds: large ones, small ones
+ * that read the state, and slow ones, which an estimate shows to read much of it. Each kind has its own room, so that
+ * none can starve another, and within a kind clients take turns.
  */
 export class HeavyWrites {
   readonly #member: MemberState;
   readonly #pending: PendingWrites;
-  readonly #inFlight = new Set<Heavy>();
-  readonly #lines = new Map<unknown, Line>();
-  /** The lines, ordered by `finish` with the earliest last. */
-  #due: Line[] = [];
-  #virtualTime = 0;
-  #count = 0;
+  readonly #large: Lane;
+  readonly #reading = laneOf(READING_RECORDS_MAX);
+  readonly #slow = laneOf(1);
+  readonly #lanes: readonly Lane[];
+  /** The number of waiting writes by connection. */
+  readonly #counts = new Map<unknown, number>();
+  #size = 0;
   #bytes = 0;
 
   constructor(member: MemberState, pending: PendingWrites) {
     this.#member = member;
     this.#pending = pending;
+    this.#large = laneOf(member.limits.largeBytesMax);
+    this.#lanes = [this.#reading, this.#large, this.#slow];
   }
 
   get size(): number {
-    return this.#count;
+    return this.#size;
   }
 
   /** Whether `release` has something to do. */
   get ready(): boolean {
-    return this.#count > 0 && this.#room() > 0;
+    return this.#size > 0 && this.#lanes.some((lane) => lane.waiting.size > 0 && this.#room(lane) > 0);
   }
 
   /**
@@ -50,104 +66,97 @@ export class HeavyWrites {
    * heavy writes do not take the places of light ones.
    */
   offer(write: PendingWrite, command: Command): 'light' | 'waits' | 'refused' {
+    // A leader's decisions must keep their order, and leases must end whatever clients do.
+    if (write.onlyInTerm !== undefined) return 'light';
+    const { largeFromBytes, pendingMax, pendingBytesMax } = this.#member.limits;
     const { operations, reads } = workOf(command);
-    const isOpen = reads.length > 0;
-    const cost = write.data.length + operations * RECORD_COST + (isOpen ? OPEN_COST : 0);
-    const owner = write.owner ?? write;
-    const line = this.#lines.get(owner);
-    const keepsOrder = line !== undefined && write.onlyInTerm !== undefined;
-    if (!isOpen && cost < this.#member.limits.largeFromBytes && !keepsOrder) return 'light';
-    const { pendingMax, pendingBytesMax } = this.#member.limits;
-    // An owner that waits already is refused first.
-    const share = line === undefined ? 0.75 : 0.5;
-    if (this.#count >= share * pendingMax || this.#bytes >= share * pendingBytesMax) return 'refused';
-    this.#count++;
-    this.#bytes += write.data.length;
-    const heavy = { write, cost, isOpen };
-    if (line) line.writes.push(heavy);
-    else this.#file({ owner, writes: [heavy], finish: this.#virtualTime + cost });
+    const bytes = write.data.length + operations * OPERATION_BYTES;
+    if (reads.length === 0 && bytes < largeFromBytes) return 'light';
+    // A connection that waits already is refused first.
+    const share = this.#counts.has(write.owner?.connection) ? 0.5 : 0.75;
+    if (this.#size >= share * pendingMax || this.#bytes >= share * pendingBytesMax) return 'refused';
+    if (bytes < largeFromBytes) this.#add(this.#reading, { write, cost: 0, reads });
+    else this.#add(this.#large, { write, cost: bytes, reads });
     return 'waits';
   }
 
   /** Moves the writes that may be proposed now to `queue`. */
   release(queue: PendingWrite[]): void {
-    if (this.#count === 0) return;
-    let hasFoundSlow = false;
-    for (let room = this.#room(); room > 0 && this.#count > 0; ) {
-      const [heavy] = (this.#due.at(-1) as Line).writes as [Heavy];
-      // An estimate that finds a slow write may be slow itself, so the next one waits for the next turn.
-      if (heavy.isOpen && hasFoundSlow) break;
-      const line = this.#due.pop() as Line;
-      const extra = heavy.isOpen ? this.#estimate(heavy) : 0;
-      if (extra > 0) {
-        hasFoundSlow ||= extra >= this.#member.limits.largeBytesMax;
-        line.finish += extra;
-        this.#file(line);
-        continue;
+    if (this.#size === 0) return;
+    const givenUpMs = this.#member.clock.nowMs() + this.#member.timeoutMs();
+    for (const lane of this.#lanes) {
+      let estimates = SLOW_ESTIMATES_MAX;
+      for (let room = this.#room(lane); room > 0 && estimates > 0 && lane.waiting.size > 0; ) {
+        const heavy = this.#take(lane);
+        if (this.#provesSlow(heavy, lane)) {
+          mark('member: slow-write-travels-alone');
+          estimates--;
+          this.#add(this.#slow, { write: heavy.write, cost: 1, reads: [] });
+          continue;
+        }
+        room -= heavy.cost;
+        lane.inFlight.set(heavy, givenUpMs);
+        this.#pending.unapplied.add(heavy.write.sequence);
+        queue.push(heavy.write);
       }
-      room -= heavy.cost;
-      queue.push(heavy.write);
-      this.#admit(line);
     }
-    if (this.#count > 0) mark('member: large-write-lets-others-pass');
+    if (this.#size > 0) mark('member: large-write-lets-others-pass');
   }
 
-  /** Forgets the writes that are no longer pending. */
+  /** Forgets the waiting writes that are no longer pending. */
   dropEnded(): void {
-    this.#count = 0;
-    this.#bytes = 0;
-    for (const line of this.#due) {
-      line.writes = line.writes.filter(({ write }) => this.#pending.has(write.sequence));
-      if (line.writes.length === 0) this.#lines.delete(line.owner);
-      this.#count += line.writes.length;
-      for (const { write } of line.writes) this.#bytes += write.data.length;
+    for (const lane of this.#lanes) {
+      const all = Array.from({ length: lane.waiting.size }, () => this.#take(lane));
+      for (const heavy of all) if (this.#pending.has(heavy.write.sequence)) this.#add(lane, heavy);
     }
-    this.#due = this.#due.filter((line) => line.writes.length > 0);
   }
 
-  #admit(line: Line): void {
-    const heavy = line.writes.shift() as Heavy;
-    this.#inFlight.add(heavy);
-    this.#count--;
-    this.#bytes -= heavy.write.data.length;
-    this.#virtualTime = Math.max(this.#virtualTime, line.finish);
-    const [next] = line.writes;
-    if (next === undefined) return void this.#lines.delete(line.owner);
-    line.finish = this.#virtualTime + next.cost;
-    this.#file(line);
+  /** Estimates what the write would read now. A small write's cost is set from that. */
+  #provesSlow(heavy: Heavy, lane: Lane): boolean {
+    const { reads } = heavy;
+    if (reads.length === 0) return false;
+    const records = this.#member.machine.weighReads(reads);
+    const isUncertain = reads.some((read) => !('isCompared' in read));
+    if (lane === this.#reading) heavy.cost = 1 + records + (isUncertain ? UNCERTAIN_RECORDS : 0);
+    heavy.reads = [];
+    return !Number.isFinite(records);
   }
 
-  /** Adds what the write would visit now to its cost, and returns the difference. */
-  #estimate(heavy: Heavy): number {
-    const { machine, limits } = this.#member;
-    const weight = machine.weighReads(workOf(decodeCommand(heavy.write.data).command).reads);
-    const isSlow = !Number.isFinite(weight);
-    if (isSlow) mark('member: slow-write-travels-alone');
-    const extra = isSlow ? SLOW_FACTOR * limits.largeBytesMax : Math.max(0, weight * RECORD_COST - OPEN_COST);
-    heavy.isOpen = false;
-    heavy.cost += extra;
-    return extra;
+  #add(lane: Lane, heavy: Heavy): void {
+    lane.waiting.push(heavy.write.owner, heavy);
+    this.#count(heavy.write, 1);
   }
 
-  #room(): number {
-    let room = this.#member.limits.largeBytesMax;
-    for (const heavy of this.#inFlight) {
-      if (this.#pending.has(heavy.write.sequence)) room -= heavy.cost;
-      else this.#inFlight.delete(heavy);
+  #take(lane: Lane): Heavy {
+    const heavy = lane.waiting.shift() as Heavy;
+    this.#count(heavy.write, -1);
+    return heavy;
+  }
+
+  #count({ owner, data }: PendingWrite, by: 1 | -1): void {
+    this.#size += by;
+    this.#bytes += by * data.length;
+    const count = (this.#counts.get(owner?.connection) ?? 0) + by;
+    if (count === 0) this.#counts.delete(owner?.connection);
+    else this.#counts.set(owner?.connection, count);
+  }
+
+  #room({ costMax, inFlight }: Lane): number {
+    let room = costMax;
+    for (const [heavy, givenUpMs] of inFlight) {
+      if (this.#mayBeApplied(heavy.write, givenUpMs)) room -= heavy.cost;
+      else {
+        inFlight.delete(heavy);
+        this.#pending.unapplied.delete(heavy.write.sequence);
+      }
     }
     return room;
   }
 
-  /** Inserts a line behind those that are due at the same time. */
-  #file(line: Line): void {
-    const due = this.#due;
-    let low = 0;
-    for (let high = due.length; low < high; ) {
-      const middle = (low + high) >>> 1;
-      if ((due[middle] as Line).finish > line.finish) low = middle + 1;
-      else high = middle;
-    }
-    due.splice(low, 0, line);
-    this.#lines.set(line.owner, line);
+  /** A write that has timed out keeps its room while it is in the log, or a short timeout would defeat the limit. */
+  #mayBeApplied({ sequence, proposedInTerm }: PendingWrite, givenUpMs: number): boolean {
+    if (this.#pending.has(sequence)) return true;
+    if (!this.#pending.unapplied.has(sequence) || proposedInTerm === 0) return false;
+    return proposedInTerm >= this.#member.meta.term && this.#member.clock.nowMs() < givenUpMs;
   }
 }

@@ -1,4 +1,4 @@
-import { mark } from '@muster/base';
+import { mark, type Owner } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { ApplyOutcome } from '@muster/kv';
 import type { ConfChangeStep } from '@muster/raft';
@@ -14,9 +14,9 @@ export type PendingWrite = {
   /** The deadline is a time on the monotonic clock. */
   readonly deadlineMs: number;
   readonly done: WriteDone;
-  /** Heavy writes take turns by owner, which is usually a connection. */
-  readonly owner: unknown;
-  /** If this is set, the write is proposed only while this member leads in that term, and after its owner's earlier ones. */
+  /** Heavy writes take turns by their client. */
+  readonly owner: Owner | undefined;
+  /** If this is set, the write is proposed only while this member leads in that term, and after earlier such writes. */
   readonly onlyInTerm: number | undefined;
   /** If this is true, `done` is called a second time when the write is applied after its deadline. */
   readonly wantsLate: boolean;
@@ -40,6 +40,8 @@ export class PendingWrites {
   readonly #countMax: number;
   readonly #bytesMax: number;
   #bytes = 0;
+  /** The sequences of the heavy writes in flight. `complete` removes one even after its deadline. */
+  readonly unapplied = new Set<number>();
 
   constructor(limits: { readonly pendingMax: number; readonly pendingBytesMax: number }) {
     this.#countMax = limits.pendingMax;
@@ -81,6 +83,7 @@ export class PendingWrites {
 
   /** Passes the outcome of an applied command to the request that waits for it. */
   complete(sequence: number, outcome: ApplyOutcome): void {
+    this.unapplied.delete(sequence);
     const write = this.take(sequence);
     if (write === undefined) return this.#completeLate(sequence, outcome);
     write.done(outcome, undefined);

@@ -112,7 +112,7 @@ test('what was refused for a transfer goes again in its order, what is over by t
   assert.deepEqual([batches, errors, proposer.pending.size], [[2, 1], ['TIMEOUT'], 1]);
 });
 
-test("a leader's decisions keep their order when a large one has to wait", () => {
+test("a leader's decisions keep their order, even if one is large and there is no room for such writes", () => {
   const proposed: Command[] = [];
   const propose = (batch: readonly Uint8Array[]) => {
     proposed.push(...batch.map((data) => decodeCommand(data).command));
@@ -132,11 +132,10 @@ test("a leader's decisions keep their order when a large one has to wait", () =>
   proposer.propose({ type: 'put', put: { key: utf8('k'), value: new Uint8Array(100) } }, () => {});
   for (const decision of decisions) proposer.proposeAsLeader(decision, () => {});
   proposer.proposeQueued();
-  for (const sequence of [1, 2]) {
-    proposer.pending.complete(sequence, { revision: 2, events: [], result: { type: 'noop' } });
-    proposer.proposeQueued();
-  }
-  assert.deepEqual(proposed.slice(1), decisions);
+  assert.deepEqual(
+    proposed.filter(({ type }) => type !== 'put'),
+    decisions,
+  );
 });
 
 test('who wants to hear of a late outcome does, for as long as there can be one', (t) => {

@@ -87,7 +87,7 @@ export class Proposer {
    * Decisions keep their order, because a later one may undo an earlier one.
    */
   proposeAsLeader(command: Command, done: Done): void {
-    this.propose(command, done, { onlyInTerm: this.#member.raft.term, owner: this });
+    this.propose(command, done, { onlyInTerm: this.#member.raft.term });
   }
 
   /**
@@ -221,6 +221,7 @@ export class Proposer {
   #fail(batch: readonly PendingWrite[], code: ErrorCode): void {
     for (const write of batch) {
       this.#member.counters.proposalsFailed++;
+      write.proposedInTerm = 0;
       this.pending.take(write.sequence)?.done(undefined, new KvError(code));
     }
   }
