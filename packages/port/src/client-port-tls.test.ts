@@ -7,6 +7,7 @@ import { request as requestHttps } from 'node:https';
 import { connect as connectTcp, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { temporaryDirectory } from '../../../test/support/at-exit.ts';
 import { CertificateAuthority, type KeyPair } from '../../../test/support/certificates.ts';
@@ -541,5 +542,42 @@ describe('the client port with TLS', () => {
       const [code] = (await away) as [number];
       assert.equal(code, constants.NGHTTP2_NO_ERROR);
     });
+  });
+});
+
+describe('a crowd of TLS handshakes', () => {
+  it('is served a few in each turn of the event loop, even if all begin at one moment', async () => {
+    const crowd = 120;
+    const files = new CertificateAuthority().issue({ name: 'server' });
+    const tls = new TlsIdentity({
+      name: 'client port',
+      files,
+      policy: POLICY,
+      log: { info() {}, warn() {} },
+    });
+    const limits = { ...LIMITS, headersTimeoutMs: 600_000 };
+    const places = new Places(2 * crowd);
+    const port = await ClientPort.open({ urls: ['https://127.0.0.1:0'], http: echo, tls, limits, places });
+    try {
+      const number = Number(port.addresses[0]?.split(':')[1]);
+      const sockets = Array.from({ length: crowd }, () => connectTcp(number, '127.0.0.1'));
+      await Promise.all(sockets.map((socket) => once(socket, 'connect')));
+      while (port.connections < crowd) await nextTurn();
+      // The connections that came last are stopped at the next change of turns.
+      await new Promise((resolve) => setTimeout(resolve, 2));
+      let secured = 0;
+      const answers = sockets.map(async (socket) => {
+        const secure = connect({ socket, rejectUnauthorized: false }, () => secured++);
+        secure.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n');
+        return String(await secure.toArray());
+      });
+      for (let before = 0; secured < crowd; before = secured) {
+        await nextTurn();
+        assert.ok(secured - before <= crowd / 3, `${secured - before} handshakes in one turn`);
+      }
+      for (const answer of await Promise.all(answers)) assert.match(answer, /^HTTP\/1\.1 200/);
+    } finally {
+      port.destroy();
+    }
   });
 });

@@ -22,6 +22,7 @@ import type { Places } from './places.ts';
 import { ShortConnection, type ShortHandler, type ShortWayOptions } from './short-way.ts';
 import { sniff } from './sniff.ts';
 import { guardTls } from './tls/guard.ts';
+import { HandshakeTurns } from './tls/handshake-turns.ts';
 import type { TlsIdentity } from './tls/identity.ts';
 
 /** Handles the port's HTTP requests, of both HTTP versions. */
@@ -92,6 +93,7 @@ export class ClientPort {
   readonly #options: ListenOptions;
   readonly #budget: ByteBudget;
   readonly #inputs: InputTurns;
+  readonly #handshakes = new HandshakeTurns();
   #closing = false;
 
   private constructor(options: ListenOptions) {
@@ -265,7 +267,9 @@ export class ClientPort {
     });
     const shakeHands = takeListener(server, 'connection');
     server.on('connection', (socket: Socket) => {
-      if (this.#admit(socket)) shakeHands(socket);
+      if (!this.#admit(socket)) return;
+      this.#handshakes.begin(socket);
+      shakeHands(socket);
     });
     const serveHttp1 = this.#http1(takeListener(server, 'secureConnection'));
     guardTls(server, tls, (socket: TLSSocket) => {
@@ -273,6 +277,7 @@ export class ClientPort {
       if (socket.alpnProtocol === 'h2') this.#serveHttp2(socket);
       else this.#inputs.serve(socket, serveHttp1);
     });
+    server.prependListener('secureConnection', (socket) => this.#handshakes.end(socket));
     return server;
   }
 
