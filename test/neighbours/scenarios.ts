@@ -250,6 +250,16 @@ const WRITES: readonly Scenario[] = [
     },
   },
   {
+    name: 'range-compares-25-writers',
+    needs: manyKeys,
+    run: repeating(25, () =>
+      v3('kv/txn', {
+        compare: [{ ...firstKeys('k/', 20_000), target: 'VERSION', result: 'GREATER', version: 0 }],
+        success: [{ request_put: put('compared', 1) }],
+      }),
+    ),
+  },
+  {
     name: 'big-values-20-writers',
     run(client) {
       const calls = times(20, (i) => v3('kv/put', put(`big/${i}`, 1_500_000)));
