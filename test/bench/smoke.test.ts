@@ -66,9 +66,9 @@ test('a target is met, missed or not comparable', () => {
 
 test('each benchmark rewrites only its own part of the page', () => {
   const file = join(temporaryDirectory('page'), 'benchmarks.md');
-  writeFileSync(file, `old store\n\n${CALLS_HEADING}\nold calls\n`);
+  writeFileSync(file, `old store\n\n${CALLS_HEADING}\nold calls\n\n## Neighbours\n`);
   writePart('store', 'new store\n', file);
-  assert.equal(readFileSync(file, 'utf8'), `new store\n\n${CALLS_HEADING}\nold calls\n`);
+  assert.equal(readFileSync(file, 'utf8'), `new store\n\n${CALLS_HEADING}\nold calls\n\n## Neighbours\n`);
   writePart('calls', `${CALLS_HEADING}\nnew calls\n`, file);
-  assert.equal(readFileSync(file, 'utf8'), `new store\n\n${CALLS_HEADING}\nnew calls\n`);
+  assert.equal(readFileSync(file, 'utf8'), `new store\n\n${CALLS_HEADING}\nnew calls\n\n## Neighbours\n`);
 });
