@@ -13,6 +13,7 @@ type Watcher = {
   readonly id: bigint;
   readonly fragment: boolean;
   readonly progressNotify: boolean;
+  readonly startRevision: number;
   /** The bytes charged to the client for the watch's range. */
   readonly charge: number;
   handle: WatchHandle | undefined;
@@ -117,6 +118,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
       id: request.watchId === 0n ? this.#freeId() : request.watchId,
       fragment: request.fragment,
       progressNotify: request.watch.progressNotify === true,
+      startRevision: request.watch.startRevision ?? 0,
       charge,
       handle: undefined,
       created: false,
@@ -131,8 +133,6 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
         (response) => this.#deliver(watcher, response),
         this.#options,
       );
-      // The client applies a progress response to all its watches, so one that is pending must wait for this one too.
-      if (this.#progressRevision !== undefined) this.#ask(watcher);
     } catch (thrown) {
       this.#forgetRefused(watcher);
       this.#refuse(KvError.from(thrown).message);
@@ -203,6 +203,9 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
       case 'created':
         watcher.created = true;
         this.#send({ header: response.header, watchId: watcher.id, created: true });
+        // From now on the client applies progress responses to this watch too, so a pending one waits for its history.
+        if (this.#progressRevision !== undefined && watcher.startRevision <= (response.header.revision ?? 0))
+          this.#ask(watcher);
         this.#answered();
         break;
       case 'events':
