@@ -11,6 +11,12 @@ import { WorkMeter } from './work-meter.ts';
 /** The operations in one step. By default only a nested transaction has that many. */
 const STEP_OPERATIONS = 1024;
 
+/**
+ * A transaction may have this many times `maxOps` operations and compares at all depths together. etcd has no such limit,
+ * but a command is encoded, checked and decoded in single steps, and nesting would admit hundreds of thousands.
+ */
+const NESTED_FACTOR = 256;
+
 const SORT_ORDERS: readonly unknown[] = [undefined, 'none', 'ascend', 'descend'];
 const SORT_TARGETS: readonly unknown[] = [undefined, 'key', 'version', 'create', 'mod', 'value'];
 
@@ -41,7 +47,7 @@ export function validateDeleteRange(request: DeleteRangeRequest): void {
  */
 export function* validateTxnSteps(request: TxnRequest, maxOps: number): Steps<void> {
   const meter = new WorkMeter(STEP_OPERATIONS);
-  yield* checkShape(request, maxOps, meter);
+  yield* checkShape(request, maxOps, meter, { count: 0, max: NESTED_FACTOR * maxOps });
   yield* checkDuplicates(request.success, meter);
   yield* checkDuplicates(request.failure, meter);
 }
@@ -54,15 +60,21 @@ function* checkShape(
   { compare, success, failure }: TxnRequest,
   maxOps: number,
   meter: WorkMeter,
+  total: { count: number; readonly max: number },
 ): Steps<void> {
   const ops = Math.max(compare.length, success.length, failure.length);
   if (ops > maxOps) {
     throw new KvError('TOO_MANY_OPS', { detail: `${ops} operations, but only ${maxOps} are allowed` });
   }
+  total.count += compare.length + success.length + failure.length;
+  if (total.count > total.max) {
+    const detail = `more than ${total.max} operations at all depths together: split it, or raise --max-txn-ops`;
+    throw new KvError('TOO_MANY_OPS', { detail });
+  }
   for (const { key } of compare) checkKey(key);
   for (const branch of [success, failure]) {
     for (const op of branch) {
-      if (op.type === 'txn') yield* checkShape(op.txn, maxOps - ops, meter);
+      if (op.type === 'txn') yield* checkShape(op.txn, maxOps - ops, meter, total);
       else checkOp(op);
       if (meter.spend()) yield;
     }

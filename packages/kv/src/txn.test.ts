@@ -55,6 +55,12 @@ test('128 operations of a kind pass, 129 do not; a nested transaction gets what 
   });
 });
 
+test('nested transactions together have at most 256 times as many operations', () => {
+  const nest = (count: number, inner: RequestOp) => op.txn({ success: times(count, () => inner) });
+  const of = (middle: number) => check({ success: times(32, () => nest(middle, nest(32, op.txn({})))) });
+  assert.deepEqual([of(31), of(32)], ['no error', 'TOO_MANY_OPS']);
+});
+
 test('operations and compares have the checks of the single requests', () => {
   assert.equal(check({ compare: [compare('', 'mod', 'equal', 0)] }), 'EMPTY_KEY');
   assert.equal(check({ success: [{ type: 'none' }] }), 'KEY_NOT_FOUND');
@@ -447,7 +453,7 @@ test('a writing transaction may hold more ranges than a function takes arguments
   const nest = (depth: number): RequestOp =>
     depth === 0 ? op.range('a') : op.txn({ success: times(20, () => nest(depth - 1)) });
   const success = [op.put('b'), nest(4)];
-  assert.equal(check({ success }), 'no error');
+  runSteps(validateTxnSteps(txnRequest({ success }), 1000));
   assert.equal(new Harness().txn({ success }).succeeded, true);
 });
 
