@@ -3,6 +3,7 @@ import { ByteBudget, type Clock, type Prng, Shares, slicesOf } from '@muster/bas
 import { epochOf, KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
 import type { GatewayLimits } from '../limits.ts';
+import { ClientTurns } from './client-turns.ts';
 import type { AskOthers } from './other-observers.ts';
 import { Pace } from './pace.ts';
 import { SharedReads } from './shared-reads.ts';
@@ -26,6 +27,8 @@ export type V1Deps = {
 /** Decoding a value of this size can take a millisecond. */
 const LARGE_BYTES = 64 * 1024;
 
+const RENEWING_MAX = 100;
+
 const UNKNOWN: ResponseHeader = { clusterId: -1n, memberId: 0n, raftTerm: 0 };
 
 /** State and helpers that all `/v1` handlers share. */
@@ -38,6 +41,8 @@ export class V1Context {
   readonly log: Log<'debug' | 'info' | 'warn'>;
   readonly reads: SharedReads;
   readonly pace: Pace;
+  /** Batches of renewals take turns, because a few would fill the store's queue of reads for everybody. */
+  readonly renewals = new ClientTurns(RENEWING_MAX);
   readonly #held = new Set<() => void>();
   readonly #shares: Shares;
   #streams = 0;

@@ -1,7 +1,7 @@
 /** Reads a span in slices of bounded size, all of them at one revision. */
-import { type Clock, slicesOf } from '@muster/base';
+import { type ByteBudget, type Clock, slicesOf } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions, EtcdApi, KeyValue, RangeRequest, ResponseHeader } from '@muster/kv';
+import type { Caller, CallOptions, EtcdApi, KeyValue, RangeRequest, ResponseHeader } from '@muster/kv';
 import type { GatewayLimits } from '../limits.ts';
 import { type KeySpan, keyAfter } from './keys.ts';
 
@@ -75,42 +75,88 @@ function sliceItems(items: number, bytes: number, limits: GatewayLimits): number
 
 type Seen = { readonly header: ResponseHeader; readonly revision: number };
 
-type Scanner = { readonly api: EtcdApi; readonly limits: GatewayLimits; readonly clock: Clock };
+type Scanner = {
+  readonly api: EtcdApi;
+  readonly limits: GatewayLimits;
+  readonly clock: Clock;
+  readonly budget: ByteBudget;
+};
 
 /** A scan yields to other work after this many bytes. */
 const LOOKED_BYTES = 256 * 1024;
 /** Decoding an entry costs about as much as this many bytes, however short it is. */
 const ENTRY_BYTES = 2048;
 
-/** Calls `see` for every entry of a span. Throws UNPROCESSABLE beyond `scanItemsTotal` keys. */
+/** A decoded document takes about this many times the memory of its text. */
+const DECODED_FACTOR = 4;
+
+/** `see` returns true if it keeps the entry's value, decoded or not. It may keep the key in any case. */
+type See = (kv: KeyValue) => boolean;
+
+/**
+ * Calls `see` for every entry of a span. The current slice and the kept entries are charged to the client meanwhile.
+ * Throws TOO_MANY_REQUESTS if they do not fit, and UNPROCESSABLE beyond `scanItemsTotal` keys.
+ */
 export async function scanEach(
-  { api, limits, clock }: Scanner,
+  scanner: Scanner,
   options: ScanOptions,
   call: CallOptions,
+  see: See,
+): Promise<Seen> {
+  const { address = '', connection = call } = call.caller ?? {};
+  let isEvicted = false;
+  const share = scanner.budget.share({ address, connection }, () => (isEvicted = true));
+  let keptBytes = 0;
+  const caller: Caller = {
+    address: call.caller?.address,
+    connection,
+    get over() {
+      return isEvicted || call.caller?.over === true;
+    },
+    hold: (bytes) => void (isEvicted || share.hold(keptBytes + bytes)),
+  };
+  try {
+    return await scanCharged(scanner, options, { ...call, caller }, (kv) => {
+      keptBytes += kv.key.length + (see(kv) ? DECODED_FACTOR * kv.value.length : 0);
+    });
+  } catch (error) {
+    throw isEvicted ? new KvError('TOO_MANY_REQUESTS') : error;
+  } finally {
+    share.hold(0);
+  }
+}
+
+async function scanCharged(
+  { api, limits, clock }: Scanner,
+  options: ScanOptions,
+  call: CallOptions & { readonly caller: Caller },
   see: (kv: KeyValue) => void,
 ): Promise<Seen> {
-  let first: Slice | undefined;
+  const { caller } = call;
+  let first: Seen | undefined;
   let seen = 0;
   let looked = 0;
-  for await (const slice of scan(api, options, limits, call)) {
-    first ??= slice;
-    seen += slice.kvs.length;
+  for await (const { header, revision, kvs } of scan(api, options, limits, call)) {
+    first ??= { header, revision };
+    seen += kvs.length;
     if (seen > limits.scanItemsTotal) {
       throw new KvError('UNPROCESSABLE', {
         detail: `the selection has more than ${limits.scanItemsTotal} keys; select fewer`,
       });
     }
-    for (const kv of slice.kvs) {
+    const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
+    for (const kv of kvs) {
       looked += ENTRY_BYTES + kv.value.length;
       if (looked > LOOKED_BYTES) {
         looked = 0;
-        await slicesOf(clock).turn(call.caller);
+        caller.hold?.(bytes);
+        await slicesOf(clock).turn(caller);
+        if (caller.over) throw new KvError('CANCELED');
       }
       see(kv);
     }
   }
-  const { header, revision } = first as Slice;
-  return { header, revision };
+  return first as Seen;
 }
 
 export async function scanAll(
@@ -119,6 +165,6 @@ export async function scanAll(
   call: CallOptions,
 ): Promise<Seen & { readonly kvs: readonly KeyValue[] }> {
   const kvs: KeyValue[] = [];
-  const seen = await scanEach(scanner, options, call, (kv) => void kvs.push(kv));
+  const seen = await scanEach(scanner, options, call, (kv) => kvs.push(kv) > 0);
   return { ...seen, kvs };
 }

@@ -7,6 +7,9 @@ import { badRequest, problemOf } from '../errors.ts';
 import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
 
+/** A batch renews this many leases in one turn of `V1Context.renewals`. */
+const RENEWED_AT_ONCE = 50;
+
 export async function grantLease(context: V1Context, request: V1Request<'grantLease'>): Promise<Response> {
   const body = await request.json();
   const ttlSeconds = parseSeconds(body.ttl) as number;
@@ -72,7 +75,11 @@ export async function keepAliveLeases(
       return { id: idToHex(id), ttl: 0, problem };
     }
   };
-  const results = await Promise.all(ids.map(one));
+  const results: Awaited<ReturnType<typeof one>>[] = [];
+  for (let at = 0; at < ids.length; at += RENEWED_AT_ONCE) {
+    const some = ids.slice(at, at + RENEWED_AT_ONCE);
+    results.push(...(await context.renewals.run(request.call.caller, () => Promise.all(some.map(one)))));
+  }
   return json({ results }, 200, new Headers({ 'cache-control': 'no-store' }));
 }
 

@@ -111,20 +111,28 @@ type Listing = {
   readonly heldBytes: number;
 };
 
+type Lister = {
+  /** Returns whether the entry belongs to the listing. */
+  readonly see: (kv: KeyValue) => boolean;
+  /** Whether the listing holds its entries, as opposed to counting them. */
+  readonly keeps: boolean;
+  readonly body: (position: Position) => ServiceList | InstanceList;
+};
+
 async function readListing(
   context: V1Context,
   span: Required<KeySpan>,
   serializable: boolean,
   call: CallOptions,
-  see: (kv: KeyValue) => boolean,
-  body: (position: Position) => ServiceList | InstanceList,
+  { see, keeps, body }: Lister,
 ): Promise<Listing> {
   const tag = new SelectionEtag();
   let heldBytes = 0;
   const { header, revision } = await scanEach(context, { span, serializable }, call, (kv) => {
-    if (!see(kv)) return;
+    if (!see(kv)) return false;
     tag.add(kv.key, kv.modRevision);
     heldBytes += kv.value.length;
+    return keeps;
   });
   const epoch = context.epochOf(header);
   const position = { revision, cursor: formatCursor(epoch, revision) };
@@ -153,7 +161,7 @@ export function listServices(context: V1Context, request: V1Request<'listService
         .sort((a, b) => (a.name < b.name ? -1 : 1))
         .map((summary) => later(() => summary)),
     });
-    return readListing(context, serviceSpan(ns, '*'), serializable, call, see, body);
+    return readListing(context, serviceSpan(ns, '*'), serializable, call, { see, keeps: false, body });
   });
 }
 
@@ -184,7 +192,7 @@ export function listInstances(context: V1Context, request: V1Request<'listInstan
       ...position,
       instances: instances.map((instance) => later(() => instance)),
     });
-    return readListing(context, serviceSpan(ns, service), serializable, call, see, body);
+    return readListing(context, serviceSpan(ns, service), serializable, call, { see, keeps: true, body });
   });
 }
 
@@ -302,14 +310,16 @@ export async function listOverrides(
     request.call,
     ({ key, value, modRevision }) => {
       const instance = instanceName(key, ns);
-      if (instance) registered.set(`${instance.service}/${instance.id}`, decodeStored(value)?.override);
+      const own = instance && decodeStored(value)?.override;
+      if (instance) registered.set(`${instance.service}/${instance.id}`, own);
       const name = overrideName(key, ns);
-      if (!name) return;
+      if (!name) return own !== undefined;
       const isThere = registered.has(`${name.service}/${name.id}`);
       const override = decodeOverride(value);
       const applied = isThere && isSameOverride(override, registered.get(`${name.service}/${name.id}`));
       heldBytes += key.length + value.length;
       overrides.push(later(() => ({ ...name, override, registered: isThere, applied, modRevision })));
+      return true;
     },
   );
   const body: OverrideList = { revision: found.revision, overrides };
@@ -342,16 +352,18 @@ export async function pickInstance(
   const serializable = request.query.consistency === 'serializable';
   const span = serviceSpan(ns, service);
   const filter: InstanceFilter = { ...filterOf(request.query), status: ['up'] };
-  const candidates: Instance[] = [];
+  let picked: Instance | undefined;
+  let total = 0;
   const { header } = await scanEach(context, { span, serializable }, request.call, (kv) => {
     const instance = instanceOf(kv, ns);
-    if (instance && matchesFilter(instance, filter) && isToCall(instance)) candidates.push(instance);
+    if (!instance || !matchesFilter(instance, filter) || !isToCall(instance)) return false;
+    // Each replaces the choice with its share of the weight so far, so that only one has to be kept.
+    total += instance.weight;
+    if (picked === undefined || context.prng.float() * total < instance.weight) picked = instance;
+    return false;
   });
   const headers = storeHeaders(context, header);
   headers.set('cache-control', 'no-store');
-  const total = candidates.reduce((sum, { weight }) => sum + weight, 0);
-  let at = context.prng.float() * total;
-  const picked = candidates.find(({ weight }) => (at -= weight) < 0) ?? candidates.at(-1);
   if (!picked) {
     throw new KvError('NO_INSTANCE', {
       detail: `no instance of ${service} is up, not critical, has an address and passes the filters`,

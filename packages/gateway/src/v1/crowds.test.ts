@@ -1,0 +1,41 @@
+/** Requests under `/v1` that stand for much more work or memory than their size shows. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { ByteBudget, utf8 } from '@muster/base';
+import { servicesPrefix } from '@muster/contract';
+import { putJson, testV1 } from '../../test/v1-harness.ts';
+
+test('a list of instances is charged while it is read, and a pick keeps only one of them', async () => {
+  const budget = new ByteBudget(8_000_000);
+  const { api, ask } = testV1({ deps: { budget } });
+  const value = utf8(JSON.stringify({ url: 'http://a', status: 'up', metadata: { a: 'x'.repeat(100_000) } }));
+  for (let i = 0; i < 100; i++)
+    await api.put({ key: utf8(`${servicesPrefix('default', 'big')}${i}`), value });
+  const paths = ['instances', 'instances?limit=2', 'pick'];
+  const statuses = [];
+  for (const path of paths) statuses.push((await ask(`/v1/services/big/${path}`)).status);
+  assert.deepEqual(statuses, [429, 200, 200]);
+});
+
+test('batches of renewals leave room in the store for other calls', async () => {
+  let [open, most] = [0, 0];
+  const { ask } = testV1({
+    wrap: (api) =>
+      Object.assign(api, {
+        async leaseKeepAlive({ id }: { id: bigint }) {
+          most = Math.max(most, ++open);
+          await nextTurn();
+          open--;
+          return { id, ttlSeconds: 5, header: { clusterId: 1n, memberId: 1n, raftTerm: 1 } };
+        },
+      }),
+  });
+  const ids = Array.from({ length: 200 }, (_, i) => (i + 1).toString(16).padStart(16, '0'));
+  const batch = async () => {
+    const response = await ask('/v1/leases/keepalive', { ...putJson({ ids }), method: 'POST' });
+    return ((await response.json()) as { results: { id: string }[] }).results.map(({ id }) => id);
+  };
+  for (const renewed of await Promise.all(Array.from({ length: 120 }, batch))) assert.deepEqual(renewed, ids);
+  assert.ok(most <= 5000, `${most} renewals were open at once`);
+});
