@@ -533,6 +533,18 @@ describe('the client port with TLS', () => {
     );
   });
 
+  it('refuses a second handshake on one connection', async () => {
+    await withPort(mutual(), async ({ number }) => {
+      const socket = await dial(number, { ...shown(client), maxVersion: 'TLSv1.2' });
+      const outcome = await new Promise((resolve) => {
+        socket.on('error', (error: NodeJS.ErrnoException) => resolve(error.code)).resume();
+        socket.renegotiate({}, () => resolve('renegotiated'));
+      });
+      socket.destroy();
+      assert.equal(outcome, 'ERR_SSL_NO_RENEGOTIATION');
+    });
+  });
+
   it('ends HTTP/2 connections politely', async () => {
     await withPort({ files: server }, async ({ number, port }) => {
       const session = connectHttp2(`https://127.0.0.1:${number}`, { ca: readFileSync(ca.cert) });

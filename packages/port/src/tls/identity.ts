@@ -223,8 +223,10 @@ export class TlsIdentity {
     const server: SecureContextOptions = {
       ...common,
       ...own,
-      // A resumed session would skip the verification of the certificate.
-      ...(requireCertificate ? { secureOptions: constants.SSL_OP_NO_TICKET } : {}),
+      // A client's certificate is verified once, after a full handshake. So no session may be resumed without one, and
+      // no handshake may follow it. Go's servers never renegotiate either.
+      secureOptions:
+        constants.SSL_OP_NO_RENEGOTIATION | (requireCertificate ? constants.SSL_OP_NO_TICKET : 0),
     };
     try {
       createSecureContext(server);
