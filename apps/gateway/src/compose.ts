@@ -2,7 +2,13 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { clientPolicyOf } from '@muster/daemon/flags';
 import { createRuntime, openFrontend } from '@muster/daemon/frontend';
 import type { Logger } from '@muster/daemon/logger';
-import { createMetrics, DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from '@muster/gateway';
+import {
+  createMetrics,
+  DEFAULT_LIMITS,
+  type GatewayLimits,
+  gatewayLimits,
+  withRangeTurns,
+} from '@muster/gateway';
 import { ClientPort, TlsIdentity } from '@muster/port';
 import { type FlagValues, misused } from './flags.ts';
 import { Upstream } from './upstream.ts';
@@ -24,7 +30,7 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
   const { remote } = upstream;
   const { gateway, v1, http, places, failReadiness } = await openFrontend(runtime, {
     role: 'gateway',
-    api: remote.api,
+    api: withRangeTurns(remote.api, clock),
     concurrency: remote.concurrency,
     limits,
     version: () => upstream.version,

@@ -19,6 +19,7 @@ export {
   type MetricsSource,
 } from './ops/metrics.ts';
 export type { VersionInfo } from './ops/routes.ts';
+export { withRangeTurns } from './range-turns.ts';
 export { openRateLimit } from './rate/open.ts';
 export type { RateLimit } from './rate/rate-limit.ts';
 export { isRedisUrl } from './rate/redis-url.ts';
