@@ -3,7 +3,7 @@ export function helpText(): string {
 
   musterd                            Serve one member with its live page, until Ctrl-C. Data in .muster/.
     --ephemeral                      Keep no data.
-    --port 2400                      Use this port instead of 2379.
+    --port 2400                      Use this port instead of 2379, and the next one for peers.
     --members 3                      A cluster whose members you can kill.
     --FLAG ...                       Any flag of a member: musterd server --help
 
