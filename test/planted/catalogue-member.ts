@@ -79,7 +79,7 @@ export const MEMBER: readonly Planted[] = [
         replace: 'if (soft.leader !== NONE) this.proposer.onNewTerm(soft.term);',
       },
     ],
-    oracle: ['linearizability'],
+    oracle: ['linearizability', 'durability'],
   },
   {
     id: 'forwarded-proposal-sent-again',
@@ -106,7 +106,7 @@ export const MEMBER: readonly Planted[] = [
         replace: '    let sequence = 1;\n    while (this.pending.has(sequence)) sequence++;\n',
       },
     ],
-    oracle: ['linearizability', 'durability'],
+    oracle: ['linearizability', 'durability', 'fatal'],
   },
   {
     id: 'log-compacted-beyond-what-is-flushed',

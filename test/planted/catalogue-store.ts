@@ -122,7 +122,7 @@ export const STORE: readonly Planted[] = [
         replace: "if (head.main >= main && sub >= 0) engine.delete('keys', kv.key);",
       },
     ],
-    oracle: ['linearizability', 'store-hash'],
+    oracle: ['linearizability', 'store-hash', 'lease'],
   },
   {
     id: 'compaction-takes-the-tombstone-at-its-revision',
