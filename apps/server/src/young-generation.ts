@@ -6,8 +6,8 @@ const ENOUGH_BYTES = 12 * 1024 * 1024;
 const CHOSEN = /semi[-_]space/;
 
 /**
- * Keeps the young generation at the 32 MiB of Node 22. Under load, Node 24 lets it grow to 128 MiB, which makes a
- * member no faster. V8 reads `--max-semi-space-size` only before the program starts, but it reads the growth factor
+ * Keeps the young generation at the 32 MiB of Node 22. Under load, Node 24 lets it grow to 128 MiB, a fifth of a
+ * member's memory. V8 reads `--max-semi-space-size` only before the program starts, but it reads the growth factor
  * whenever it grows. An operator's own flags for the young generation turn this off.
  */
 export function limitYoungGeneration(): void {

@@ -19,6 +19,7 @@ export type OpenRead =
 /** What a command shows of its work. Both branches of a transaction count. */
 type CommandWork = { operations: number; readonly reads: OpenRead[] };
 
+/** Counts a command's operations and compares at all depths, and lists the reads whose size only the state can tell. */
 export function workOf(command: Command): CommandWork {
   const work: CommandWork = { operations: 0, reads: [] };
   if (command.type === 'put') addPut(work, command.put);
