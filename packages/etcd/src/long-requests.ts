@@ -12,11 +12,23 @@ export const ITEM_STEP_BYTES = STEP_ITEMS * ITEM_BYTES;
 
 /** Counts the operations and compares of one transaction, at all depths. */
 export class ItemCount {
+  readonly #max: number;
+  #fields = 0;
   #items = 0;
 
-  /** Counts one item, and returns whether it ends a step. */
+  constructor(max = Number.POSITIVE_INFINITY) {
+    this.#max = max;
+  }
+
+  /** Counts one field, and returns whether it ends a step. */
   endsStep(): boolean {
-    return ++this.#items % STEP_ITEMS === 0;
+    return ++this.#fields % STEP_ITEMS === 0;
+  }
+
+  /** Returns the decoded operation or compare, or throws TOO_MANY_OPS if it is one too many. */
+  keep<T>(item: T): T {
+    if (++this.#items > this.#max) throw new KvError('TOO_MANY_OPS');
+    return item;
   }
 }
 

@@ -33,7 +33,13 @@ export type { EventsOptions } from './history.ts';
 export { type Lease, type LeaseCheckpoint, type LeaseTable, MAX_LEASE_TTL_SECONDS } from './lease-table.ts';
 export { MemoryEngine, type MemoryEngineOptions } from './memory-engine.ts';
 export { createConcurrency } from './recipes/concurrency.ts';
-export { validateDeleteRange, validatePut, validateRange, validateTxnSteps } from './request-validation.ts';
+export {
+  txnItemsMax,
+  validateDeleteRange,
+  validatePut,
+  validateRange,
+  validateTxnSteps,
+} from './request-validation.ts';
 export {
   type ApplyOutcome,
   COMPACTION_BATCH,

@@ -17,6 +17,11 @@ const STEP_OPERATIONS = 1024;
  */
 const NESTED_FACTOR = 256;
 
+/** The most operations and compares that a transaction may have at all depths together. */
+export function txnItemsMax(maxOps: number): number {
+  return NESTED_FACTOR * maxOps;
+}
+
 const SORT_ORDERS: readonly unknown[] = [undefined, 'none', 'ascend', 'descend'];
 const SORT_TARGETS: readonly unknown[] = [undefined, 'key', 'version', 'create', 'mod', 'value'];
 
@@ -47,7 +52,7 @@ export function validateDeleteRange(request: DeleteRangeRequest): void {
  */
 export function* validateTxnSteps(request: TxnRequest, maxOps: number): Steps<void> {
   const meter = new WorkMeter(STEP_OPERATIONS);
-  yield* checkShape(request, maxOps, meter, { count: 0, max: NESTED_FACTOR * maxOps });
+  yield* checkShape(request, maxOps, meter, { count: 0, max: txnItemsMax(maxOps) });
   yield* checkDuplicates(request.success, meter);
   yield* checkDuplicates(request.failure, meter);
 }

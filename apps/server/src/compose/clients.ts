@@ -1,7 +1,7 @@
 import { KvError } from '@muster/contract';
 import { openFrontend } from '@muster/daemon/frontend';
 import type { RateLimit } from '@muster/gateway';
-import { createConcurrency } from '@muster/kv';
+import { createConcurrency, txnItemsMax } from '@muster/kv';
 import type { TlsIdentity } from '@muster/port';
 import type { GrpcServerOptions } from '@muster/wire';
 import { ENVELOPE_BYTES, GrpcServer } from '@muster/wire/server';
@@ -56,6 +56,7 @@ export async function serveClients(
     epoch: () => member.machine.epoch,
     limits: {
       messageBytes: config.maxRequestBytes + ENVELOPE_BYTES,
+      txnItems: txnItemsMax(config.maxTxnOps),
       concurrentStreams: config.grpc.maxConcurrentStreams,
       keepAliveMinMs: config.grpc.keepAliveMinMs,
       keepAlivePingMs: config.grpc.keepAliveIntervalMs,

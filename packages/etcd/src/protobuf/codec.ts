@@ -7,8 +7,11 @@ export type Codec<T> = {
   write(writer: ProtoWriter, value: T): void;
   /** Throws `ProtoError` for malformed bytes, and `KvError` for a well-formed message with invalid content. */
   read(bytes: Uint8Array): T;
-  /** Does the work of `read` in steps. Only a message that can have very many parts needs it. */
-  readInSteps?(bytes: Uint8Array): Steps<T>;
+  /**
+   * Does the work of `read` in steps, and throws TOO_MANY_OPS as soon as it has seen more than `itemsMax` parts. Only a
+   * message that can have very many parts needs it.
+   */
+  readInSteps?(bytes: Uint8Array, itemsMax?: number): Steps<T>;
   /** Produces the bytes of `write` in several buffers if the value is too large to encode at once, else `undefined`. */
   inSteps?(value: T): Steps<Buffer[]> | undefined;
 };

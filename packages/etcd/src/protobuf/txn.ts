@@ -166,17 +166,17 @@ function* readTxn(reader: ProtoReader, end: number, depth: number, count: ItemCo
   while (reader.more(end)) {
     if (count.endsStep()) yield ITEM_STEP_BYTES;
     const tag = reader.tag();
-    if (tag === 0x0a) compare.push(readCompare(reader));
-    else if (tag === 0x12) success.push(yield* readRequestOp(reader, depth, count));
-    else if (tag === 0x1a) failure.push(yield* readRequestOp(reader, depth, count));
+    if (tag === 0x0a) compare.push(count.keep(readCompare(reader)));
+    else if (tag === 0x12) success.push(count.keep(yield* readRequestOp(reader, depth, count)));
+    else if (tag === 0x1a) failure.push(count.keep(yield* readRequestOp(reader, depth, count)));
     else reader.unknown(tag, 3);
   }
   return { compare, success, failure };
 }
 
-function* readInSteps(bytes: Uint8Array): Steps<TxnRequest> {
+function* readInSteps(bytes: Uint8Array, itemsMax?: number): Steps<TxnRequest> {
   const reader = new ProtoReader(bytes);
-  const request = yield* readTxn(reader, reader.end, 0, new ItemCount());
+  const request = yield* readTxn(reader, reader.end, 0, new ItemCount(itemsMax));
   reader.leave(reader.end);
   return request;
 }

@@ -5,6 +5,8 @@ export type GrpcLimits = {
    * size.
    */
   readonly messageBytes: number;
+  /** Decoding stops at a transaction with more operations and compares than this, at all depths together. */
+  readonly txnItems: number;
   /** The most concurrent calls on one connection. etcd has no limit by default. */
   readonly concurrentStreams: number;
   /** The most concurrent calls over all connections. */
@@ -32,6 +34,7 @@ export const ENVELOPE_BYTES = 512 * KIB;
 /** The defaults are etcd's wherever etcd has the same limit. */
 export const GRPC_LIMITS: GrpcLimits = {
   messageBytes: 1.5 * MIB + ENVELOPE_BYTES,
+  txnItems: Number.POSITIVE_INFINITY,
   concurrentStreams: 0xffff_ffff,
   calls: 200_000,
   streamBufferBytes: MIB,

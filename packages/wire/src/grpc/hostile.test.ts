@@ -328,3 +328,27 @@ for (const how of ['fails', 'is given up'] as const) {
     await closed.promise;
   });
 }
+
+test('a transaction with too many operations is refused while it is decoded', async (t) => {
+  const rig = await startGrpc({ limits: { txnItems: 5000 } });
+  t.after(() => rig.close());
+  const { mock } = t.mock.method(rig.api, 'txn');
+  const inner = {
+    compare: [],
+    success: [],
+    failure: Array(4999).fill({ type: 'range', range: { key: utf8('a') } }),
+  };
+  const nested = { type: 'txn', txn: inner } as const;
+  await unary(rig.session, METHODS.txn, { compare: [], success: [nested], failure: [] });
+  assert.equal(mock.callCount(), 1);
+  const { status, text } = await unary(rig.session, METHODS.txn, {
+    compare: [],
+    success: [nested],
+    failure: [{ type: 'none' }],
+  });
+  assert.deepEqual(
+    [status, text],
+    [GrpcCode.INVALID_ARGUMENT, 'etcdserver: too many operations in txn request'],
+  );
+  assert.equal(mock.callCount(), 1);
+});

@@ -68,7 +68,8 @@ export class UnaryCall extends ServerCall {
   #ask(message: Uint8Array): void {
     const { length } = message;
     const codec = this.#unary.method.request;
-    const steps = length < LONG_REQUEST_BYTES ? undefined : codec.readInSteps?.(message);
+    const steps =
+      length < LONG_REQUEST_BYTES ? undefined : codec.readInSteps?.(message, this.host.limits.txnItems);
     const call = (request: unknown) => this.#call(request, length);
     let answer: Promise<unknown>;
     if (steps !== undefined) {
