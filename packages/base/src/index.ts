@@ -23,6 +23,7 @@ export { Collector } from './collector.ts';
 export { crc32c } from './crc32c.ts';
 export { type Deferred, deferred } from './deferred.ts';
 export { FairQueue, type Owner, OwnerQueue } from './fair-queue.ts';
+export { FairTurns } from './fair-turns.ts';
 export { goDurationMs } from './go-duration.ts';
 export { notedPayloadBytes, notePayloadBytes } from './list-sizes.ts';
 export { type Log, LogThrottle } from './log.ts';

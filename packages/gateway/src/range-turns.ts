@@ -1,7 +1,6 @@
-import type { Clock } from '@muster/base';
+import { type Clock, FairTurns } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, RangeRequest, TxnRequest } from '@muster/kv';
-import { ClientTurns } from './client-turns.ts';
 
 const RANGES_AT_ONCE = 8;
 
@@ -10,17 +9,18 @@ const RANGES_AT_ONCE = 8;
  * and their responses share a connection, so it cannot be fair to them itself. A client is an address with a token.
  */
 export function withRangeTurns(api: EtcdApi, clock: Clock): EtcdApi {
-  const clients = new Map<string, { readonly turns: ClientTurns; calls: number }>();
+  const clients = new Map<string, { readonly turns: FairTurns; calls: number }>();
   const inTurn = async <T>(options: CallOptions, call: (options: CallOptions) => Promise<T>): Promise<T> => {
     const { caller, token = '', timeoutMs } = options;
     if (caller === undefined) return call(options);
     const name = `${caller.address} ${token}`;
-    const client = clients.get(name) ?? { turns: new ClientTurns(RANGES_AT_ONCE), calls: 0 };
+    const client = clients.get(name) ?? { turns: new FairTurns(RANGES_AT_ONCE), calls: 0 };
     clients.set(name, client);
     client.calls++;
     const askedMs = clock.nowMs();
     try {
       return await client.turns.run(caller, () => {
+        if (caller.over) throw new KvError('CANCELED');
         if (timeoutMs === undefined) return call(options);
         const leftMs = Math.ceil(timeoutMs - (clock.nowMs() - askedMs));
         if (leftMs <= 0) throw new KvError('DEADLINE');

@@ -1,8 +1,6 @@
-import type { Log } from '@muster/base';
-import { ByteBudget, type Clock, type Prng, Shares, slicesOf } from '@muster/base';
+import { ByteBudget, type Clock, FairTurns, type Log, type Prng, Shares, slicesOf } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
-import { ClientTurns } from '../client-turns.ts';
 import type { GatewayLimits } from '../limits.ts';
 import type { AskOthers } from './other-observers.ts';
 import { Pace } from './pace.ts';
@@ -42,7 +40,7 @@ export class V1Context {
   readonly reads: SharedReads;
   readonly pace: Pace;
   /** Batches of renewals take turns, because a few would fill the store's queue of reads for everybody. */
-  readonly renewals = new ClientTurns(RENEWING_MAX);
+  readonly renewals = new FairTurns(RENEWING_MAX);
   readonly #held = new Set<() => void>();
   readonly #shares: Shares;
   #streams = 0;

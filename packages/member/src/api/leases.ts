@@ -1,9 +1,9 @@
+import { FairTurns } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { type CallOptions, checkLease, checkReadAll, checkUser, type EtcdApi } from '@muster/kv';
 import type { Member } from '../member.ts';
 import type { MemberCall } from '../requests/member-call-codec.ts';
 import type { Calls, Check } from './calls.ts';
-import { FairTurns } from './fair-turns.ts';
 import { LeaseEviction } from './lease-eviction.ts';
 
 /** The errors of a client that is not logged in, as opposed to a user who lacks a right. */
@@ -86,7 +86,7 @@ async function longList(
   const deadlineMs = member.clock.nowMs() + member.timeoutMs(timeoutMs);
   const first = (keyBytes: number) => member.machine.leases.keyBatch(call.id, 1, undefined, keyBytes).keys;
   await calls.permit(options, (auth, origin) => checkReadAll(auth, origin, first));
-  return lists.run(caller?.address ?? '', String(call.id), async () => {
+  return lists.run({ address: caller?.address ?? '', connection: call.id }, async () => {
     if (caller?.over) throw new KvError('CANCELED');
     if (member.clock.nowMs() >= deadlineMs) throw new KvError('TIMEOUT');
     return calls.callLeader(call, options, 'timeToLive');

@@ -1,6 +1,5 @@
-import { type Clock, networkOf } from '@muster/base';
+import { type Clock, FairTurns, networkOf } from '@muster/base';
 import type { PasswordHasher } from './auth-ports.ts';
-import { FairTurns } from './fair-turns.ts';
 import { type Attempt, GuessLine, type LineRules, tooMany } from './guess-line.ts';
 
 /** This many different passwords may be pending, in total and per source. A check takes about 60 ms of a core. */
@@ -65,7 +64,7 @@ export class PasswordGuard {
   }
 
   hash(password: string): Promise<string> {
-    return this.#counted('', false, () => this.#turns.run('', '', () => this.#hasher.hash(password)));
+    return this.#counted('', false, () => this.#turns.run(undefined, () => this.#hasher.hash(password)));
   }
 
   /**
@@ -112,7 +111,8 @@ export class PasswordGuard {
     const { name, password, hashed, from, isKnown } = question;
     // A known client has its own queue, so it does not wait for an attacker behind the same address.
     const turn = isKnown ? `${from} known` : from;
-    const verify = () => this.#turns.run(turn, name, () => this.#verify(password, hashed));
+    const verify = () =>
+      this.#turns.run({ address: turn, connection: name }, () => this.#verify(password, hashed));
     const asStranger = () => this.#inLine(this.#strangers, name, STRANGERS_RULES, attempt, verify);
     return this.#counted(from, isKnown, () =>
       this.#inLine(this.#own, `${from} ${name}`, OWN_RULES, attempt, isKnown ? verify : asStranger),

@@ -76,9 +76,14 @@ export async function keepAliveLeases(
     }
   };
   const results: Awaited<ReturnType<typeof one>>[] = [];
+  const { caller } = request.call;
+  const renew = (some: readonly string[]) => {
+    if (caller?.over) throw new KvError('CANCELED');
+    return Promise.all(some.map(one));
+  };
   for (let at = 0; at < ids.length; at += RENEWED_AT_ONCE) {
     const some = ids.slice(at, at + RENEWED_AT_ONCE);
-    results.push(...(await context.renewals.run(request.call.caller, () => Promise.all(some.map(one)))));
+    results.push(...(await context.renewals.run(caller, () => renew(some))));
   }
   return json({ results }, 200, new Headers({ 'cache-control': 'no-store' }));
 }

@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FairTurns } from './fair-turns.ts';
 
-test('whoever asks for much waits behind himself: sources take turns, and in one its names', async () => {
+test('addresses take turns, and so do the connections of each', async () => {
   const turns = new FairTurns(1);
   const order: string[] = [];
-  const work = (source: string, name: string) => turns.run(source, name, async () => void order.push(name));
+  const work = (address: string, connection: string) =>
+    turns.run({ address, connection }, async () => void order.push(connection));
   const all = [
     ...['a', 'a', 'a', 'b'].map((name) => work('one', name)),
     ...['c', 'd'].map((name) => work('two', name)),
@@ -16,8 +17,8 @@ test('whoever asks for much waits behind himself: sources take turns, and in one
 
 test('work that fails gives its turn on', async () => {
   const turns = new FairTurns(1);
-  const failing = turns.run('', '', () => Promise.reject(new Error('no')));
-  const next = turns.run('', '', async () => 'done');
+  const failing = turns.run(undefined, () => Promise.reject(new Error('no')));
+  const next = turns.run(undefined, async () => 'done');
   await assert.rejects(failing);
   assert.equal(await next, 'done');
 });
