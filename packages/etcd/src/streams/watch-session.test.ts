@@ -119,24 +119,45 @@ for (const [name, encoding] of Object.entries<Encoding<unknown, Out>>({
 function progressing() {
   const sinks: WatchSink[] = [];
   const answers: (number | undefined)[] = [];
+  const handles: { nextRevision: number; asked: number }[] = [];
   const api = {
-    watch: (_: unknown, sink: WatchSink) =>
-      sinks.push(sink) && { cancel() {}, resume() {}, requestProgress() {} },
+    watch(_: unknown, sink: WatchSink) {
+      const handle = {
+        nextRevision: 0,
+        asked: 0,
+        cancel() {},
+        resume() {},
+        requestProgress: () => handle.asked++,
+      };
+      sinks.push(sink);
+      handles.push(handle);
+      return handle;
+    },
   };
   const backend = { api, clock: new ManualClock(), watchesPerStream: 100_000 } as unknown as Backend;
-  const plain = { decode: (_: unknown, input: unknown) => input, encode: (_: unknown, out: unknown) => out };
+  const plain = {
+    decode: (_: unknown, input: unknown) => input,
+    encode: (_: unknown, out: unknown) => out,
+    encodeBatch: () => ({ events: [] }),
+  };
   const session = new WatchStreamSession(backend, plain as unknown as Encoding<object, WatchMessage>, {
     options: {},
-    send: ({ created, header }) => created === true || answers.push(header.revision) > 0,
+    send: ({ created, events, header }) =>
+      created === true || events !== undefined || answers.push(header.revision) > 0,
     end: (error) => assert.ifError(error),
     resumeInput() {},
     retain: () => true,
   });
   return {
     answers,
-    create(): void {
-      session.message({ type: 'create', watch: { key: utf8('k') }, watchId: 0n });
-      sinks.at(-1)?.({ type: 'created', header: HEADER });
+    handles,
+    create(watch: { readonly startRevision?: number } = {}, revision = HEADER.revision): void {
+      session.message({ type: 'create', watch: { key: utf8('k'), ...watch }, watchId: 0n });
+      sinks.at(-1)?.({ type: 'created', header: { ...HEADER, revision } });
+    },
+    event(at: number, revision: number): void {
+      const batch = { headerRevision: revision, lastRevision: revision, events: [] };
+      sinks[at]?.({ type: 'events', header: { ...HEADER, revision }, batch });
     },
     ask: () => session.message({ type: 'progress' }),
     report: (at: number, revision: number) =>
@@ -151,8 +172,57 @@ test('progress waits for a watch that was created after the request, whose histo
   create();
   report(0, 9);
   assert.deepEqual(answers, []);
-  report(1, 10);
+  report(1, 9);
   assert.deepEqual(answers, [9]);
+});
+
+test('progress never names a revision before an event that was sent, or a client that reconnects would repeat it', () => {
+  const { create, ask, report, event, answers, handles } = progressing();
+  create();
+  create();
+  ask();
+  report(0, 9);
+  event(0, 10);
+  report(1, 10);
+  assert.deepEqual(answers, []);
+  assert.deepEqual(
+    handles.map(({ asked }) => asked),
+    [2, 2],
+  );
+  report(0, 10);
+  report(1, 10);
+  assert.deepEqual(answers, [10]);
+});
+
+test('progress needs no second round if the watches that answered first have kept up', () => {
+  const { create, ask, report, event, answers, handles } = progressing();
+  create();
+  create();
+  ask();
+  report(0, 9);
+  event(0, 10);
+  for (const handle of handles) handle.nextRevision = 12;
+  report(1, 11);
+  assert.deepEqual(answers, [11]);
+});
+
+test('progress never names a revision before the start of a watch that was created meanwhile', () => {
+  for (const [watch, created] of [
+    [{}, 12],
+    [{ startRevision: 12 }, 9],
+  ] as const) {
+    const { create, ask, report, answers } = progressing();
+    create();
+    create();
+    ask();
+    report(0, 9);
+    create(watch, created);
+    report(1, 9);
+    report(2, 12);
+    assert.deepEqual(answers, []);
+    for (const at of [0, 1, 2]) report(at, 12);
+    assert.deepEqual(answers, [12]);
+  }
 });
 
 test('a flood of progress requests costs no more than creating the watches did', () => {
@@ -163,7 +233,7 @@ test('a flood of progress requests costs no more than creating the watches did',
     const { user, system } = process.cpuUsage(before);
     return user + system;
   };
-  const creating = cpuOf(create);
+  const creating = cpuOf(() => create());
   const asking = cpuOf(ask) + cpuOf((i) => report(i, 9));
   assert.deepEqual(answers, [9]);
   assert.ok(asking < 5 * creating, `${asking} µs against ${creating} µs`);

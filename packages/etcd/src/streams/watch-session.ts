@@ -13,7 +13,6 @@ type Watcher = {
   readonly id: bigint;
   readonly fragment: boolean;
   readonly progressNotify: boolean;
-  readonly startRevision: number;
   /** The bytes charged to the client for the watch's range. */
   readonly charge: number;
   handle: WatchHandle | undefined;
@@ -49,6 +48,8 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   #closed = false;
   /** The lowest revision reported so far for the pending progress request; `undefined` if none is pending. */
   #progressRevision: number | undefined;
+  /** The highest revision that a watch has reached. Clients resume after a progress response, so none may be lower. */
+  #reached = 0;
   #lastHeader: ResponseHeader | undefined;
 
   constructor(backend: Backend, encoding: Encoding<In, Out>, stream: CallStream<Out>) {
@@ -118,7 +119,6 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
       id: request.watchId === 0n ? this.#freeId() : request.watchId,
       fragment: request.fragment,
       progressNotify: request.watch.progressNotify === true,
-      startRevision: request.watch.startRevision ?? 0,
       charge,
       handle: undefined,
       created: false,
@@ -204,8 +204,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
         watcher.created = true;
         this.#send({ header: response.header, watchId: watcher.id, created: true });
         // From now on the client applies progress responses to this watch too, so a pending one waits for its history.
-        if (this.#progressRevision !== undefined && watcher.startRevision <= (response.header.revision ?? 0))
-          this.#ask(watcher);
+        if (this.#progressRevision !== undefined) this.#ask(watcher);
         this.#answered();
         break;
       case 'events':
@@ -224,6 +223,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
 
   #sendEvents(watcher: Watcher, response: Events): void {
     const { batch, header } = response;
+    this.#reached = Math.max(this.#reached, batch.lastRevision);
     if (areLong(batch.events)) return void this.#sendLong(watcher, response);
     if (!watcher.fragment) return this.#sendEncoded(this.#encoding.encodeBatch(batch, header, watcher.id));
     const fragments = this.#encoding.encodeFragments(batch, header, watcher.id, this.#backend.fragmentBytes);
@@ -264,19 +264,36 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   }
 
   #progress(watcher: Watcher, header: ResponseHeader): void {
+    const revision = header.revision ?? 0;
+    this.#reached = Math.max(this.#reached, revision);
     if (this.#unasked.has(watcher) || !this.#isOpen(watcher)) {
       if (watcher.progressNotify) this.#send({ header, watchId: watcher.id });
       return;
     }
     this.#unasked.add(watcher);
-    this.#progressRevision = Math.min(this.#progressRevision ?? 0, header.revision ?? 0);
+    this.#progressRevision = Math.min(this.#progressRevision ?? 0, revision);
+    // Without this, a stream with many watches would ask them again and again for as long as writes go on.
+    if (this.#haveAllReported && this.#progressRevision < this.#reached && !this.#isEncoding)
+      this.#progressRevision = this.#deliveredUpTo(revision);
     this.#answerProgress(header);
+  }
+
+  get #haveAllReported(): boolean {
+    return this.#unasked.size === this.#watchers.size;
+  }
+
+  /** Returns the highest revision, at most `limit`, up to which every watch has delivered its events. */
+  #deliveredUpTo(limit: number): number {
+    let revision = limit;
+    for (const { handle } of this.#watchers.values())
+      revision = Math.min(revision, (handle?.nextRevision ?? 0) - 1);
+    return revision;
   }
 
   #answerProgress(header: ResponseHeader): void {
     const revision = this.#progressRevision;
-    if (revision === undefined || revision === Number.MAX_SAFE_INTEGER) return;
-    if (this.#unasked.size < this.#watchers.size) return;
+    if (revision === undefined || revision === Number.MAX_SAFE_INTEGER || !this.#haveAllReported) return;
+    if (revision < this.#reached) return this.#requestProgress();
     this.#progressRevision = undefined;
     this.#send({ header: { ...header, revision }, watchId: NO_WATCH_ID });
   }
