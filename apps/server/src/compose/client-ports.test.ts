@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
+import { connect } from 'node:net';
 import { describe, it } from 'node:test';
 import type { GrpcHandler, HttpHandler } from '@muster/port';
 import { encodeFields, Places } from '@muster/port';
@@ -10,6 +11,11 @@ import { ClientPorts } from './client-ports.ts';
 
 const http: HttpHandler = {
   request: (req, res) => void res.end(`answer to ${req.url}`),
+  short(_req, _body, res) {
+    res.writeHead(202, ['Content-Length', '0']);
+    res.end();
+    return true;
+  },
   shouldUpgrade: (req) => /websocket/i.test(req.headers.upgrade ?? ''),
   upgrade: (_, socket) => void socket.destroy(),
 };
@@ -41,6 +47,15 @@ async function status(url: string, path: string): Promise<number | string> {
   } catch {
     return 'closed';
   }
+}
+
+/** The status of a POST that is sent in one piece, as the short way wants it. */
+async function postStatus(url: string, path: string): Promise<number> {
+  const socket = connect(Number(new URL(url).port), '127.0.0.1');
+  socket.write(`POST ${path} HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\n{}`);
+  const [head] = await once(socket, 'data');
+  socket.destroy();
+  return Number(String(head).split(' ')[1]);
 }
 
 /** `[:status, grpc-status]` of a request over HTTP/2. */
@@ -75,7 +90,7 @@ describe('the client ports', () => {
 
   it('answer for their health on the metrics URLs, and nothing else', async () => {
     const flags = ['--listen-client-urls=http://127.0.0.1:0', '--listen-metrics-urls=http://127.0.0.1:0'];
-    await withPorts(flags, async ([, metrics = '']) => {
+    await withPorts(flags, async ([client = '', metrics = '']) => {
       for (const path of [
         '/metrics',
         '/health',
@@ -88,6 +103,8 @@ describe('the client ports', () => {
       for (const path of ['/version', '/v3/kv/range', '/', '/metricsx', '/readyz/../v3']) {
         assert.equal(await status(metrics, path), 404, path);
       }
+      assert.equal(await postStatus(client, '/v3/kv/put'), 202);
+      assert.equal(await postStatus(metrics, '/v3/kv/put'), 404);
     });
   });
 

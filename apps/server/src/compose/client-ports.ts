@@ -73,9 +73,10 @@ export class ClientPorts {
   }
 }
 
+/** It copies nothing else from `http`, because these URLs often lack the TLS that protects the store. */
 function metricsOnly(http: HttpHandler): HttpHandler {
   return {
-    ...http,
+    shouldUpgrade: http.shouldUpgrade,
     request(req: IncomingMessage, res: ServerResponse) {
       if (METRICS_PATH.test(req.url ?? '')) return http.request(req, res);
       res.writeHead(404, ['Content-Type', 'text/plain; charset=utf-8', 'X-Content-Type-Options', 'nosniff']);
