@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ByteBudget, utf8 } from '@muster/base';
-import { servicesPrefix } from '@muster/contract';
+import { ByteBudget, ManualClock, utf8 } from '@muster/base';
+import { KvError, servicesPrefix } from '@muster/contract';
+import type { CallOptions } from '@muster/kv';
 import { putJson, testV1 } from '../../test/v1-harness.ts';
 
 test('a list of instances is charged while it is read, and a pick keeps only one of them', async () => {
@@ -38,4 +39,35 @@ test('batches of renewals leave room in the store for other calls', async () => 
   };
   for (const renewed of await Promise.all(Array.from({ length: 120 }, batch))) assert.deepEqual(renewed, ids);
   assert.ok(most <= 5000, `${most} renewals were open at once`);
+});
+
+test('all renewals of a batch share one deadline', async () => {
+  const clock = new ManualClock();
+  const { ask } = testV1({
+    clock,
+    wrap: (api) =>
+      Object.assign(api, {
+        // The store needs 400 ms for a renewal.
+        leaseKeepAlive: ({ id }: { id: bigint }, { timeoutMs = 0 }: CallOptions = {}) =>
+          new Promise((resolve, reject) => {
+            if (timeoutMs < 400) clock.schedule(timeoutMs, () => reject(new KvError('TIMEOUT')));
+            else clock.schedule(400, () => resolve({ id, ttlSeconds: 5 }));
+          }),
+      }),
+  });
+  const ids = Array.from({ length: 1000 }, (_, i) => (i + 1).toString(16).padStart(16, '0'));
+  let response: Response | undefined;
+  void ask('/v1/leases/keepalive', putJson({ ids }, 'POST', { 'x-timeout': '1s' })).then((given) => {
+    response = given;
+  });
+  while (response === undefined) {
+    clock.advance(clock.untilNext() ?? 0);
+    await nextTurn();
+  }
+  assert.equal(clock.nowMs(), 1000);
+  const { results } = (await response.json()) as { results: { ttl: number; problem?: { code: string } }[] };
+  assert.deepEqual(
+    results.map(({ ttl, problem }) => problem?.code ?? ttl),
+    ids.map((_, i) => (i < 100 ? 5 : 'TIMEOUT')),
+  );
 });

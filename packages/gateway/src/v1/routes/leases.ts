@@ -63,10 +63,13 @@ export async function keepAliveLeases(
   if (ids.length > context.limits.keepaliveIds) {
     throw badRequest(`body /ids: at most ${context.limits.keepaliveIds} expected`);
   }
+  const deadlineMs = context.clock.nowMs() + (request.call.timeoutMs ?? context.limits.deadlineMs);
   const one = async (text: string) => {
     const id = leaseId(text);
     try {
-      const { ttlSeconds } = await context.api.leaseKeepAlive({ id }, request.call);
+      const timeoutMs = Math.ceil(deadlineMs - context.clock.nowMs());
+      if (timeoutMs <= 0) throw new KvError('TIMEOUT');
+      const { ttlSeconds } = await context.api.leaseKeepAlive({ id }, { ...request.call, timeoutMs });
       return { id: idToHex(id), ttl: Math.max(0, ttlSeconds) };
     } catch (error) {
       const problem = problemOf(error);
