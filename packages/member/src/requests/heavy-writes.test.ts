@@ -33,7 +33,8 @@ function stage(limits: Partial<MemberLimits> = {}) {
     refused,
     machine: member.machine,
     submit(name: string, command: Command, count = 1, timeoutMs = 5000): void {
-      const owner = { connection: name };
+      // The first letter of a name is the client's address.
+      const owner = { address: name[0], connection: name };
       for (let i = 0; i < count; i++) {
         names.push(name);
         proposer.submit(command, timeoutMs, (_, error) => error && refused.push(`${name} ${error.code}`), {
@@ -117,6 +118,22 @@ test('waiting heavy writes leave places for others, and give them up at their de
   assert.equal(proposer.queued, 0);
   submit('a', deletion('k'));
   assert.equal(round(), 'a');
+});
+
+test('a flood of heavy writes gets none of another client refused', () => {
+  const floods: Record<string, readonly [Command, (i: number) => string]> = {
+    'many on one connection': [deletion('k'), () => 'a'],
+    'large ones on one connection': [put('k', 100_000), () => 'a'],
+    'one on each of many connections': [deletion('k'), (i) => `a${i}`],
+  };
+  for (const [name, [command, ownerOf]] of Object.entries(floods)) {
+    const { submit, refused } = stage({ pendingMax: 100, pendingBytesMax: 4_000_000 });
+    for (let i = 0; i < 100; i++) submit(ownerOf(i), command);
+    assert.ok(refused.splice(0).length >= 25, name);
+    submit('b', { type: 'leaseRevoke', id: 7n }, 5);
+    if (ownerOf(1) === 'a') submit('a2', deletion('k'), 5);
+    assert.deepEqual(refused, [], name);
+  }
 });
 
 test('a crowd that compares and swaps starves no other write, and no decision of the leader', () => {

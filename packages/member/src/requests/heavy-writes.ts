@@ -14,6 +14,10 @@ const READING_RECORDS_MAX = 512;
 const UNCERTAIN_RECORDS = 32;
 /** One turn of the pump makes at most this many estimates that find a slow write. */
 const SLOW_ESTIMATES_MAX = 16;
+/** Waiting heavy writes may take this share of the room for pending writes. */
+const WAITING_SHARE = 0.75;
+/** What a client's connection has waiting counts this much more against it, and so does what its address has. */
+const OWN_SURCHARGE = 0.25;
 
 /** `reads` is empty once they have been estimated. */
 type Heavy = { readonly write: PendingWrite; cost: number; reads: readonly OpenRead[] };
@@ -28,6 +32,12 @@ type Lane = {
 
 const laneOf = (costMax: number): Lane => ({ costMax, waiting: new OwnerQueue(), inFlight: new Map() });
 
+function addTo(sums: Map<unknown, number>, key: unknown, amount: number): void {
+  const sum = (sums.get(key) ?? 0) + amount;
+  if (sum === 0) sums.delete(key);
+  else sums.set(key, sum);
+}
+
 /**
  * Limits the work that is in the log ahead of a light write. Heavy writes are of three kinds: large ones, small ones
  * that read the state, and slow ones, which an estimate shows to read much of it. Each kind has its own room, so that
@@ -40,10 +50,11 @@ export class HeavyWrites {
   readonly #reading = laneOf(READING_RECORDS_MAX);
   readonly #slow = laneOf(1);
   readonly #lanes: readonly Lane[];
-  /** The number of waiting writes by connection. */
-  readonly #counts = new Map<unknown, number>();
-  #size = 0;
+  /** The bytes that waiting writes count as: by connection, by address, and in all. */
+  readonly #ofConnection = new Map<unknown, number>();
+  readonly #ofAddress = new Map<unknown, number>();
   #bytes = 0;
+  #size = 0;
 
   constructor(member: MemberState, pending: PendingWrites) {
     this.#member = member;
@@ -68,13 +79,14 @@ export class HeavyWrites {
   offer(write: PendingWrite, command: Command): 'light' | 'waits' | 'refused' {
     // A leader's decisions must keep their order, and leases must end whatever clients do.
     if (write.onlyInTerm !== undefined) return 'light';
-    const { largeFromBytes, pendingMax, pendingBytesMax } = this.#member.limits;
+    const { largeFromBytes, pendingBytesMax } = this.#member.limits;
     const { operations, reads } = workOf(command);
     const bytes = write.data.length + operations * OPERATION_BYTES;
     if (reads.length === 0 && bytes < largeFromBytes) return 'light';
-    // A connection that waits already is refused first.
-    const share = this.#counts.has(write.owner?.connection) ? 0.5 : 0.75;
-    if (this.#size >= share * pendingMax || this.#bytes >= share * pendingBytesMax) return 'refused';
+    // The more a client has waiting, the sooner it is refused, so its flood leaves room for the others.
+    const { owner } = write;
+    const own = (this.#ofConnection.get(owner?.connection) ?? 0) + (this.#ofAddress.get(owner?.address) ?? 0);
+    if (this.#bytes + OWN_SURCHARGE * own >= WAITING_SHARE * pendingBytesMax) return 'refused';
     if (bytes < largeFromBytes) this.#add(this.#reading, { write, cost: 0, reads });
     else this.#add(this.#large, { write, cost: bytes, reads });
     return 'waits';
@@ -135,10 +147,12 @@ export class HeavyWrites {
 
   #count({ owner, data }: PendingWrite, by: 1 | -1): void {
     this.#size += by;
-    this.#bytes += by * data.length;
-    const count = (this.#counts.get(owner?.connection) ?? 0) + by;
-    if (count === 0) this.#counts.delete(owner?.connection);
-    else this.#counts.set(owner?.connection, count);
+    const { pendingMax, pendingBytesMax } = this.#member.limits;
+    // A short write counts as the bytes of one place, so that one sum bounds both the number and the size.
+    const bytes = by * Math.max(data.length, Math.ceil(pendingBytesMax / pendingMax));
+    this.#bytes += bytes;
+    addTo(this.#ofConnection, owner?.connection, bytes);
+    addTo(this.#ofAddress, owner?.address, bytes);
   }
 
   #room({ costMax, inFlight }: Lane): number {
