@@ -1,4 +1,4 @@
-import { slicesOf, type Timer } from '@muster/base';
+import { deferred, slicesOf, type Timer } from '@muster/base';
 import { type ClusterState, idToHex, KvError, type MemberResource } from '@muster/contract';
 import type { CallOptions, MemberInfo } from '@muster/kv';
 import { asksForRights } from '../ops/health.ts';
@@ -15,6 +15,8 @@ type ClusterListener = {
 const PROBE_TIMEOUT_MS = 1000;
 /** This many listeners are told at a time, because each has its permission checked first. */
 const TOLD_AT_ONCE = 64;
+/** The next listeners wait no longer for these checks, since one can take its whole timeout without a quorum. */
+const CHECKS_WAIT_MS = 50;
 
 /** Any response counts, because a member that cannot serve is still running. */
 async function probeUrl(clientUrl: string): Promise<boolean> {
@@ -192,10 +194,18 @@ export class ClusterWatch {
         const text = JSON.stringify(state);
         const some = listeners.slice(at, at + TOLD_AT_ONCE).filter((one) => this.#listeners.has(one));
         // If the permission cannot be checked now, the next poll tries again.
-        await Promise.allSettled(some.map((one) => this.#tell(one, state, text)));
+        await this.#briefly(Promise.allSettled(some.map((one) => this.#tell(one, state, text))));
       }
     }
     this.#isTelling = false;
+  }
+
+  async #briefly(checks: Promise<unknown>): Promise<void> {
+    const { clock } = this.#context;
+    const late = deferred<void>();
+    const timer = clock.schedule(CHECKS_WAIT_MS, late.resolve);
+    await Promise.race([checks, late.promise]);
+    clock.cancel(timer);
   }
 
   async #tell(listener: ClusterListener, state: ClusterState, text: string): Promise<void> {
