@@ -16,6 +16,7 @@ import { freePorts } from '../../../test/support/ports.ts';
 import { ClientPort, type GrpcHandler, type HttpHandler } from './client-port.ts';
 import { encodeFields } from './http2/hpack.ts';
 import { Places } from './places.ts';
+import { TURN_MS } from './tls/handshake-turns.ts';
 import { TlsIdentity, type TlsIdentityOptions } from './tls/identity.ts';
 
 const LIMITS = { headerBytes: 8192, headersTimeoutMs: 2000 };
@@ -558,7 +559,8 @@ describe('the client port with TLS', () => {
 });
 
 describe('a crowd of TLS handshakes', () => {
-  it('is served a few in each turn of the event loop, even if all begin at one moment', async () => {
+  it('is served a few in each turn of the event loop, even if all begin at one moment', async (t) => {
+    t.mock.timers.enable({ apis: ['setTimeout'] });
     const crowd = 120;
     const files = new CertificateAuthority().issue({ name: 'server' });
     const tls = new TlsIdentity({
@@ -569,25 +571,33 @@ describe('a crowd of TLS handshakes', () => {
     });
     const limits = { ...LIMITS, headersTimeoutMs: 600_000 };
     const places = new Places(2 * crowd);
-    const port = await ClientPort.open({ urls: ['https://127.0.0.1:0'], http: echo, tls, limits, places });
+    let served = 0;
+    const http: HttpHandler = { ...echo, request: (_, res) => void res.end(String(++served)) };
+    const port = await ClientPort.open({ urls: ['https://127.0.0.1:0'], http, tls, limits, places });
     try {
       const number = Number(port.addresses[0]?.split(':')[1]);
       const sockets = Array.from({ length: crowd }, () => connectTcp(number, '127.0.0.1'));
       await Promise.all(sockets.map((socket) => once(socket, 'connect')));
       while (port.connections < crowd) await nextTurn();
       // The connections that came last are stopped at the next change of turns.
-      await new Promise((resolve) => setTimeout(resolve, 2));
+      t.mock.timers.tick(TURN_MS);
       let secured = 0;
-      const answers = sockets.map(async (socket) => {
-        const secure = connect({ socket, rejectUnauthorized: false }, () => secured++);
-        secure.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n');
-        return String(await secure.toArray());
-      });
-      for (let before = 0; secured < crowd; before = secured) {
+      const clients = sockets.map((socket) =>
+        connect({ socket, rejectUnauthorized: false }, () => secured++),
+      );
+      const ask = async (client: TLSSocket): Promise<void> => {
+        client.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n');
+        assert.match(String(await once(client, 'data')), /^HTTP\/1\.1 200/);
+      };
+      const first = Promise.all(clients.map(ask));
+      for (let before = 0; served < crowd; before = secured) {
         await nextTurn();
+        t.mock.timers.tick(TURN_MS);
         assert.ok(secured - before <= crowd / 3, `${secured - before} handshakes in one turn`);
       }
-      for (const answer of await Promise.all(answers)) assert.match(answer, /^HTTP\/1\.1 200/);
+      await first;
+      // The turns no longer change, so a connection that still took part in them would get no answer.
+      await Promise.all(clients.map(ask));
     } finally {
       port.destroy();
     }
