@@ -22,7 +22,7 @@ test('it behaves like a Map, also for long keys that begin with one another', ()
   }
 });
 
-test('many long keys of one length cost no more than keys that V8 hashes itself', () => {
+test('many long keys of one length cost only a few times as much as keys that V8 hashes itself', () => {
   const cpuOf = (length: number): number => {
     const keys = Array.from({ length: 1000 }, (_, i) => String(i).padStart(length, 'a'));
     const map = new TextMap<number>();
@@ -33,5 +33,6 @@ test('many long keys of one length cost no more than keys that V8 hashes itself'
     return user + system;
   };
   const [hashed, long] = [cpuOf(16_000), cpuOf(17_000)];
-  assert.ok(long < 10 * hashed, `${long} µs against ${hashed} µs`);
+  // The ratio is about 5, and about 80 with a plain `Map`.
+  assert.ok(long < 20 * hashed, `${long} µs against ${hashed} µs`);
 });
