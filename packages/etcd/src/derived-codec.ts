@@ -13,7 +13,8 @@ import { openWithHeader } from './json/responses.ts';
 import { type FieldType, type Layout, layoutOf, nearestSafe } from './layout.ts';
 import type { Codec } from './protobuf/codec.ts';
 import { NO_HEADER, writeHeader } from './protobuf/header.ts';
-import { ProtoError } from './protobuf/reader.ts';
+import { ProtoError, ProtoReader } from './protobuf/reader.ts';
+import { Wire } from './protobuf/writer.ts';
 
 /** `fromJson` throws a `GrpcStatus` for JSON that is no such message, and a `KvError` for invalid content. */
 export type RequestCodec<T> = Codec<T> & {
@@ -49,6 +50,7 @@ export function derivedCodec<T, Derived = T>(
       if (isResponse && fields.header !== undefined) writeHeader(writer, fields.header);
     },
     read(bytes) {
+      if (!isResponse) checkFieldCount(schema, bytes);
       const message = parseBinary(schema, bytes);
       const fields = fromMessage(layout, message, isResponse);
       return toApi(isResponse ? { header: headerOf(message.header as HeaderMessage), ...fields } : fields);
@@ -62,6 +64,21 @@ export function derivedCodec<T, Derived = T>(
         : `${openWithHeader(fields.header)}${members}}`;
     },
   };
+}
+
+/** The generated decoder has no limit on fields, so they are counted first. No derived request has a packed list. */
+function checkFieldCount(schema: DescMessage, bytes: Uint8Array): void {
+  const reader = new ProtoReader(bytes);
+  reader.limitFields();
+  const skipMessage = ({ fields }: DescMessage, end: number): void => {
+    while (reader.more(end)) {
+      const tag = reader.tag();
+      const nested = fields.find(({ number }) => number * 8 + Wire.BYTES === tag)?.message;
+      if (nested === undefined) reader.unknown(tag, 0);
+      else skipMessage(nested, reader.message());
+    }
+  };
+  skipMessage(schema, reader.end);
 }
 
 function parseBinary(schema: DescMessage, bytes: Uint8Array): Fields {

@@ -71,3 +71,14 @@ export function handCodec<T>(
     },
   };
 }
+
+/** Like `handCodec`, for a message that comes from a client: its number of fields is limited. */
+export function handRequestCodec<T>(
+  write: (writer: ProtoWriter, value: T) => void,
+  read: (reader: ProtoReader, end: number) => T,
+): Codec<T> {
+  return handCodec(write, (reader, end) => {
+    reader.limitFields();
+    return read(reader, end);
+  });
+}

@@ -3,7 +3,7 @@ import { EMPTY_BYTES } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CompactRequest, DeleteRangeRequest, PutRequest, RangeRequest } from '@muster/kv';
 import { SORT_ORDERS, SORT_TARGETS } from '../enums.ts';
-import { handCodec } from './codec.ts';
+import { handRequestCodec } from './codec.ts';
 import type { ProtoReader } from './reader.ts';
 import type { ProtoWriter } from './writer.ts';
 
@@ -143,7 +143,7 @@ function readCompaction(reader: ProtoReader, end: number): CompactRequest {
   return request;
 }
 
-export const compactRequest = handCodec(writeCompaction, readCompaction);
-export const rangeRequest = handCodec(writeRange, readRange);
-export const putRequest = handCodec(writePut, readPut);
-export const deleteRangeRequest = handCodec(writeDeleteRange, readDeleteRange);
+export const compactRequest = handRequestCodec(writeCompaction, readCompaction);
+export const rangeRequest = handRequestCodec(writeRange, readRange);
+export const putRequest = handRequestCodec(writePut, readPut);
+export const deleteRangeRequest = handRequestCodec(writeDeleteRange, readDeleteRange);

@@ -7,6 +7,10 @@ const SAFE_HIGH = 0x1f_ffff;
 const FIELD_MAX = 0x1fff_ffff;
 const GROUP_START = 3;
 const GROUP_END = 4;
+/** A request is decoded in one step, and none needs many fields. Each operation of a transaction counts separately. */
+const REQUEST_FIELDS_MAX = 256;
+/** No message has this many fields. Unlike `Infinity`, V8 keeps the number as a small integer. */
+const UNLIMITED = 0x3fff_ffff;
 
 /** The bytes are not a valid message of the expected type. */
 export class ProtoError extends Error {
@@ -17,6 +21,7 @@ export class ProtoError extends Error {
 export class ProtoReader {
   readonly #bytes: Uint8Array;
   #at = 0;
+  #fieldsLeft = UNLIMITED;
   /** The two halves of the last varint, each as an unsigned 32-bit integer. */
   #low = 0;
   #high = 0;
@@ -33,8 +38,19 @@ export class ProtoReader {
     return this.#at < end;
   }
 
+  /** From here on, permits as many fields and list items as one request may have. */
+  limitFields(): void {
+    this.#fieldsLeft = REQUEST_FIELDS_MAX;
+  }
+
+  #countField(): void {
+    if (--this.#fieldsLeft < 0)
+      throw new ProtoError(`a request has more than ${REQUEST_FIELDS_MAX} fields and list items`);
+  }
+
   /** Reads a tag, which is the field number * 8 + the wire type. */
   tag(): number {
+    this.#countField();
     const tag = this.#uint32();
     const field = tag >>> 3;
     if (field === 0 || field > FIELD_MAX) throw new ProtoError(`illegal tag ${field} (wire type ${tag & 7})`);
@@ -109,7 +125,10 @@ export class ProtoReader {
       return;
     }
     const end = this.message();
-    while (this.#at < end) into.push(this.enum());
+    while (this.#at < end) {
+      this.#countField();
+      into.push(this.enum());
+    }
     this.leave(end);
   }
 

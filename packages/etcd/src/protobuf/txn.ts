@@ -166,6 +166,7 @@ function* readTxn(reader: ProtoReader, end: number, depth: number, count: ItemCo
   while (reader.more(end)) {
     if (count.endsStep()) yield ITEM_STEP_BYTES;
     const tag = reader.tag();
+    if (tag === 0x0a || tag === 0x12 || tag === 0x1a) reader.limitFields();
     if (tag === 0x0a) compare.push(count.keep(readCompare(reader)));
     else if (tag === 0x12) success.push(count.keep(yield* readRequestOp(reader, depth, count)));
     else if (tag === 0x1a) failure.push(count.keep(yield* readRequestOp(reader, depth, count)));
@@ -176,6 +177,7 @@ function* readTxn(reader: ProtoReader, end: number, depth: number, count: ItemCo
 
 function* readInSteps(bytes: Uint8Array, itemsMax?: number): Steps<TxnRequest> {
   const reader = new ProtoReader(bytes);
+  reader.limitFields();
   const request = yield* readTxn(reader, reader.end, 0, new ItemCount(itemsMax));
   reader.leave(reader.end);
   return request;

@@ -3,7 +3,7 @@ import { EMPTY_BYTES, runSteps, type Steps } from '@muster/base';
 import type { Event, ResponseHeader, WatchBatch, WatchRequest } from '@muster/kv';
 import { filtersOf, WATCH_FILTERS } from '../enums.ts';
 import { partEncoder } from '../long-batches.ts';
-import { encode, encodeFramed, encodeWith, handCodec } from './codec.ts';
+import { encode, encodeFramed, encodeWith, handCodec, handRequestCodec } from './codec.ts';
 import { NO_HEADER, readHeader, writeHeader } from './header.ts';
 import { readEvent, writeEvent } from './key-value.ts';
 import type { ProtoReader } from './reader.ts';
@@ -108,7 +108,7 @@ function readProgress(reader: ProtoReader, end: number): WatchStreamRequest {
   return { type: 'progress' };
 }
 
-export const watchRequest = handCodec(writeRequest, readRequest);
+export const watchRequest = handRequestCodec(writeRequest, readRequest);
 
 /** One response on a watch stream. Fields that are absent, false, 0 or empty are not sent. */
 export type WatchMessage = {
