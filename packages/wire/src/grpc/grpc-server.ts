@@ -20,6 +20,7 @@ import {
 } from '@muster/port';
 import { GrpcConnection } from './connection.ts';
 import { GRPC_LIMITS, type GrpcLimits } from './grpc-limits.ts';
+import { Gunzipper } from './gunzipper.ts';
 import { type HealthSource, healthRoutes } from './health.ts';
 import { callOptionsOf, EPOCH_METADATA, takesGzip } from './metadata.ts';
 import { refuse } from './reply.ts';
@@ -69,6 +70,7 @@ export class GrpcServer implements GrpcHandler {
       clock,
       limits: all,
       budget: budget ?? new ByteBudget(),
+      gunzipper: new Gunzipper(all.messageBytes),
       observer,
       epoch: options.epoch ?? (() => undefined),
       calls: new Set(),

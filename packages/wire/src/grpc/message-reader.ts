@@ -1,11 +1,19 @@
-import { gunzipSync } from 'node:zlib';
-import { type BudgetShare, concatBytes, EMPTY_BYTES } from '@muster/base';
+import { type BudgetShare, concatBytes, EMPTY_BYTES, type Owner } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { FRAME_BYTES, GrpcStatus, messageTooLarge, ProtoError, statusOf } from '@muster/etcd';
+import type { Gunzipper } from './gunzipper.ts';
 
 const COMPRESSED = 1;
 /** The first allocation for a message, regardless of the length that it declares. */
 const FIRST_BYTES = 16 * 1024;
+
+/** Decompresses the messages of one call. */
+export type Decompression = {
+  readonly gunzipper: Gunzipper;
+  readonly call: Owner & { readonly over: boolean };
+  /** Is called when `next` can return, or throw for, a message that was being decompressed. */
+  readonly onReady: () => void;
+};
 
 /** Returns a copy of the first message of `chunk` if it is complete, uncompressed and within the limit. */
 export function wholeMessage(chunk: Uint8Array, messageBytes: number): Uint8Array | undefined {
@@ -34,10 +42,12 @@ export class MessageReader {
   /** True if `#chunk` has memory of its own. */
   #isKept = false;
   readonly #share: BudgetShare;
-  readonly #gzip: boolean;
+  readonly #gzip: Decompression | undefined;
+  /** Set while `#message` is complete and `next` has not returned it, because it was compressed. */
+  #unzipping: 'running' | 'done' | GrpcStatus | undefined;
 
-  /** An incomplete message is charged to `share`. `gzip` permits compressed messages. */
-  constructor(messageBytes: number, share: BudgetShare, gzip: boolean) {
+  /** An incomplete message is charged to `share`. Without `gzip`, compressed messages are refused. */
+  constructor(messageBytes: number, share: BudgetShare, gzip: Decompression | undefined) {
     this.#messageBytes = messageBytes;
     this.#gzip = gzip;
     this.#share = share;
@@ -55,13 +65,13 @@ export class MessageReader {
     return this.#prefixFilled === 0;
   }
 
-  /** True while `next` may have more. */
+  /** True while `next` may have more, now or after `onReady`. */
   get unread(): boolean {
-    return this.#chunk.length > 0;
+    return this.#chunk.length > 0 || this.#unzipping !== undefined;
   }
 
   push(chunk: Uint8Array): void {
-    this.#chunk = this.unread ? concatBytes(this.#chunk.subarray(this.#at), chunk) : chunk;
+    this.#chunk = this.#chunk.length > 0 ? concatBytes(this.#chunk.subarray(this.#at), chunk) : chunk;
     this.#at = 0;
     this.#isKept = false;
   }
@@ -81,11 +91,14 @@ export class MessageReader {
    * compressed one can expand a thousandfold.
    */
   next(): Uint8Array | undefined {
+    if (this.#unzipping instanceof GrpcStatus) throw this.#unzipping;
     const chunk = this.#chunk;
-    let message: Uint8Array | undefined;
-    while (message === undefined && this.#at < chunk.length) message = this.#advance(chunk);
+    let message = this.#unzipping === 'done' ? this.#take() : undefined;
+    while (message === undefined && this.#unzipping === undefined && this.#at < chunk.length)
+      message = this.#advance(chunk);
     if (this.#at === chunk.length) {
       this.#chunk = EMPTY_BYTES;
+      this.#at = 0;
       this.#share.hold(this.#message.length);
     }
     return message;
@@ -102,7 +115,17 @@ export class MessageReader {
     }
     this.#at += this.#takeContent(chunk, this.#at, this.#length);
     if (this.#filled < this.#length) return undefined;
-    const message = this.#prefix[0] === COMPRESSED ? this.#unpacked() : this.#message;
+    if (this.#gzip !== undefined && this.#prefix[0] === COMPRESSED) {
+      const short = this.#gzip.gunzipper.atOnce(this.#message);
+      if (short === undefined) return void this.#unzip(this.#gzip);
+      this.#message = short;
+    }
+    return this.#take();
+  }
+
+  #take(): Uint8Array {
+    const message = this.#message;
+    this.#unzipping = undefined;
     this.#message = EMPTY_BYTES;
     this.#length = undefined;
     this.#prefixFilled = 0;
@@ -128,25 +151,23 @@ export class MessageReader {
     return part.length;
   }
 
-  /** Decompresses the message, and stops at the size limit. */
-  #unpacked(): Uint8Array {
+  async #unzip({ gunzipper, call, onReady }: Decompression): Promise<void> {
+    this.#unzipping = 'running';
     try {
-      return new Uint8Array(gunzipSync(this.#message, { maxOutputLength: this.#messageBytes }));
-    } catch (error) {
-      const { code, message } = error as NodeJS.ErrnoException;
-      if (code !== 'ERR_BUFFER_TOO_LARGE') {
-        const text = `grpc: failed to decompress the received message: ${message}`;
-        throw new GrpcStatus(GrpcCode.INTERNAL, text);
-      }
-      const text = `grpc: received message after decompression larger than max ${this.#messageBytes}`;
-      throw new GrpcStatus(GrpcCode.RESOURCE_EXHAUSTED, text);
+      const message = await gunzipper.inTurn(call, () => (call.over ? undefined : this.#message));
+      if (message === undefined || call.over) return;
+      this.#message = message;
+      this.#unzipping = 'done';
+    } catch (thrown) {
+      this.#unzipping = statusOf(thrown);
     }
+    onReady();
   }
 
   /** Validates the prefix and returns the length that it declares. */
   #announced(): number {
     const [flag = 0, a = 0, b = 0, c = 0, d = 0] = this.#prefix;
-    if (flag === COMPRESSED && !this.#gzip) {
+    if (flag === COMPRESSED && this.#gzip === undefined) {
       throw new GrpcStatus(GrpcCode.INTERNAL, 'grpc: compressed flag set with identity or empty encoding');
     }
     if (flag > COMPRESSED) {

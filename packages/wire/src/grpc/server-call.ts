@@ -5,6 +5,8 @@ import type { Caller, CallOptions } from '@muster/kv';
 import { Http2Code, type ServerStream, type StreamListener } from '@muster/port';
 import type { GrpcConnection } from './connection.ts';
 import type { GrpcLimits } from './grpc-limits.ts';
+import type { Gunzipper } from './gunzipper.ts';
+import { MessageReader } from './message-reader.ts';
 
 /** The state that a server shares with its calls. */
 export type CallHost = {
@@ -12,6 +14,7 @@ export type CallHost = {
   readonly limits: GrpcLimits;
   /** Accounts for partly received requests and unsent responses. */
   readonly budget: ByteBudget;
+  readonly gunzipper: Gunzipper;
   readonly observer: GrpcObserver | undefined;
   /** Returns the store's epoch, if it has one. */
   readonly epoch: () => string | undefined;
@@ -79,6 +82,16 @@ export abstract class ServerCall implements Caller, StreamListener {
   /** Opens an account in the memory budget. The call fails if the budget evicts it. */
   protected share(): BudgetShare {
     return this.host.budget.share(this.connection.holder, () => this.#cut());
+  }
+
+  /** `onReady` is called when the reader has a message that it could not return at once. */
+  protected openReader(gzip: boolean, onReady: () => void): MessageReader {
+    const { limits, gunzipper } = this.host;
+    return new MessageReader(
+      limits.messageBytes,
+      this.share(),
+      gzip ? { gunzipper, call: this, onReady } : undefined,
+    );
   }
 
   /** Counts a request; `bytes` excludes the prefix. */

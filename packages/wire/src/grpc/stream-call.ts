@@ -1,7 +1,7 @@
 import { type BudgetShare, keyCharge } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import type { CallStream, GrpcStatus, StreamRoute, StreamSession } from '@muster/etcd';
-import { decodeFailure, MessageReader } from './message-reader.ts';
+import { decodeFailure, type MessageReader } from './message-reader.ts';
 import { begin, finish, refuse } from './reply.ts';
 import { type CallHost, type CallStart, ServerCall } from './server-call.ts';
 
@@ -16,7 +16,7 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
 
   constructor(host: CallHost, route: StreamRoute<Uint8Array, Buffer>, start: CallStart) {
     super(host, route.method, start);
-    this.#reader = new MessageReader(host.limits.messageBytes, this.share(), start.gzip);
+    this.#reader = this.openReader(start.gzip, () => this.resumeInput());
     this.#session = route.open(this);
   }
 

@@ -9,7 +9,7 @@ import {
   LONG_REQUEST_BYTES,
   type UnaryRoute,
 } from '@muster/etcd';
-import { decodeFailure, MessageReader, wholeMessage } from './message-reader.ts';
+import { decodeFailure, type MessageReader, wholeMessage } from './message-reader.ts';
 import { begin, finish, refuse } from './reply.ts';
 import { type CallHost, type CallStart, ServerCall } from './server-call.ts';
 
@@ -18,7 +18,8 @@ export class UnaryCall extends ServerCall {
   readonly #unary: UnaryRoute;
   /** Created only if the request arrives in pieces or compressed. */
   #reader: MessageReader | undefined;
-  #asked = false;
+  /** True once the request has arrived, even if it is still being decompressed. */
+  #hasRequest = false;
   readonly #gzip: boolean;
 
   constructor(host: CallHost, route: UnaryRoute, start: CallStart) {
@@ -41,28 +42,29 @@ export class UnaryCall extends ServerCall {
 
   /** Reads the one request of the call and ignores any input after it. */
   onData(chunk: Buffer): void {
-    if (this.#asked || this.over) return;
+    if (this.#hasRequest || this.over) return;
     this.connection.heard();
+    // Nearly all requests arrive in a single chunk.
+    const whole = this.#reader === undefined ? wholeMessage(chunk, this.host.limits.messageBytes) : undefined;
+    if (whole === undefined) {
+      this.#reader ??= this.openReader(this.#gzip, () => this.#read());
+      this.#reader.push(chunk);
+    }
+    this.#read(whole);
+  }
+
+  #read(whole?: Uint8Array): void {
+    if (this.over) return;
     try {
-      const message = this.#message(chunk);
-      if (message === undefined) return;
-      this.#asked = true;
+      const message = whole ?? this.#reader?.next();
+      this.#hasRequest = message !== undefined || this.#reader?.unread === true;
+      if (message === undefined) return this.#hasRequest ? this.#reader?.keep() : undefined;
+      this.#reader?.release();
       this.noteReceived(message.length);
       this.#ask(message);
     } catch (thrown) {
       this.fail(thrown);
     }
-  }
-
-  /** Returns the message that `chunk` completes, if any. Nearly all arrive in a single chunk. */
-  #message(chunk: Buffer): Uint8Array | undefined {
-    if (this.#reader === undefined) {
-      const whole = wholeMessage(chunk, this.host.limits.messageBytes);
-      if (whole !== undefined) return whole;
-      this.#reader = new MessageReader(this.host.limits.messageBytes, this.share(), this.#gzip);
-    }
-    this.#reader.push(chunk);
-    return this.#reader.next();
   }
 
   #ask(message: Uint8Array): void {
@@ -126,7 +128,7 @@ export class UnaryCall extends ServerCall {
   }
 
   onEnd(): void {
-    if (this.#asked || this.over) return;
+    if (this.#hasRequest || this.over) return;
     const text = this.#reader?.whole !== false ? 'EOF' : 'unexpected EOF';
     this.fail(new GrpcStatus(GrpcCode.INTERNAL, text));
   }
