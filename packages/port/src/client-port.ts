@@ -311,6 +311,7 @@ export class ClientPort {
         concurrentStreams: grpc?.concurrentStreams ?? UNLIMITED,
         prefaceTimeoutMs: limits.headersTimeoutMs,
         budget: this.#budget,
+        later: (work) => this.#inputs.later(socket, work),
       });
       this.#place(connection);
       if (this.#closing) return shutDown(connection);

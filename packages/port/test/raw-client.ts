@@ -54,6 +54,7 @@ export class RawClient {
       onStream: (stream) => this.#serve(stream),
       concurrentStreams: 100_000,
       prefaceTimeoutMs: 60_000,
+      later: setImmediate,
       ...options,
       budget: this.budget,
     });

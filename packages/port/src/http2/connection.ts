@@ -47,6 +47,8 @@ export type ConnectionOptions = {
   readonly prefaceTimeoutMs: number;
   /** Is charged for partial frames, unread request bodies and output that the kernel has not taken. */
   readonly budget: ByteBudget;
+  /** Schedules the delivery of buffered input. Thousands of streams can resume at one moment. */
+  readonly later: (work: () => void) => void;
 };
 
 type Events = {
@@ -67,6 +69,8 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
   readonly budget: ByteBudget;
   /** @internal */
   readonly sender: Sender;
+  /** @internal */
+  readonly later: (work: () => void) => void;
   readonly #options: ConnectionOptions;
   readonly #writer: FrameWriter;
   readonly #reader = new FrameReader();
@@ -94,6 +98,7 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
     this.socket = socket;
     this.#options = options;
     this.budget = options.budget;
+    this.later = options.later;
     this.holder = { address: socket.remoteAddress ?? '', connection: this };
     // The socket's buffers count apart from the streams, so that eviction tries single streams first.
     this.#share = this.budget.share({ ...this.holder, connection: socket }, () => this.destroy());

@@ -7,7 +7,7 @@ import { UnreadInput } from './unread-input.ts';
 
 /** How much of a request's body a client may send ahead of its handler. It fits etcd's largest message. */
 export const STREAM_WINDOW = 2.5 * 1024 * 1024;
-/** This much buffered input is delivered in one turn of the event loop, in blocks of 16 KiB. */
+/** This much buffered input is delivered at a time, in blocks of 16 KiB. */
 const BLOCKS_PER_TURN = 4;
 
 /** Receives the events of one stream. None comes after `onClose`. */
@@ -35,6 +35,8 @@ export type StreamHost = {
   /** Does the same because of a client's mistake, of which it may make only so many. */
   failStream(id: number, code: number): void;
   forgetStream(id: number): void;
+  /** Runs `work` when it is this connection's turn. */
+  later(work: () => void): void;
 };
 
 /** One request and its response. Calls on a closed stream do nothing. */
@@ -158,7 +160,7 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
     this.#paused = false;
     if (this.#isDeliveryDue || this.#unread?.isEmpty !== false) return;
     this.#isDeliveryDue = true;
-    setImmediate(() => {
+    this.connection.later(() => {
       this.#isDeliveryDue = false;
       for (let blocks = 0; blocks < BLOCKS_PER_TURN && !this.#paused; blocks++) {
         const chunk = this.#unread?.shift();

@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect } from 'node:http2';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { deferred } from '@muster/base';
+import { ClientPort } from '../client-port.ts';
+import { Places } from '../places.ts';
+import type { ServerStream } from './connection.ts';
+
+const STREAMS = 200;
+
+test('streams that resume together do not get their buffered input in one turn of the event loop', async (t) => {
+  const streams: ServerStream[] = [];
+  let delivered = 0;
+  const [opened, ignore] = [deferred<void>(), () => {}];
+  const serve = (stream: ServerStream): void => {
+    const onData = () => void delivered++;
+    stream.listener = { onData, onEnd: ignore, onDrain: ignore, onEarlyResponse: ignore, onClose: ignore };
+    stream.pause();
+    if (streams.push(stream) > STREAMS) opened.resolve();
+  };
+  const port = await ClientPort.open({
+    urls: ['http://127.0.0.1:0'],
+    http: undefined,
+    grpc: { serve, endStreams: ignore, concurrentStreams: 1000 },
+    limits: { headerBytes: 16_384, headersTimeoutMs: 60_000 },
+    places: new Places(1),
+  });
+  const session = connect(`http://${port.addresses[0]}`);
+  t.after(() => {
+    session.destroy();
+    port.destroy();
+  });
+  await once(session, 'remoteSettings');
+  const open = () =>
+    session.request({ ':method': 'POST', 'content-type': 'application/grpc' }).on('error', ignore);
+  await Promise.all(Array.from({ length: STREAMS }, () => new Promise((sent) => open().write('a', sent))));
+  // The server reads this request after the input of all others.
+  open();
+  await opened.promise;
+  for (const stream of streams) stream.resume();
+  await nextTurn();
+  assert.ok(delivered < STREAMS / 2, `${delivered} streams in one turn`);
+  while (delivered < STREAMS) await nextTurn(undefined, { signal: t.signal });
+});
