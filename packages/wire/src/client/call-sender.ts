@@ -49,6 +49,7 @@ export class CallSender {
         if (left !== undefined && left <= 0) throw deadline();
         channel = await this.balancer.ready(left, options?.signal);
         token = await this.tokens.of(options);
+        if (options?.caller?.over) throw new CallFailure(GrpcCode.CANCELLED, 'context canceled', true);
         const answer = await call(channel, {
           token,
           // `lasting` is not passed on, because the member would refuse the call during a mere election.
@@ -67,7 +68,7 @@ export class CallSender {
           if (authTries > 1) await this.pause(CLIENT_LIMITS.retryPauseMs, options?.signal);
           continue;
         }
-        if (!channel || tries >= CLIENT_LIMITS.triesMax || !this.#again(repeatable, failure))
+        if (!channel || tries >= CLIENT_LIMITS.triesMax || !this.#again(repeatable, failure, options))
           throw failure.toKvError();
         const left = leftMs() ?? Number.POSITIVE_INFINITY;
         if (left <= CLIENT_LIMITS.retryPauseMs) throw failure.toKvError();
@@ -76,7 +77,9 @@ export class CallSender {
     }
   }
 
-  #again(repeatable: boolean, failure: CallFailure): boolean {
+  #again(repeatable: boolean, failure: CallFailure, options: CallOptions | undefined): boolean {
+    // Repeating it for a gateway's client would multiply a flood of logins.
+    if (failure.isLoginRefusal && options?.caller !== undefined) return false;
     if (failure.byLearner) return this.balancer.size > 1;
     return failure.unavailable && (failure.notSent || repeatable);
   }
@@ -105,7 +108,7 @@ const deadline = () => new CallFailure(GrpcCode.DEADLINE_EXCEEDED, 'context dead
 
 /** Updates an endpoint's health. A member that cannot serve or misses the deadline is avoided for a while. */
 export function judge(channel: EndpointChannel, failure: CallFailure, signal: AbortSignal | undefined): void {
-  if (signal?.aborted) return;
+  if (signal?.aborted || failure.isLoginRefusal) return;
   const late = failure.code === GrpcCode.DEADLINE_EXCEEDED && !failure.notSent;
   if (failure.unavailable || failure.byLearner || late) channel.failed();
   else if (failure.code !== GrpcCode.CANCELLED) channel.succeeded();

@@ -27,6 +27,11 @@ export class CallFailure extends Error {
     return this.message === ERRORS.LEARNER_UNSUPPORTED.text;
   }
 
+  /** True if too many logins were waiting. The code is UNAVAILABLE, but the member serves other calls. */
+  get isLoginRefusal(): boolean {
+    return this.message === ERRORS.TOO_MANY_LOGINS.text;
+  }
+
   toKvError(): KvError {
     return kvErrorOf(this.code, this.message, this);
   }

@@ -8,7 +8,7 @@ import {
   type sendUnaryData,
 } from '@grpc/grpc-js';
 import { utf8 } from '@muster/base';
-import { KvError } from '@muster/contract';
+import { ERRORS, KvError } from '@muster/contract';
 import { parseEndpoint } from './endpoint.ts';
 import { failureOf, kvErrorOf } from './failure.ts';
 import type { ConnectOptions } from './options.ts';
@@ -116,6 +116,32 @@ test('a read is sent again while no member can serve it, a write is not', async 
   } finally {
     write.close();
   }
+});
+
+test('a call is not sent again for a client that has left', async (t) => {
+  const refusals = Array.from({ length: 9 }, () => unavailable('etcdserver: no leader'));
+  const { calls, remote, close } = await serve('/etcdserverpb.KV/Range', refusals);
+  t.after(close);
+  const caller = {
+    connection: {},
+    get over() {
+      return calls.length >= 2;
+    },
+  };
+  await assert.rejects(remote.api.range({ key: utf8('a') }, { caller }), { code: 'CANCELED' });
+  assert.equal(calls.length, 2);
+});
+
+test("a login that found no place is repeated, unless it is a client's, which decides that itself", async (t) => {
+  const refusals = Array.from({ length: 3 }, () => unavailable(ERRORS.TOO_MANY_LOGINS.text));
+  const { calls, remote, close } = await serve('/etcdserverpb.Auth/Authenticate', refusals);
+  t.after(close);
+  const login = { name: 'ann', password: 'secret' };
+  const caller = { connection: {}, over: false };
+  await assert.rejects(remote.api.authenticate(login, { caller }), { code: 'TOO_MANY_LOGINS' });
+  assert.equal(calls.length, 1);
+  await remote.api.authenticate(login);
+  assert.equal(calls.length, 4);
 });
 
 test('what a learner refuses goes to another member, writes too; alone it is not asked again', async () => {

@@ -6,11 +6,15 @@ import { ANONYMOUS_BYTES, type V1Request } from '../router.ts';
 
 export async function login(context: V1Context, request: V1Request<'login'>): Promise<Response> {
   const { name, password } = await request.json(Math.min(ANONYMOUS_BYTES, context.limits.bodyBytes));
-  const { timeoutMs } = request.call;
+  const { timeoutMs, caller } = request.call;
   const source = sourceOf(request.hono);
   const { token } = await context.api.authenticate(
     { name, password },
-    { ...(timeoutMs === undefined ? {} : { timeoutMs }), ...(source === undefined ? {} : { source }) },
+    {
+      ...(timeoutMs === undefined ? {} : { timeoutMs }),
+      ...(source === undefined ? {} : { source }),
+      ...(caller && { caller }),
+    },
   );
   const body: LoginResult = { token };
   return json(body, 200, new Headers({ 'cache-control': 'no-store' }));
