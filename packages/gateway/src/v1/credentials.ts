@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 
-const SCHEME = /^bearer +(\S+)$/i;
+const SCHEME = /^bearer\s+(\S.*)$/is;
 /** Browsers cannot set a WebSocket's headers, so they send the token as a subprotocol. */
 const TOKEN_PROTOCOL = 'bearer.';
 

@@ -1,0 +1,8 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { bearerToken } from './credentials.ts';
+
+test("a malformed bearer token is passed on to be refused, or the call would run as a gateway's own user", () => {
+  const headers = ['Bearer a.1', 'bearer  a.1', 'Bearer a b', 'Bearer\ta', 'Basic YTpi', 'Bearer', undefined];
+  assert.deepEqual(headers.map(bearerToken), ['a.1', 'a.1', 'a b', 'a', undefined, undefined, undefined]);
+});
