@@ -8,7 +8,7 @@ const COMPRESSED = 1;
 const FIRST_BYTES = 16 * 1024;
 
 /** Decompresses the messages of one call. */
-export type Decompression = {
+type Decompression = {
   readonly gunzipper: Gunzipper;
   readonly call: Owner & { readonly over: boolean };
   /** Is called when `next` can return, or throw for, a message that was being decompressed. */
