@@ -312,3 +312,24 @@ test('a subscription whose token ran out while there is no login is taken up aga
   assert.equal(transport.socket.subs.length, 2);
   assert.deepEqual(recorder.frames, []);
 });
+
+test('the first refusal of a token after an outage is retried at once, and further ones back off', () => {
+  const { clock, transport, connection } = setup(['http://a:1']);
+  connection.attach(new Recorder());
+  const problem = { type: 'x', title: 'invalid auth token', status: 401, code: 'INVALID_AUTH_TOKEN' };
+  const fail = (isRefused: boolean): number => {
+    if (isRefused)
+      transport.socket.say({ t: 'err', problem: { ...problem, grpcCode: 16, retryable: false } });
+    transport.socket.lose();
+    const { status } = connection;
+    assert.ok(status.state === 'backoff');
+    clock.advance(status.delayMs);
+    return status.delayMs;
+  };
+  for (let i = 0; i < 10; i++) fail(false);
+  assert.ok(fail(true) <= 40);
+  assert.ok(fail(true) > 40);
+  transport.socket.welcome();
+  for (let i = 0; i < 10; i++) fail(false);
+  assert.ok(fail(true) <= 40);
+});

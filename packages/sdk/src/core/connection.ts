@@ -93,6 +93,8 @@ export class Connection {
   #attempt = 0;
   /** Whether the open socket has delivered data. If so, its loss resets the backoff. */
   #progressed = false;
+  /** Whether a member has refused a token since the last welcome. */
+  #wasRefused = false;
   #nextId = 0;
   #revision = 0;
   #trouble: Trouble | undefined;
@@ -221,6 +223,7 @@ export class Connection {
     this.#options.endpoints.succeeded(link.endpoint);
     this.#revision = link.welcome?.rev ?? 0;
     this.#progressed = false;
+    this.#wasRefused = false;
     this.#trouble = undefined;
     // A planned move is not reported as a loss. The subscriptions simply resume on the new socket.
     if (before) this.#unbind();
@@ -371,7 +374,10 @@ export class Connection {
     if (state.kind === 'open') this.#countLoss(state.sinceMs);
     else this.#attempt++;
     this.#unbind(`${endpoint}: ${cause}`);
-    const delayMs = backoffDelayMs(SOCKET_BACKOFF, Math.max(0, this.#attempt - 1), prng);
+    // A restarted member has forgotten its tokens. It is back, so the login does not wait out a second long backoff.
+    const isFirstRefusal = problem?.status === 401 && !this.#wasRefused;
+    this.#wasRefused ||= isFirstRefusal;
+    const delayMs = backoffDelayMs(SOCKET_BACKOFF, isFirstRefusal ? 0 : Math.max(0, this.#attempt - 1), prng);
     const timer = clock.schedule(delayMs, () => this.#dial());
     this.#setState({ kind: 'backoff', timer, delayMs, cause });
   }
