@@ -1609,6 +1609,11 @@ components:
           type: array
           items: { type: string }
           description: Describes observers that could not be checked, such as those of a member that did not respond.
+        reconnecting:
+          type: boolean
+          description: |
+            True if callers may be on their way back, as in the first 8 s after a member has restarted, joined or been
+            removed. `unknown` then says so too, and a request with `wait` goes on waiting. Otherwise it is absent.
         observers:
           type: array
           items: { $ref: "#/components/schemas/Observer" }

@@ -110,6 +110,28 @@ test('a drain does not claim that all have seen it where a member does not answe
   assert.deepEqual(report.unknown, ['the clients of member m3, which did not report']);
 });
 
+test('a drain waits for the callers that a restarted or removed member may have had', async () => {
+  const drainWaits = async (service: string) => {
+    const registration = await register(service);
+    const startedAt = performance.now();
+    const report = await registration.drain({ waitForObservers: true, timeout: '600ms' });
+    assert.deepEqual([report.allSeen, report.reconnecting], [false, true], service);
+    assert.ok(performance.now() - startedAt >= 590, service);
+  };
+  await cluster.members[2]?.start();
+  const [first, , third] = cluster.endpoints;
+  const post = (url: string, body: object) => fetch(url, { method: 'POST', body: JSON.stringify(body) });
+  const status = await post(`${third}/v3/kv/range`, { key: 'AA==' });
+  const { header } = (await status.json()) as { header: { member_id: string } };
+  // The first member may connect to the restarted one a moment later than the leader does.
+  const report = async () => (await fetch(`${first}/v1/services/any/observers`)).text();
+  while ((await report()).includes('did not report')) await delay(20);
+  await drainWaits('after-restart');
+  await cluster.members[2]?.stop('SIGKILL');
+  assert.ok((await post(`${first}/v3/cluster/member/remove`, { ID: header.member_id })).ok);
+  await drainWaits('after-removal');
+});
+
 test('a gateway before an etcd waits for its own clients, and says that it knows no others', {
   skip: GATEWAYS.skip,
 }, async () => {

@@ -127,37 +127,6 @@ function suite(kind: ClusterKind): void {
     await registration.close();
   });
 
-  test('it survives every member being killed and started again', { timeout: 60_000 }, async () => {
-    await using view = await muster.services.discover('storm');
-    const registration = await muster.services.register({
-      name: 'storm',
-      id: 's1',
-      url: 'http://s/',
-      ttl: '2s',
-    });
-    await until(view, has('s1'));
-    const lost = reached(registration, 'lost');
-    await Promise.all(cluster.members.map((member) => member.stop('SIGKILL')));
-    await lost;
-    // Asked for before they start: with two of three up it may register before the third one is.
-    const again = reached(registration, 'registered');
-    await Promise.all(cluster.members.map((member) => member.start()));
-    await again;
-    // An attempt that was given up may arrive after the one that counts: that too is put right.
-    await until(
-      view,
-      ({ instances, stale }) => instances[0]?.leaseId === registration.leaseId && stale === false,
-      registration,
-    );
-    const response = await fetch(`${cluster.endpoints[0]}/v1/services/storm/instances`);
-    const { instances } = (await response.json()) as { instances: { id: string }[] };
-    assert.deepEqual(
-      instances.map(({ id }) => id),
-      ['s1'],
-    );
-    await registration.close();
-  });
-
   async function startSample(name: string, ...args: string[]) {
     const child = spawn(
       process.execPath,
@@ -223,5 +192,37 @@ function suite(kind: ClusterKind): void {
       muster.services.register({ name: 'x', url: 'http://x/', ttl: '10ms' }),
       /ttl: expected at least 1000 ms/,
     );
+  });
+
+  // This comes last, because drains wait for callers to reconnect for some seconds after a restart.
+  test('it survives every member being killed and started again', { timeout: 60_000 }, async () => {
+    await using view = await muster.services.discover('storm');
+    const registration = await muster.services.register({
+      name: 'storm',
+      id: 's1',
+      url: 'http://s/',
+      ttl: '2s',
+    });
+    await until(view, has('s1'));
+    const lost = reached(registration, 'lost');
+    await Promise.all(cluster.members.map((member) => member.stop('SIGKILL')));
+    await lost;
+    // Asked for before they start: with two of three up it may register before the third one is.
+    const again = reached(registration, 'registered');
+    await Promise.all(cluster.members.map((member) => member.start()));
+    await again;
+    // An attempt that was given up may arrive after the one that counts: that too is put right.
+    await until(
+      view,
+      ({ instances, stale }) => instances[0]?.leaseId === registration.leaseId && stale === false,
+      registration,
+    );
+    const response = await fetch(`${cluster.endpoints[0]}/v1/services/storm/instances`);
+    const { instances } = (await response.json()) as { instances: { id: string }[] };
+    assert.deepEqual(
+      instances.map(({ id }) => id),
+      ['s1'],
+    );
+    await registration.close();
   });
 }

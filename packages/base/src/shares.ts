@@ -10,31 +10,34 @@ const LARGE_SHARE = 0.5;
  */
 export class Shares {
   readonly max: number;
-  readonly #byNetwork = new Map<string, number>();
+  readonly #byGroup = new Map<string, number>();
+  readonly #groupOf: (address: string) => string;
   #taken = 0;
 
-  constructor(max: number) {
+  /** To count by something other than addresses, such as names, pass a `groupOf` that keeps them apart. */
+  constructor(max: number, groupOf: (address: string) => string = networkOf) {
+    this.#groupOf = groupOf;
     this.max = max;
   }
 
   /** Whether this address may take another slot. All Unix socket clients share the empty address. */
   hasRoom(address = ''): boolean {
-    const own = this.#byNetwork.get(networkOf(address)) ?? 0;
+    const own = this.#byGroup.get(this.#groupOf(address)) ?? 0;
     const kept = own > this.max * LARGE_SHARE ? Math.floor(this.max * KEPT_SHARE) : 0;
     return this.#taken + kept < this.max;
   }
 
   take(address = ''): void {
-    const network = networkOf(address);
+    const group = this.#groupOf(address);
     this.#taken++;
-    this.#byNetwork.set(network, (this.#byNetwork.get(network) ?? 0) + 1);
+    this.#byGroup.set(group, (this.#byGroup.get(group) ?? 0) + 1);
   }
 
   leave(address = ''): void {
-    const network = networkOf(address);
-    const left = (this.#byNetwork.get(network) ?? 0) - 1;
+    const group = this.#groupOf(address);
+    const left = (this.#byGroup.get(group) ?? 0) - 1;
     this.#taken--;
-    if (left > 0) this.#byNetwork.set(network, left);
-    else this.#byNetwork.delete(network);
+    if (left > 0) this.#byGroup.set(group, left);
+    else this.#byGroup.delete(group);
   }
 }

@@ -94,6 +94,7 @@ export {
   servicesPrefix,
 } from './service-keys.ts';
 export {
+  CALLER_RETURN_MS,
   type ChangeKind,
   CLOSE_BAD_FRAME,
   CLOSE_SILENT,

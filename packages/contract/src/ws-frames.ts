@@ -7,6 +7,12 @@ import type { ClusterState, EntryResource, Instance, InstanceStatus, Problem } f
 export const WATCH_PROTOCOL = 'watch.v1+json';
 export const WATCH_VERSION = 1;
 
+/**
+ * A caller that lost its subscription is expected back within this time once a member can serve it. It covers the
+ * longest backoff of the SDK and a login.
+ */
+export const CALLER_RETURN_MS = 8_000;
+
 /** The two close codes that clients send. They stand alone so that browser bundles can omit `CloseCode`. */
 export const CLOSE_BAD_FRAME = 4400;
 export const CLOSE_SILENT = 4408;

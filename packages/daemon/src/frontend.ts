@@ -37,8 +37,6 @@ type FrontendOptions = Omit<GatewayOptions & V1Deps, keyof Runtime | 'pages' | '
   readonly role: 'member' | 'gateway';
   /** Returns the members' client URLs, whose web pages may call this server. */
   readonly memberUrls: () => readonly string[];
-  /** Lets the rate limit count all tokens of a user together. */
-  readonly userOf?: (token: string) => string | undefined;
 };
 
 /** In the result, `http` and `places` are options for `ClientPort`. Closing `gateway` also closes `rate`. */

@@ -25,7 +25,7 @@ export type GatewayLimits = {
   readonly outFrameBytes: number;
   /** Subscriptions on one `/v1` WebSocket, or watches on one `/v3` WebSocket. */
   readonly subscriptionsPerSocket: number;
-  /** Entries in the table that tracks which callers of a service have seen a change. */
+  /** Subscriptions to one service that a report on its callers looks at, and disconnected callers that are remembered. */
   readonly observers: number;
   /** Unacknowledged revisions per subscription. */
   readonly credit: number;
@@ -85,7 +85,7 @@ export const DEFAULT_LIMITS: GatewayLimits = {
   frameBytes: 64 * KIB,
   outFrameBytes: 256 * KIB,
   subscriptionsPerSocket: 256,
-  observers: 100_000,
+  observers: 20_000,
   credit: 4096,
   creditDefault: 256,
   bufferedBytes: 1 * MIB,

@@ -49,6 +49,8 @@ export type MemberOptions = {
   readonly onFatal: (error: Error) => void;
   /** Reports, once, that this member was removed from the cluster. The caller should stop it. */
   readonly onRemoved: () => void;
+  /** Called when another member has been removed, possibly more than once. */
+  readonly onPeerRemoved?: () => void;
 };
 
 /** The settings and ports that membership changes need. */

@@ -39,7 +39,8 @@ export async function openData({ config, logger, runtime, undo, openStorage, pla
       'the data directory is a copy, which may have forgotten writes: unless another member leads, clients are told to read again',
     );
   }
-  return { storage, parts, tls, identity, start, logBytes: () => logBytes };
+  const isFounding = !isKnown && start.founding.length > 0;
+  return { isFounding, storage, parts, tls, identity, start, logBytes: () => logBytes };
 }
 
 /** Implements `--bootstrap-defrag-threshold-megabytes`. A threshold of 0 disables it. */

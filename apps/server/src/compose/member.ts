@@ -3,8 +3,7 @@ import { hex, idText, Prng } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Logger } from '@muster/daemon/logger';
 import { memberIdOf } from '@muster/disk/member-ids';
-import type { V1 } from '@muster/gateway';
-import { CorruptionMonitor, localApi, Member, type MemberLog } from '@muster/member';
+import { CorruptionMonitor, localApi, Member, type MemberLog, type MemberOptions } from '@muster/member';
 import { bindRefusal, tcpAddress } from '@muster/port';
 import { StartRefused } from '@muster/port/start-refused';
 import { TcpPeerTransport } from '@muster/wire/server';
@@ -17,16 +16,18 @@ import type { Startup } from './startup.ts';
 
 const PROPOSAL_BATCH_BYTES = 4 * 1024 * 1024;
 
+type GatewayHooks = Required<Pick<MemberOptions, 'answerGateway' | 'onPeerRemoved'>>;
+
 export type OpenMember = Readonly<Awaited<ReturnType<typeof openMember>>>;
 
 /** Binds the peer port and builds the member with its API. The member is started only for the initial corruption check. */
-export async function openMember(startup: Startup, data: MemberData, answerGateway: V1['answerMember']) {
+export async function openMember(startup: Startup, data: MemberData, gateway: GatewayHooks) {
   const { config, logger, runtime, undo } = startup;
   const authPorts = await openAuthPorts(config.auth, memberLog(logger), runtime.refusals);
   let member: Member | undefined;
   const transport = await openTransport(startup, data, () => member?.machine.epochs ?? []);
   undo.push(() => new Promise((resolve) => transport.close(resolve)));
-  member = createMember(startup, data, transport, answerGateway);
+  member = createMember(startup, data, transport, gateway);
   await checkEnvironment(config, member.id, member.machine.members());
   const api = localApi(member, {
     version: ETCD_VERSION,
@@ -48,7 +49,7 @@ function createMember(
   { config, logger, runtime: { clock, metrics }, onFatal, onRemoved }: Startup,
   { identity, start, parts }: MemberData,
   transport: TcpPeerTransport,
-  answerGateway: V1['answerMember'],
+  gateway: GatewayHooks,
 ): Member {
   return new Member({
     id: identity.memberId,
@@ -89,7 +90,7 @@ function createMember(
     transport,
     snapshots: parts.snapshots,
     log: memberLog(logger),
-    answerGateway,
+    ...gateway,
     onFatal,
     onRemoved,
   });

@@ -96,7 +96,12 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
   const startup = { ...options, undo, runtime: createRuntime(config, logger, metrics) };
   const data = await openData(startup);
   let v1: V1 | undefined;
-  const opened = await openMember(startup, data, async (question) => v1?.answerMember(question));
+  // Only a store that is founded now can have had no callers. Those of any other cannot return until it serves.
+  let mayReport = data.isFounding;
+  const opened = await openMember(startup, data, {
+    answerGateway: async (question) => (mayReport ? v1?.answerMember(question) : undefined),
+    onPeerRemoved: () => v1?.expectCallers(),
+  });
   const { member, api, corruption } = opened;
   addMemberMetrics(startup, data, opened);
   const stalls = new StallMonitor(clock, config.stallWarningMs, (stalledMs) =>
@@ -118,6 +123,17 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
   );
   if (!config.initialCorruptCheck) member.start();
   corruption.start();
+  if (!data.isFounding) {
+    v1.expectCallers();
+    const onServing = (): void => {
+      clients.v1.expectCallers();
+      mayReport = true;
+    };
+    untilServing(member, () => member.phase === 'stopping' || member.phase === 'stopped').then(
+      onServing,
+      () => {},
+    );
+  }
   const ids = { member: idText(member.id), cluster: idText(data.identity.clusterId) };
   logger.info(
     { name: config.name, ...ids, dataDir: config.dataDir, version: MUSTER_VERSION },

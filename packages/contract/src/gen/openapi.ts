@@ -831,6 +831,11 @@ export interface components {
             waiting: number;
             /** @description Describes observers that could not be checked, such as those of a member that did not respond. */
             unknown: string[];
+            /**
+             * @description True if callers may be on their way back, as in the first 8 s after a member has restarted, joined or been
+             *     removed. `unknown` then says so too, and a request with `wait` goes on waiting. Otherwise it is absent.
+             */
+            reconnecting?: boolean;
             /** @description At most 100 per member. Those that have not seen the change come first. */
             observers: components["schemas"]["Observer"][];
         };

@@ -16,6 +16,8 @@ export type V1Deps = {
   readonly log: Log<'debug' | 'info' | 'warn'>;
   /** Absent in a standalone gateway, which does not know the cluster's other gateways. */
   readonly askOthers?: AskOthers;
+  /** Lets limits count all tokens of a user together. A standalone gateway cannot tell whose a token is. */
+  readonly userOf?: (token: string) => string | undefined;
   /** Reports whether a member is up. If it returns `undefined`, `probe` decides. */
   readonly memberHealth?: (memberId: bigint) => boolean | undefined;
   /** Whether anything answers at a member's client URL. Default: a GET of `/livez`. */

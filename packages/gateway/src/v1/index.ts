@@ -57,6 +57,8 @@ export type V1 = {
   readonly document: OpenApiDocument;
   /** Answers a question that another member's gateway sent with `V1Deps.askOthers`. */
   answerMember(question: Uint8Array): Promise<Uint8Array | undefined>;
+  /** Call this when callers may have lost a member without this gateway seeing it. Drains then wait for their return. */
+  expectCallers(): void;
   /** `streams` includes long polls. */
   stats(): { readonly sockets: number; readonly streams: number };
   /**
@@ -84,7 +86,7 @@ export function createV1(deps: V1Deps): V1 {
   const observers = new Observers(deps.clock, deps.limits.observers);
   const watch = new WatchGateway(context, cluster, observers);
   const others = deps.askOthers && new OtherObservers(deps.askOthers);
-  const observersRoute = new ObserversRoute(context, observers, others);
+  const observersRoute = new ObserversRoute(context, observers, others, deps.userOf);
   const app = new Hono();
   const router = new V1Router(app, context, document, validators);
   addKv(router, context);
@@ -109,6 +111,7 @@ export function createV1(deps: V1Deps): V1 {
     ],
     document,
     answerMember: memberAnswers(observers, slicesOf(context.clock)),
+    expectCallers: () => observers.expectCallers(),
     stats: () => ({ sockets: watch.sockets, streams: context.streams }),
     drain: (reason = 'shutdown', withinMs) => {
       context.releaseHeld();

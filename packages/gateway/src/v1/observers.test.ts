@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock, runSteps } from '@muster/base';
-import type { ObserverList } from '@muster/contract';
+import { CALLER_RETURN_MS, CloseCode, KvError, type ObserverList } from '@muster/contract';
 import { json, putJson, serveV1, type TestOptions, type TestServer, Watcher } from '../../test/v1-harness.ts';
 import { Observers } from './observers.ts';
 
@@ -162,31 +162,125 @@ test('a question that this version does not know is not answered', async () => {
   assert.equal(await server.v1.answerMember(new TextEncoder().encode('{"somethingNew":1}')), undefined);
 });
 
-test('the table is bounded, says so, and keeps a client whose connection broke for two seconds', () => {
+function smallTable() {
   const clock = new ManualClock();
   const table = new Observers(clock, 100);
-  const orders = { ns: 'default', name: 'orders' };
-  const report = (revision = 5) =>
-    runSteps(table.reports([{ ns: 'default', service: 'orders', revision, named: true }]))[0] ??
-    assert.fail();
-  const greedy = { client: 'greedy', address: '10.0.0.1' };
-  const leave = Array.from({ length: 5120 }, (_, i) =>
-    table.add({ ns: 'default', name: `s${i}` }, greedy, () => 9),
-  );
-  const shop = { client: 'shop', address: '10.0.0.2' };
-  let seen = 4;
-  const shopLeaves = table.add(orders, shop, () => seen);
-  assert.equal(report().waiting, 1, 'the last tenth of the places is for others');
-  assert.match(report().unknown.join(), /^50\d\d that did not fit into the table of observers$/);
-  for (const one of leave) one(false);
-  assert.deepEqual(report().unknown, []);
+  const add = (name: string, seen = () => 4) =>
+    table.add({ ns: 'default', name }, { client: name, address: '10.0.0.1' }, seen);
+  const report = (service = 'orders', revision = 5) =>
+    runSteps(table.reports([{ ns: 'default', service, revision, named: true }]))[0] ?? assert.fail();
+  return { clock, table, add, report };
+}
 
-  shopLeaves(true);
+const NOBODY = { seen: 0, waiting: 0, unknown: [], observers: [] };
+
+test('a client whose connection broke is awaited for two seconds, and is unknown while it may return', () => {
+  const { clock, add, report } = smallTable();
+  let seen = 4;
+  add('orders', () => seen)(true);
   seen = 9;
   clock.advance(1_999);
   assert.equal(report().waiting, 1, 'it has not seen anything since');
+  clock.advance(CALLER_RETURN_MS - 2_000);
+  assert.deepEqual(report(), { ...NOBODY, unknown: ['1 that lost the connection before seeing the change'] });
+  assert.deepEqual(report('orders', 4), NOBODY);
   clock.advance(1);
-  assert.deepEqual(report(), { seen: 0, waiting: 0, unknown: [], observers: [] });
+  assert.deepEqual(report(), NOBODY);
+});
+
+test('expected callers are unknown until they have had the time to return', () => {
+  const { clock, table, report } = smallTable();
+  table.expectCallers();
+  clock.advance(CALLER_RETURN_MS - 1);
+  assert.deepEqual([report().reconnecting, report().unknown.length], [true, 1]);
+  clock.advance(1);
+  assert.deepEqual(report(), NOBODY);
+});
+
+test('a flood of callers of one service, open or lost, makes only that service unknown', () => {
+  const { clock, add, report } = smallTable();
+  const flood = Array.from({ length: 500 }, () => add('greedy', () => 9));
+  const shopLeaves = add('orders');
+  assert.deepEqual(report('greedy').unknown, ['400 beyond the 100 subscriptions that are checked']);
+  assert.deepEqual([report().waiting, report().unknown], [1, []]);
+  for (const leave of [...flood, shopLeaves]) leave(true);
+  assert.equal(report('greedy').reconnecting, true);
+  assert.deepEqual([report().waiting, report().unknown], [1, []]);
+  clock.advance(CALLER_RETURN_MS);
+  assert.deepEqual(report('greedy'), NOBODY);
+});
+
+test('a lost caller for which there is no room at all is still expected', () => {
+  const { add, report } = smallTable();
+  for (let i = 0; i < 200; i++) add(`s${i}`)(true);
+  assert.deepEqual(report(), NOBODY);
+  add('orders')(true);
+  assert.equal(report().reconnecting, true);
+});
+
+test('a caller that moves, gives up on the member or is closed by it still counts', async () => {
+  const { server, observers } = await serve();
+  const ends: Record<string, (watcher: Watcher) => void> = {
+    moved: ({ ws }) => ws.close(1000, 'moved'),
+    silent: ({ ws }) => ws.close(CloseCode.SILENT),
+    closed: (watcher) => watcher.send('no frame'),
+    finished: ({ ws }) => ws.close(1000, 'closed'),
+  };
+  for (const [name, end] of Object.entries(ends)) end((await calling(server, name)).watcher);
+  while (server.v1.stats().sockets > 0) await nextTurn();
+  assert.deepEqual(names(await observers()), ['moved: false', 'silent: false', 'closed: false']);
+});
+
+test('a caller that was sent away, or whose stream has ended, still counts', async () => {
+  const { server, observers } = await serve();
+  const { watcher } = await calling(server, 'shop');
+  await (await server.ask('/v1/watch?service=orders&calls=true&snapshot=true')).body
+    ?.pipeThrough(new TextDecoderStream())
+    .pipeTo(new WritableStream({ write: () => Promise.reject(new Error('enough')) }))
+    .catch(() => {});
+  const drained = server.v1.drain('shutdown', 60_000);
+  watcher.ws.close(1000);
+  await drained;
+  const { waiting, unknown } = await observers();
+  assert.deepEqual([waiting, unknown], [1, ['1 over event streams, which acknowledge nothing']]);
+});
+
+test('a subscription that ends for lack of a leader still counts, and one without permission does not', async () => {
+  for (const [code, waiting] of [
+    ['NO_LEADER', 1],
+    ['PERMISSION_DENIED', 0],
+  ] as const) {
+    const { server, observers } = await serve();
+    const { range } = server.api;
+    server.api.range = () => Promise.reject(new KvError(code));
+    const watcher = await Watcher.open(server.port);
+    watcher.send({ t: 'sub', id: 'x', sel: { service: { name: 'orders', calls: true } }, snapshot: true });
+    await watcher.find('end');
+    server.api.range = range;
+    assert.equal((await observers()).waiting, waiting, code);
+  }
+});
+
+test('neither one service nor one user can take all places for waiting requests', async () => {
+  const floods: Record<string, (i: number) => [service: string, token: string]> = {
+    'one service': (i) => ['greedy', `user${i}.1`],
+    'one user': (i) => [`s${i}`, `ann.${i}`],
+  };
+  for (const [kind, flood] of Object.entries(floods)) {
+    const deps = { askOthers: async () => [], userOf: (token: string) => token.split('.')[0] };
+    const { server } = await serve({ deps });
+    server.v1.expectCallers();
+    const ask = async (service: string, token: string, wait = '60s') => {
+      const headers = { authorization: `Bearer ${token}` };
+      return (await server.v1.app.request(`/v1/services/${service}/observers?wait=${wait}`, { headers }))
+        .status;
+    };
+    const held = Array.from({ length: 1001 }, (_, i) => ask(...flood(i)));
+    assert.equal(await Promise.race(held), 429, kind);
+    assert.equal(await ask('orders', 'root.1', '1ms'), 200, kind);
+    await server.v1.drain();
+    assert.equal((await Promise.all(held)).filter((status) => status === 200).length, 900, kind);
+  }
 });
 
 test('many questions about a service with many subscriptions look at each of them once, in short steps', () => {

@@ -1,8 +1,11 @@
 /** Tracks which clients of this gateway call which service, and the revision that each has seen. */
 import { type Clock, Shares, type Steps } from '@muster/base';
-import type { Observer, ObserverList } from '@muster/contract';
+import { CALLER_RETURN_MS, type Observer, type ObserverList } from '@muster/contract';
 
-/** A disconnected client may keep calling from its stale view, so it stays listed this long while it reconnects. */
+/**
+ * A disconnected client may keep calling from its stale view, so drains wait this long for it. It has then most likely
+ * died or moved, but it counts as unknown until `CALLER_RETURN_MS` have passed.
+ */
 const LOST_MS = 2_000;
 /** One gateway's report names at most this many observers. */
 const NAMED_MAX = 100;
@@ -18,6 +21,7 @@ type Entry = {
   readonly client: ObserverClient;
   /** Returns the revision up to which the client has seen everything. HTTP streams do not report one. */
   seen: (() => number) | undefined;
+  lostAtMs: number | undefined;
 };
 
 export type ObserverQuestion = {
@@ -28,48 +32,60 @@ export type ObserverQuestion = {
   readonly named: boolean;
 };
 
-export type ObserverReport = Pick<ObserverList, 'seen' | 'waiting' | 'unknown' | 'observers'>;
+export type ObserverReport = Pick<
+  ObserverList,
+  'seen' | 'waiting' | 'unknown' | 'reconnecting' | 'observers'
+>;
 
-/** The revision that each client of a service has seen, and the number of subscriptions that do not tell. */
-type Callers = { readonly clients: Map<ObserverClient, number>; silent: number };
+type Callers = {
+  /** The revision that each client has seen. */
+  readonly clients: Map<ObserverClient, number>;
+  /** The same for those that have been disconnected for more than `LOST_MS`. */
+  readonly gone: Map<ObserverClient, number>;
+  /** The number of subscriptions that acknowledge nothing. */
+  silent: number;
+  /** The number of subscriptions beyond the limit, which were not looked at. */
+  skipped: number;
+};
 
-/** Holds one entry per subscription with `calls`. Acknowledgements cost nothing here: `reports` polls for them. */
+/**
+ * Holds one entry per subscription with `calls`. Acknowledgements cost nothing here: `reports` polls for them. Open
+ * subscriptions always get an entry, since their own limits bound them, so no service can take the room of another.
+ */
 export class Observers {
   readonly #clock: Clock;
-  readonly #places: Shares;
+  readonly #countMax: number;
   readonly #byService = new Map<string, Set<Entry>>();
   /** Disconnected clients, oldest first. */
-  #lost: { readonly entry: Entry; readonly atMs: number }[] = [];
-  /** The number of subscriptions that did not fit into the table. */
-  #left = 0;
+  readonly #lost = new Set<Entry>();
+  readonly #lostPlaces: Shares;
+  /** Until when each service expects callers that did not fit into `#lost`, earliest first. */
+  readonly #expected = new Map<string, number>();
+  #allExpectedUntilMs = Number.NEGATIVE_INFINITY;
 
+  /** `countMax` bounds the subscriptions to one name that a report looks at, and the disconnected ones that are kept. */
   constructor(clock: Clock, countMax: number) {
     this.#clock = clock;
-    this.#places = new Shares(countMax);
+    this.#countMax = countMax;
+    this.#lostPlaces = new Shares(countMax, (service) => service);
   }
 
-  /** `name` may be `*`. Returns a function that removes the entry; pass `true` if the connection broke. */
+  /** Records that any service may have callers which this table does not know, and which are about to reconnect. */
+  expectCallers(): void {
+    this.#allExpectedUntilMs = this.#clock.nowMs() + CALLER_RETURN_MS;
+  }
+
+  /** `name` may be `*`. Returns a function that removes the entry; pass `true` if the client may go on calling. */
   add(
     { ns, name }: { readonly ns: string; readonly name: string },
     client: ObserverClient,
     seen?: () => number,
   ): (isLost: boolean) => void {
     this.#forgetLost();
-    if (!this.#places.hasRoom(client.address)) {
-      this.#left++;
-      return () => this.#left--;
-    }
-    this.#places.take(client.address);
-    const entry: Entry = { service: keyOf(ns, name), client, seen };
+    const entry: Entry = { service: keyOf(ns, name), client, seen, lostAtMs: undefined };
     const entries = this.#byService.get(entry.service) ?? new Set();
     this.#byService.set(entry.service, entries.add(entry));
-    return (isLost) => {
-      if (!isLost || !entry.seen) return this.#forget(entry);
-      const last = entry.seen();
-      entry.seen = () => last;
-      this.#forgetLost();
-      this.#lost.push({ entry, atMs: this.#clock.nowMs() });
-    };
+    return (isLost) => (isLost ? this.#lose(entry) : this.#forget(entry));
   }
 
   /** Answers questions in steps. Those about one service share one look at its subscriptions. */
@@ -88,12 +104,18 @@ export class Observers {
   }
 
   *#callersOf({ ns, service }: ObserverQuestion): Steps<Callers> {
-    const callers: Callers = { clients: new Map(), silent: 0 };
-    const { clients } = callers;
-    let count = 0;
+    const callers: Callers = { clients: new Map(), gone: new Map(), silent: 0, skipped: 0 };
+    const now = this.#clock.nowMs();
     for (const name of [service, '*']) {
-      for (const { client, seen } of this.#byService.get(keyOf(ns, name)) ?? []) {
-        if (seen) clients.set(client, Math.min(seen(), clients.get(client) ?? Number.POSITIVE_INFINITY));
+      const entries = this.#byService.get(keyOf(ns, name)) ?? new Set();
+      let count = 0;
+      for (const { client, seen, lostAtMs = now } of entries) {
+        if (count === this.#countMax) {
+          callers.skipped += Math.max(1, entries.size - count);
+          break;
+        }
+        const group = now - lostAtMs < LOST_MS ? callers.clients : callers.gone;
+        if (seen) group.set(client, Math.min(seen(), group.get(client) ?? Number.POSITIVE_INFINITY));
         else callers.silent++;
         if (++count % STEP_ENTRIES === 0) yield;
       }
@@ -101,28 +123,71 @@ export class Observers {
     return callers;
   }
 
-  #report({ clients, silent }: Callers, { revision, named }: ObserverQuestion): ObserverReport {
-    let waiting = 0;
-    for (const upTo of clients.values()) if (upTo < revision) waiting++;
+  #report({ clients, gone, silent, skipped }: Callers, question: ObserverQuestion): ObserverReport {
+    const { ns, service, revision, named } = question;
+    const waiting = countBehind(clients, revision);
+    const goneBehind = countBehind(gone, revision);
+    const reconnecting =
+      this.#clock.nowMs() < this.#allExpectedUntilMs ||
+      [service, '*'].some((name) => this.#expected.has(keyOf(ns, name)));
     const unknown = [];
     if (silent > 0) unknown.push(`${silent} over event streams, which acknowledge nothing`);
-    if (this.#left > 0) unknown.push(`${this.#left} that did not fit into the table of observers`);
+    if (skipped > 0) unknown.push(`${skipped} beyond the ${this.#countMax} subscriptions that are checked`);
+    if (goneBehind > 0) unknown.push(`${goneBehind} that lost the connection before seeing the change`);
+    if (reconnecting) unknown.push('callers that may still be reconnecting');
     const observers = named ? namesOf(clients, revision) : [];
-    return { seen: clients.size - waiting, waiting, unknown, observers };
+    return {
+      seen: clients.size - waiting,
+      waiting,
+      unknown,
+      ...(reconnecting && { reconnecting }),
+      observers,
+    };
+  }
+
+  #lose(entry: Entry): void {
+    this.#forgetLost();
+    const now = this.#clock.nowMs();
+    const { service, seen } = entry;
+    if (this.#lostPlaces.hasRoom(service)) {
+      const last = seen?.();
+      if (last !== undefined) entry.seen = () => last;
+      entry.lostAtMs = now;
+      this.#lostPlaces.take(service);
+      this.#lost.add(entry);
+      return;
+    }
+    // Without room for the client, less is remembered: its service, or at last only that there was somebody.
+    this.#forget(entry);
+    this.#expected.delete(service);
+    if (this.#expected.size < this.#countMax) this.#expected.set(service, now + CALLER_RETURN_MS);
+    else this.expectCallers();
   }
 
   #forget(entry: Entry): void {
     const entries = this.#byService.get(entry.service);
-    if (!entries?.delete(entry)) return;
-    this.#places.leave(entry.client.address);
-    if (entries.size === 0) this.#byService.delete(entry.service);
+    if (entries?.delete(entry) && entries.size === 0) this.#byService.delete(entry.service);
   }
 
   #forgetLost(): void {
     const now = this.#clock.nowMs();
-    const kept = this.#lost.findIndex(({ atMs }) => now - atMs < LOST_MS);
-    for (const { entry } of this.#lost.splice(0, kept < 0 ? this.#lost.length : kept)) this.#forget(entry);
+    for (const entry of this.#lost) {
+      if (now - (entry.lostAtMs ?? now) < CALLER_RETURN_MS) break;
+      this.#lost.delete(entry);
+      this.#lostPlaces.leave(entry.service);
+      this.#forget(entry);
+    }
+    for (const [service, untilMs] of this.#expected) {
+      if (now < untilMs) break;
+      this.#expected.delete(service);
+    }
   }
+}
+
+function countBehind(clients: ReadonlyMap<ObserverClient, number>, revision: number): number {
+  let count = 0;
+  for (const upTo of clients.values()) if (upTo < revision) count++;
+  return count;
 }
 
 /** Clients that have not seen the revision come first. */

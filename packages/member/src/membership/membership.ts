@@ -82,6 +82,7 @@ export class Membership {
     const members = this.members();
     const peers = new Map<NodeId, readonly string[]>();
     for (const member of members) if (member.id !== id) peers.set(member.id, member.peerUrls);
+    if ([...this.#peers.keys()].some((peer) => !peers.has(peer))) this.#member.options.onPeerRemoved?.();
     for (const [peer, urls] of this.#mayAnnounce ? this.#peers : []) {
       if (removed.has(peer) && !this.#announced.has(peer)) peers.set(peer, urls);
     }

@@ -1,4 +1,5 @@
 import { assert } from '@muster/base';
+import { CALLER_RETURN_MS } from '@muster/contract';
 
 /** This file holds the limits and timeouts of the SDK. Times are in milliseconds. */
 
@@ -31,7 +32,7 @@ export const HEARTBEAT_GRACE_MS = 2_000;
 /** The socket counts as dead if a ping gets no response for this long. */
 export const PING_ANSWER_MS = 3_000;
 /** The backoff before resubscribing after the server has ended a subscription. */
-export const SUBSCRIBE_BACKOFF = { firstMs: 100, maxMs: 10_000 } as const;
+export const SUBSCRIBE_BACKOFF = { firstMs: 100, maxMs: 5_000 } as const;
 
 /** A subscription buffers at most this many revisions for its consumer. */
 export const WATCH_CREDIT = 256;
@@ -155,6 +156,11 @@ export const NAMES_KNOWN_MS = 1_000;
 /* @__PURE__ */ assert(
   OBSERVERS_HELD_MS + OBSERVERS_LATE_MS < PATIENCE_MS,
   'a long poll ends before it would be hedged',
+);
+/* @__PURE__ */ assert(SOCKET_BACKOFF.maxMs < CALLER_RETURN_MS, 'a caller reconnects while drains expect it');
+/* @__PURE__ */ assert(
+  SUBSCRIBE_BACKOFF.maxMs < CALLER_RETURN_MS,
+  'a caller resubscribes while drains expect it',
 );
 /* @__PURE__ */ assert(DRAIN_MS + FINISH_MS < 30_000, 'a shutdown fits the grace period of Kubernetes');
 /* @__PURE__ */ assert(2 * LEAVE_WAIT_MS < DEREGISTER_TIMEOUT_MS, 'there must be time left to delete it');

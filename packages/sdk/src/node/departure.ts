@@ -135,7 +135,7 @@ export class Departure {
       } catch (error) {
         return { ...report, allSeen: false, unknown: [...report.unknown, errorOf(error).message] };
       }
-      if (report.waiting === 0) break;
+      if (report.waiting === 0 && !report.reconnecting) break;
     }
     return report;
   }

@@ -1,9 +1,9 @@
 /** `/v1/services/{name}/observers` lists a service's callers and whether they have seen its latest change. */
-import { deferred, type Holder, Shares, slicesOf } from '@muster/base';
+import { deferred, type Holder, networkOf, Shares, slicesOf } from '@muster/base';
 import { KvError, type ObserverList } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
 import { holderIn } from '../../middleware/request-body.ts';
-import type { V1Context } from '../context.ts';
+import type { V1Context, V1Deps } from '../context.ts';
 import { serviceSpan } from '../instances.ts';
 import type { ObserverQuestion, Observers } from '../observers.ts';
 import type { OtherObservers } from '../other-observers.ts';
@@ -29,9 +29,18 @@ export class ObserversRoute {
   readonly #table: Observers;
   /** Absent in a standalone gateway. */
   readonly #others: OtherObservers | undefined;
-  readonly #held = new Shares(HELD_MAX);
+  readonly #userOf: V1Deps['userOf'];
+  /** Waiting requests count against both, so that neither one service nor one user can take all places. */
+  readonly #heldByService = new Shares(HELD_MAX, (service) => service);
+  readonly #heldByAsker = new Shares(HELD_MAX, (asker) => asker);
 
-  constructor(context: V1Context, table: Observers, others: OtherObservers | undefined) {
+  constructor(
+    context: V1Context,
+    table: Observers,
+    others: OtherObservers | undefined,
+    userOf: V1Deps['userOf'],
+  ) {
+    this.#userOf = userOf;
     this.#context = context;
     this.#table = table;
     this.#others = others;
@@ -78,13 +87,7 @@ export class ObserversRoute {
     request: ObserversRequest,
   ): Promise<void> {
     const { clock, limits } = this.#context;
-    const { address } = holder;
-    if (!this.#held.hasRoom(address)) {
-      const detail = `too many requests are waiting (limit ${HELD_MAX}): omit wait, or retry later`;
-      throw new KvError('RATE_LIMITED', { detail });
-    }
-    const leave = this.#context.takeStream(request.call);
-    this.#held.take(address);
+    const leave = this.#takePlace(question, holder, request.call.token);
     const over = deferred<true>();
     const end = () => over.resolve(true);
     const timer = clock.schedule(Math.min(waitMs, limits.longPollSeconds * 1000), end);
@@ -93,8 +96,8 @@ export class ObserversRoute {
     try {
       let chances = SILENT_CHANCES;
       for (let pauseMs = LOOK_AGAIN_MS.first; ; pauseMs = Math.min(2 * pauseMs, LOOK_AGAIN_MS.most)) {
-        const { waiting, isSilent } = await this.#look(question, holder);
-        if (waiting === 0 && (!isSilent || --chances === 0)) return;
+        const { waiting, reconnecting, isSilent } = await this.#look(question, holder);
+        if (waiting === 0 && !reconnecting && (!isSilent || --chances === 0)) return;
         const again = deferred<false>();
         const pause = clock.schedule(pauseMs, () => again.resolve(false));
         const isOver = await Promise.race([over.promise, again.promise]);
@@ -104,9 +107,25 @@ export class ObserversRoute {
     } finally {
       clock.cancel(timer);
       forget();
-      this.#held.leave(address);
       leave();
     }
+  }
+
+  /** Returns the function that frees the place. It is not a stream's place, since anybody's watches can fill those. */
+  #takePlace({ ns, service }: ObserverQuestion, { address }: Holder, token: string | undefined): () => void {
+    const name = `${ns}/${service}`;
+    const user = token && this.#userOf?.(token);
+    const asker = user ? `user ${user}` : token ? `token ${token}` : networkOf(address);
+    if (!this.#heldByService.hasRoom(name) || !this.#heldByAsker.hasRoom(asker)) {
+      const detail = `too many requests are waiting (limit ${HELD_MAX}): omit wait, or retry later`;
+      throw new KvError('RATE_LIMITED', { detail });
+    }
+    this.#heldByService.take(name);
+    this.#heldByAsker.take(asker);
+    return () => {
+      this.#heldByService.leave(name);
+      this.#heldByAsker.leave(asker);
+    };
   }
 
   async #look(question: ObserverQuestion, holder: Holder): Promise<Found> {
@@ -121,12 +140,14 @@ export class ObserversRoute {
     }
     unknown.push(...reports.flatMap((report) => report.unknown));
     const waiting = reports.reduce((sum, report) => sum + report.waiting, 0);
+    const reconnecting = reports.some((report) => report.reconnecting);
     return {
       allSeen: waiting === 0 && unknown.length === 0,
       seen: reports.reduce((sum, report) => sum + report.seen, 0),
       waiting,
       isSilent: others?.some(({ report }) => report === undefined) === true,
       unknown,
+      ...(reconnecting && { reconnecting }),
       observers: reports
         .flatMap(({ observers }) => observers)
         .sort((a, b) => Number(a.seen) - Number(b.seen)),

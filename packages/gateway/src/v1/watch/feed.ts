@@ -90,6 +90,7 @@ export class Feed {
   /** The store's watch is paused until `resume` is called. */
   #stalled = false;
   #subscribed = false;
+  #isCutOff = false;
   #snapshotting = false;
   #delivered = 0;
   #newest = 0;
@@ -112,6 +113,14 @@ export class Feed {
     if (!this.#subscribed || this.#snapshotting) return undefined;
     if (this.#pending || this.#encoding || !this.#handle) return this.#delivered;
     return Math.max(this.#delivered, this.#handle.nextRevision - 1);
+  }
+
+  /**
+   * Whether the client may hold a view of the selection: the store let it read, or had no leader to judge that. A client
+   * without permission must leave no trace among the callers of a service.
+   */
+  get mayHaveView(): boolean {
+    return this.#subscribed || this.#isCutOff;
   }
 
   /** Whether backpressure is holding events back. */
@@ -410,6 +419,7 @@ export class Feed {
   #end(error: KvError): void {
     if (this.#closed) return;
     this.close();
+    this.#isCutOff = error.code === 'NO_LEADER';
     if (error.code === 'FOREIGN_EPOCH')
       this.#outlet.replaced(new KvError('WATCH_CANCELED', { detail: REPLACED }));
     else this.#outlet.end(error);

@@ -120,6 +120,10 @@ export class HttpWatch implements Outlet {
     sink.close();
   }
 
+  get mayHaveView(): boolean {
+    return this.#feed?.mayHaveView === true;
+  }
+
   get hasRoom(): boolean {
     if (this.#sink === undefined) return false;
     const { limits, budget } = this.#context;

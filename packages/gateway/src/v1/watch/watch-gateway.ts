@@ -109,7 +109,7 @@ export class WatchGateway implements StreamOwner {
       cut: () => cutAnswerIn(request.hono),
     });
     const response = stream.response();
-    if (query.service !== undefined && query.calls === true) {
+    if (query.service !== undefined && query.calls === true && this.#streams.has(stream)) {
       const self = { client: '', address: holder.address };
       this.#streams.set(stream, this.#observers.add({ ns: namespaceOf(request), name: query.service }, self));
     }
@@ -121,7 +121,8 @@ export class WatchGateway implements StreamOwner {
   }
 
   remove(stream: HttpWatch): void {
-    this.#streams.get(stream)?.(false);
+    // A stream does not tell whether its client has finished or will reconnect.
+    this.#streams.get(stream)?.(stream.mayHaveView);
     this.#streams.delete(stream);
     this.#settle();
   }

@@ -36,8 +36,10 @@ const CLIENT_CHARS_MAX = 200;
 /** No valid frame comes near these bounds, and parsing 64 KiB of brackets takes several milliseconds. */
 const FRAME_BOUNDS = { depth: 64, parts: 1000 };
 
-/** The close code of a connection that ended without a close frame. */
-const BROKEN = 1006;
+/** The close codes of a client that has finished: normal closure, a page that was left, and no code at all. */
+const FINISHED: ReadonlySet<number> = new Set([1000, 1001, 1005]);
+/** With these reasons, a normal closure comes from a client that keeps its views and will subscribe again. */
+const RETURNING: ReadonlySet<string> = new Set(['moved', 'paused']);
 
 type SessionDeps = {
   readonly context: V1Context;
@@ -102,13 +104,13 @@ export class WsSession {
       holder,
       call: () => this.#call(),
       onProgress: (id, rev) => this.#progressed(id, rev),
-      onEnded: (id) => this.#forget(id),
+      onEnded: (id) => this.#forget(id, true),
       onRefused: () => this.#close(CloseCode.UNAUTHENTICATED, 'not logged in any more'),
       onReplaced: () => this.#close(CloseCode.LATER, 'the store was replaced'),
     };
     ws.on('message', (data, isBinary) => this.#onMessage(data, isBinary));
     ws.on('pong', () => this.#heard());
-    ws.on('close', (code) => this.#onClosed(code));
+    ws.on('close', (code, reason) => this.#onClosed(code, reason.toString()));
     ws.on('error', (error) => this.#context.log.debug({ err: error }, 'watch socket failed'));
     this.#scheduleHeartbeat();
   }
@@ -263,11 +265,12 @@ export class WsSession {
       if ('service' in frame.sel && frame.sel.service.calls) {
         const { name, ns = DEFAULT_NAMESPACE } = frame.sel.service;
         const seen = () => subscription.seen;
-        this.#observing.set(id, this.#deps.observers.add({ ns, name }, this.#self, seen));
+        const leave = this.#deps.observers.add({ ns, name }, this.#self, seen);
+        this.#observing.set(id, (isLost) => leave(isLost && subscription.mayHaveView));
       }
       subscription.start(this.#epoch);
     } catch (error) {
-      this.#forget(id);
+      this.#forget(id, false);
       this.#control({ t: 'end', id, problem: problemOf(error) });
     }
   }
@@ -276,15 +279,15 @@ export class WsSession {
     const subscription = this.#subscriptions.get(id);
     if (!subscription) return;
     subscription.close();
-    this.#forget(id);
+    this.#forget(id, false);
     this.#progressAsked.delete(id);
     this.#data({ t: 'end', id });
     this.#bookmarkAnswered(id);
   }
 
-  #forget(id: string): void {
+  #forget(id: string, isLost: boolean): void {
     this.#subscriptions.delete(id);
-    this.#observing.get(id)?.(false);
+    this.#observing.get(id)?.(isLost);
     this.#observing.delete(id);
   }
 
@@ -382,13 +385,14 @@ export class WsSession {
 
   #close(code: number, reason: string): void {
     if (this.#state === 'closed') return;
-    this.#release(code === CloseCode.SILENT);
+    this.#release(true);
     this.#outbox.flush();
     this.#ws.close(code, reason);
   }
 
-  #onClosed(code: number): void {
-    this.#release(code === BROKEN);
+  #onClosed(code: number, reason: string): void {
+    const wasSentAway = this.#closeTimer !== undefined;
+    this.#release(wasSentAway || !FINISHED.has(code) || RETURNING.has(reason));
     this.#deps.onClosed(this);
   }
 

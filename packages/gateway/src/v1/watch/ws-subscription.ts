@@ -25,6 +25,7 @@ export interface SocketSubscription {
   readonly lagging: boolean;
   /** The client has processed all events up to this revision. */
   readonly seen: number;
+  readonly mayHaveView: boolean;
   close(): void;
 }
 
@@ -83,6 +84,10 @@ class KeySubscription implements SocketSubscription, Outlet {
 
   get lagging(): boolean {
     return this.#feed.lagging;
+  }
+
+  get mayHaveView(): boolean {
+    return this.#feed.mayHaveView;
   }
 
   get seen(): number {
@@ -184,6 +189,7 @@ class ClusterSubscription implements SocketSubscription {
   readonly delivered = undefined;
   readonly lagging = false;
   readonly seen = 0;
+  readonly mayHaveView = false;
   readonly #hooks: SessionHooks;
   #stop = (): void => {};
   #waiting: ClusterState | undefined;
