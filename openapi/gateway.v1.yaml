@@ -770,7 +770,7 @@ paths:
         - $ref: "#/components/parameters/ns"
         - name: revision
           in: query
-          description: Check this revision instead of the latest change.
+          description: Check the changes up to this revision instead of all so far.
           schema: { type: integer, minimum: 0 }
         - $ref: "#/components/parameters/wait"
         - $ref: "#/components/parameters/prefer"
@@ -1597,7 +1597,9 @@ components:
         service: { type: string }
         revision:
           type: integer
-          description: The requested revision. It defaults to the latest change of a registered instance.
+          description: |
+            The requested revision. It defaults to the store's current one, or on a `muster-gateway` to the latest change
+            of a registered instance.
         allSeen:
           type: boolean
           description: |

@@ -818,7 +818,10 @@ export interface components {
         };
         ObserverList: {
             service: string;
-            /** @description The requested revision. It defaults to the latest change of a registered instance. */
+            /**
+             * @description The requested revision. It defaults to the store's current one, or on a `muster-gateway` to the latest change
+             *     of a registered instance.
+             */
             revision: number;
             /**
              * @description True if `waiting` is 0 and `unknown` is empty. A member does not know the callers behind a `muster-gateway`,
@@ -2147,7 +2150,7 @@ export interface operations {
             query?: {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
-                /** @description Check this revision instead of the latest change. */
+                /** @description Check the changes up to this revision instead of all so far. */
                 revision?: number;
                 /** @description Wait up to this long (at most 10m) for the selection to change, starting now or after the cursor in `since`. */
                 wait?: components["parameters"]["wait"];

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { get } from 'node:http';
 import { after, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock, runSteps } from '@muster/base';
@@ -68,6 +70,32 @@ test('who calls a service has seen a change once he has acknowledged it, and who
   for (const { watcher } of [shop, page, other]) watcher.ws.close();
   // The server hears the end of a socket a moment after its client.
   while ((await observers()).observers.length > 0) await nextTurn();
+});
+
+test('the removal of an instance is a change that callers must have seen', async () => {
+  const { server, observers } = await serve();
+  const shop = await calling(server, 'shop');
+  shop.ack(shop.rev);
+  assert.equal((await observers('?wait=10s')).allSeen, true);
+  await server.ask('/v1/services/orders/instances/a', { method: 'DELETE' });
+  const { rev } = await shop.watcher.find('ev');
+  assert.deepEqual(names(await observers()), ['shop: false']);
+  shop.ack(rev);
+  assert.equal((await observers('?wait=10s')).allSeen, true);
+});
+
+test("a link cannot make a browser count as a service's caller", async () => {
+  const { server, observers } = await serve();
+  const path = '/v1/watch?service=orders&calls=true';
+  const request = get({
+    port: server.port,
+    host: '127.0.0.1',
+    path,
+    headers: { 'sec-fetch-mode': 'navigate' },
+  });
+  await once(request, 'response');
+  assert.equal((await observers()).allSeen, true);
+  request.destroy();
 });
 
 test('a filter that hides the change leaves nothing to see, and one client is one observer', async () => {

@@ -75,7 +75,10 @@ export class ObserversRoute {
     const name = JSON.stringify(['newest change', ns, service, call.token, call.epoch]);
     return reads.get(name, call.timeoutMs ?? limits.deadlineMs, async () => {
       const { header, kvs } = await api.range({ ...serviceSpan(ns, service), ...newest }, shared);
-      return { header, revision: kvs[0]?.modRevision ?? 0 };
+      // A deletion leaves no revision in the keys, so only the store's own covers it. But the watches of a stand-alone
+      // gateway reach that one late, and its reports never claim `allSeen` anyway.
+      const revision = this.#others === undefined ? kvs[0]?.modRevision : header.revision;
+      return { header, revision: revision ?? 0 };
     });
   }
 

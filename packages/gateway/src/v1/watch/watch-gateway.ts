@@ -109,7 +109,9 @@ export class WatchGateway implements StreamOwner {
       cut: () => cutAnswerIn(request.hono),
     });
     const response = stream.response();
-    if (query.service !== undefined && query.calls === true && this.#streams.has(stream)) {
+    // Any page may link here, and a browser tab that shows the stream calls nobody.
+    const calls = query.calls === true && request.header('sec-fetch-mode') !== 'navigate';
+    if (query.service !== undefined && calls && this.#streams.has(stream)) {
       const self = { client: '', address: holder.address };
       this.#streams.set(stream, this.#observers.add({ ns: namespaceOf(request), name: query.service }, self));
     }
