@@ -38,8 +38,8 @@ export type MemberLimits = {
   readonly logBytesMax: number;
   /** This many leases may exist. Every member holds all of them in memory. */
   readonly leasesMax: number;
-  /** This many expired leases are revoked per second (etcd: 1000). */
-  readonly leaseRevokesPerSecondMax: number;
+  /** The revokes of expired leases of one kind that are in flight hold about this many leases and keys: see `Expiries`. */
+  readonly leaseExpiryWeightMax: number;
   /** An unrenewed lease's remaining time enters the log this often. */
   readonly leaseCheckpointMs: number;
   /** One checkpoint command covers at most this many leases (etcd: 1000). */
@@ -72,7 +72,7 @@ export const DEFAULT_LIMITS: MemberLimits = {
   logHoldBytes: 128 * 1024 * 1024,
   logBytesMax: 256 * 1024 * 1024,
   leasesMax: 1_000_000,
-  leaseRevokesPerSecondMax: 1000,
+  leaseExpiryWeightMax: 1000,
   leaseCheckpointMs: 10_000,
   leaseCheckpointBatchMax: 1000,
   readIndexRetryMs: 500,

@@ -113,6 +113,7 @@ export class Member extends MemberState {
     if (installer.busy) return;
     this.epoch.run();
     if (publisher.fresh) publisher.run();
+    this.lessor.revokeExpired();
     if (this.soft.leader !== NONE) proposer.proposeQueued();
     const startedMs = this.clock.nowMs();
     if (this.reads.size > 0) this.reads.start(startedMs, publisher.known && this.epoch.settled);
@@ -177,7 +178,7 @@ export class Member extends MemberState {
     this.proposer.retryUnsent();
     this.reads.sweep(now);
     this.memberCalls.sweep(now);
-    this.lessor.tick(since);
+    this.lessor.tick();
     this.watchdog.tick(now);
     this.membership.tick();
     if (this.isLeader && this.diskFull !== undefined) this.leadership.giveUp();

@@ -39,8 +39,9 @@ export class Tallies implements Workload {
   #judgeBounds(id: bigint, member: Member): void {
     const { limits } = member;
     const { writes, reads, leaderCalls } = waitingOf(member);
-    if (writes <= limits.pendingMax && reads <= limits.pendingReadsMax && leaderCalls <= limits.forwardedMax)
-      return;
+    // The revokes of expired leases have places of their own: a tenth for each of two kinds, and one for the third.
+    const writesMax = limits.pendingMax + 2 * Math.ceil(limits.pendingMax / 10) + 1;
+    if (writes <= writesMax && reads <= limits.pendingReadsMax && leaderCalls <= limits.forwardedMax) return;
     const text = `m${id} lets ${writes} writes, ${reads} reads and ${leaderCalls} calls to the leader wait`;
     this.#cluster.fail(new Violation('memory', `${text}, more than its limits say`));
   }

@@ -179,11 +179,11 @@ export class ApplyLoop {
     this.#member.hub.publish(revision, events);
   }
 
-  #respond({ decoded: { requestId, command }, outcome }: Applied): void {
+  #respond({ decoded: { requestId, command, origin }, outcome }: Applied): void {
     const member = this.#member;
     const isOwn = requestId.member === member.id;
     member.counters.onApplied(command, outcome, isOwn);
-    beforeResponse(member, command, outcome);
+    beforeResponse(member, command, origin, outcome);
     if (isOwn) member.proposer.pending.complete(requestId.sequence, outcome);
     afterResponse(member, command);
   }

@@ -1,4 +1,4 @@
-import type { ApplyOutcome, Command } from '@muster/kv';
+import type { ApplyOutcome, Command, Origin } from '@muster/kv';
 import type { Lessor } from '../leases/lessor.ts';
 import type { Membership } from '../membership/membership.ts';
 import type { HandOver } from '../replication/hand-over.ts';
@@ -15,13 +15,19 @@ export type Applying = Requesting & {
 };
 
 /** Updates tokens and lease deadlines. The client of the command may rely on them as soon as it has its response. */
-export function beforeResponse(member: Applying, command: Command, outcome: ApplyOutcome): void {
+export function beforeResponse(
+  member: Applying,
+  command: Command,
+  origin: Origin,
+  outcome: ApplyOutcome,
+): void {
   const result = 'result' in outcome ? outcome.result : outcome.applied;
   if (!result) return;
   followTokens(member.tokens, command, result);
   if (command.type === 'leaseGrant') {
     const granted = member.machine.leases.get(command.id);
-    if (granted) member.lessor.onGranted(command.id, granted.ttlSeconds);
+    const granter = typeof origin === 'object' ? origin.username : '';
+    if (granted) member.lessor.onGranted(command.id, granted.ttlSeconds, granter);
   } else if (command.type === 'leaseRevoke' || command.type === 'leaseRevokeUnused') {
     member.lessor.onRevoked(command.id);
   }

@@ -25,13 +25,17 @@ function harness() {
     machine.apply(command);
     done(undefined);
   };
+  const tick = () => {
+    lessor.tick();
+    lessor.revokeExpired();
+  };
   const pass = (ms: number) => {
     for (let left = ms; left > 0; left -= 100) {
       clock.advance(Math.min(100, left));
-      lessor.tick(100);
+      tick();
     }
   };
-  return { counters, clock, leases, log, lessor, applyNext, pass };
+  return { counters, clock, leases, log, lessor, applyNext, pass, tick };
 }
 
 describe('lessor', () => {
@@ -53,7 +57,7 @@ describe('lessor', () => {
   });
 
   test('skipped time is gone for every lease, and a renewal gives it back', () => {
-    const { leases, lessor, log, applyNext } = harness();
+    const { leases, lessor, log, applyNext, tick } = harness();
     leases.grant(1n, 10);
     leases.grant(2n, 30);
     lessor.promote();
@@ -62,7 +66,7 @@ describe('lessor', () => {
     assert.equal(lessor.remainingSeconds(2n), 23);
     assert.deepEqual(lessor.skip(9000), []);
     assert.deepEqual(lessor.skip(20_000), [1n, 2n]);
-    lessor.tick(1000);
+    tick();
     while (log.length > 0) applyNext();
     assert.deepEqual(leases.list(), []);
   });
@@ -106,14 +110,14 @@ describe('lessor', () => {
 
   test('a lease whose time is over is not renewed, whether its end is on its way or only due', (t) => {
     expectMarks(t, 'member: renewal-comes-too-late');
-    const { leases, log, lessor, applyNext, clock } = harness();
+    const { leases, log, lessor, applyNext, clock, tick } = harness();
     leases.grant(1n, 5);
     lessor.promote();
     clock.advance(6000);
     const answers: number[] = [];
     const renew = () => lessor.renew(1n, (ttl) => answers.push(ttl));
     renew();
-    lessor.tick(100);
+    tick();
     assert.equal(log.length, 1, 'the end is on its way');
     renew();
     applyNext();
@@ -135,6 +139,22 @@ describe('lessor', () => {
     log.shift()?.done(new KvError('LEASE_NOT_FOUND'));
     pass(100);
     assert.equal(log.length, 0, 'one that is gone is not ended again');
+  });
+
+  test('leases without keys take turns by granter, and by the magnitude of their TTL', () => {
+    const { leases, log, lessor, clock, tick } = harness();
+    lessor.promote();
+    const grant = (id: bigint, ttlSeconds: number, granter: string) =>
+      lessor.onGranted(id, leases.grant(id, ttlSeconds).ttlSeconds, granter);
+    for (let id = 3n; id < 3000n; id++) grant(id, 8, 'ann');
+    grant(1n, 8, 'bob');
+    clock.advance(6000);
+    grant(2n, 2, 'ann');
+    clock.advance(2000);
+    tick();
+    const first = log.slice(0, 3).map(({ command }) => command.type === 'leaseRevoke' && command.id);
+    assert.deepEqual(first, [3n, 1n, 2n]);
+    assert.equal(log.length, DEFAULT_LIMITS.leaseExpiryWeightMax);
   });
 
   /** A renewal that waits for the log to take a checkpoint back. */

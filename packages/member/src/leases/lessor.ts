@@ -2,9 +2,11 @@ import { assert, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Command } from '@muster/kv';
 import type { Requesting } from '../requests/requests.ts';
+import { Expiries } from './expiries.ts';
 
 type Deadline = {
   readonly id: bigint;
+  readonly granter: string;
   expiresMs: number;
   /** The lease does not expire before this time either, because a renewal arrived and has not succeeded yet. */
   heldUntilMs: number;
@@ -44,14 +46,13 @@ export class Lessor {
   readonly #slots = new Map<number, Deadline[]>();
   /** All slots before this one are empty. */
   #slot = 0;
-  /** These leases have expired and wait for the revoke budget. */
-  readonly #over = new Set<Deadline>();
+  #expiries: Expiries<Deadline>;
   #primary = false;
-  #revokeBudget = 0;
   #checkpointing = false;
 
   constructor(member: Requesting) {
     this.#member = member;
+    this.#expiries = this.#noExpiries();
   }
 
   get primary(): boolean {
@@ -65,7 +66,7 @@ export class Lessor {
     for (const lease of this.#member.machine.leases.list()) {
       if (lease.remainingTtlSeconds > 0) mark('member: new-leader-goes-by-a-checkpoint');
       const seconds = lease.remainingTtlSeconds > 0 ? lease.remainingTtlSeconds : lease.ttlSeconds;
-      this.#start(lease.id, seconds * 1000 + this.#member.options.electionMs);
+      this.#start(lease.id, seconds * 1000 + this.#member.options.electionMs, '');
     }
   }
 
@@ -75,8 +76,8 @@ export class Lessor {
   }
 
   /** Keeps the deadlines in step with what was applied. */
-  onGranted(id: bigint, ttlSeconds: number): void {
-    if (this.#primary) this.#start(id, ttlSeconds * 1000);
+  onGranted(id: bigint, ttlSeconds: number, granter = ''): void {
+    if (this.#primary) this.#start(id, ttlSeconds * 1000, granter);
   }
 
   onRevoked(id: bigint): void {
@@ -114,7 +115,7 @@ export class Lessor {
       }
       if (current?.revoking) mark('member: lease-ends-during-its-renewal');
       if (!current || current.revoking) return done(0, undefined);
-      this.#start(id, lease.ttlSeconds * 1000);
+      this.#start(id, lease.ttlSeconds * 1000, current.granter);
       this.#member.counters.leasesRenewed++;
       done(lease.ttlSeconds, undefined);
     };
@@ -158,22 +159,21 @@ export class Lessor {
     return over;
   }
 
-  /** Proposes the revokes and checkpoints that are due. `sinceLastMs` refills the revoke budget. */
-  tick(sinceLastMs: number): void {
+  /** Finds the leases that have expired, and proposes the checkpoints that are due. */
+  tick(): void {
     if (!this.#primary) return;
-    const max = this.#member.limits.leaseRevokesPerSecondMax;
-    this.#revokeBudget = Math.min(max, this.#revokeBudget + (max * sinceLastMs) / 1000);
+    this.#expiries.retry();
     const now = this.#member.clock.nowMs();
     const due = this.#look(now);
     if (due.length > 0) this.#checkpoint(due, now);
-    for (const deadline of this.#over) {
-      if (this.#revokeBudget < 1) break;
-      this.#over.delete(deadline);
-      if (this.#isCurrent(deadline)) this.#expire(deadline);
-    }
   }
 
-  /** Moves expired leases to `#over`, and returns those that need a checkpoint now. */
+  /** Proposes the revokes of expired leases, as far as there is room. The pump calls it in every turn. */
+  revokeExpired(): void {
+    if (this.#primary) this.#expiries.release();
+  }
+
+  /** Moves expired leases to `#expiries`, and returns those that need a checkpoint now. */
   #look(now: number): Deadline[] {
     const most = this.#checkpointing ? 0 : this.#member.limits.leaseCheckpointBatchMax;
     const due: Deadline[] = [];
@@ -184,7 +184,7 @@ export class Lessor {
       this.#slots.delete(this.#slot);
       for (const deadline of deadlines) {
         if (!this.#isCurrent(deadline)) continue;
-        if (isExpired(deadline, now)) this.#over.add(deadline);
+        if (isExpired(deadline, now)) this.#expiries.add(deadline);
         else if (deadline.expiresMs <= now || deadline.checkpointDueMs > now) early.push(deadline);
         else if (deadline.renewing === 0 && due.length < most) due.push(deadline);
         else {
@@ -202,13 +202,12 @@ export class Lessor {
     return !deadline.revoking && this.#deadlines.get(deadline.id) === deadline;
   }
 
-  #expire(deadline: Deadline): void {
+  #expire(deadline: Deadline, done: (again: boolean) => void): void {
     const { id } = deadline;
     assert(
       deadline.expiresMs <= this.#member.clock.nowMs(),
       () => `lease ${id} is revoked before its deadline`,
     );
-    this.#revokeBudget--;
     this.#member.counters.leasesExpired++;
     deadline.revoking = true;
     this.#member.proposer.proposeAsLeader({ type: 'leaseRevoke', id }, (error) => {
@@ -216,8 +215,8 @@ export class Lessor {
       if (error && error.code !== 'LEASE_NOT_FOUND' && this.#deadlines.get(id) === deadline) {
         mark('member: revoke-proposed-again');
         deadline.revoking = false;
-        this.#over.add(deadline);
-      }
+        done(true);
+      } else done(false);
     });
   }
 
@@ -238,10 +237,11 @@ export class Lessor {
   }
 
   /** Sets a lease to expire `forMs` from now. */
-  #start(id: bigint, forMs: number): void {
+  #start(id: bigint, forMs: number, granter: string): void {
     const now = this.#member.clock.nowMs();
     const deadline: Deadline = {
       id,
+      granter,
       expiresMs: now + forMs,
       heldUntilMs: now,
       checkpointDueMs: now + this.#uncheckedMs(forMs),
@@ -267,7 +267,14 @@ export class Lessor {
   #clear(): void {
     this.#deadlines.clear();
     this.#slots.clear();
-    this.#over.clear();
+    this.#expiries = this.#noExpiries();
     this.#slot = slotOf(this.#member.clock.nowMs());
+  }
+
+  #noExpiries(): Expiries<Deadline> {
+    return new Expiries(this.#member, {
+      isDue: (deadline) => this.#isCurrent(deadline),
+      revoke: (deadline, done) => this.#expire(deadline, done),
+    });
   }
 }

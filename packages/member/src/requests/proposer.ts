@@ -61,7 +61,8 @@ export class Proposer {
       proposedAs: 0,
       sawLeaderLoss: false,
     };
-    const refusal = this.#refusal(data.length) ?? this.#enqueue(write, command);
+    const isExpiry = command.type === 'leaseRevoke' && options.onlyInTerm !== undefined;
+    const refusal = this.#refusal(data.length, isExpiry) ?? this.#enqueue(write, command);
     if (refusal) {
       member.counters.proposalsFailed++;
       return done(undefined, refusal);
@@ -246,10 +247,12 @@ export class Proposer {
     this.#queue.push(write);
   }
 
-  #refusal(bytes: number): KvError | undefined {
+  #refusal(bytes: number, isExpiry: boolean): KvError | undefined {
     const { isServing, diskFull, committed, applied, limits } = this.#member;
     if (!isServing) return new KvError('STOPPED');
     if (diskFull !== undefined) return new KvError('DISK_FULL', { detail: diskFull });
+    // Clients must not be able to crowd out the expiry of leases, which `Expiries` bounds instead.
+    if (isExpiry) return undefined;
     if (committed - applied > limits.applyLagMax) return new KvError('TOO_MANY_REQUESTS');
     if (bytes > limits.requestBytesMax) return new KvError('REQUEST_TOO_LARGE');
     if (this.pending.full(bytes)) return new KvError('TOO_MANY_REQUESTS');
