@@ -20,6 +20,10 @@ class Rota<V> {
     this.#owners.set(owner, value);
   }
 
+  delete(owner: unknown): void {
+    this.#owners.delete(owner);
+  }
+
   /** Removes and returns the next owner. One that has used more than its share is skipped while others wait. */
   shift(): readonly [owner: unknown, value: V] | undefined {
     for (const [owner, value] of this.#owners) {
@@ -69,6 +73,19 @@ export class FairQueue<T> {
     if (items.length > 0) this.#rota.add(owner, items);
     return item;
   }
+
+  /** Returns whether the item was waiting. */
+  remove(owner: unknown, item: T): boolean {
+    const items = this.#rota.get(owner) ?? [];
+    const at = items.indexOf(item);
+    if (at < 0) return false;
+    // The oldest item leaves most often, and `shift` need not move the others.
+    if (at === 0) items.shift();
+    else items.splice(at, 1);
+    this.#size--;
+    if (items.length === 0) this.#rota.delete(owner);
+    return true;
+  }
 }
 
 /** The client behind a task. Both fields count: a proxy's clients share an address, and connections are cheap. */
@@ -100,6 +117,14 @@ export class OwnerQueue<T> {
     this.#size--;
     if (queue.size > 0) this.#rota.add(address, queue);
     return item;
+  }
+
+  remove(owner: Owner | undefined, item: T): void {
+    const address = addressOf(owner);
+    const queue = this.#rota.get(address);
+    if (!queue?.remove(owner?.connection, item)) return;
+    this.#size--;
+    if (queue.size === 0) this.#rota.delete(address);
   }
 
   /** Records how many milliseconds of CPU time the owner's last item took. */

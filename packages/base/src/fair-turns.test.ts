@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ManualClock } from './clock.ts';
+import { deferred } from './deferred.ts';
 import { FairTurns } from './fair-turns.ts';
 
 test('addresses take turns, and so do the connections of each', async () => {
@@ -21,4 +23,28 @@ test('work that fails gives its turn on', async () => {
   const next = turns.run(undefined, async () => 'done');
   await assert.rejects(failing);
   assert.equal(await next, 'done');
+});
+
+test('a waiter leaves at its deadline or when its client has gone, and takes no turn with it', async () => {
+  const clock = new ManualClock();
+  const turns = new FairTurns(1);
+  const first = deferred<string>();
+  void turns.run(undefined, () => first.promise);
+  const wait = (owner: { connection: string; over?: boolean }, deadlineMs: number) =>
+    turns.run(owner, async () => 'ran', { clock, deadlineMs, giveUp: () => `left ${owner.connection}` });
+  const leaving = { connection: 'b', over: false };
+  const [late, gone, patient] = [
+    wait({ connection: 'a' }, 10),
+    wait(leaving, 9000),
+    wait({ connection: 'a' }, 9000),
+  ];
+  clock.advance(10);
+  assert.equal(await late, 'left a');
+  leaving.over = true;
+  clock.advance(1000);
+  assert.equal(await gone, 'left b');
+  first.resolve('');
+  assert.equal(await patient, 'ran');
+  assert.equal(clock.untilNext(), undefined);
+  assert.equal(await wait({ connection: 'c' }, 9000), 'ran');
 });

@@ -71,3 +71,25 @@ test('all renewals of a batch share one deadline', async () => {
     ids.map((_, i) => (i < 100 ? 5 : 'TIMEOUT')),
   );
 });
+
+test('a batch of renewals that waits for its turn ends at its deadline', async () => {
+  const clock = new ManualClock();
+  let open = 0;
+  const leaseKeepAlive = () => new Promise(() => open++);
+  const { ask } = testV1({ clock, wrap: (api) => Object.assign(api, { leaseKeepAlive }) });
+  const batch = (timeout: string) =>
+    ask('/v1/leases/keepalive', putJson({ ids: ['0000000000000001'] }, 'POST', { 'x-timeout': timeout }));
+  const passUntil = async (isOver: () => boolean, ms: number) => {
+    for (let turns = 0; turns < 500 && !isOver(); turns++) {
+      clock.advance(ms);
+      await nextTurn();
+    }
+    assert.ok(isOver());
+  };
+  for (let i = 0; i < 100; i++) void batch('30s');
+  await passUntil(() => open === 100, 0);
+  let response: Response | undefined;
+  void batch('100ms').then((given) => (response = given));
+  await passUntil(() => response !== undefined, 1);
+  assert.match(await (response as Response).text(), /"code":"TIMEOUT"/);
+});

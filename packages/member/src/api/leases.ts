@@ -86,11 +86,21 @@ async function longList(
   const deadlineMs = member.clock.nowMs() + member.timeoutMs(timeoutMs);
   const first = (keyBytes: number) => member.machine.leases.keyBatch(call.id, 1, undefined, keyBytes).keys;
   await calls.permit(options, (auth, origin) => checkReadAll(auth, origin, first));
-  return lists.run({ address: caller?.address ?? '', connection: call.id }, async () => {
-    if (caller?.over) throw new KvError('CANCELED');
-    if (member.clock.nowMs() >= deadlineMs) throw new KvError('TIMEOUT');
-    return calls.callLeader(call, options, 'timeToLive');
-  });
+  const owner = {
+    address: caller?.address ?? '',
+    connection: call.id,
+    get over() {
+      return caller?.over === true;
+    },
+  };
+  const giveUp = (): never => {
+    throw new KvError(owner.over ? 'CANCELED' : 'TIMEOUT');
+  };
+  const ask = async () =>
+    owner.over || member.clock.nowMs() >= deadlineMs
+      ? giveUp()
+      : calls.callLeader(call, options, 'timeToLive');
+  return lists.run(owner, ask, { clock: member.clock, deadlineMs, giveUp });
 }
 
 /** Returns a positive id that is unused here. If another member picks the same, the second grant fails at apply. */
