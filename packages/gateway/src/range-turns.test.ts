@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock, utf8 } from '@muster/base';
-import type { EtcdApi } from '@muster/kv';
+import type { CallOptions, EtcdApi } from '@muster/kv';
 import { withRangeTurns } from './range-turns.ts';
 
 test("a client's ranges wait for its earlier ones, within their deadlines, and nothing else does", async () => {
@@ -24,8 +24,26 @@ test("a client's ranges wait for its earlier ones, within their deadlines, and n
   void api.range(range, { ...as('many'), token: 'other' });
   assert.equal(underWay.length, 11);
   clock.advance(10);
-  underWay[0]?.();
   await late;
+  underWay[0]?.();
   await nextTurn();
   assert.equal(underWay.length, 12);
+});
+
+test('invented tokens give an address only so many ranges, and its other connections get their turn', async () => {
+  const underWay: { token: string | undefined; end: () => void }[] = [];
+  const call = (_: unknown, { token }: CallOptions) =>
+    new Promise<void>((end) => underWay.push({ token, end }));
+  const api = withRangeTurns({ range: call } as unknown as EtcdApi, new ManualClock());
+  const range = { key: utf8('a'), rangeEnd: utf8('b') };
+  const caller = { address: 'one', connection: {}, over: false };
+  for (let i = 0; i < 100; i++) void api.range(range, { caller, token: `invented ${i}` });
+  void api.range(range, { caller: { ...caller, connection: {} }, token: 'neighbour' });
+  assert.equal(underWay.length, 16);
+  for (const { end } of underWay.slice(0, 2)) end();
+  await nextTurn();
+  assert.deepEqual(
+    underWay.slice(16).map(({ token }) => token),
+    ['invented 16', 'neighbour'],
+  );
 });
