@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Deferred, deferred, ManualClock } from '@muster/base';
+import { KvError } from '@muster/contract';
 import { SharedReads } from './shared-reads.ts';
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));
@@ -47,4 +48,22 @@ test('a read that fails does so for those who shared it, and each waits only as 
   await assert.rejects(second[1] as Promise<number>, /no/);
   await turn();
   assert.equal(await reads.get('a', 1000, () => Promise.resolve(4)), 4);
+});
+
+test('when the client that a read is charged to is evicted, the others read again without it', async () => {
+  const reads = new SharedReads(new ManualClock());
+  const begun: string[] = [];
+  const ask = (address: string, name: string) => {
+    const read = async () => {
+      begun.push(name);
+      if (name === 'greedy') throw new KvError('TOO_MANY_REQUESTS');
+      return name;
+    };
+    return reads.get('a', 1000, read, { address, connection: name }).catch((error) => error.code);
+  };
+  const greedy = [ask('one', 'greedy'), ask('one', 'greedy'), ask('one', 'greedy')];
+  const others = [ask('one', 'neighbour'), ask('two', 'x'), ask('two', 'y'), ask('two', 'z')];
+  assert.deepEqual(new Set(await Promise.all(greedy)), new Set(['TOO_MANY_REQUESTS']));
+  assert.deepEqual(await Promise.all(others), ['neighbour', 'x', 'y', 'y']);
+  assert.equal(begun.filter((name) => name === 'greedy').length, 2);
 });

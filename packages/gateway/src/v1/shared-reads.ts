@@ -1,7 +1,17 @@
-import type { Clock } from '@muster/base';
+import type { Clock, Owner } from '@muster/base';
 import { KvError } from '@muster/contract';
 
 type Run = { next: Promise<unknown> | undefined; readonly over: Promise<void> };
+
+/** A read was refused because of what the client that it was charged to holds. */
+class Refused extends Error {
+  readonly payer: Owner;
+
+  constructor(payer: Owner, cause: unknown) {
+    super('a shared read was refused', { cause });
+    this.payer = payer;
+  }
+}
 
 /**
  * Merges identical concurrent reads. A caller that arrives during a read shares the next one, so its result is never
@@ -17,13 +27,33 @@ export class SharedReads {
 
   /**
    * `name` must cover everything that the result depends on, including credentials. Rejects with DEADLINE after
-   * `timeoutMs`, while the read continues for the other callers.
+   * `timeoutMs`, while the read continues for the other callers. Give `payer` if `read` charges a client's budget.
    */
-  get<T>(name: string, timeoutMs: number, read: () => Promise<T>): Promise<T> {
+  get<T>(name: string, timeoutMs: number, read: () => Promise<T>, payer?: Owner): Promise<T> {
+    const deadlineMs = this.#clock.nowMs() + timeoutMs;
+    const own = () =>
+      read().catch((error: unknown) => {
+        if (payer && KvError.from(error).code === 'TOO_MANY_REQUESTS') throw new Refused(payer, error);
+        throw error;
+      });
+    // One client's refusal must not be everybody's, so the others read again: first with their address, then alone.
+    const orElse = (next: () => Promise<T>) => (error: unknown) => {
+      if (!(error instanceof Refused)) throw error;
+      if (error.payer.connection === payer?.connection || this.#clock.nowMs() >= deadlineMs)
+        throw error.cause;
+      return next();
+    };
+    const result = this.#join(name, own)
+      .catch(orElse(() => this.#join(JSON.stringify({ name, address: payer?.address }), own)))
+      .catch(orElse(read));
+    return this.#inTime(result, timeoutMs);
+  }
+
+  #join<T>(name: string, read: () => Promise<T>): Promise<T> {
     const run = this.#runs.get(name);
-    if (run === undefined) return this.#inTime(this.#start(name, read), timeoutMs);
+    if (run === undefined) return this.#start(name, read);
     run.next ??= run.over.then(() => this.#start(name, read));
-    return this.#inTime(run.next as Promise<T>, timeoutMs);
+    return run.next as Promise<T>;
   }
 
   #start<T>(name: string, read: () => Promise<T>): Promise<T> {

@@ -88,7 +88,7 @@ async function answerListing(
   const name = JSON.stringify([ns, service, asked, token, epoch]);
   const call = forMany(context, request.call);
   const look = async (): Promise<Look> => {
-    const listing = await context.reads.get(name, timeoutMs, () => list(call));
+    const listing = await context.reads.get(name, timeoutMs, () => list(call), call.caller);
     const { header, revision, etag } = listing;
     const respond = () => {
       const headers = storeHeaders(context, header, revision);
