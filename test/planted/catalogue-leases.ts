@@ -35,7 +35,8 @@ export const LEASES: readonly Planted[] = [
         replace: 'done);',
       },
     ],
-    oracle: ['lease'],
+    // A lease that ends early takes its lock with it, and either oracle may notice first.
+    oracle: ['lease', 'lock'],
   },
   {
     id: 'deadlines-of-an-earlier-leadership',
