@@ -7,7 +7,7 @@ import {
   DEFAULT_LIMITS,
   type GatewayLimits,
   gatewayLimits,
-  withRangeTurns,
+  withUpstreamTurns,
 } from '@muster/gateway';
 import { ClientPort, TlsIdentity } from '@muster/port';
 import { type FlagValues, misused } from './flags.ts';
@@ -30,7 +30,7 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
   const { remote } = upstream;
   const { gateway, v1, http, places, failReadiness } = await openFrontend(runtime, {
     role: 'gateway',
-    api: withRangeTurns(remote.api, clock),
+    api: withUpstreamTurns(remote.api, clock),
     concurrency: remote.concurrency,
     limits,
     version: () => upstream.version,

@@ -19,9 +19,9 @@ export {
   type MetricsSource,
 } from './ops/metrics.ts';
 export type { VersionInfo } from './ops/routes.ts';
-export { withRangeTurns } from './range-turns.ts';
 export { openRateLimit } from './rate/open.ts';
 export type { RateLimit } from './rate/rate-limit.ts';
 export { isRedisUrl } from './rate/redis-url.ts';
+export { withUpstreamTurns } from './upstream-turns.ts';
 export { createV1, type SocketRoute, type V1, type V1Deps } from './v1/index.ts';
 export { asksForSocket } from './ws/socket-server.ts';

@@ -3,13 +3,13 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock, utf8 } from '@muster/base';
 import type { CallOptions, EtcdApi } from '@muster/kv';
-import { withRangeTurns } from './range-turns.ts';
+import { withUpstreamTurns } from './upstream-turns.ts';
 
 test("a client's ranges wait for its earlier ones, within their deadlines, and nothing else does", async () => {
   const clock = new ManualClock();
   const underWay: (() => void)[] = [];
   const call = () => new Promise<void>((resolve) => underWay.push(resolve));
-  const api = withRangeTurns({ range: call, txn: call } as unknown as EtcdApi, clock);
+  const api = withUpstreamTurns({ range: call, txn: call } as unknown as EtcdApi, clock);
   const range = { key: utf8('a'), rangeEnd: utf8('b') };
   const as = (address: string, timeoutMs = 1000) => ({
     caller: { address, connection: {}, over: false },
@@ -34,7 +34,7 @@ test('invented tokens give an address only so many ranges, and its other connect
   const underWay: { token: string | undefined; end: () => void }[] = [];
   const call = (_: unknown, { token }: CallOptions) =>
     new Promise<void>((end) => underWay.push({ token, end }));
-  const api = withRangeTurns({ range: call } as unknown as EtcdApi, new ManualClock());
+  const api = withUpstreamTurns({ range: call } as unknown as EtcdApi, new ManualClock());
   const range = { key: utf8('a'), rangeEnd: utf8('b') };
   const caller = { address: 'one', connection: {}, over: false };
   for (let i = 0; i < 100; i++) void api.range(range, { caller, token: `invented ${i}` });
@@ -46,4 +46,19 @@ test('invented tokens give an address only so many ranges, and its other connect
     underWay.slice(16).map(({ token }) => token),
     ['invented 16', 'neighbour'],
   );
+});
+
+test("an address's flood of logins holds up neither other addresses nor the users who have logged in from it", async () => {
+  const names: string[] = [];
+  const authenticate = ({ name }: { readonly name: string }) => {
+    names.push(name);
+    return name === 'guess' ? new Promise(() => {}) : Promise.resolve({ token: name });
+  };
+  const api = withUpstreamTurns({ authenticate } as unknown as EtcdApi, new ManualClock());
+  const logIn = (name: string, address: string) =>
+    api.authenticate({ name, password: '' }, { caller: { address, connection: {}, over: false } });
+  await logIn('ann', '10.0.0.1');
+  for (let i = 0; i < 100; i++) void logIn('guess', '10.0.0.1');
+  await Promise.all([logIn('ann', '10.0.0.1'), logIn('bob', '10.0.0.2')]);
+  assert.deepEqual(names, ['ann', ...Array(16).fill('guess'), 'ann', 'bob']);
 });
