@@ -1,15 +1,17 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { deferWork } from './arrivals.ts';
 import { Places } from './places.ts';
 
 const CLIENTS = 100;
 
-test('who connects does not wait for a turn full of work behind each connection that another opened', async () => {
+/** Counts the pieces of deferred work that run while a burst of connections is accepted, each in `acceptMs`. */
+async function piecesDuringBurst(t: TestContext, acceptMs: number): Promise<number> {
   const places = new Places(1000);
   const taken: Socket[] = [];
+  t.mock.method(performance, 'now', () => taken.length * acceptMs);
   const server = createServer((socket) => {
     taken.push(socket);
     places.admit(socket);
@@ -27,11 +29,21 @@ test('who connects does not wait for a turn full of work behind each connection 
     };
     deferWork(work);
   });
+  for (const socket of [...clients, ...taken]) socket.destroy();
+  server.close();
+  return pieces;
+}
+
+test('who connects does not wait for a turn full of work behind each connection that another opened', async (t) => {
+  const pieces = await piecesDuringBurst(t, 1);
   // The clients themselves take turns to begin.
   assert.ok(pieces < CLIENTS / 4, `${pieces} pieces of work came between ${CLIENTS} connections`);
   assert.ok(pieces > CLIENTS / 20, `${pieces} pieces of work: it waits for connections without end`);
-  for (const socket of [...clients, ...taken]) socket.destroy();
-  server.close();
+});
+
+test('while accepting is quick, it goes on for 10 ms, so that it outruns a flood', async (t) => {
+  const pieces = await piecesDuringBurst(t, 0.01);
+  assert.ok(pieces < CLIENTS / 20, `${pieces} pieces of work came between ${CLIENTS} connections`);
 });
 
 test('work that is put off keeps its order, and its promises come before the next', async () => {

@@ -3,25 +3,35 @@
  * connections delays everyone else's for seconds. Deferred work therefore skips some turns while connections arrive.
  */
 
-/** The most turns in a row that deferred work skips. */
-const PASSED_MAX = 16;
+/**
+ * Deferred work gets a turn again once it has skipped this many turns and this much time. A turn of work takes several
+ * milliseconds, and accepting must get most of the time, or one client could keep the kernel's queue full.
+ */
+const PASSED_TURNS = 16;
+const PASSED_MS = 10;
 
 const waiting: (() => void)[] = [];
 /** The number of turns still to skip. */
 let passing = 0;
 let passed = 0;
+let sinceMs = 0;
+/** The next turn is reserved for deferred work. */
+let isWorkDue = false;
 
 /** Call this for every accepted connection, since more may be waiting behind it. */
 export function connectionCame(): void {
-  if (passed >= PASSED_MAX) return;
-  if (passing === 0) setImmediate(endTurn);
+  if (isWorkDue) return;
+  if (passing === 0) {
+    sinceMs = performance.now();
+    setImmediate(endTurn);
+  }
   passing = 2;
 }
 
 function endTurn(): void {
-  if (++passed >= PASSED_MAX) {
+  if (++passed >= PASSED_TURNS && performance.now() - sinceMs >= PASSED_MS) {
     passing = 0;
-    // Reserve the next turn for deferred work.
+    isWorkDue = true;
     setImmediate(() => setImmediate(goOn));
   } else if (--passing > 0) setImmediate(endTurn);
   else goOn();
@@ -29,6 +39,7 @@ function endTurn(): void {
 
 function goOn(): void {
   passed = 0;
+  isWorkDue = false;
 }
 
 /** Runs `work` in a later turn, in call order. Each callback's microtasks run before the next callback. */
