@@ -49,7 +49,9 @@ export class CallSender {
         if (left !== undefined && left <= 0) throw deadline();
         channel = await this.balancer.ready(left, options?.signal);
         token = await this.tokens.of(options);
-        if (options?.caller?.over) throw new CallFailure(GrpcCode.CANCELLED, 'context canceled', true);
+        // The first try is always made, because it may undo what an earlier call did for that client.
+        if (tries > 1 && options?.caller?.over)
+          throw new CallFailure(GrpcCode.CANCELLED, 'context canceled', true);
         const answer = await call(channel, {
           token,
           // `lasting` is not passed on, because the member would refuse the call during a mere election.

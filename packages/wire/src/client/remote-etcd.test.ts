@@ -132,6 +132,13 @@ test('a call is not sent again for a client that has left', async (t) => {
   assert.equal(calls.length, 2);
 });
 
+test('a call is sent once for a client that has left, because it may clean up after that client', async (t) => {
+  const { calls, remote, close } = await serve('/etcdserverpb.Lease/LeaseRevoke', []);
+  t.after(close);
+  await remote.api.leaseRevoke({ id: 1n }, { caller: { connection: {}, over: true } });
+  assert.equal(calls.length, 1);
+});
+
 test("a login that found no place is repeated, unless it is a client's, which decides that itself", async (t) => {
   const refusals = Array.from({ length: 3 }, () => unavailable(ERRORS.TOO_MANY_LOGINS.text));
   const { calls, remote, close } = await serve('/etcdserverpb.Auth/Authenticate', refusals);
