@@ -159,6 +159,8 @@ function progressing() {
       const batch = { headerRevision: revision, lastRevision: revision, events: [] };
       sinks[at]?.({ type: 'events', header: { ...HEADER, revision }, batch });
     },
+    end: (at: number) =>
+      sinks[at]?.({ type: 'canceled', header: HEADER, compactRevision: 0, reason: 'replaced' }),
     ask: () => session.message({ type: 'progress' }),
     report: (at: number, revision: number) =>
       sinks[at]?.({ type: 'progress', header: { ...HEADER, revision } }),
@@ -223,6 +225,17 @@ test('progress never names a revision before the start of a watch that was creat
     for (const at of [0, 1, 2]) report(at, 12);
     assert.deepEqual(answers, [12]);
   }
+});
+
+test('a stream whose watches ended with their store reports the lower revisions of the next store', () => {
+  const { create, ask, report, event, end, answers } = progressing();
+  create();
+  event(0, 100);
+  end(0);
+  create({}, 3);
+  ask();
+  report(1, 3);
+  assert.equal(answers.at(-1), 3);
 });
 
 test('a flood of progress requests costs no more than creating the watches did', () => {

@@ -325,7 +325,10 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     this.#stalled.delete(watcher);
     const wasAsked = !this.#unasked.delete(watcher);
     if (wasAsked && this.#lastHeader !== undefined) this.#answerProgress(this.#lastHeader);
-    if (this.#watchers.size === 0) this.#progressRevision = undefined;
+    if (this.#watchers.size > 0) return;
+    this.#progressRevision = undefined;
+    // The next watch may be one of a store that has replaced this one, and whose revisions are lower.
+    this.#reached = 0;
   }
 
   #send(message: WatchMessage): void {
