@@ -293,9 +293,10 @@ test('neither one service nor one user can take all places for waiting requests'
   const floods: Record<string, (i: number) => [service: string, token: string]> = {
     'one service': (i) => ['greedy', `user${i}.1`],
     'one user': (i) => [`s${i}`, `ann.${i}`],
+    'tokens that are invented while authentication is off': (i) => [`s${i}`, `invented${i}`],
   };
   for (const [kind, flood] of Object.entries(floods)) {
-    const deps = { askOthers: async () => [], userOf: (token: string) => token.split('.')[0] };
+    const deps = { askOthers: async () => [], userOf: (token: string) => /^(\w+)\./.exec(token)?.[1] };
     const { server } = await serve({ deps });
     server.v1.expectCallers();
     const ask = async (service: string, token: string, wait = '60s') => {

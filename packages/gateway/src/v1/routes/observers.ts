@@ -117,8 +117,9 @@ export class ObserversRoute {
   /** Returns the function that frees the place. It is not a stream's place, since anybody's watches can fill those. */
   #takePlace({ ns, service }: ObserverQuestion, { address }: Holder, token: string | undefined): () => void {
     const name = `${ns}/${service}`;
-    const user = token && this.#userOf?.(token);
-    const asker = user ? `user ${user}` : token ? `token ${token}` : networkOf(address);
+    // A token whose user a member does not know may be invented. A stand-alone gateway takes each token for a user.
+    const user = token && (this.#userOf ? this.#userOf(token) : token);
+    const asker = user ? `user ${user}` : networkOf(address);
     if (!this.#heldByService.hasRoom(name) || !this.#heldByAsker.hasRoom(asker)) {
       const detail = `too many requests are waiting (limit ${HELD_MAX}): omit wait, or retry later`;
       throw new KvError('RATE_LIMITED', { detail });
