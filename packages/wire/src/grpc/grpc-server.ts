@@ -70,7 +70,7 @@ export class GrpcServer implements GrpcHandler {
       clock,
       limits: all,
       budget: budget ?? new ByteBudget(),
-      gunzipper: new Gunzipper(all.messageBytes),
+      gunzipper: new Gunzipper(all.messageBytes, clock),
       observer,
       epoch: options.epoch ?? (() => undefined),
       calls: new Set(),

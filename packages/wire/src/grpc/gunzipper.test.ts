@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { deferred, utf8 } from '@muster/base';
+import { deferred, ManualClock, utf8 } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { type Codec, encodeFramed, METHODS } from '@muster/etcd';
 import { exchange, RawCall, startGrpc } from '../../test/grpc-harness.ts';
@@ -51,7 +51,7 @@ test('compressed and plain messages keep their order, and the end of the stream 
 });
 
 test("a client's message does not wait for all of another's", async () => {
-  const gunzipper = new Gunzipper(100_000);
+  const gunzipper = new Gunzipper(100_000, new ManualClock());
   const zipped = gzipSync(PADDING);
   const order: string[] = [];
   const unzip = async (address: string) => {
@@ -60,4 +60,21 @@ test("a client's message does not wait for all of another's", async () => {
   };
   await Promise.all(['many', 'many', 'many', 'many', 'other'].map(unzip));
   assert.deepEqual(order, ['many', 'many', 'other', 'many', 'many']);
+});
+
+test('only so many messages wait, and those of calls that have ended leave before their turn', async () => {
+  const clock = new ManualClock();
+  const gunzipper = new Gunzipper(100_000, clock);
+  const zipped = gzipSync(PADDING);
+  const call = { address: 'many', connection: {}, over: false };
+  let turns = 0;
+  const input = () => (++turns === 1 ? zipped : undefined);
+  const flood = Array.from({ length: 9000 }, () => gunzipper.inTurn(call, input));
+  const refused = assert.rejects(gunzipper.inTurn(call, input), { code: GrpcCode.RESOURCE_EXHAUSTED });
+  const other = gunzipper.inTurn({ address: 'other', connection: {} }, () => zipped);
+  call.over = true;
+  clock.advance(500);
+  await Promise.all([...flood, refused]);
+  assert.deepEqual([turns, (await other)?.length], [1, PADDING.length]);
+  assert.ok(await gunzipper.inTurn({ ...call, over: false }, () => zipped));
 });
