@@ -93,7 +93,8 @@ function serviceEvent(
   const now = type === 'put' ? shown(kv) : undefined;
   if (now) return `{"type":"put","instance":${now}${prev}}`;
   // If the previous value was compacted, the delete is sent anyway: a redundant one is harmless.
-  if (!before && (type === 'put' || prevKv)) return undefined;
+  const isNew = type === 'put' && kv.version === 1;
+  if (!before && (isNew || prevKv)) return undefined;
   const name = instanceName(kv.key, ns);
   if (!name) return undefined;
   const filtered = type === 'put' ? { filtered: true } : {};
