@@ -122,6 +122,41 @@ describe('pages in a browser', { skip: CHROMIUM === undefined }, () => {
     await page.close();
   });
 
+  test('a foreign page cannot wait for a change, even where the browser does not name it', async () => {
+    const refusals = async (): Promise<number> => {
+      const metrics = await (await fetch(`${member}/metrics`)).text();
+      return Number(/^muster_refused_total\{reason="origin"\} (\d+)/m.exec(metrics)?.[1] ?? 0);
+    };
+    const isRefused = async (url: string, how: 'fetch' | 'iframe' | 'a'): Promise<boolean> => {
+      const [page, before] = [await open('evil.example'), await refusals()];
+      const followed = how === 'a' && page.waitForResponse((response) => response.url().includes('/v1/'));
+      await page.evaluate(
+        async ([url, how]) => {
+          const hidden = { referrerPolicy: 'no-referrer' } as const;
+          if (how === 'fetch') return void (await fetch(url, { mode: 'no-cors', ...hidden }).catch(() => {}));
+          const element = Object.assign(document.createElement(how), { src: url, href: url, ...hidden });
+          document.body.append(element);
+          if (how === 'a') setTimeout(() => element.click());
+          else await new Promise((resolve) => element.addEventListener('load', resolve));
+        },
+        [url, how] as const,
+      );
+      await followed;
+      await page.close();
+      return (await refusals()) > before;
+    };
+    // Browsers send `Sec-Fetch-Site` only to secure origins, which include the member's address but not the second.
+    for (const target of [member, member.replace('127.0.0.1', '[::ffff:127.0.0.1]')]) {
+      const refused = [
+        await isRefused(`${target}/v1/kv?prefix=a`, 'fetch'),
+        await isRefused(`${target}/v1/kv?prefix=a&wait=1ms`, 'iframe'),
+        await isRefused(`${target}/v1/watch?prefix=a`, 'a'),
+        await isRefused(`${target}/v1/kv?prefix=a`, 'a'),
+      ];
+      assert.deepEqual(refused, [true, true, true, false], target);
+    }
+  });
+
   test('a page that had its own name point here gets nothing', async () => {
     const page = await browser.newPage();
     const { port } = new URL(member);

@@ -162,14 +162,18 @@ function composeApp(options: GatewayOptions, cors: Cors, pages: PageGuard): Hono
   const app = new Hono({ getPath });
   app.use(async (c, next) => {
     const headers = headersOf(c);
-    const refusal = isHostReplaced(headers) ? undefined : pages.judge(headers, socketOf(c));
+    const { path } = c.req;
+    const waits = () => path === '/v1/watch' || c.req.query('wait') !== undefined;
+    const refusal =
+      (isHostReplaced(headers) ? undefined : pages.judge(headers, socketOf(c))) ??
+      (path.startsWith('/v1/') ? pages.judgeRead(headers, socketOf(c), waits) : undefined);
     if (refusal !== undefined) {
       pages.report(refusal, headers, socketOf(c));
       return turnedAway(refusal);
     }
     await next();
     // etcd's paths serve nothing that a page could embed.
-    const isShown = !isEtcdPath(c.req.path) && !pages.isEmbedderKnown(headers, socketOf(c));
+    const isShown = !isEtcdPath(path) && !pages.isEmbedderKnown(headers, socketOf(c));
     if (isShown) withHeaders(c.res, NOT_EMBEDDED);
     return undefined;
   });

@@ -70,6 +70,30 @@ export class PageGuard {
     return page !== undefined && this.#isOriginKnown(page, headers, socket);
   }
 
+  /**
+   * Judges a read of the store that `judge` has passed. A page can time a response that it cannot see, so a browser's
+   * request that may come from a foreign page is allowed only as a link, and only if it `waits` for no change.
+   */
+  judgeRead(
+    headers: IncomingHttpHeaders,
+    socket: Socket | undefined,
+    waits: () => boolean,
+  ): PageRefusal | undefined {
+    if (this.everyone || headers.origin !== undefined) return undefined;
+    const site = headers['sec-fetch-site'];
+    if (site === undefined ? !isBrowser(headers) : site === 'same-origin' || site === 'none')
+      return undefined;
+    const page = originUrl(headers.referer ?? '');
+    if (page !== undefined && this.#isOriginKnown(page, headers, socket)) return undefined;
+    // A page cannot add this header to a request, and browsers add it to navigations only.
+    const isNavigation = site !== undefined || headers['upgrade-insecure-requests'] !== undefined;
+    if (isNavigation && !waits()) return undefined;
+    const text =
+      'this request of a browser does not come from a page that is known to be allowed; expected an Origin or a Referer ' +
+      "of this server or one listed in --cors, or --cors='*' for every page. Other programs, such as curl, need neither\n";
+    return { status: 403, reason: 'origin', text };
+  }
+
   /** Counts and logs a refusal that is about to be sent. */
   report({ reason, text }: PageRefusal, { origin, host }: IncomingHttpHeaders, socket?: Socket): void {
     this.#refusals?.add(reason, text.trim(), { origin, host, address: socket?.remoteAddress });
@@ -166,6 +190,11 @@ function embedderOf(headers: IncomingHttpHeaders): string | undefined {
   const isWithinPage = FRAMES.has(firstValue(headers['sec-fetch-dest']) ?? '');
   if (headers['sec-fetch-mode'] === 'navigate' && !isWithinPage) return undefined;
   return headers.referer ?? 'null';
+}
+
+/** A page can remove neither header. Programs that borrow a browser's name, such as PowerShell, ask for no language. */
+function isBrowser(headers: IncomingHttpHeaders): boolean {
+  return headers['accept-language'] !== undefined && headers['user-agent']?.startsWith('Mozilla/') === true;
 }
 
 /**
