@@ -306,8 +306,8 @@ export class Registry {
     call: CallOptions,
   ): Promise<Held | undefined> {
     if (!kv || kv.lease === 0n || (wanted !== undefined && wanted !== kv.lease)) return undefined;
-    // A lease's TTL is fixed, so a new TTL needs a new lease, unless the caller names this one.
-    if (before?.ttl !== ttlSeconds && wanted === undefined) return undefined;
+    // A lease's TTL is fixed, so a new TTL needs a new lease. If the caller names this one, `#grant` judges it.
+    if (before?.ttl !== ttlSeconds) return undefined;
     const renewed = await this.#context.api.leaseKeepAlive({ id: kv.lease }, call);
     return renewed.ttlSeconds > 0 ? { lease: kv.lease, ttlSeconds: renewed.ttlSeconds } : undefined;
   }
