@@ -992,7 +992,11 @@ components:
     prefixB64: { name: prefixB64, in: query, schema: { $ref: "#/components/schemas/Base64" } }
     start: { name: start, in: query, description: Keys from this one on., schema: { type: string } }
     startB64: { name: startB64, in: query, schema: { $ref: "#/components/schemas/Base64" } }
-    end: { name: end, in: query, description: Keys before this one., schema: { type: string, minLength: 1 } }
+    end:
+      name: end
+      in: query
+      description: Keys before this one. As in etcd, a single zero byte means that there is no upper bound.
+      schema: { type: string, minLength: 1 }
     endB64: { name: endB64, in: query, schema: { $ref: "#/components/schemas/Base64" } }
     limit: { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 1000 } }
     at:

@@ -997,7 +997,7 @@ export interface components {
         /** @description Keys from this one on. */
         start: string;
         startB64: components["schemas"]["Base64"];
-        /** @description Keys before this one. */
+        /** @description Keys before this one. As in etcd, a single zero byte means that there is no upper bound. */
         end: string;
         endB64: components["schemas"]["Base64"];
         limit: number;
@@ -1094,7 +1094,7 @@ export interface operations {
                 /** @description Keys from this one on. */
                 start?: components["parameters"]["start"];
                 startB64?: components["parameters"]["startB64"];
-                /** @description Keys before this one. */
+                /** @description Keys before this one. As in etcd, a single zero byte means that there is no upper bound. */
                 end?: components["parameters"]["end"];
                 endB64?: components["parameters"]["endB64"];
                 limit?: components["parameters"]["limit"];
@@ -1237,7 +1237,7 @@ export interface operations {
                 /** @description Keys from this one on. */
                 start?: components["parameters"]["start"];
                 startB64?: components["parameters"]["startB64"];
-                /** @description Keys before this one. */
+                /** @description Keys before this one. As in etcd, a single zero byte means that there is no upper bound. */
                 end?: components["parameters"]["end"];
                 endB64?: components["parameters"]["endB64"];
                 /** @description Confirms deleting all keys. */
@@ -2243,7 +2243,7 @@ export interface operations {
                 /** @description Keys from this one on. */
                 start?: components["parameters"]["start"];
                 startB64?: components["parameters"]["startB64"];
-                /** @description Keys before this one. */
+                /** @description Keys before this one. As in etcd, a single zero byte means that there is no upper bound. */
                 end?: components["parameters"]["end"];
                 endB64?: components["parameters"]["endB64"];
                 /** @description Instances of this service, or of all with `*`. */
