@@ -1,9 +1,10 @@
 /**
- * Late reads are the reads inside a write: a transaction's ranges, and the previous values of a large deletion. They
+ * Late reads are the reads inside a write: a transaction's ranges, and previous values beyond the first few. They
  * change nothing, so applying the log need not wait for them. Only the responding member runs them, afterwards, each at
  * its own position in the history.
  */
 import type { Steps } from '@muster/base';
+import { Gathered } from './gathered.ts';
 import type { MvccStore, RevisionWriter } from './mvcc-store.ts';
 import { rangeSteps } from './range.ts';
 import type { RangeRequest, RangeResult, ResponseOp } from './types.ts';
@@ -40,12 +41,13 @@ export function* readLate(store: MvccStore, reads: readonly LateRead[]): Steps<v
   store.held.hold(lowest);
   try {
     yield;
+    const gathered = new Gathered();
     for (const { request, main, changes, visible, take } of reads) {
       const asked = askedOf(request);
       // Before its first change a write sees the revision before.
       const [revision, seen] = asked !== undefined ? [asked] : changes === 0 ? [main - 1] : [main, changes];
-      take(yield* rangeSteps(store, request, revision, visible, seen));
-      yield;
+      take(yield* rangeSteps(store, request, revision, visible, gathered, seen));
+      yield gathered.reportResponse();
     }
   } finally {
     store.held.release(lowest);

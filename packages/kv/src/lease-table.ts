@@ -1,6 +1,7 @@
 import { assert, mark, runSteps, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Bounds, Engine } from './engine.ts';
+import { PAIR_BYTES } from './gathered.ts';
 import { keyAfter } from './key-range.ts';
 import { decodeLease, encodeLease, idKey, idOfKey, type LeaseRecord } from './state-records.ts';
 import { WEIGHED_KEY_BYTES, weightOf } from './work-meter.ts';
@@ -78,6 +79,17 @@ export class LeaseTable {
       if (batch.next === undefined) return keys;
       from = batch.next;
     }
+  }
+
+  /** Yields the memory that the list of `keysInSteps` would take, step by step, and keeps none of it. */
+  *measureKeys(id: bigint): Steps<object> {
+    let from: Uint8Array | undefined;
+    do {
+      const { keys, next } = this.keyBatch(id, STEP_KEYS, from);
+      from = next;
+      yield keys.reduce((sum, key) => sum + PAIR_BYTES + key.length, 0);
+    } while (from !== undefined);
+    return {};
   }
 
   /**

@@ -198,6 +198,8 @@ export class RevisionWriter {
   readonly events: Event[] = [];
   /** The number of changes written so far. */
   changes = 0;
+  /** The size of the previous keys and values that have been read for the response. */
+  prevBytes = 0;
   /** True once `events` is incomplete, because a change was written while nobody watched or because they weigh too much. */
   lacksEvents = false;
   #eventsWeight = 0;

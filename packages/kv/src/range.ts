@@ -1,5 +1,6 @@
 import { compareBytes, notePayloadBytes, runSteps, type Steps } from '@muster/base';
 import type { Entry } from './engine.ts';
+import { Gathered, PAIR_BYTES } from './gathered.ts';
 import { countKeys } from './key-counts.ts';
 import { type KeyRange, keyAfter, keyRange } from './key-range.ts';
 import { ALL_CHANGES, type MvccStore } from './mvcc-store.ts';
@@ -12,9 +13,7 @@ const NO_VALUE = new Uint8Array(0);
 /** The weight of a key that has changed since the read's revision, because its history must be walked. */
 const WEIGHT_OF_HISTORY = 16;
 
-/** Roughly the memory that a pair of the result takes besides its payload. It exceeds the payload of most pairs. */
-const PAIR_BYTES = 200;
-/** The same for a key that waits to be sorted. */
+/** Roughly the memory that a key takes, besides its payload, while it waits to be sorted. */
 const FOUND_BYTES = 300;
 
 /** After this many steps of counting key by key, the cached counts take over. */
@@ -55,18 +54,20 @@ function isPlainGet(request: RangeRequest): boolean {
 
 /**
  * Like `readRange`, but in steps. If the store can change between them, the caller must hold the revision
- * (`MvccStore.held`). With `changes`, the read sees only that many changes of `revision`.
+ * (`MvccStore.held`). With `changes`, the read sees only that many changes of `revision`. What the last step has
+ * gathered stays in `gathered`, for a caller that goes on reading to report.
  */
 export function* rangeSteps(
   store: MvccStore,
   request: RangeRequest,
   revision: number,
   visibleRevision: number,
+  gathered = new Gathered(),
   changes: number = ALL_CHANGES,
 ): Steps<RangeResult> {
   store.counters.ranges++;
   store.meter.beginStep();
-  const scan = new Scan(store, request, revision, changes);
+  const scan = new Scan(store, request, revision, changes, gathered);
   const range = keyRange(request.key, request.rangeEnd);
   if (range.kind === 'single') {
     const record = store.engine.get('keys', request.key);
@@ -74,7 +75,7 @@ export function* rangeSteps(
   } else if (range.kind === 'interval') {
     const steps = scanInterval(store, range, scan);
     while (!steps.next().done) {
-      yield scan.newlyHeldBytes();
+      yield scan.report();
       if (scan.sorter?.isCrowded) yield* scan.sorter.prune();
     }
   }
@@ -83,8 +84,9 @@ export function* rangeSteps(
   if (sorter !== undefined) {
     for (const found of yield* sorter.finish()) {
       scan.keep(found);
-      if (store.meter.spend()) yield scan.newlyHeldBytes();
+      if (store.meter.spend()) yield scan.report();
     }
+    scan.releaseSorted();
   }
   notePayloadBytes(kvs, scan.payloadBytes);
   return { revision: visibleRevision, kvs, more, count };
@@ -160,11 +162,21 @@ class Scan {
   readonly #changes: number;
   readonly #limit: number;
   readonly #collectMax: number;
-  #newlyHeldBytes = 0;
+  readonly #gathered: Gathered;
+  /** The part of the sorter's bytes that `#gathered` has been told of, and the part that the result has taken over. */
+  #sortedBytes = 0;
+  #takenOverBytes = 0;
   /** Keys that passed the filters, as far as they were looked at. */
   #passed = 0;
 
-  constructor(store: MvccStore, request: RangeRequest, revision: number, changes: number) {
+  constructor(
+    store: MvccStore,
+    request: RangeRequest,
+    revision: number,
+    changes: number,
+    gathered: Gathered,
+  ) {
+    this.#gathered = gathered;
     this.#store = store;
     this.#request = request;
     this.revision = revision;
@@ -173,7 +185,8 @@ class Scan {
     this.#collectMax = request.countOnly ? 0 : collectMax(request);
     const { sortTarget = 'key', sortOrder } = request;
     this.descends = sortTarget === 'key' && sortOrder === 'descend';
-    if (sortTarget !== 'key') this.sorter = new Sorter(comparison(sortTarget, sortOrder), this.#limit);
+    if (sortTarget !== 'key')
+      this.sorter = new Sorter(comparison(sortTarget, sortOrder), this.#limit, bytesOf);
   }
 
   /** Whether there are more keys than were asked for. */
@@ -216,14 +229,24 @@ class Scan {
     this.kvs.push(kv);
     this.payloadBytes += bytes;
     // A value that was read for sorting has been counted already.
-    this.#newlyHeldBytes += this.sorter !== undefined && kv === found.kv ? 0 : PAIR_BYTES + bytes;
+    if (this.sorter !== undefined && kv === found.kv) this.#takenOverBytes += PAIR_BYTES + bytes;
+    else this.#gathered.add(PAIR_BYTES + bytes);
   }
 
-  /** Estimates by how much the memory of this read has grown since the last call. */
-  newlyHeldBytes(): number | undefined {
-    const bytes = this.#newlyHeldBytes;
-    this.#newlyHeldBytes = 0;
-    return bytes > 0 ? bytes : undefined;
+  /** Estimates by how much the memory of this read has changed since the last call. */
+  report(): number | undefined {
+    this.#countSorted(this.sorter?.bytes ?? 0);
+    return this.#gathered.report();
+  }
+
+  /** Stops counting what the sorter held, except for the values that are now in the result. */
+  releaseSorted(): void {
+    this.#countSorted(this.#takenOverBytes);
+  }
+
+  #countSorted(bytes: number): void {
+    this.#gathered.add(bytes - this.#sortedBytes);
+    this.#sortedBytes = bytes;
   }
 
   /** False once enough keys are collected and only the count remains. */
@@ -240,12 +263,12 @@ class Scan {
     }
     if (this.#request.sortTarget === 'value') found.kv ??= this.#store.valueOf(found.head);
     this.sorter.push(found);
-    // The sorter keeps up to twice the limit, and the first keys stand for those that it chooses.
-    if (this.#passed > 2 * this.#limit) return 1;
-    const { key, kv } = found;
-    this.#newlyHeldBytes += FOUND_BYTES + key.length + (kv ? PAIR_BYTES + key.length + kv.value.length : 0);
     return 1;
   }
+}
+
+function bytesOf({ key, kv }: Found): number {
+  return FOUND_BYTES + key.length + (kv ? PAIR_BYTES + key.length + kv.value.length : 0);
 }
 
 /**
@@ -298,7 +321,8 @@ const COMPARE: Record<Exclude<SortTarget, 'key'>, (a: Found, b: Found) => number
 function toKeyValue(store: MvccStore, found: Found, keysOnly: boolean): KeyValue {
   if (!keysOnly) return found.kv ?? store.valueOf(found.head);
   const { key, head, kv } = found;
-  if (kv !== undefined) return { ...kv, value: NO_VALUE };
+  // The key of `kv` is a view of its record, and would keep the value in memory.
+  if (kv !== undefined) return { ...kv, key, value: NO_VALUE };
   const { createRevision, version, lease } = head;
   return { key, value: NO_VALUE, createRevision, modRevision: head.main, version, lease };
 }

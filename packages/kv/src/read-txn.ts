@@ -1,6 +1,7 @@
 /** Read-only transactions. They read at one revision, in steps, while other commands are applied. */
 import type { Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
+import { Gathered } from './gathered.ts';
 import { keyRange } from './key-range.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import { eachHead, rangeSteps } from './range.ts';
@@ -27,7 +28,7 @@ export function* readTxnSteps(store: MvccStore, request: TxnRequest): Steps<TxnR
       // Within a transaction 0 is the newest state, and a negative revision too unless it is below the compact one.
       if (revision !== 0) store.checkReadable(revision, { currentRevision, compactRevision });
     }
-    return { ...(yield* runTxn(store, chosen, currentRevision)), revision: currentRevision };
+    return { ...(yield* runTxn(store, chosen, currentRevision, new Gathered())), revision: currentRevision };
   } finally {
     held.release(compactRevision);
   }
@@ -80,16 +81,21 @@ function* holds(store: MvccStore, compare: Compare, at: number): Steps<boolean> 
 const WEIGHT_OF_ANOTHER = 4;
 
 /** Range responses carry the revision. A nested transaction's response carries none. */
-function* runTxn(store: MvccStore, { succeeded, ops }: ChosenTxn, at: number): Steps<TxnResult> {
+function* runTxn(
+  store: MvccStore,
+  { succeeded, ops }: ChosenTxn,
+  at: number,
+  gathered: Gathered,
+): Steps<TxnResult> {
   const responses: ResponseOp[] = [];
   for (const op of ops) {
-    if (op.type === 'txn') responses.push({ type: 'txn', txn: yield* runTxn(store, op.txn, at) });
+    if (op.type === 'txn') responses.push({ type: 'txn', txn: yield* runTxn(store, op.txn, at, gathered) });
     else {
       const { revision = 0 } = op.range;
-      const range = yield* rangeSteps(store, op.range, revision > 0 ? revision : at, at);
+      const range = yield* rangeSteps(store, op.range, revision > 0 ? revision : at, at, gathered);
       responses.push({ type: 'range', range });
     }
-    yield;
+    yield gathered.reportResponse();
   }
   return { revision: 0, succeeded, responses };
 }

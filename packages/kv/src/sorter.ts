@@ -2,29 +2,47 @@ import type { Steps } from '@muster/base';
 
 /** Items sorted at a time: a fraction of a millisecond. */
 const RUN = 512;
+/** Fewer bytes than this are not worth pruning for. */
+const SPARE_BYTES = 1024 * 1024;
 
-/** A stable sort in small steps that keeps the first `limit` items. If it is pruned, it holds about twice as many. */
+/**
+ * A stable sort in small steps that keeps the first `limit` items. If it is pruned whenever it is crowded, it holds
+ * about twice as much, by number and by size.
+ */
 export class Sorter<T> {
   readonly #compare: (a: T, b: T) => number;
   readonly #limit: number;
+  readonly #bytesOf: (item: T) => number;
+  #bytes = 0;
+  #bytesWhenPruned = 0;
   #run: T[] = [];
   #runs: T[][] = [];
   /** The number of items in `#runs`. */
   #size = 0;
 
-  constructor(compare: (a: T, b: T) => number, limit: number) {
+  constructor(compare: (a: T, b: T) => number, limit: number, bytesOf: (item: T) => number) {
+    this.#bytesOf = bytesOf;
     this.#compare = compare;
     this.#limit = limit;
   }
 
+  /** The memory of the items that it holds. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   push(item: T): void {
+    this.#bytes += this.#bytesOf(item);
     this.#run.push(item);
     if (this.#run.length === RUN) this.#closeRun();
   }
 
-  /** Whether `prune` would drop most of the items. */
+  /** Whether `prune` would drop most of the items, or may drop most of the bytes. */
   get isCrowded(): boolean {
-    return this.#size > 2 * this.#limit;
+    if (this.#size > 2 * this.#limit) return true;
+    return (
+      this.#size + this.#run.length > this.#limit && this.#bytes > 2 * this.#bytesWhenPruned + SPARE_BYTES
+    );
   }
 
   /** Returns the sorted items. */
@@ -45,6 +63,7 @@ export class Sorter<T> {
       this.#runs = merged;
     }
     this.#size = this.#runs[0]?.length ?? 0;
+    this.#bytesWhenPruned = this.#bytes;
   }
 
   #closeRun(): void {
@@ -58,7 +77,7 @@ export class Sorter<T> {
       this.#size -= last.length;
     }
     run.sort(this.#compare);
-    if (run.length > this.#limit) run.length = this.#limit;
+    while (run.length > this.#limit) this.#bytes -= this.#bytesOf(run.pop() as T);
     this.#runs.push(run);
     this.#size += run.length;
   }
@@ -66,7 +85,8 @@ export class Sorter<T> {
   *#merge(first: readonly T[], second: readonly T[]): Steps<T[]> {
     const out: T[] = [];
     const length = Math.min(this.#limit, first.length + second.length);
-    for (let i = 0, k = 0; out.length < length; ) {
+    let [i, k] = [0, 0];
+    while (out.length < length) {
       const [a, b] = [first[i], second[k]];
       if (b === undefined || (a !== undefined && this.#compare(a, b) <= 0)) {
         out.push(a as T);
@@ -77,6 +97,15 @@ export class Sorter<T> {
       }
       if (out.length % RUN === 0) yield;
     }
+    yield* this.#drop(first, i);
+    yield* this.#drop(second, k);
     return out;
+  }
+
+  *#drop(items: readonly T[], from: number): Steps<void> {
+    for (let i = from; i < items.length; i++) {
+      this.#bytes -= this.#bytesOf(items[i] as T);
+      if ((i - from + 1) % RUN === 0) yield;
+    }
   }
 }

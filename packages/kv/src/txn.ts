@@ -25,7 +25,10 @@ import type {
 const NO_VALUE = new Uint8Array(0);
 /** A transaction with more operations than this, at all depths together, counts as long. */
 const SHORT_OPS_MAX = 128;
-/** The most bytes of previous values that a deletion reads while it is applied. More become a late read. */
+/**
+ * The most bytes of previous values that a deletion or a whole transaction keeps while it is applied, on every member
+ * and outside any client's budget. More become late reads.
+ */
 const PREV_BYTES_MAX = 64 * 1024;
 /** Sorts after the binary string of every key. */
 const AFTER_ALL_KEYS = '\u0100';
@@ -208,7 +211,7 @@ export function* executeTxn(
     if (writer.shouldPause()) yield* writer.pause();
     if (op.type === 'range') responses.push(leaveRead(writer, op.range, lateReads));
     else if (op.type === 'put') {
-      responses.push({ type: 'put', put: executePut(store, writer, op.put) });
+      responses.push({ type: 'put', put: executeTxnPut(store, writer, op.put, lateReads) });
       if (!deleted.isEmpty) deleted.remove(binaryString(op.put.key));
     } else if (op.type === 'deleteRange') {
       const deleteRange = yield* executeDeleteRange(store, writer, op.deleteRange, lateReads, deleted);
@@ -235,6 +238,33 @@ export function isLongTxn({ wantPrevValues }: MvccStore, planned: PlannedTxn): b
     return (asksForValue || wantPrevValues) && ++valueReads > SHORT_VALUE_READS_MAX;
   };
   return planned.ops.some(isLong);
+}
+
+/** Counts a previous value, and returns whether the response may keep it. */
+function mayKeep(writer: RevisionWriter, { key, value }: KeyValue): boolean {
+  writer.prevBytes += key.length + value.length;
+  return writer.prevBytes <= PREV_BYTES_MAX;
+}
+
+function executeTxnPut(
+  store: MvccStore,
+  writer: RevisionWriter,
+  put: PutRequest,
+  lateReads: LateRead[],
+): PutResult {
+  if (!put.prevKv) return executePut(store, writer, put);
+  const { main, changes } = writer;
+  if (writer.prevBytes > PREV_BYTES_MAX) executePut(store, writer, { ...put, prevKv: false });
+  else {
+    const result = executePut(store, writer, put);
+    if (result.prevKv === undefined || mayKeep(writer, result.prevKv)) return result;
+  }
+  const result: { revision: number; prevKv?: KeyValue } = { revision: main };
+  const take = ({ kvs: [before] }: RangeResult): void => {
+    if (before !== undefined) result.prevKv = before;
+  };
+  lateReads.push({ request: { key: put.key }, main, changes, visible: main, take });
+  return result;
 }
 
 /** The put must have passed `checkPut` or `checkTxnPut`. */
@@ -264,15 +294,13 @@ export function* executeDeleteRange(
   deleted = new IntervalSet(),
 ): Steps<DeleteRangeResult> {
   let prevKvs: KeyValue[] = [];
-  let prevBytes = 0;
-  let isLate = false;
+  let isLate = prevKv && writer.prevBytes > PREV_BYTES_MAX;
   const changesBefore = writer.changes;
   const remove = (each: Uint8Array, head: KeyHead): void => {
     const before = writer.delete(each, head, prevKv && !isLate);
     if (before === undefined) return;
     prevKvs.push(before);
-    prevBytes += before.value.length;
-    if (prevBytes > PREV_BYTES_MAX) isLate = true;
+    if (!mayKeep(writer, before)) isLate = true;
   };
   const range = keyRange(key, rangeEnd);
   if (range.kind === 'single') {

@@ -7,7 +7,7 @@ import { isCaughtUp } from './membership/checks.ts';
 import type { MemberAnswer, MemberCall } from './requests/member-call-codec.ts';
 import { hashKeys } from './upkeep/hashing.ts';
 
-/** The most long lists of a lease's keys that are collected at a time. No client is charged for them meanwhile. */
+/** The most long lists of a lease's keys that are collected at a time. The member that asks charges its client. */
 const LISTS_MAX = 16;
 
 /**

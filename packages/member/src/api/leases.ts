@@ -96,10 +96,12 @@ async function longList(
   const giveUp = (): never => {
     throw new KvError(owner.over ? 'CANCELED' : 'TIMEOUT');
   };
-  const ask = async () =>
-    owner.over || member.clock.nowMs() >= deadlineMs
-      ? giveUp()
-      : calls.callLeader(call, options, 'timeToLive');
+  const ask = async () => {
+    if (owner.over || member.clock.nowMs() >= deadlineMs) giveUp();
+    // The leader knows no client and sends the list whole, so the client is charged beforehand, by this member's copy.
+    if (caller?.hold) await calls.inSlices(options, (machine) => machine.leases.measureKeys(call.id));
+    return calls.callLeader(call, options, 'timeToLive');
+  };
   return lists.run(owner, ask, { clock: member.clock, deadlineMs, giveUp });
 }
 
