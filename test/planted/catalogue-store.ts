@@ -24,9 +24,9 @@ export const STORE: readonly Planted[] = [
       },
       {
         file: TXN,
-        find: "      responses.push({ type: 'put', put: executePut(store, writer, op.put) });\n",
+        find: "      responses.push({ type: 'put', put: executeTxnPut(store, writer, op.put, lateReads) });\n",
         replace:
-          "      checkTxnPut(store, op.put, () => store.liveHead(op.put.key) !== undefined);\n      responses.push({ type: 'put', put: executePut(store, writer, op.put) });\n",
+          "      checkTxnPut(store, op.put, () => store.liveHead(op.put.key) !== undefined);\n      responses.push({ type: 'put', put: executeTxnPut(store, writer, op.put, lateReads) });\n",
       },
     ],
     oracle: ['linearizability', 'watch', 'store-hash', 'fatal'],

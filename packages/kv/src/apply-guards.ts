@@ -24,7 +24,10 @@ export function alarmRefusal(command: Command, alarms: AlarmView): KvError | und
   return undefined;
 }
 
-/** Estimates the bytes that a command adds to the store. It is 0 for commands that a full store still accepts. */
+/**
+ * Estimates the bytes that a command adds to the store, apart from the values that it keeps (kept-values.ts). It is 0
+ * for commands that a full store still accepts.
+ */
 export function commandCost(command: Command): number {
   switch (command.type) {
     case 'put':

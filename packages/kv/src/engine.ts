@@ -74,6 +74,8 @@ export interface Engine extends EngineReader {
   readonly failure?: Error | undefined;
   /** Bytes on disk and bytes in use, for Status and the quota. */
   size(): { readonly total: number; readonly inUse: number };
+  /** Sealed bytes that `size` does not include yet, if it lags. */
+  readonly unmeasuredBytes?: number;
   /** Sealed bytes that wait to become durable: the apply loop slows down when this grows. */
   readonly pendingBytes: number;
 }

@@ -1,6 +1,6 @@
 export type * from './api.ts';
 export type { ApplyResult } from './applier.ts';
-export { isReadOnlyTxn, isSerializableTxn } from './apply-guards.ts';
+export { commandCost, isReadOnlyTxn, isSerializableTxn } from './apply-guards.ts';
 export {
   checkLease,
   checkRead,
@@ -30,6 +30,7 @@ export { type BackendBucket, type BackendStamp, etcdBuckets } from './etcd-backe
 export { BackendImport, type ImportOptions } from './etcd-import.ts';
 export { BackendDamaged } from './etcd-proto.ts';
 export type { EventsOptions } from './history.ts';
+export { keepsValues } from './kept-values.ts';
 export { type Lease, type LeaseCheckpoint, type LeaseTable, MAX_LEASE_TTL_SECONDS } from './lease-table.ts';
 export { MemoryEngine, type MemoryEngineOptions } from './memory-engine.ts';
 export { createConcurrency } from './recipes/concurrency.ts';

@@ -12,6 +12,7 @@ import type { Command } from './commands.ts';
 import { Compactor } from './compaction.ts';
 import type { Engine } from './engine.ts';
 import { type EventsOptions, eventsBetween } from './history.ts';
+import { keptBytesOf } from './kept-values.ts';
 import { type LateRead, readLate } from './late-reads.ts';
 import { LeaseTable } from './lease-table.ts';
 import { MvccStore } from './mvcc-store.ts';
@@ -80,7 +81,7 @@ export class StateMachine {
   /** The epochs that this store has had, the current one first. */
   #names: readonly bigint[];
   #printed: { readonly name: bigint; readonly text: string | undefined } = { name: 0n, text: undefined };
-  /** The engine's size at the last `flushMeta`, and an estimate of the bytes written since. */
+  /** The size of the engine's sealed units, and an estimate of the bytes written since the last `flushMeta`. */
   #bytesInUse = 0;
   #bytesSince = 0;
 
@@ -95,7 +96,6 @@ export class StateMachine {
     this.#store.compactRevision = meta.compactRevision;
     this.#compactor = new Compactor(this.#store, options.compactionBatch ?? COMPACTION_BATCH, meta);
     this.#quotaBytes = options.quotaBytes ?? 0;
-    this.#bytesInUse = this.#quotaBytes === 0 ? 0 : engine.size().inUse;
     this.#applier = new Applier({
       store: this.#store,
       cluster: this.#cluster,
@@ -174,14 +174,18 @@ export class StateMachine {
     const refusal = alarmRefusal(command, this.#cluster) ?? this.refusalFor(command, origin);
     if (refusal) return { revision: this.currentRevision, events: [], error: refusal };
     const before = this.currentRevision;
-    const fits = this.quotaAllows(command);
+    const room = this.roomBytes;
+    const { counters } = this.#store;
+    const putBytesBefore = counters.putBytes;
     try {
       const { result, events } = yield* this.#applier.run(command, index);
       const revision = this.currentRevision;
       if (events.length > 0) assert(revision === before + 1, () => `revision ${before} -> ${revision}`);
       if (revision !== before) this.#metaChanged = true;
-      this.#bytesSince += commandCost(command);
-      if (fits) return { revision, events, result };
+      // Only the bytes that were put show the values that the command has kept.
+      const cost = Math.max(commandCost(command), counters.putBytes - putBytesBefore);
+      this.#bytesSince += cost;
+      if (cost === 0 || cost < room) return { revision, events, result };
       mark('kv: write-that-fills-the-store-takes-place');
       return { revision, events, error: new KvError('NO_SPACE'), applied: result };
     } catch (thrown) {
@@ -213,12 +217,26 @@ export class StateMachine {
 
   /**
    * Returns false if the command would exceed the quota. The member that received it then raises the NOSPACE alarm and
-   * refuses it. Commands that add no data always pass.
+   * refuses it. Commands that add no data always pass. `keptBytes` comes from `measureKept`.
    */
-  quotaAllows(command: Command): boolean {
+  quotaAllows(command: Command, keptBytes = 0): boolean {
     if (this.#quotaBytes === 0) return true;
     const cost = commandCost(command);
-    return cost === 0 || this.#bytesInUse + this.#bytesSince + cost < this.#quotaBytes;
+    return cost === 0 || cost + keptBytes < this.roomBytes;
+  }
+
+  /** The bytes that are left below the quota, or `Infinity` without one. */
+  get roomBytes(): number {
+    if (this.#quotaBytes === 0) return Number.POSITIVE_INFINITY;
+    // Engines differ in whether their size includes the open unit, so it is read only while that has added nothing.
+    if (this.#bytesSince === 0)
+      this.#bytesInUse = this.#engine.size().inUse + (this.#engine.unmeasuredBytes ?? 0);
+    return this.#quotaBytes - this.#bytesInUse - this.#bytesSince;
+  }
+
+  /** Measures the values that the command would store again because of `ignoreValue`. */
+  *measureKept(command: Command): Steps<{ readonly keptBytes: number }> {
+    return { keptBytes: yield* keptBytesOf(this.#store, command) };
   }
 
   /** Throws `COMPACTED` or `FUTURE_REVISION`. */
@@ -315,8 +333,6 @@ export class StateMachine {
       this.#engine.put('meta', STORE_META_KEY, encodeStoreMeta(this.#meta()));
       this.#metaChanged = false;
     }
-    if (this.#quotaBytes === 0) return;
-    this.#bytesInUse = this.#engine.size().inUse;
     this.#bytesSince = 0;
   }
 

@@ -470,6 +470,8 @@ describe('leases', () => {
     // The quota counts 256 extra bytes for a put and 64 for a grant. Each fits alone, but not both.
     const value = new Uint8Array(room - 256 - 1 - 30);
     const filling = first.api.put({ key: utf8('b'), value, lease: 0n });
+    // Otherwise the small grant would pass the put.
+    first.member?.proposer.proposeQueued();
     const granting = code(first.api.leaseGrant({ id: 7n, ttlSeconds: 5 }));
     await cluster.wait(filling);
     assert.equal(await cluster.wait(granting), 'NO_SPACE');

@@ -157,6 +157,10 @@ export class LmdbEngine implements Engine {
     return this.#store.size();
   }
 
+  get unmeasuredBytes(): number {
+    return this.#store.pendingBytes;
+  }
+
   /** Flushes sealed units and closes. Nothing may use the engine afterwards. */
   close(): Promise<void> {
     this.#closed = true;

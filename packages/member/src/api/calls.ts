@@ -1,14 +1,15 @@
 import { mark, type Steps } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
-import type {
-  ApplyOutcome,
-  ApplyResult,
-  AuthStore,
-  CallOptions,
-  Command,
-  Origin,
-  StateMachine,
-  WithHeader,
+import {
+  type ApplyOutcome,
+  type ApplyResult,
+  type AuthStore,
+  type CallOptions,
+  type Command,
+  keepsValues,
+  type Origin,
+  type StateMachine,
+  type WithHeader,
 } from '@muster/kv';
 import { NONE } from '@muster/raft';
 import type { Member } from '../member.ts';
@@ -183,18 +184,43 @@ export class Calls {
     options: CallOptions,
     type: T,
   ): Promise<Result<T>> {
-    if (!this.member.machine.quotaAllows(command)) {
+    const keptBytes = keepsValues(command) ? await this.#keptBytes(command, options) : 0;
+    if (!this.member.machine.quotaAllows(command, keptBytes)) {
       await this.#writer(command, options);
-      await this.#refuseForSpace(options);
+      await this.#refuseIfFull(command, keptBytes, options);
     }
-    return this.replicate(command, options, type);
+    try {
+      return await this.replicate(command, options, type, keptBytes);
+    } catch (error) {
+      // Other writes have filled the store meanwhile. This one may have been applied, so its error must stay as it is.
+      if (error instanceof KvError && error.code === 'NO_SPACE') {
+        await this.#refuseIfFull(command, keptBytes, options).catch(() => {});
+      }
+      throw error;
+    }
+  }
+
+  /** Measures the values that the command keeps, if there is a quota and the client may write them. */
+  async #keptBytes(command: Command, options: CallOptions): Promise<number> {
+    if (!Number.isFinite(this.member.machine.roomBytes)) return 0;
+    this.admit(options);
+    await this.#writer(command, options);
+    for (;;) {
+      if (this.member.slices.spent) await this.#turn(options);
+      const measured = await this.inSlices(options, (machine) => machine.measureKept(command));
+      if (measured !== REPLACED) return measured.keptBytes;
+    }
   }
 
   /** As in etcd, the member that reaches the quota raises the alarm, and the alarm stops writes on all members. */
-  async #refuseForSpace(options: CallOptions): Promise<never> {
-    const memberId = this.member.id;
-    const raised = this.member.machine.alarms().some((a) => a.memberId === memberId && a.alarm === 'nospace');
-    if (!raised) {
+  async #refuseIfFull(command: Command, keptBytes: number, options: CallOptions): Promise<void> {
+    const { id: memberId, engine } = this.member;
+    const isRaised = () =>
+      this.member.machine.alarms().some((a) => a.memberId === memberId && a.alarm === 'nospace');
+    // The size of what the engine has not stored yet is an estimate, which is too little reason to stop all writes.
+    if (engine.unmeasuredBytes && !isRaised()) await new Promise((resolve) => engine.flush(resolve));
+    if (this.member.machine.quotaAllows(command, keptBytes)) return;
+    if (!isRaised()) {
       mark('member: quota-raises-its-alarm');
       await this.replicate(
         { type: 'alarm', action: 'activate', memberId, alarm: 'nospace' },
@@ -213,13 +239,14 @@ export class Calls {
     command: Command,
     options: CallOptions,
     type: T,
+    keptBytes = 0,
   ): Promise<Result<T>> {
     this.admit(options);
     for (let retries = 0; ; retries++) {
       const writer = this.#writer(command, options);
       const origin = writer instanceof Promise ? await writer : writer;
       try {
-        return await this.#submit(command, options, type, origin);
+        return await this.#submit(command, options, type, origin, keptBytes);
       } catch (error) {
         if (retries === OLD_REVISION_RETRIES || !this.#mayKnowBetter(error, origin, options)) throw error;
         mark('member: write-judged-again-by-newer-rights');
@@ -255,6 +282,7 @@ export class Calls {
     options: CallOptions,
     type: T,
     origin: Origin,
+    keptBytes: number,
   ): Promise<Result<T>> {
     return new Promise((resolve, reject) => {
       const stop = onAbort(options.signal, reject);
@@ -276,7 +304,7 @@ export class Calls {
       };
       const wantsLate = options.tookPlace !== undefined;
       const owner = options.caller;
-      this.member.proposer.submit(command, options.timeoutMs, done, { origin, owner, wantsLate });
+      this.member.proposer.submit(command, options.timeoutMs, done, { origin, owner, wantsLate, keptBytes });
     });
   }
 

@@ -1,5 +1,5 @@
 import { mark, OwnerQueue } from '@muster/base';
-import { type Command, type OpenRead, workOf } from '@muster/kv';
+import { type Command, commandCost, type OpenRead, workOf } from '@muster/kv';
 import type { MemberState } from '../state.ts';
 import type { PendingWrite, PendingWrites } from './pending.ts';
 
@@ -18,9 +18,18 @@ const SLOW_ESTIMATES_MAX = 16;
 const WAITING_SHARE = 0.75;
 /** What a client's connection has waiting counts this much more against it, and so does what its address has. */
 const OWN_SURCHARGE = 0.25;
+/** A member's light writes may take this share of the room below the quota, since it cannot see those of the others. */
+const LIGHT_QUOTA_SHARE = 1 / 8;
+/** A write takes about this much more in the store than in the log. */
+const RECORD_BYTES = 256;
 
-/** `reads` is empty once they have been estimated. */
-type Heavy = { readonly write: PendingWrite; cost: number; reads: readonly OpenRead[] };
+/** `stores` is the estimate of the bytes that it adds to the store. `reads` is empty once they have been estimated. */
+type Heavy = {
+  readonly write: PendingWrite;
+  readonly stores: number;
+  cost: number;
+  reads: readonly OpenRead[];
+};
 
 /** The writes of one kind. The next is admitted while the cost of those in flight is below `costMax`. */
 type Lane = {
@@ -42,6 +51,9 @@ function addTo(sums: Map<unknown, number>, key: unknown, amount: number): void {
  * Limits the work that is in the log ahead of a light write. Heavy writes are of three kinds: large ones, small ones
  * that read the state, and slow ones, which an estimate shows to read much of it. Each kind has its own room, so that
  * none can starve another, and within a kind clients take turns.
+ *
+ * This also bounds by how much the quota is exceeded. A heavy write is checked against it when its turn comes, and near
+ * the quota every write that adds data counts as large.
  */
 export class HeavyWrites {
   readonly #member: MemberState;
@@ -55,6 +67,8 @@ export class HeavyWrites {
   readonly #ofAddress = new Map<unknown, number>();
   #bytes = 0;
   #size = 0;
+  /** The length of the waiting writes. */
+  #dataBytes = 0;
 
   constructor(member: MemberState, pending: PendingWrites) {
     this.#member = member;
@@ -76,34 +90,48 @@ export class HeavyWrites {
    * Returns `light` if the write may be proposed at once. Otherwise it `waits` for `release`, or is `refused` so that
    * heavy writes do not take the places of light ones.
    */
-  offer(write: PendingWrite, command: Command): 'light' | 'waits' | 'refused' {
+  offer(write: PendingWrite, command: Command, keptBytes: number): 'light' | 'waits' | 'refused' {
     // A leader's decisions must keep their order, and leases must end whatever clients do.
     if (write.onlyInTerm !== undefined) return 'light';
     const { largeFromBytes, pendingBytesMax } = this.#member.limits;
     const { operations, reads } = workOf(command);
     const bytes = write.data.length + operations * OPERATION_BYTES;
-    if (reads.length === 0 && bytes < largeFromBytes) return 'light';
+    const stores = commandCost(command) + keptBytes;
+    const isSmall = bytes < largeFromBytes && !this.#isNearQuota(stores);
+    if (reads.length === 0 && isSmall) return 'light';
     // The more a client has waiting, the sooner it is refused, so its flood leaves room for the others.
     const { owner } = write;
     const own = (this.#ofConnection.get(owner?.connection) ?? 0) + (this.#ofAddress.get(owner?.address) ?? 0);
     if (this.#bytes + OWN_SURCHARGE * own >= WAITING_SHARE * pendingBytesMax) return 'refused';
-    if (bytes < largeFromBytes) this.#add(this.#reading, { write, cost: 0, reads });
-    else this.#add(this.#large, { write, cost: bytes, reads });
+    if (isSmall) this.#add(this.#reading, { write, stores, cost: 0, reads });
+    else this.#add(this.#large, { write, stores, cost: Math.max(bytes, stores), reads });
     return 'waits';
   }
 
-  /** Moves the writes that may be proposed now to `queue`. */
-  release(queue: PendingWrite[]): void {
+  /** Whether the writes in flight and one that `stores` this much would take more than their share of the room. */
+  #isNearQuota(stores: number): boolean {
+    if (stores === 0) return false;
+    const pending = this.#pending;
+    const inFlight = pending.bytes - this.#dataBytes + (pending.size - this.#size) * RECORD_BYTES;
+    return inFlight + stores > LIGHT_QUOTA_SHARE * this.#member.machine.roomBytes;
+  }
+
+  /** Moves the writes that may be proposed now to `queue`, and passes those that exceed the quota to `refuse`. */
+  release(queue: PendingWrite[], refuse: (write: PendingWrite) => void): void {
     if (this.#size === 0) return;
     const givenUpMs = this.#member.clock.nowMs() + this.#member.timeoutMs();
     for (const lane of this.#lanes) {
       let estimates = SLOW_ESTIMATES_MAX;
       for (let room = this.#room(lane); room > 0 && estimates > 0 && lane.waiting.size > 0; ) {
         const heavy = this.#take(lane);
+        if (heavy.stores > 0 && heavy.stores >= this.#member.machine.roomBytes) {
+          refuse(heavy.write);
+          continue;
+        }
         if (this.#provesSlow(heavy, lane)) {
           mark('member: slow-write-travels-alone');
           estimates--;
-          this.#add(this.#slow, { write: heavy.write, cost: 1, reads: [] });
+          this.#add(this.#slow, { ...heavy, cost: 1 });
           continue;
         }
         room -= heavy.cost;
@@ -147,6 +175,7 @@ export class HeavyWrites {
 
   #count({ owner, data }: PendingWrite, by: 1 | -1): void {
     this.#size += by;
+    this.#dataBytes += by * data.length;
     const { pendingMax, pendingBytesMax } = this.#member.limits;
     // A short write counts as the bytes of one place, so that one sum bounds both the number and the size.
     const bytes = by * Math.max(data.length, Math.ceil(pendingBytesMax / pendingMax));

@@ -52,6 +52,10 @@ export class PendingWrites {
     return this.#bySequence.size;
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   full(extraBytes: number): boolean {
     return this.#bySequence.size >= this.#countMax || this.#bytes + extraBytes > this.#bytesMax;
   }

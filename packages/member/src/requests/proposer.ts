@@ -9,8 +9,10 @@ import { type PendingWrite, PendingWrites, type WriteDone } from './pending.ts';
 type Done = (error: KvError | undefined) => void;
 /** It hears of a membership change just before raft does, so that a leader can hand over before its own removal. */
 type Leadership = { beforeChange(steps: readonly ConfChangeStep[]): void };
-/** `origin` says in whose name the command runs; the default is the member's own. */
-type WriteOptions = Partial<Pick<PendingWrite, 'owner' | 'wantsLate' | 'onlyInTerm'> & { origin: Origin }>;
+/** `origin` says in whose name the command runs; the default is the member's own. For `keptBytes`, see `quotaAllows`. */
+type WriteOptions = Partial<
+  Pick<PendingWrite, 'owner' | 'wantsLate' | 'onlyInTerm'> & { origin: Origin; keptBytes: number }
+>;
 
 /**
  * Gives each command a request id, queues it, and proposes the queue to raft in batches. A proposal lost in a leader
@@ -62,7 +64,7 @@ export class Proposer {
       sawLeaderLoss: false,
     };
     const isExpiry = command.type === 'leaseRevoke' && options.onlyInTerm !== undefined;
-    const refusal = this.#refusal(data.length, isExpiry) ?? this.#enqueue(write, command);
+    const refusal = this.#refusal(data.length, isExpiry) ?? this.#enqueue(write, command, options.keptBytes);
     if (refusal) {
       member.counters.proposalsFailed++;
       return done(undefined, refusal);
@@ -71,8 +73,8 @@ export class Proposer {
     member.wake();
   }
 
-  #enqueue(write: PendingWrite, command: Command): KvError | undefined {
-    const verdict = this.#heavy.offer(write, command);
+  #enqueue(write: PendingWrite, command: Command, keptBytes = 0): KvError | undefined {
+    const verdict = this.#heavy.offer(write, command, keptBytes);
     if (verdict === 'light') this.#queue.push(write);
     return verdict === 'refused' ? new KvError('TOO_MANY_REQUESTS') : undefined;
   }
@@ -96,7 +98,7 @@ export class Proposer {
    * few heavy writes are in flight at a time, which bounds how long a light one waits behind them.
    */
   proposeQueued(): void {
-    this.#heavy.release(this.#queue);
+    this.#heavy.release(this.#queue, this.#refuseForSpace);
     while (this.#queue.length > 0) {
       const { batch, taken } = this.#nextBatch();
       if (batch.length > 0) {
@@ -117,6 +119,8 @@ export class Proposer {
       this.#queue.splice(0, taken);
     }
   }
+
+  readonly #refuseForSpace = (write: PendingWrite): void => this.#fail([write], 'NO_SPACE');
 
   /** Whether a heavy write waits although there is room for it. */
   get hasRoom(): boolean {
