@@ -100,8 +100,6 @@ export function checkCommand(auth: AuthStore, origin: Origin, leases: LeaseTable
     case 'memberAdd':
     case 'memberRemove':
     case 'memberPromote':
-      // These come with a raft configuration change that is already in force. They were checked when requested.
-      return;
     case 'compact':
     case 'alarm':
     case 'leaseCheckpoint':

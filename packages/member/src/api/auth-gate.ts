@@ -11,6 +11,7 @@ export class AuthGate {
   readonly #member: Member;
   readonly #signed: SignedTokens | undefined;
   readonly #barrier: (options: CallOptions) => Promise<void>;
+  #hasJoined = false;
 
   constructor(
     member: Member,
@@ -29,10 +30,23 @@ export class AuthGate {
   /**
    * A token takes precedence over a certificate, and both are ignored while authentication is off. Throws or rejects
    * with `USER_EMPTY`, `INVALID_AUTH_TOKEN` or `AUTH_OLD_REVISION`. It returns a promise only if it has to wait, so
-   * that the requests of one client keep their order.
+   * that the requests of one client keep their order. A joining member waits until it has the state.
    */
   identify(options: CallOptions): Origin | Promise<Origin> {
     if (options.internal) return 'internal';
+    if (!this.#isJoining()) return this.#ofCredentials(options);
+    // The wait is internal, because a learner refuses a client's linearizable read.
+    return this.#barrier({ ...options, internal: true }).then(() => this.#ofCredentials(options));
+  }
+
+  /** Until a new member has applied its own addition, its state says nothing about the cluster's data or rights. */
+  #isJoining(): boolean {
+    const member = this.#member;
+    this.#hasJoined ||= member.removed || member.machine.members().some(({ id }) => id === member.id);
+    return !this.#hasJoined;
+  }
+
+  #ofCredentials(options: CallOptions): Origin | Promise<Origin> {
     if (!this.enabled) return 'anonymous';
     if (options.token !== undefined) return this.#ofToken(options.token, options);
     if (options.certificateName !== undefined) return this.#user(options.certificateName);
