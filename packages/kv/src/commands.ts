@@ -151,6 +151,12 @@ export function revokedLease(bytes: Uint8Array): bigint | undefined {
   return command.type === kind ? command.id : undefined;
 }
 
+/** Whether an encoded command changes users, roles, or whether authentication is on. */
+export function changesRights(bytes: Uint8Array): boolean {
+  const kind = KINDS[(bytes[1] ?? 0) & KIND_BITS];
+  return kind !== 'authenticate' && AUTH_COMMANDS.some((each) => each === kind);
+}
+
 function readOrigin(tag: number, reader: ByteReader): Origin {
   if (tag & OF_USER) return { username: reader.text(), authRevision: reader.varint() } satisfies Identity;
   return tag & INTERNAL ? 'internal' : 'anonymous';

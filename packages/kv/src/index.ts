@@ -16,7 +16,14 @@ export type { AuthRole, AuthUser } from './auth/auth-records.ts';
 export { type AuthStore, ROOT } from './auth/auth-store.ts';
 export type * from './auth-api.ts';
 export { type OpenRead, workOf } from './command-work.ts';
-export { type Command, decodeCommand, encodeCommand, type RequestId, revokedLease } from './commands.ts';
+export {
+  type Command,
+  changesRights,
+  decodeCommand,
+  encodeCommand,
+  type RequestId,
+  revokedLease,
+} from './commands.ts';
 export {
   type Bounds,
   type Engine,

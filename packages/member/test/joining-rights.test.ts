@@ -65,3 +65,19 @@ test('a change of members is checked again when it is applied', async () => {
   assert.equal(member.machine.members().length, 3);
   assert.deepEqual([member.raft.confState.voters.length, member.raft.confState.learners], [3, []]);
 });
+
+test('a member that crashed before it stored `auth enable` serves nobody until it knows what became of it', async () => {
+  const cluster = new SimCluster(3, 4);
+  await withUsers(cluster);
+  const leader = await cluster.elect();
+  await cluster.wait(leader.api.authDisable(INTERNAL));
+  await cluster.run(3000);
+  const before = leader.disk.engine.crashCopy();
+  await cluster.wait(leader.api.authEnable());
+  for (const m of cluster.members) cluster.crash(m);
+  leader.disk.engine = before;
+  cluster.start(leader);
+  assert.equal(await cluster.wait(codeOf(get(leader, 'a', {}, true))), 'TIMEOUT');
+  for (const m of cluster.members) if (m !== leader) cluster.start(m);
+  assert.equal(await cluster.wait(codeOf(get(leader, 'a', {}, true))), 'USER_EMPTY');
+});

@@ -7,7 +7,12 @@ import { AuthGate } from './auth-gate.ts';
 test('a signed token of a revision that is not applied here yet waits until it is', async (t) => {
   expectMarks(t, 'member: signed-token-of-a-revision-not-applied-yet');
   const auth = { enabled: true, revision: 4 };
-  const member = { id: 1n, machine: { members: () => [{ id: 1n }], auth } } as unknown as Member;
+  const member = {
+    id: 1n,
+    applied: 0,
+    memoryLog: { lastIndex: 0 },
+    machine: { members: () => [{ id: 1n }], auth },
+  } as unknown as Member;
   const signed = {
     sign: () => Promise.reject(new Error('not asked')),
     verify: (token: string) => ({ username: 'ann', revision: Number(token) }),

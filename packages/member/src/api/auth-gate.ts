@@ -1,6 +1,6 @@
 import { mark } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions, Origin } from '@muster/kv';
+import { type CallOptions, changesRights, type Origin } from '@muster/kv';
 import type { Member } from '../member.ts';
 import type { SignedTokens } from './auth-ports.ts';
 
@@ -11,7 +11,9 @@ export class AuthGate {
   readonly #member: Member;
   readonly #signed: SignedTokens | undefined;
   readonly #barrier: (options: CallOptions) => Promise<void>;
-  #hasJoined = false;
+  /** The last entry about rights that was in the log at the start. A client may have had a response for it. */
+  readonly #rightsIndex: number;
+  #knowsRights = false;
 
   constructor(
     member: Member,
@@ -21,6 +23,7 @@ export class AuthGate {
     this.#member = member;
     this.#signed = signed;
     this.#barrier = barrier;
+    this.#rightsIndex = lastChangeOfRights(member);
   }
 
   get enabled(): boolean {
@@ -30,20 +33,23 @@ export class AuthGate {
   /**
    * A token takes precedence over a certificate, and both are ignored while authentication is off. Throws or rejects
    * with `USER_EMPTY`, `INVALID_AUTH_TOKEN` or `AUTH_OLD_REVISION`. It returns a promise only if it has to wait, so
-   * that the requests of one client keep their order. A joining member waits until it has the state.
+   * that the requests of one client keep their order. A member that has just joined or restarted may have to catch up first.
    */
   identify(options: CallOptions): Origin | Promise<Origin> {
     if (options.internal) return 'internal';
-    if (!this.#isJoining()) return this.#ofCredentials(options);
+    this.#knowsRights ||= this.#hasCaughtUp();
+    if (this.#knowsRights) return this.#ofCredentials(options);
     // The wait is internal, because a learner refuses a client's linearizable read.
-    return this.#barrier({ ...options, internal: true }).then(() => this.#ofCredentials(options));
+    return this.#barrier({ ...options, internal: true }).then(() => {
+      this.#knowsRights = true;
+      return this.#ofCredentials(options);
+    });
   }
 
   /** Until a new member has applied its own addition, its state says nothing about the cluster's data or rights. */
-  #isJoining(): boolean {
-    const member = this.#member;
-    this.#hasJoined ||= member.removed || member.machine.members().some(({ id }) => id === member.id);
-    return !this.#hasJoined;
+  #hasCaughtUp(): boolean {
+    const { id, removed, applied, machine } = this.#member;
+    return applied >= this.#rightsIndex && (removed || machine.members().some((member) => member.id === id));
   }
 
   #ofCredentials(options: CallOptions): Origin | Promise<Origin> {
@@ -99,6 +105,12 @@ export class AuthGate {
   #user(username: string): Origin {
     return { username, authRevision: this.#member.machine.auth.revision };
   }
+}
+
+function lastChangeOfRights({ memoryLog: log, applied }: Member): number {
+  if (log.lastIndex <= applied) return 0;
+  const entries = log.entries(applied + 1, log.lastIndex + 1, Number.POSITIVE_INFINITY);
+  return entries.findLast(({ type, data }) => type !== 'config' && changesRights(data))?.index ?? 0;
 }
 
 function invalidToken(): never {
