@@ -77,7 +77,8 @@ export class PeerAnswers {
   #learnerReady(id: NodeId): boolean {
     const { peers, stableIndex } = this.#member.raft.status();
     const learner = peers.find((peer) => peer.id === id);
-    return learner !== undefined && isCaughtUp(learner.match, stableIndex);
+    const isConnected = this.#member.options.transport.connectedForMs(id) !== undefined;
+    return learner !== undefined && isConnected && isCaughtUp(learner.match, stableIndex);
   }
 
   #isKnown(asker: bigint): MemberAnswer {

@@ -42,6 +42,29 @@ function assertAgreed(members: readonly SimMember[]): void {
 }
 
 describe('members', () => {
+  test('changes that arrive together are each checked against those before them', async () => {
+    const cluster = new SimCluster(3, 40);
+    const { api } = await cluster.elect();
+    await cluster.run(6000);
+    const additions = [4n, 5n, 6n].map((id) => code(api.memberAdd({ peerUrls: [url(id)] })));
+    assert.deepEqual(await cluster.wait(Promise.all(additions)), [
+      'no error',
+      'no error',
+      'MEMBER_NOT_ENOUGH_STARTED',
+    ]);
+  });
+
+  test('a learner that is down is not promoted, however much of the log it has', async () => {
+    const cluster = new SimCluster(1, 39);
+    const first = await cluster.elect();
+    const learner = await add(cluster, first, true);
+    assert.ok(await cluster.run(5000, started(first, learner.id)));
+    await cluster.run(500);
+    cluster.crash(learner);
+    await cluster.run(500);
+    assert.equal(await code(cluster.wait(first.api.memberPromote({ id: learner.id }))), 'LEARNER_NOT_READY');
+  });
+
   test('one grows to three, the third by way of a learner, and each has the data', async () => {
     const cluster = new SimCluster(1, 41);
     const first = await cluster.elect();
@@ -80,9 +103,11 @@ describe('members', () => {
         code(leader.api.memberAdd({ peerUrls: urls[0] as string[] })),
         code(follower.api.memberAdd({ peerUrls: urls[1] as string[], isLearner: true })),
         code(follower.api.memberUpdate({ id: other.id, peerUrls: urls[2] as string[] })),
+        // Like a change, this write first checks a right, so both are queued in the same turn.
+        code(follower.api.alarm({ action: 'deactivate', memberId: 1n, alarm: 'nospace' })),
       ]),
     );
-    assert.deepEqual(results, ['no error', 'no error', 'no error']);
+    assert.deepEqual(results, ['no error', 'no error', 'no error', 'no error']);
     await cluster.run(500);
     assertAgreed(cluster.members);
     assert.equal((await leader.api.memberList()).members.length, 5);

@@ -1,3 +1,4 @@
+import { FairTurns } from '@muster/base';
 import { KvError } from '@muster/contract';
 import {
   type CallOptions,
@@ -27,8 +28,21 @@ export function clusterService(calls: Calls) {
   const { strictReconfigCheck, learnersMax, memberIdOf, unixSeconds } = member.options.membership;
   // etcd leaves the revision out of this service's headers.
   const respond = (members: readonly MemberInfo[]) => ({ members, header: member.header(undefined) });
-  const change = async (command: Command, options: CallOptions) =>
-    respond((await calls.replicate(command, options, 'members')).members);
+  const turns = new FairTurns(1);
+  /** Changes take turns, so that `check` sees the result of those that arrived before. */
+  const change = (command: Command, options: CallOptions, check: (view: ClusterView) => void) => {
+    const { clock } = member;
+    const deadlineMs = clock.nowMs() + member.timeoutMs(options.timeoutMs);
+    const giveUp = (): never => {
+      throw new KvError(options.caller?.over ? 'CANCELED' : 'TIMEOUT');
+    };
+    const propose = async () => {
+      if (strictReconfigCheck) check(viewOf(member));
+      const timeoutMs = Math.max(1, deadlineMs - clock.nowMs());
+      return respond((await calls.replicate(command, { ...options, timeoutMs }, 'members')).members);
+    };
+    return turns.run(options.caller, propose, { clock, deadlineMs, giveUp });
+  };
   return {
     async memberList(request = {}, options = {}) {
       if (!calls.ports.legacy) await calls.permit(options, checkUser);
@@ -42,9 +56,9 @@ export function clusterService(calls: Calls) {
       calls.admit(options);
       const peerUrls = checkedPeerUrls(request.peerUrls);
       const isLearner = request.isLearner ?? false;
-      if (strictReconfigCheck) checkAdd(viewOf(member), isLearner);
       const id = memberIdOf(peerUrls, unixSeconds());
-      const response = await change({ type: 'memberAdd', id, peerUrls, isLearner, learnersMax }, options);
+      const command = { type: 'memberAdd', id, peerUrls, isLearner, learnersMax } as const;
+      const response = await change(command, options, (view) => checkAdd(view, isLearner));
       const added = response.members.find((each) => each.id === id);
       if (!added) throw new KvError('INTERNAL', { detail: 'the added member is missing from the list' });
       return { member: added, ...response };
@@ -54,14 +68,13 @@ export function clusterService(calls: Calls) {
       await calls.permit(options, checkRoot);
       calls.admit(options);
       const leaving = find(member, id);
-      if (strictReconfigCheck) checkRemove(viewOf(member), leaving);
-      return change({ type: 'memberRemove', id }, options);
+      return change({ type: 'memberRemove', id }, options, (view) => checkRemove(view, leaving));
     },
 
     async memberUpdate({ id, peerUrls }, options = {}) {
       await calls.permit(options, checkRoot);
       calls.admit(options);
-      return change({ type: 'memberUpdate', id, peerUrls: checkedPeerUrls(peerUrls) }, options);
+      return change({ type: 'memberUpdate', id, peerUrls: checkedPeerUrls(peerUrls) }, options, () => {});
     },
 
     async memberPromote({ id }, options = {}) {
@@ -72,8 +85,7 @@ export function clusterService(calls: Calls) {
       if (!isStarted(learner)) throw new KvError('LEARNER_NOT_READY');
       const { ready } = await calls.callLeader({ type: 'learnerReady', id }, options, 'learnerReady');
       if (!ready) throw new KvError('LEARNER_NOT_READY');
-      if (strictReconfigCheck) checkPromote(viewOf(member));
-      return change({ type: 'memberPromote', id }, options);
+      return change({ type: 'memberPromote', id }, options, checkPromote);
     },
   } satisfies Partial<EtcdApi>;
 }
