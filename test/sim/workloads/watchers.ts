@@ -1,5 +1,5 @@
 import { binaryString, prefixEnd, utf8 } from '@muster/base';
-import { ERRORS } from '@muster/contract';
+import { ERRORS, KvError } from '@muster/contract';
 import type { WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
 import { SimClient } from '../client.ts';
 import type { SimCluster } from '../cluster.ts';
@@ -24,6 +24,7 @@ class Watch {
   readonly #node: SimNode;
   #handle: WatchHandle | undefined;
   #isFull = false;
+  #isCreated = false;
 
   constructor(client: SimClient, node: SimNode, life: Life, request: WatchRequest) {
     this.#client = client;
@@ -53,6 +54,7 @@ class Watch {
     if (this.#isFull && response.type !== 'canceled') this.#fail(`got ${response.type} while it was full`);
     const wrong = this.rules.take(response);
     if (wrong !== undefined) this.#fail(wrong);
+    if (response.type === 'created') this.#isCreated = true;
     if (response.type === 'canceled') {
       this.ended = true;
       this.compactRevision = response.compactRevision;
@@ -64,6 +66,8 @@ class Watch {
   }
 
   #mayEndWith(reason: string): boolean {
+    // A joining member lets a watch wait for the state, and refuses it if that takes too long.
+    if (!this.#isCreated && KvError.fromText(reason)?.row.retryable) return true;
     const { isLearner } = this.life.member ?? {};
     return (
       reason === ERRORS.STOPPED.text || (isLearner === true && reason === ERRORS.LEARNER_UNSUPPORTED.text)

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, utf8 } from '@muster/base';
+import { ERRORS } from '@muster/contract';
 import type { Event, WatchSink } from '@muster/kv';
 import { type Encoding, JSON_LINES, PROTOBUF_FRAMES } from '../encoding.ts';
 import type { WatchMessage } from '../protobuf/watch.ts';
@@ -250,4 +251,15 @@ test('a flood of progress requests costs no more than creating the watches did',
   const asking = cpuOf(ask) + cpuOf((i) => report(i, 9));
   assert.deepEqual(answers, [9]);
   assert.ok(asking < 5 * creating, `${asking} µs against ${creating} µs`);
+});
+
+test('a watch that a member could not begin in time fails its stream, so that the client tries another', () => {
+  const { sink } = open(PROTOBUF_FRAMES as Encoding<unknown, Out>, false);
+  const refusal = {
+    type: 'canceled',
+    header: HEADER,
+    compactRevision: 0,
+    reason: ERRORS.TIMEOUT.text,
+  } as const;
+  assert.throws(() => sink(refusal), /request timed out/);
 });

@@ -24,6 +24,11 @@ type CreateRequest = WatchStreamRequest & { readonly type: 'create' };
 
 /** The id in responses that belong to no watch: a refused creation, or the progress of the whole stream. */
 const NO_WATCH_ID = -1n;
+/**
+ * A learner serves no watches, and a new member may not catch up in time. Clients take a refused watch as final, but try
+ * another member when the whole stream fails.
+ */
+const TRY_ELSEWHERE = ['LEARNER_UNSUPPORTED', 'TIMEOUT'] as const;
 
 /**
  * Serves the watches of one stream. Requests create them, cancel them and ask for their progress
@@ -300,10 +305,8 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
 
   #canceled(watcher: Watcher, response: WatchResponse & { readonly type: 'canceled' }): void {
     const { compactRevision, reason, header } = response;
-    if (reason === ERRORS.LEARNER_UNSUPPORTED.text) {
-      // A learner serves no watches. Failing the whole stream makes the client try another member.
-      return this.#stream.end(statusOf(new KvError('LEARNER_UNSUPPORTED')));
-    }
+    const elsewhere = TRY_ELSEWHERE.find((code) => reason === ERRORS[code].text);
+    if (elsewhere !== undefined) return this.#stream.end(statusOf(new KvError(elsewhere)));
     if (!watcher.created) {
       this.#forgetRefused(watcher);
       const cancelReason = reason || ERRORS.COMPACTED.text;

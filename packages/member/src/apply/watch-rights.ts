@@ -6,7 +6,6 @@ const CODE_NAMES: Readonly<Record<number, string>> = {
   [GrpcCode.INVALID_ARGUMENT]: 'InvalidArgument',
   [GrpcCode.PERMISSION_DENIED]: 'PermissionDenied',
   [GrpcCode.UNAUTHENTICATED]: 'Unauthenticated',
-  [GrpcCode.UNAVAILABLE]: 'Unavailable',
 };
 
 /** The auth revision of a holder who was never identified: a certificate's name while authentication was off. */
@@ -17,9 +16,13 @@ export function revokeWatches({ hub, machine }: MemberState): void {
   hub.revoke((holder, range) => reasonAgainstWatch(machine.auth, holder, range));
 }
 
-/** Formats an error as etcd does in the cancel reason of a forbidden watch: as the text of a gRPC status. */
+/**
+ * Formats an error as etcd does in the cancel reason of a forbidden watch: as the text of a gRPC status. An error that
+ * another member might not have keeps its plain text, by which the handlers recognise it.
+ */
 export function watchReason(thrown: unknown): string {
   const { row, message } = KvError.from(thrown);
+  if (row.retryable && row.grpc !== GrpcCode.INVALID_ARGUMENT) return message;
   return `rpc error: code = ${CODE_NAMES[row.grpc] ?? 'Unknown'} desc = ${message}`;
 }
 
