@@ -534,6 +534,19 @@ describe('the client port with TLS', () => {
     );
   });
 
+  it('takes no empty or half-written file for a list of authorities', () => {
+    const file = join(temporaryDirectory('authorities'), 'ca.pem');
+    const whole = readFileSync(ca.cert, 'latin1');
+    const load = (text: string) => {
+      writeFileSync(file, text);
+      const log = { info() {}, warn() {} } as unknown as TlsIdentityOptions['log'];
+      return new TlsIdentity({ name: 'client port', files: { ...server, ca: file }, policy: POLICY, log });
+    };
+    for (const text of ['', 'no certificate', whole.slice(0, 200), whole + whole.slice(0, 200)])
+      assert.throws(() => load(text), /ca\.pem: expected complete PEM certificates/);
+    load(`# A comment\n${whole}${whole}`);
+  });
+
   it('refuses a second handshake on one connection', async () => {
     await withPort(mutual(), async ({ number }) => {
       const socket = await dial(number, { ...shown(client), maxVersion: 'TLSv1.2' });

@@ -211,7 +211,7 @@ export class TlsIdentity {
       minVersion,
       ...(maxVersion === undefined ? {} : { maxVersion }),
       ...(cipherSuites.length === 0 ? {} : { ciphers: cipherList(cipherSuites), honorCipherOrder: true }),
-      ...(ca === undefined ? {} : { ca: readCertificates(ca, 'authority') }),
+      ...(ca === undefined ? {} : { ca: checkedAuthorities(ca, readCertificates(ca, 'authority')) }),
       ...(crl === undefined ? {} : { crl: revocationLists(read(crl)) }),
     };
     const own =
@@ -237,6 +237,16 @@ export class TlsIdentity {
       throw new StartRefused(`${files}: ${error instanceof Error ? error.message : String(error)}`);
     }
   }
+}
+
+/** Node accepts any text as a list of authorities, and then trusts only the certificates that it could read. */
+function checkedAuthorities(file: string, bytes: Buffer): Buffer {
+  const count = (pattern: RegExp): number => bytes.toString('latin1').match(pattern)?.length ?? 0;
+  const ends = count(/-----END [A-Z0-9 ]*CERTIFICATE-----/g);
+  if (ends > 0 && ends === count(/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----/g)) return bytes;
+  throw new StartRefused(
+    `${file}: expected complete PEM certificates of the trusted authorities, but it has none or is cut short`,
+  );
 }
 
 function refusalOf(
