@@ -1,6 +1,6 @@
 /** Uses openssl to create a certificate authority for tests, and to issue and revoke certificates. */
 import { execFileSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { temporaryDirectory } from './at-exit.ts';
 
@@ -15,6 +15,8 @@ type CertificateRequest = {
   readonly hosts?: readonly string[];
   /** Extended key usage; default: both. */
   readonly usage?: 'serverAuth' | 'clientAuth' | 'serverAuth,clientAuth';
+  /** Makes the certificate of an intermediate authority. */
+  readonly isAuthority?: boolean;
   /** Default: from yesterday to in thirty days. */
   readonly validFrom?: Date;
   readonly validTo?: Date;
@@ -46,12 +48,22 @@ export class CertificateAuthority {
   readonly #key: string;
   #count = 0;
 
-  constructor(name = 'test authority') {
+  /** With `parent`, this is an intermediate authority, which has the dates that are given there. */
+  constructor(
+    name = 'test authority',
+    parent?: { readonly by: CertificateAuthority } & Pick<CertificateRequest, 'validFrom' | 'validTo'>,
+  ) {
     this.directory = temporaryDirectory('certificates');
     this.cert = join(this.directory, 'ca.pem');
     this.#key = join(this.directory, 'ca-key.pem');
     writeFileSync(join(this.directory, 'ca.cnf'), CONFIG);
     writeFileSync(join(this.directory, 'index.txt'), '');
+    if (parent !== undefined) {
+      const pair = parent.by.issue({ ...parent, name, isAuthority: true });
+      copyFileSync(pair.cert, this.cert);
+      copyFileSync(pair.key, this.#key);
+      return;
+    }
     this.#openssl(
       'req',
       '-x509',
@@ -78,7 +90,9 @@ export class CertificateAuthority {
     writeFileSync(
       extensions,
       [
-        'keyUsage=digitalSignature',
+        request.isAuthority
+          ? 'keyUsage=keyCertSign,cRLSign\nbasicConstraints=CA:TRUE'
+          : 'keyUsage=digitalSignature',
         `extendedKeyUsage=${request.usage ?? 'serverAuth,clientAuth'}`,
         ...(names.length === 0 ? [] : [`subjectAltName=${names.join(',')}`]),
       ].join('\n'),

@@ -16,7 +16,6 @@ import { freePorts } from '../../../test/support/ports.ts';
 import { ClientPort, type GrpcHandler, type HttpHandler } from './client-port.ts';
 import { encodeFields } from './http2/hpack.ts';
 import { Places } from './places.ts';
-import { TURN_MS } from './tls/handshake-turns.ts';
 import { TlsIdentity, type TlsIdentityOptions } from './tls/identity.ts';
 
 const LIMITS = { headerBytes: 8192, headersTimeoutMs: 2000 };
@@ -572,8 +571,7 @@ describe('the client port with TLS', () => {
 });
 
 describe('a crowd of TLS handshakes', () => {
-  it('is served a few in each turn of the event loop, even if all begin at one moment', async (t) => {
-    t.mock.timers.enable({ apis: ['setTimeout'] });
+  it('is served a few in each turn of the event loop, even if all begin at one moment', async () => {
     const crowd = 120;
     const files = new CertificateAuthority().issue({ name: 'server' });
     const tls = new TlsIdentity({
@@ -592,8 +590,6 @@ describe('a crowd of TLS handshakes', () => {
       const sockets = Array.from({ length: crowd }, () => connectTcp(number, '127.0.0.1'));
       await Promise.all(sockets.map((socket) => once(socket, 'connect')));
       while (port.connections < crowd) await nextTurn();
-      // The connections that came last are stopped at the next change of turns.
-      t.mock.timers.tick(TURN_MS);
       let secured = 0;
       const clients = sockets.map((socket) =>
         connect({ socket, rejectUnauthorized: false }, () => secured++),
@@ -605,11 +601,9 @@ describe('a crowd of TLS handshakes', () => {
       const first = Promise.all(clients.map(ask));
       for (let before = 0; served < crowd; before = secured) {
         await nextTurn();
-        t.mock.timers.tick(TURN_MS);
         assert.ok(secured - before <= crowd / 3, `${secured - before} handshakes in one turn`);
       }
       await first;
-      // The turns no longer change, so a connection that still took part in them would get no answer.
       await Promise.all(clients.map(ask));
     } finally {
       port.destroy();

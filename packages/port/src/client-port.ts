@@ -17,12 +17,12 @@ import { Http2Code } from './http2/protocol.ts';
 import { refuse, serveRequest } from './http2/requests.ts';
 import { shutDown } from './http2/shutdown.ts';
 import { InputTurns } from './input-turns.ts';
+import { takeListener } from './listeners.ts';
 import { NodeClock } from './node-clock.ts';
 import type { Places } from './places.ts';
 import { ShortConnection, type ShortHandler, type ShortWayOptions } from './short-way.ts';
 import { sniff } from './sniff.ts';
 import { guardTls } from './tls/guard.ts';
-import { HandshakeTurns } from './tls/handshake-turns.ts';
 import type { TlsIdentity } from './tls/identity.ts';
 
 /** Handles the port's HTTP requests, of both HTTP versions. */
@@ -93,7 +93,6 @@ export class ClientPort {
   readonly #options: ListenOptions;
   readonly #budget: ByteBudget;
   readonly #inputs: InputTurns;
-  readonly #handshakes = new HandshakeTurns();
   #closing = false;
 
   private constructor(options: ListenOptions) {
@@ -265,19 +264,12 @@ export class ClientPort {
       ALPNProtocols: this.#options.http1Only ? ['http/1.1'] : ['h2', 'http/1.1'],
       handshakeTimeout: limits.headersTimeoutMs,
     });
-    const shakeHands = takeListener(server, 'connection');
-    server.on('connection', (socket: Socket) => {
-      if (!this.#admit(socket)) return;
-      this.#handshakes.begin(socket);
-      shakeHands(socket);
-    });
     const serveHttp1 = this.#http1(takeListener(server, 'secureConnection'));
-    guardTls(server, tls, (socket: TLSSocket) => {
-      this.#inputs.paceResets(socket);
+    const serve = (socket: TLSSocket): void => {
       if (socket.alpnProtocol === 'h2') this.#serveHttp2(socket);
       else this.#inputs.serve(socket, serveHttp1);
-    });
-    server.prependListener('secureConnection', (socket) => this.#handshakes.end(socket));
+    };
+    guardTls(server, tls, serve, { admit: (socket) => this.#admit(socket), budget: this.#budget });
     return server;
   }
 
@@ -373,14 +365,6 @@ function byAddress(urls: readonly string[]): readonly (readonly string[])[] {
     groups.set(key, [...(groups.get(key) ?? []), url]);
   }
   return [...groups.values()];
-}
-
-/** Removes Node's own listener and returns it, so that the caller can decide when it runs. */
-function takeListener(server: Server, event: string): (socket: Socket) => void {
-  const [listener] = server.listeners(event);
-  assert(listener !== undefined, () => `the server listens to ${event}`);
-  server.removeAllListeners(event);
-  return (socket) => void listener.call(server, socket);
 }
 
 const STATUS_OF: Readonly<Record<string, string>> = {

@@ -14,6 +14,12 @@ const ENDINGS: ReadonlySet<string | symbol> = new Set(['end', 'error', 'close'])
 /** Beyond this many waiting connections, the next is cleaned up at once, because a closed one counts against no limit. */
 const GONE_MAX = 20_000;
 
+/**
+ * The queue that a connection's input joins. Handshakes have their own, so that they do not delay the requests of their
+ * address. Input that is `unpaced` is delivered as it arrives.
+ */
+type Lane = 'usual' | 'handshake' | 'unpaced';
+
 /** What the connections of a port share. */
 class Pacing {
   readonly clock: Clock;
@@ -88,6 +94,11 @@ export class InputTurns {
     reader(socket);
   }
 
+  setLane(socket: Socket, lane: Lane): void {
+    const input = this.#known.get(socket);
+    if (input !== undefined) input.lane = lane;
+  }
+
   /** Counts a request as unanswered until `end` is called. */
   begin(socket: Socket): void {
     this.#known.get(socket)?.begin();
@@ -106,6 +117,7 @@ export class InputTurns {
 
 /** Paces one socket by patching its methods. A separate stream would cost more per request than parsing does. */
 class PacedInput {
+  lane: Lane = 'usual';
   readonly #pacing: Pacing;
   readonly #address: string;
   readonly #share: BudgetShare | undefined;
@@ -179,9 +191,8 @@ class PacedInput {
   #take(chunk: Buffer): void {
     if (
       this.#rest.length === 0 &&
-      chunk.length <= FIRST_BYTES &&
       this.#isWanted &&
-      this.#pacing.turns.isFree()
+      (this.lane === 'unpaced' || (chunk.length <= FIRST_BYTES && this.#pacing.turns.isFree()))
     ) {
       this.#give(chunk);
       if (!this.#isWanted) this.#pause();
@@ -224,12 +235,16 @@ class PacedInput {
       return this.#finish('end', []);
     }
     this.#waiting = true;
-    // Long input queues separately, so that it does not delay health checks and heartbeats.
-    const address = this.#restBytes > FIRST_BYTES ? `${this.#address} long` : this.#address;
-    this.#pacing.turns.later({ address, connection: this }, () => {
+    this.#pacing.turns.later({ address: this.#queue, connection: this }, () => {
       this.#waiting = false;
       if (this.#isWanted) this.#read();
     });
+  }
+
+  get #queue(): string {
+    if (this.lane !== 'usual') return `${this.#address} ${this.lane}`;
+    // Long input queues separately, so that it does not delay health checks and heartbeats.
+    return this.#restBytes > FIRST_BYTES ? `${this.#address} long` : this.#address;
   }
 
   #read(): void {

@@ -105,7 +105,7 @@ test('what the other side has against a certificate is said in words', async () 
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
-  const refused = once(server, 'tlsClientError');
+  const refused = new Promise((resolve) => server.on('connection', (socket) => socket.on('close', resolve)));
   await promisify(execFile)('openssl', [
     ...['s_client', '-connect', `127.0.0.1:${port}`, '-CAfile', ca.cert, '-verify_return_error'],
   ]).catch(() => {});

@@ -16,7 +16,9 @@ import { LogThrottle } from '@muster/base';
 import { StartRefused } from '../start-refused.ts';
 import { AddressCheck } from './address-check.ts';
 import { tlsReason } from './alerts.ts';
+import { chainRefusal, VERIFY_REASONS } from './chain.ts';
 import { cipherList, opensslCipher } from './cipher-suites.ts';
+import { type ChainCheck, HandshakeRefused } from './handshake-screen.ts';
 import { type CertificateFile, Validity } from './validity.ts';
 
 type TlsFiles = {
@@ -26,7 +28,7 @@ type TlsFiles = {
   /** The certificate for outgoing connections, if it differs from `cert`. */
   readonly clientCert?: string;
   readonly clientKey?: string;
-  /** A PEM bundle. The default is Node's trusted authorities. */
+  /** A PEM bundle. Without it, servers are verified by Node's authorities, and no client's certificate is accepted. */
   readonly ca?: string;
   /** PEM or DER. */
   readonly crl?: string;
@@ -59,13 +61,18 @@ export type TlsIdentityOptions = {
   readonly log: Log;
 };
 
+type Remote = Partial<Pick<TLSSocket, 'remoteAddress' | 'remotePort'>>;
+
 /** The server and client contexts, built from the same version of the files. */
 type Loaded = {
   readonly print: string;
   readonly server: SecureContextOptions;
   readonly client: SecureContext;
+  readonly authorities: readonly X509Certificate[];
   readonly validity: Validity;
 };
+
+const PEM_CERTIFICATE = /-----BEGIN [A-Z0-9 ]*CERTIFICATE-----[\s\S]*?-----END [A-Z0-9 ]*CERTIFICATE-----/g;
 
 /** New connections trigger a check for changed files, at most this often. */
 const LOOK_MS = 200;
@@ -103,6 +110,14 @@ export class TlsIdentity {
   } {
     const { requireCertificate } = this.policy;
     return { ...this.#loaded.server, requestCert: requireCertificate, rejectUnauthorized: false };
+  }
+
+  /** Screens clients' chains by the authorities of this edition. It is `undefined` if no certificate is requested. */
+  get chainCheck(): ChainCheck | undefined {
+    const { authorities } = this.#loaded;
+    return this.policy.requireCertificate
+      ? (chain) => chainRefusal(chain, authorities, Date.now())
+      : undefined;
   }
 
   /** Options for `tls.connect`, without the address. */
@@ -182,10 +197,12 @@ export class TlsIdentity {
   }
 
   /** Logs a failed handshake. */
-  handshakeFailed(error: NodeJS.ErrnoException, socket: TLSSocket): void {
+  handshakeFailed(error: NodeJS.ErrnoException, socket: Remote): void {
     // TCP health checks connect and disconnect, which is not worth logging.
     if (error.code === 'ECONNRESET') return;
-    this.#refuse({ ...remoteOf(socket), reason: HANDSHAKE_REASONS[error.code ?? ''] ?? tlsReason(error) });
+    const certificate = error instanceof HandshakeRefused ? error.certificate : undefined;
+    const reason = HANDSHAKE_REASONS[error.code ?? ''] ?? tlsReason(error);
+    this.#refuse({ ...remoteOf(socket), ...(certificate && unverifiedSubjectOf(certificate)), reason });
   }
 
   #refuse(fields: Readonly<Record<string, unknown>>): void {
@@ -207,11 +224,12 @@ export class TlsIdentity {
       certificates.push({ file, kind, bytes });
       return bytes;
     };
+    const trusted = ca === undefined ? undefined : checkedAuthorities(ca, readCertificates(ca, 'authority'));
     const common: SecureContextOptions = {
       minVersion,
       ...(maxVersion === undefined ? {} : { maxVersion }),
       ...(cipherSuites.length === 0 ? {} : { ciphers: cipherList(cipherSuites), honorCipherOrder: true }),
-      ...(ca === undefined ? {} : { ca: checkedAuthorities(ca, readCertificates(ca, 'authority')) }),
+      ...(trusted === undefined ? {} : { ca: trusted }),
       ...(crl === undefined ? {} : { crl: revocationLists(read(crl)) }),
     };
     const own =
@@ -231,7 +249,16 @@ export class TlsIdentity {
     try {
       createSecureContext(server);
       const client = createSecureContext({ ...common, ...shown });
-      return { print, server, client, validity: new Validity(certificates, this.#name, this.#log) };
+      const authorities = (trusted?.toString('latin1').match(PEM_CERTIFICATE) ?? []).map(
+        (pem) => new X509Certificate(`${pem}\n`),
+      );
+      return {
+        print,
+        server,
+        client,
+        authorities,
+        validity: new Validity(certificates, this.#name, this.#log),
+      };
     } catch (error) {
       const files = Object.values(this.#files).join(', ');
       throw new StartRefused(`${files}: ${error instanceof Error ? error.message : String(error)}`);
@@ -258,7 +285,7 @@ function refusalOf(
   if (!hasSubject(certificate)) return 'no certificate was shown';
   if (!socket.authorized) {
     const code = String(socket.authorizationError ?? 'not authorized');
-    return VERIFY_REASONS[code] ?? code;
+    return VERIFY_REASONS[code as keyof typeof VERIFY_REASONS] ?? code;
   }
   const name = commonNameOf(certificate);
   if (allowedNames.length > 0 && (name === undefined || !allowedNames.includes(name))) {
@@ -270,22 +297,6 @@ function refusalOf(
   const covered = named && allowedHosts.some((host) => checkServerIdentity(host, certificate) === undefined);
   return covered ? undefined : `the certificate is valid for none of ${allowedHosts.join(', ')}`;
 }
-
-/** Explains OpenSSL's verification errors. */
-const VERIFY_REASONS: Readonly<Record<string, string>> = {
-  CERT_HAS_EXPIRED: 'the certificate has expired',
-  CERT_NOT_YET_VALID: 'the certificate is not valid yet',
-  CERT_REVOKED: 'the certificate is revoked',
-  CRL_HAS_EXPIRED: 'the revocation list has expired',
-  UNABLE_TO_GET_CRL: 'there is no revocation list of the authority that signed the certificate',
-  DEPTH_ZERO_SELF_SIGNED_CERT: 'the certificate is signed by itself',
-  SELF_SIGNED_CERT_IN_CHAIN: 'the certificate is signed by an authority that is not trusted',
-  UNABLE_TO_GET_ISSUER_CERT: 'the certificate is signed by an unknown authority',
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'the certificate is signed by an unknown authority',
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'the certificate is signed by an unknown authority',
-  CERT_SIGNATURE_FAILURE: 'the signature of the certificate is wrong',
-  INVALID_PURPOSE: 'the certificate is not meant for clients (extended key usage)',
-};
 
 const HANDSHAKE_REASONS: Readonly<Record<string, string>> = {
   ERR_SSL_UNSUPPORTED_PROTOCOL: 'the TLS version that was offered is not served',
@@ -316,7 +327,18 @@ function subjectOf(certificate: PeerCertificate): Readonly<Record<string, unknow
   };
 }
 
-function remoteOf(socket: TLSSocket): Readonly<Record<string, unknown>> {
+/** Reads only the names, because a stranger's key may be costly even to print. */
+function unverifiedSubjectOf(certificate: X509Certificate): Readonly<Record<string, unknown>> {
+  const commonName = (name = '') => [...name.matchAll(/^CN=(.{0,256})/gm)].at(-1)?.[1] ?? '';
+  return {
+    subject: commonName(certificate.subject),
+    serial: certificate.serialNumber.slice(0, 64),
+    issuer: commonName(certificate.issuer),
+    validTo: certificate.validTo,
+  };
+}
+
+function remoteOf(socket: Remote): Readonly<Record<string, unknown>> {
   return { remote: `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}` };
 }
 

@@ -234,14 +234,16 @@ export class TcpPeerTransport implements PeerTransport {
     });
     // This limits pending TLS handshakes. `Inbound` has its own limit for the peer handshake.
     const places = new Places(limits.pendingHandshakes);
-    server.prependListener('connection', (socket: Socket) => {
+    const admit = (socket: Socket): boolean => {
       socket.on('error', () => {});
       if (!places.admit(socket)) socket.destroy();
-    });
-    guardTls(server, tls, (socket) => {
+      return !socket.destroyed;
+    };
+    const accept = (socket: Socket): void => {
       places.of(socket)?.leave();
       this.#inbound.accept(socket);
-    });
+    };
+    guardTls(server, tls, accept, { admit, trustsClients: true });
     return server;
   }
 
