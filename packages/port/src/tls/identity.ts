@@ -37,9 +37,9 @@ type TlsFiles = {
 type TlsPolicy = {
   /** Refuses clients without a certificate signed by `ca`. If false, no certificate is requested. */
   readonly requireCertificate: boolean;
-  /** A client's certificate must have one of these common names, unless the list is empty. */
+  /** The other side's certificate must have one of these common names, unless the list is empty. */
   readonly allowedNames: readonly string[];
-  /** A client's certificate must cover one of these hosts, unless the list is empty. */
+  /** The other side's certificate must cover one of these hosts, unless the list is empty. */
   readonly allowedHosts: readonly string[];
   /** A required certificate must match the address that the client connects from. The peer port uses this. */
   readonly verifyAddress?: boolean;
@@ -125,12 +125,17 @@ export class TlsIdentity {
     readonly secureContext: SecureContext;
     readonly rejectUnauthorized: boolean;
     readonly minVersion: SecureVersion;
+    readonly checkServerIdentity: typeof checkServerIdentity;
   } {
     this.refresh();
     return {
       secureContext: this.#loaded.client,
       rejectUnauthorized: !this.policy.trustAnyServer,
       minVersion: this.policy.minVersion,
+      checkServerIdentity: (host, certificate) => {
+        const reason = nameRefusalOf(certificate, this.policy);
+        return reason === undefined ? checkServerIdentity(host, certificate) : new Error(reason);
+      },
     };
   }
 
@@ -171,10 +176,9 @@ export class TlsIdentity {
 
   /** Verifies a client after the handshake. Logs the certificate and the reason if it is refused. */
   admits(socket: TLSSocket): boolean {
-    const { requireCertificate, allowedNames, allowedHosts } = this.policy;
-    if (!requireCertificate) return true;
+    if (!this.policy.requireCertificate) return true;
     const certificate = socket.getPeerCertificate();
-    const reason = refusalOf(socket, certificate, allowedNames, allowedHosts);
+    const reason = refusalOf(socket, certificate) ?? nameRefusalOf(certificate, this.policy);
     if (reason === undefined) {
       // Handlers use the common name as a user only if this flag is set.
       if (!this.policy.certificateNames) socket.authorized = false;
@@ -276,17 +280,17 @@ function checkedAuthorities(file: string, bytes: Buffer): Buffer {
   );
 }
 
-function refusalOf(
-  socket: TLSSocket,
-  certificate: PeerCertificate,
-  allowedNames: readonly string[],
-  allowedHosts: readonly string[],
-): string | undefined {
+function refusalOf(socket: TLSSocket, certificate: PeerCertificate): string | undefined {
   if (!hasSubject(certificate)) return 'no certificate was shown';
-  if (!socket.authorized) {
-    const code = String(socket.authorizationError ?? 'not authorized');
-    return VERIFY_REASONS[code as keyof typeof VERIFY_REASONS] ?? code;
-  }
+  if (socket.authorized) return undefined;
+  const code = String(socket.authorizationError ?? 'not authorized');
+  return VERIFY_REASONS[code as keyof typeof VERIFY_REASONS] ?? code;
+}
+
+function nameRefusalOf(
+  certificate: PeerCertificate,
+  { allowedNames, allowedHosts }: TlsPolicy,
+): string | undefined {
   const name = commonNameOf(certificate);
   if (allowedNames.length > 0 && (name === undefined || !allowedNames.includes(name))) {
     return `the common name is none of ${allowedNames.join(', ')}`;

@@ -178,15 +178,15 @@ describe('the peer transport over TLS', () => {
     await gone;
   });
 
-  it('takes only peers with an allowed name', async () => {
+  it('takes and dials only peers with an allowed name', async () => {
     const a = await Station.open(1n, { tls: tls(member, { allowedNames: ['member'] }) });
     const b = await Station.open(2n, { tls: tls(ca.issue({ name: 'stranger' })) });
     await withStations([a, b], async () => {
       b.transport.setPeers(new Map([[1n, [a.url]]]));
       a.transport.setPeers(new Map([[2n, [b.url]]]));
       assert.equal(await said(a, 'rejected connection'), 'the common name is none of member');
-      await a.event((event) => event.type === 'connected');
-      assert.equal(b.count('connected'), 0);
+      assert.match(await said(a, 'no connection to peer'), /the common name is none of member/);
+      assert.equal(a.count('connected') + b.count('connected'), 0);
     });
   });
 
