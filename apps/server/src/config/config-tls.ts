@@ -13,11 +13,13 @@ export type TlsConfig = {
 
 type Port = 'client' | 'peer';
 
+const isSecure = (url: string): boolean => /^(https|unixs):/.test(url);
+
 /** Returns `undefined` if the port does not use TLS. Throws `StartRefused`. */
 export function tlsConfigOf(values: FlagValues, port: Port, warnings: string[]): TlsConfig | undefined {
   const versions = versionsOf(values);
   const settings = port === 'client' ? clientSettings(values) : peerSettings(values);
-  const urls = settings.urls.filter((url) => /^(https|unixs):/.test(url));
+  const urls = settings.urls.filter(isSecure);
   const hasFiles = settings.files.cert !== undefined && settings.files.key !== undefined;
   const prefix = port === 'client' ? '' : 'peer-';
   if (!hasFiles && !settings.auto) {
@@ -29,6 +31,11 @@ export function tlsConfigOf(values: FlagValues, port: Port, warnings: string[]):
     }
     // A member may dial peers over TLS without serving TLS itself.
     if (urls.length === 0) return undefined;
+  }
+  if (settings.requireCertificate && settings.files.ca === undefined && settings.own.some(isSecure)) {
+    throw new StartRefused(
+      `--${prefix}client-cert-auth requires --${prefix}trusted-ca-file: name the authorities whose certificates are accepted`,
+    );
   }
   if (hasFiles && settings.auto) {
     warnings.push(`ignoring --${prefix}auto-tls: --${prefix}cert-file and --${prefix}key-file are given`);
@@ -114,7 +121,7 @@ function file(name: string, path: string): Readonly<Record<string, string>> {
 }
 
 function refuseHttps(port: Port, own: readonly string[], metricsUrls: readonly string[]): void {
-  const url = own.find((one) => /^(https|unixs):/.test(one));
+  const url = own.find(isSecure);
   if (url === undefined) return;
   if (metricsUrls.includes(url)) {
     throw new StartRefused(

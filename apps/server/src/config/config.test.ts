@@ -361,6 +361,10 @@ describe('TLS in the flags', () => {
     assert.equal(mutual?.policy.certificateNames, true);
   });
 
+  it('does not trust the public authorities for want of a named one', () => {
+    assert.throws(() => read(`${https} ${pair} --client-cert-auth`), /requires --trusted-ca-file/);
+  });
+
   it('has settings of its own for peers', () => {
     const peers = '--listen-peer-urls=https://127.0.0.1:2 --initial-advertise-peer-urls=https://127.0.0.1:2';
     const { peerTls, clientTls } = read(
