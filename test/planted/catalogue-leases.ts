@@ -166,9 +166,9 @@ export const LEASES: readonly Planted[] = [
     edits: [
       {
         file: QUEUE,
-        find: '      await this.#deletionOf([before.key, place.key], revisionOf(result.header) + 1, options);\n',
+        find: '      await this.#deletionOf([place.key, before.key], revisionOf(result.header) + 1, options);\n',
         replace:
-          '      await this.#deletionOf([before.key, place.key], revisionOf(result.header) + 1, options);\n      if (before.createRevision > 0) return result.header;\n',
+          '      await this.#deletionOf([place.key, before.key], revisionOf(result.header) + 1, options);\n      if (before.createRevision > 0) return result.header;\n',
       },
     ],
     oracle: ['lock'],

@@ -73,7 +73,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     values: ['base', 'contract', 'raft', 'kv', 'member', 'disk', 'wire', 'gateway', 'port', 'daemon'],
     types: [],
   },
-  'apps/gateway': { values: ['base', 'contract', 'wire', 'gateway', 'port', 'daemon'], types: ['kv'] },
+  'apps/gateway': { values: ['base', 'contract', 'kv', 'wire', 'gateway', 'port', 'daemon'], types: [] },
   'apps/musterd': { values: ['base', 'cli', 'contract', 'sdk', 'server'], types: [] },
   'apps/demo': { values: ['base', 'contract', 'sdk'], types: [] },
   'apps/dev': { values: [], types: [] },

@@ -9,6 +9,7 @@ import {
   gatewayLimits,
   withUpstreamTurns,
 } from '@muster/gateway';
+import { createConcurrency } from '@muster/kv';
 import { ClientPort, TlsIdentity } from '@muster/port';
 import { type FlagValues, misused } from './flags.ts';
 import { Upstream } from './upstream.ts';
@@ -28,10 +29,13 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
   const upstream = new Upstream(values, clock, log);
   await upstream.start();
   const { remote } = upstream;
+  const api = withUpstreamTurns(remote.api, clock);
+  const recipes = createConcurrency(api, clock);
   const { gateway, v1, http, places, failReadiness } = await openFrontend(runtime, {
     role: 'gateway',
-    api: withUpstreamTurns(remote.api, clock),
-    concurrency: remote.concurrency,
+    api,
+    // Observing through ranges and watches lets the gateway charge and pace it like those.
+    concurrency: { ...remote.concurrency, observe: (request, options) => recipes.observe(request, options) },
     limits,
     version: () => upstream.version,
     probe: (clientUrl) => upstream.probe(clientUrl),

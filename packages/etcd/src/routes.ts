@@ -53,7 +53,7 @@ export function createRoutes<In, Out>(
     const call = overrides[name] ?? bind(backend, name, method);
     if (method.type === 'unary') return unaryRoute(method, call as UnaryRoute['call'], encoding);
     const responses = call as Call<AsyncIterable<unknown>>;
-    return streaming((stream) => new ServerStreamSession(method, responses, encoding, stream));
+    return streaming((stream) => new ServerStreamSession(method, responses, encoding, stream, backend.clock));
   });
 }
 

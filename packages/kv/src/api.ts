@@ -119,7 +119,7 @@ export type Caller = {
   readonly address?: string | undefined;
   /** True once the client has gone, which stops work on the response. */
   readonly over: boolean;
-  /** Reports the bytes read for the response so far. A client that exceeds the memory budget is aborted. */
+  /** Reports the bytes that the call holds now, such as those read so far. A client that exceeds the memory budget is aborted. */
   hold?(bytes: number): void;
 };
 

@@ -1,6 +1,6 @@
 import type { EtcdApi } from '@muster/kv';
 import type { RangePart } from '../protobuf/kv-responses.ts';
-import { payloadBytes } from '../sizes.ts';
+import { ITEM_BYTES, payloadBytes, sum } from '../sizes.ts';
 
 /** A part ends once its keys and values reach this size, so that it fits gRPC's default message limit. */
 const PART_BYTES = 512 * 1024;
@@ -11,6 +11,8 @@ export async function* rangeInParts(
   ...call: Parameters<EtcdApi['range']>
 ): AsyncGenerator<RangePart> {
   const { kvs, ...rest } = await api.range(...call);
+  // The result stays in memory until the client has read its last part.
+  call[1]?.caller?.hold?.(sum(kvs, (kv) => ITEM_BYTES + payloadBytes(kv)));
   let from = 0;
   let bytes = 0;
   for (const [i, kv] of kvs.entries()) {

@@ -1,6 +1,6 @@
-import { type Deferred, deferred } from '@muster/base';
+import { type Clock, type Deferred, deferred, slicesOf } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { Caller, CallOptions } from '@muster/kv';
 import type { Encoding } from '../encoding.ts';
 import type { Method } from '../methods.ts';
 import { invalidArgument, statusOf } from '../status.ts';
@@ -16,11 +16,19 @@ export class ServerStreamSession<In, Out> implements StreamSession<In> {
   readonly #responses: Responses;
   readonly #encoding: Encoding<In, Out>;
   readonly #stream: CallStream<Out>;
+  readonly #clock: Clock;
   readonly #abort = new AbortController();
   #started = false;
   #room: Deferred<void> | undefined;
 
-  constructor(method: Method, responses: Responses, encoding: Encoding<In, Out>, stream: CallStream<Out>) {
+  constructor(
+    method: Method,
+    responses: Responses,
+    encoding: Encoding<In, Out>,
+    stream: CallStream<Out>,
+    clock: Clock,
+  ) {
+    this.#clock = clock;
     this.#method = method;
     this.#responses = responses;
     this.#encoding = encoding;
@@ -53,12 +61,12 @@ export class ServerStreamSession<In, Out> implements StreamSession<In> {
     const { signal } = this.#abort;
     const method = this.#method;
     try {
-      for await (const response of this.#responses(request, { ...this.#stream.options, signal })) {
-        if (signal.aborted) return;
-        // This comes first because sending can close the session, when the client is over its memory budget.
-        this.#room = deferred();
-        if (!this.#stream.send(this.#encoding.encode(method.response, response))) await this.#room.promise;
-        if (signal.aborted) return;
+      const options = { ...this.#stream.options, signal, caller: this.#caller() };
+      const responses = this.#responses(request, options)[Symbol.asyncIterator]();
+      try {
+        while (await this.#sendNext(responses, options.caller)) await this.#room?.promise;
+      } finally {
+        await responses.return?.();
       }
       if (!signal.aborted) this.#stream.end();
     } catch (thrown) {
@@ -66,5 +74,36 @@ export class ServerStreamSession<In, Out> implements StreamSession<In> {
       if (method.servedBy !== 'concurrency') this.#stream.end(statusOf(thrown));
       else this.#stream.end(this.#encoding.concurrencyStatus(KvError.from(thrown), method));
     }
+  }
+
+  /** What the store holds for a stream is charged apart from unsent responses, because it outlasts them. */
+  #caller(): Caller {
+    const { signal } = this.#abort;
+    const stream = this.#stream;
+    const { caller, source } = stream.options;
+    return {
+      connection: caller?.connection ?? stream,
+      address: caller?.address ?? source,
+      get over() {
+        return signal.aborted;
+      },
+      hold: (bytes) => void (signal.aborted || stream.retain(bytes)),
+    };
+  }
+
+  /** Returns false at the end. It is a function of its own so that no response is kept while the stream waits. */
+  async #sendNext(responses: AsyncIterator<unknown>, caller: Caller): Promise<boolean> {
+    const { signal } = this.#abort;
+    if (signal.aborted) return false;
+    const next = await responses.next();
+    if (next.done) return false;
+    // One write can wake thousands of streams, and each encodes its own response.
+    const slices = slicesOf(this.#clock);
+    if (slices.spent) await slices.turn(caller);
+    if (signal.aborted) return false;
+    // This comes first because sending can close the session, when the client is over its memory budget.
+    this.#room = deferred();
+    if (this.#stream.send(this.#encoding.encode(this.#method.response, next.value))) this.#room = undefined;
+    return true;
   }
 }

@@ -14,7 +14,7 @@ export interface CallStream<Out> {
   end(error?: GrpcStatus): void;
   /** Tells the transport that the session has become `ready` again. */
   resumeInput(): void;
-  /** Sets the bytes charged for what the session keeps of its requests. False means that this has ended the call. */
+  /** Sets the bytes charged for what the session keeps, other than a single request. False means that this has ended the call. */
   retain(bytes: number): boolean;
 }
 

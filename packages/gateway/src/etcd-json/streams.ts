@@ -87,6 +87,8 @@ export class JsonStream implements CallStream<JsonLine> {
   /** The received bytes that the session has not been given yet. */
   readonly #input: Collector;
   readonly #retained: BudgetShare;
+  /** The charge for the request of a server stream. */
+  #requestBytes = 0;
   #scanned = 0;
   #messages = 0;
   #ended = false;
@@ -139,7 +141,7 @@ export class JsonStream implements CallStream<JsonLine> {
   }
 
   retain(bytes: number): boolean {
-    return this.#retained.hold(bytes) && !this.#closed;
+    return this.#retained.hold(this.#requestBytes + bytes) && !this.#closed;
   }
 
   end(error?: GrpcStatus): void {
@@ -202,7 +204,10 @@ export class JsonStream implements CallStream<JsonLine> {
   }
 
   #deliver(message: Uint8Array): void {
-    if (this.#session.single && !this.retain(keyCharge(message.length))) return;
+    if (this.#session.single) {
+      this.#requestBytes = keyCharge(message.length);
+      if (!this.retain(0)) return;
+    }
     try {
       this.#session.message(parseMessage(message));
       this.#messages++;

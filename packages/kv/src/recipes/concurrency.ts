@@ -1,19 +1,10 @@
-import { type Clock, equalBytes, mark, prefixEnd } from '@muster/base';
+import { type Clock, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, ConcurrencyApi, EtcdApi, LeaderKey, ResponseHeader, WithHeader } from '../api.ts';
 import type { KeyValue } from '../types.ts';
 import { onAbort, throwIfAborted } from './abort.ts';
-import { KeyEvents } from './key-events.ts';
-import {
-  createdAt,
-  firstUnder,
-  NO_VALUE,
-  type Place,
-  prefixOf,
-  Queue,
-  type QueueRequest,
-  revisionOf,
-} from './queue.ts';
+import { Leaders } from './leaders.ts';
+import { createdAt, firstUnder, NO_VALUE, type Place, prefixOf, Queue, type QueueRequest } from './queue.ts';
 
 /**
  * etcd's lock and election services over any store (docs/etcd-behaviour.md#211-lock-and-election). They throw the
@@ -109,33 +100,27 @@ class Recipes implements ConcurrencyApi {
     const api = this.#api;
     return {
       [Symbol.asyncIterator]() {
-        // A generator that is awaiting does not react to `return`, so an abort has to wake it first.
         const stop = new AbortController();
         const stopListening = onAbort(options.signal, () => stop.abort());
-        const leaders = leadersOf(api, prefixOf(name), { ...options, signal: stop.signal });
-        const end = (): void => {
+        const leaders = new Leaders(api, prefixOf(name), { ...options, signal: stop.signal });
+        const end = (): IteratorReturnResult<undefined> => {
           stopListening();
           stop.abort();
+          leaders.close();
+          return { done: true, value: undefined };
         };
         return {
           async next() {
-            if (stop.signal.aborted) return { done: true, value: undefined };
+            if (stop.signal.aborted) return end();
             try {
-              const next = await leaders.next();
-              if (next.done) end();
-              return next;
+              return { done: false, value: await leaders.next() };
             } catch (error) {
-              const stopped = stop.signal.aborted;
+              if (stop.signal.aborted) return end();
               end();
-              if (stopped) return { done: true, value: undefined };
               throw error;
             }
           },
-          async return() {
-            end();
-            await leaders.return(undefined);
-            return { done: true, value: undefined };
-          },
+          return: async () => end(),
         };
       },
     };
@@ -150,7 +135,7 @@ class Recipes implements ConcurrencyApi {
     let waiting = !place.first;
     try {
       throwIfAborted(options.signal);
-      if (!equalBytes(place.value, request.value)) await this.#proclaim(place, request.value, options);
+      if (!place.hasValue) await this.#proclaim(place, request.value, options);
       const header = waiting ? await this.#queue.turn(place, options) : place.header;
       waiting = false;
       await this.#newsOfClients();
@@ -188,73 +173,5 @@ class Recipes implements ConcurrencyApi {
     );
     if (!succeeded) throw new KvError('ELECTION_NOT_LEADER');
     return header;
-  }
-}
-
-type Leader = WithHeader<{ readonly kv: KeyValue }>;
-
-async function* leadersOf(
-  api: EtcdApi,
-  prefix: Uint8Array,
-  options: CallOptions,
-): AsyncGenerator<Leader, undefined, undefined> {
-  let last: KeyValue | undefined;
-  for (;;) {
-    const { header, kvs } = await api.range(firstUnder(prefix), options);
-    const now: Leader | undefined =
-      kvs[0] === undefined
-        ? await firstPut(api, prefix, revisionOf(header), options)
-        : { header, kv: kvs[0] };
-    if (now === undefined) continue;
-    // A compaction that overtook the watch changed nothing about who leads.
-    const isSame =
-      last !== undefined && last.modRevision === now.kv.modRevision && equalBytes(last.key, now.kv.key);
-    if (!isSame) yield now;
-    last = yield* valuesOf(api, now, options);
-  }
-}
-
-/** The next put under an empty prefix; `undefined` when the history of it is gone. */
-async function firstPut(
-  api: EtcdApi,
-  prefix: Uint8Array,
-  revision: number,
-  options: CallOptions,
-): Promise<Leader | undefined> {
-  const request = { key: prefix, rangeEnd: prefixEnd(prefix), startRevision: revision + 1 };
-  const events = new KeyEvents(api, { ...request, filters: ['nodelete'] }, options);
-  try {
-    const next = await events.next();
-    if (next === 'compacted') {
-      mark('kv: first-leader-lost-to-compaction');
-      return undefined;
-    }
-    const { kv } = next.batch.events[0] as { readonly kv: KeyValue };
-    return { header: { ...next.header, revision: kv.modRevision }, kv };
-  } finally {
-    events.close();
-  }
-}
-
-/** Yields a leader's new values until its key is deleted or its history compacted. Returns the last one. */
-async function* valuesOf(
-  api: EtcdApi,
-  { header, kv: first }: Leader,
-  options: CallOptions,
-): AsyncGenerator<Leader, KeyValue, undefined> {
-  let last = first;
-  const events = new KeyEvents(api, { key: first.key, startRevision: revisionOf(header) + 1 }, options);
-  try {
-    for (;;) {
-      const next = await events.next();
-      if (next === 'compacted') return last;
-      for (const { type, kv } of next.batch.events) {
-        if (type === 'delete') return last;
-        last = kv;
-        yield { header: { ...next.header, revision: kv.modRevision }, kv };
-      }
-    }
-  } finally {
-    events.close();
   }
 }

@@ -1,4 +1,4 @@
-import { type Deferred, deferred } from '@muster/base';
+import { type Deferred, deferred, keyCharge } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, WatchHandle, WatchRequest, WatchResponse } from '../api.ts';
 import { onAbort, patiently } from './abort.ts';
@@ -8,7 +8,17 @@ const QUEUE_MAX = 16;
 
 type EventsResponse = Extract<WatchResponse, { type: 'events' }>;
 
-/** One watch, read batch by batch. Has to be closed. */
+/** The estimated memory of an event, without its key and value. */
+const EVENT_BYTES = 200;
+
+function bytesOf({ batch }: EventsResponse): number {
+  return batch.events.reduce((sum, { kv }) => sum + EVENT_BYTES + kv.key.length + kv.value.length, 0);
+}
+
+/**
+ * One watch, read batch by batch. Has to be closed. The caller is charged for the key, for the batches that wait, and
+ * for the one that it has got last.
+ */
 export class KeyEvents {
   readonly #handle: WatchHandle;
   readonly #stopListening: () => void;
@@ -16,13 +26,18 @@ export class KeyEvents {
   #waiting: Deferred<EventsResponse | 'compacted'> | undefined;
   #end: KvError | 'compacted' | undefined;
   #full = false;
+  readonly #caller: CallOptions['caller'];
+  #chargedBytes = 0;
+  #givenBytes = 0;
 
   constructor(api: Pick<EtcdApi, 'watch'>, request: WatchRequest, options: CallOptions) {
+    this.#caller = options.caller;
     this.#handle = api.watch(request, (response) => this.#take(response), patiently(options));
     this.#stopListening = onAbort(options.signal, (reason) => {
       this.#finish(reason);
       this.#handle.cancel();
     });
+    this.#charge(keyCharge(request.key.length));
   }
 
   /**
@@ -31,6 +46,9 @@ export class KeyEvents {
    */
   next(): Promise<EventsResponse | 'compacted'> {
     const first = this.#queue.shift();
+    const releasedBytes = this.#givenBytes;
+    this.#givenBytes = first === undefined ? 0 : bytesOf(first);
+    this.#charge(-releasedBytes);
     if (first !== undefined) {
       if (this.#full && this.#queue.length === 0) {
         this.#full = false;
@@ -47,12 +65,22 @@ export class KeyEvents {
   close(): void {
     this.#stopListening();
     this.#handle.cancel();
+    this.#charge(-this.#chargedBytes);
+  }
+
+  #charge(bytes: number): void {
+    if (bytes === 0) return;
+    this.#chargedBytes += bytes;
+    this.#caller?.hold?.(this.#chargedBytes);
   }
 
   #take(response: WatchResponse): boolean {
     if (response.type === 'events') {
-      if (this.#waiting !== undefined) this.#settle((waiting) => waiting.resolve(response));
-      else this.#queue.push(response);
+      const bytes = bytesOf(response);
+      if (this.#waiting === undefined) this.#queue.push(response);
+      else this.#givenBytes = bytes;
+      this.#settle((waiting) => waiting.resolve(response));
+      this.#charge(bytes);
       this.#full = this.#queue.length >= QUEUE_MAX;
       return !this.#full;
     }

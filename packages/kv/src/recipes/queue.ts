@@ -39,7 +39,8 @@ export type Place = {
   readonly createRevision: number;
   /** False if the lease already had a key in the queue. */
   readonly created: boolean;
-  readonly value: Uint8Array;
+  /** False if that key has another value than the request. */
+  readonly hasValue: boolean;
   /** Whether the key was first in the queue when the call entered it. */
   readonly first: boolean;
   /** A key known to have been ahead at that time, most likely directly ahead. */
@@ -156,7 +157,7 @@ export class Queue {
     { id, prefix, key, standing }: { id: bigint; prefix: Uint8Array; key: Uint8Array; standing: Standing },
     options: CallOptions,
   ): Promise<Place> {
-    const owner = read(firstUnder(prefix));
+    const owner = read({ ...firstUnder(prefix), keysOnly: true });
     const last = this.#cameLast(prefix, key);
     const taken = { prefix, key, lease: id, ownLease: lease === 0n };
     const tookPlace = ({ succeeded, revision }: TxnResult): void => {
@@ -186,7 +187,7 @@ export class Queue {
       ...taken,
       createRevision,
       created: result.succeeded,
-      value: own?.value ?? value,
+      hasValue: own === undefined || equalBytes(own.value, value),
       first: before === undefined || before.createRevision === createRevision,
       behind: isBehindLast ? last : undefined,
       header: result.header,
@@ -218,7 +219,7 @@ export class Queue {
    */
   async turn(place: Place, options: CallOptions): Promise<ResponseHeader> {
     if (place.behind !== undefined) {
-      await this.#deletionOf([place.behind, place.key], revisionOf(place.header) + 1, options);
+      await this.#deletionOf([place.key, place.behind], revisionOf(place.header) + 1, options);
     }
     for (;;) {
       const result = await this.#untilAborted(this.#look(place, options), options.signal);
@@ -229,7 +230,7 @@ export class Queue {
       }
       const before = rangeOf(result, 1)[0];
       if (before === undefined) return result.header;
-      await this.#deletionOf([before.key, place.key], revisionOf(result.header) + 1, options);
+      await this.#deletionOf([place.key, before.key], revisionOf(result.header) + 1, options);
     }
   }
 
@@ -329,12 +330,19 @@ export class Queue {
       limit: 1,
     };
     return this.#api.txn(
-      { compare: [], success: [read({ key }), read({ ...older, keysOnly: true })], failure: [] },
+      {
+        compare: [],
+        success: [read({ key, keysOnly: true }), read({ ...older, keysOnly: true })],
+        failure: [],
+      },
       patiently(options),
     );
   }
 
-  /** Resolves when one of the keys is deleted, or when compaction may have hidden a deletion. */
+  /**
+   * Resolves when one of the keys is deleted, or when compaction may have hidden a deletion. The caller is charged for
+   * the last key.
+   */
   async #deletionOf(keys: readonly Uint8Array[], startRevision: number, options: CallOptions): Promise<void> {
     const watches = keys.map(
       (key) => new KeyEvents(this.#api, { key, startRevision, filters: ['noput'] }, options),

@@ -1,14 +1,16 @@
 /** Tests that what an open call keeps of its request counts against the memory budget. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ByteBudget, deferred, utf8 } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { encodeFramed, METHODS } from '@muster/etcd';
 import type { WatchRequest } from '@muster/kv';
 import { RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
+import { StreamCall } from './stream-call.ts';
 
 const LONG = utf8('k'.repeat(20_000));
-const { watch, range, lock, observe } = METHODS;
+const { watch, range, lock, observe, rangeStream } = METHODS;
 
 async function start(t: TestContext, options: Parameters<typeof startGrpc>[0] = {}): Promise<Rig> {
   const rig = await startGrpc({ budget: new ByteBudget(100_000), ...options });
@@ -118,5 +120,51 @@ test('an error quotes only the beginning of a long header', async (t) => {
   for (const headers of requests) {
     const { status, text } = await unary(rig.session, range, { key: utf8('a') }, headers);
     assert.ok(status > 0 && text.length <= 1024, `${status} with ${text.length} characters`);
+  }
+});
+
+test('an observer is charged for the values that wait for it, and for none that it has read', async (t) => {
+  const rig = await start(t, { budget: new ByteBudget(50e6), portBudget: new ByteBudget() });
+  const put = (fill: number) => rig.api.put({ key: utf8('e/1'), value: new Uint8Array(1e6).fill(fill) });
+  await put(0);
+  const call = new RawCall(rig.session, observe.path);
+  call.send(observe.request, { name: utf8('e') });
+  await call.next(observe.response);
+  while (rig.budget.used > 0) await nextTurn();
+  call.stream.pause();
+  for (let i = 1; i <= 10; i++) await put(i);
+  while (rig.budget.used < 7e6) await nextTurn();
+  call.stream.resume();
+  for (let i = 1; i <= 10; i++) assert.equal((await call.next(observe.response)).kv.value[0], i);
+  while (rig.budget.used > 0) await nextTurn();
+});
+
+test('the result of a streamed range is charged until its client has read it', async (t) => {
+  const rig = await start(t, { budget: new ByteBudget(50e6), portBudget: new ByteBudget() });
+  for (let i = 0; i < 10; i++) await rig.api.put({ key: utf8(`k${i}`), value: new Uint8Array(1e6) });
+  const call = new RawCall(rig.session, rangeStream.path);
+  call.send(rangeStream.request, { key: utf8('k'), rangeEnd: utf8('l') });
+  await call.next(rangeStream.response);
+  call.stream.pause();
+  assert.ok(rig.budget.used > 9e6, `${rig.budget.used} bytes are charged`);
+  call.stream.close();
+  while (rig.budget.used > 0) await nextTurn();
+});
+
+test('observers that one write wakes are served over several turns of the event loop', async (t) => {
+  const rig = await start(t, { budget: new ByteBudget(50e6) });
+  await rig.api.put({ key: utf8('e/1'), value: utf8('first') });
+  const calls = Array.from({ length: 40 }, () => new RawCall(rig.session, observe.path));
+  for (const call of calls) call.send(observe.request, { name: utf8('e') });
+  await Promise.all(calls.map((call) => call.next(observe.response)));
+  const { send } = StreamCall.prototype;
+  const { mock } = t.mock.method(StreamCall.prototype, 'send', function (this: StreamCall, frame: Buffer) {
+    for (const end = performance.now() + 1; performance.now() < end; );
+    return send.call(this, frame);
+  });
+  void rig.api.put({ key: utf8('e/1'), value: utf8('second') });
+  for (let before = 0; before < calls.length; before = mock.callCount()) {
+    await nextTurn();
+    assert.ok(mock.callCount() - before <= 10, `${mock.callCount() - before} responses in one turn`);
   }
 });

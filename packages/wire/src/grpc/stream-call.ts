@@ -13,6 +13,8 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
   #begun = false;
   #full = false;
   #retained: BudgetShare | undefined;
+  /** The charge for the request of a server stream. */
+  #requestBytes: number | undefined;
 
   constructor(host: CallHost, route: StreamRoute<Uint8Array, Buffer>, start: CallStart) {
     super(host, route.method, start);
@@ -43,8 +45,9 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
   }
 
   retain(bytes: number): boolean {
-    if (bytes > 0) this.#retained ??= this.share();
-    this.#retained?.hold(bytes);
+    const total = (this.#requestBytes ?? 0) + bytes;
+    if (total > 0) this.#retained ??= this.share();
+    this.#retained?.hold(total);
     return !this.over;
   }
 
@@ -84,8 +87,10 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
         if (message === undefined) break;
         this.noteReceived(message.length);
         // A server stream keeps its first request and ignores the others.
-        const isKept = this.#session.single && this.#retained === undefined;
-        if (isKept && !this.retain(keyCharge(message.length))) return;
+        if (this.#session.single && this.#requestBytes === undefined) {
+          this.#requestBytes = keyCharge(message.length);
+          if (!this.retain(0)) return;
+        }
         this.#session.message(message);
       }
     } catch (thrown) {
