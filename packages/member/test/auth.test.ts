@@ -19,6 +19,24 @@ async function cluster3(seed: number): Promise<SimCluster> {
   return cluster;
 }
 
+/** Returns a cluster whose signed tokens are their claims as JSON. All such clusters share this "key". */
+async function signing(size: number, seed: number): Promise<SimCluster> {
+  const cluster = new SimCluster(size, seed);
+  cluster.auth = {
+    ...simAuth(cluster.prng),
+    signedTokens: {
+      sign: async (claims) => JSON.stringify(claims),
+      verify: async (token) => (token.startsWith('{') ? JSON.parse(token) : undefined),
+    },
+  };
+  for (const m of cluster.members) {
+    cluster.crash(m);
+    cluster.start(m);
+  }
+  await withUsers(cluster);
+  return cluster;
+}
+
 /** Deletes the user ann, and adds another user with that name and the same role. */
 async function replaceAnn(cluster: SimCluster, { api }: SimMember, by: CallOptions): Promise<void> {
   await cluster.wait(api.userDelete({ name: 'ann' }, by));
@@ -87,23 +105,7 @@ describe('tokens', () => {
   });
 
   test('signed ones are good for their revision alone, on every member, and outlive restarts', async () => {
-    const cluster = new SimCluster(3, 4);
-    const signed = {
-      sign: async ({ username, revision }: { username: string; revision: number }) =>
-        `${username}@${revision}`,
-      verify: async (token: string) => {
-        const [username, revision] = token.split('@');
-        return revision === undefined
-          ? undefined
-          : { username: username as string, revision: Number(revision) };
-      },
-    };
-    cluster.auth = { ...simAuth(cluster.prng), signedTokens: signed };
-    for (const m of cluster.members) {
-      cluster.crash(m);
-      cluster.start(m);
-    }
-    await withUsers(cluster);
+    const cluster = await signing(3, 4);
     const [a, b] = cluster.members as [SimMember, SimMember];
     const ann = await login(cluster, a, 'ann');
     const root = await login(cluster, a, 'root');
@@ -120,6 +122,23 @@ describe('tokens', () => {
     assert.equal(await cluster.wait(codeOf(put(b, 'a', fresh))), 'ok');
     await cluster.run(1000, () => seen.length === 2);
     assert.equal(seen[0], 'created');
+  });
+
+  test('signed ones are refused by a store that was wiped or restored, unless they name no store', async () => {
+    const [before, wiped] = [await signing(1, 5), await signing(1, 6)];
+    const [m] = wiped.members as [SimMember];
+    const use = (options: CallOptions) => wiped.wait(codeOf(get(m, 'a', options, true)));
+    assert.equal(await use(await login(before, await before.elect(), 'ann')), 'INVALID_AUTH_TOKEN');
+    for (const restore of [{ isCopy: true }, { forceNewCluster: true }]) {
+      const ann = await login(wiped, m, 'ann');
+      assert.equal(await use(ann), 'ok');
+      wiped.crash(m);
+      wiped.start(m, restore);
+      await wiped.wait(get(await wiped.elect(), 'a', INTERNAL));
+      assert.equal(await use(ann), 'INVALID_AUTH_TOKEN');
+    }
+    const { revision } = (m.member as Member).machine.auth;
+    assert.equal(await use({ token: JSON.stringify({ username: 'ann', revision }) }), 'ok');
   });
 });
 

@@ -117,6 +117,14 @@ describe('signed tokens', () => {
     assert.equal(await reader.verify(await byPublicKey.sign({ username: 'root', revision: 1 })), undefined);
   });
 
+  test('the epoch is signed with the other claims', async () => {
+    const tokens = await open(`jwt,priv-key=${keyFiles('ES256').priv},sign-method=ES256`);
+    const claims = { username: 'ann', revision: 1, epoch: '00000000000000ab' };
+    const token = await tokens.sign(claims);
+    assert.equal(decodeJwt(token).muster_epoch, claims.epoch);
+    for (let i = 0; i < 2; i++) assert.deepEqual(await tokens.verify(token), claims);
+  });
+
   test('past their end, without a user or without a revision they are none', async () => {
     const { pub, priv } = keyFiles('ES256');
     const tokens = await open(`jwt,pub-key=${pub},priv-key=${priv},sign-method=ES256`);
@@ -130,6 +138,8 @@ describe('signed tokens', () => {
     assert.equal(await tokens.verify(await signed({ revision: 1 }, 60)), undefined);
     assert.equal(await tokens.verify(await signed({ username: 'ann' }, 60)), undefined);
     assert.equal(await tokens.verify(await signed({ username: 'ann', revision: '1' }, 60)), undefined);
+    const oddEpoch = await signed({ username: 'ann', revision: 1, muster_epoch: 1 }, 60);
+    assert.equal(await tokens.verify(oddEpoch), undefined);
   });
 
   test('keys that cannot be are told at start, by file and without their content', async () => {

@@ -12,7 +12,10 @@ const VERIFIED_MAX = 1024;
 type Verified = { readonly claims: TokenClaims; readonly endMs: number };
 type Keys = { readonly verifying: KeyObject; readonly signing: KeyObject | undefined };
 
-/** Issues and verifies JWTs with etcd's claims `username`, `revision` and `exp`. Issuing needs a private key. */
+/**
+ * Issues and verifies JWTs with etcd's claims `username`, `revision` and `exp`, and with `muster_epoch`, which etcd
+ * ignores. Issuing needs a private key.
+ */
 export class JwtTokens implements SignedTokens {
   readonly #method: SignMethod;
   readonly #keys: Keys;
@@ -40,13 +43,13 @@ export class JwtTokens implements SignedTokens {
     return tokens;
   }
 
-  sign({ username, revision }: TokenClaims): Promise<string> {
+  sign({ username, revision, epoch }: TokenClaims): Promise<string> {
     const { signing } = this.#keys;
     if (!signing) {
       const detail = 'this member has no private key to sign tokens with';
       return Promise.reject(new KvError('AUTH_FAILED', { detail }));
     }
-    return new SignJWT({ username, revision })
+    return new SignJWT({ username, revision, muster_epoch: epoch })
       .setProtectedHeader({ alg: this.#method, typ: 'JWT' })
       .setExpirationTime(Math.ceil((Date.now() + this.#ttlMs) / 1000))
       .sign(signing);
@@ -63,9 +66,10 @@ export class JwtTokens implements SignedTokens {
   async #verify(token: string): Promise<TokenClaims | undefined> {
     try {
       const { payload } = await jwtVerify(token, this.#keys.verifying, { algorithms: [this.#method] });
-      const { username, revision, exp } = payload;
+      const { username, revision, exp, muster_epoch: epoch } = payload;
       if (typeof username !== 'string' || !Number.isSafeInteger(revision)) return undefined;
-      const claims = { username, revision: revision as number };
+      if (epoch !== undefined && typeof epoch !== 'string') return undefined;
+      const claims = { username, revision: revision as number, ...(epoch !== undefined && { epoch }) };
       this.#remember(token, { claims, endMs: exp === undefined ? Number.POSITIVE_INFINITY : exp * 1000 });
       return claims;
     } catch (error) {

@@ -1,5 +1,5 @@
 import { mark } from '@muster/base';
-import { KvError } from '@muster/contract';
+import { epochOf, KvError } from '@muster/contract';
 import { type CallOptions, changesRights, type Origin } from '@muster/kv';
 import type { Member } from '../member.ts';
 import type { SignedTokens } from './auth-ports.ts';
@@ -86,15 +86,21 @@ export class AuthGate {
     return username === undefined ? undefined : this.#user(username);
   }
 
-  /** As in etcd, a signed token is valid only for the auth revision at which it was issued. */
+  /**
+   * As in etcd, a signed token is valid only for the auth revision at which it was issued. A wiped or restored store
+   * reaches the same revisions with other users and passwords, so the epoch must match too, if the token names one.
+   */
   #ofSigned(signed: SignedTokens, token: string, options: CallOptions): Origin | Promise<Origin> {
     const finish = (claims: Awaited<ReturnType<SignedTokens['verify']>>): Origin | Promise<Origin> => {
       if (claims === undefined) return invalidToken();
+      const isOfThisStore = () =>
+        claims.epoch === undefined || claims.epoch === epochOf(this.#member.header(undefined));
       const settle = (): Origin => {
+        if (!isOfThisStore()) return invalidToken();
         if (claims.revision !== this.#member.machine.auth.revision) throw new KvError('AUTH_OLD_REVISION');
         return { username: claims.username, authRevision: claims.revision };
       };
-      if (claims.revision <= this.#member.machine.auth.revision) return settle();
+      if (claims.revision <= this.#member.machine.auth.revision && isOfThisStore()) return settle();
       mark('member: signed-token-of-a-revision-not-applied-yet');
       return this.#barrier(options).then(settle);
     };

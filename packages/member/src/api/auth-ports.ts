@@ -1,8 +1,14 @@
 import type { Refusals } from '@muster/base';
 import type { MemberLog } from '../ports.ts';
 
-/** A token's signed content. `revision` is the authentication revision it was issued at. */
-export type TokenClaims = { readonly username: string; readonly revision: number };
+/** A token's signed content. */
+export type TokenClaims = {
+  readonly username: string;
+  /** The auth revision at which the token was issued. */
+  readonly revision: number;
+  /** The epoch of the store that this revision belongs to. Tokens from etcd or another issuer have none. */
+  readonly epoch?: string;
+};
 
 /** Signed tokens, which every member can check by itself. */
 export interface SignedTokens {

@@ -1,5 +1,5 @@
 import { mark, utf8 } from '@muster/base';
-import { KvError } from '@muster/contract';
+import { epochOf, KvError } from '@muster/contract';
 import type { AuthStore, CallOptions } from '@muster/kv';
 import type { Calls } from './calls.ts';
 import { PasswordGuard } from './password-guard.ts';
@@ -132,7 +132,10 @@ export class Logins {
   /** Resolves with `undefined` if users or roles have changed since `revision`. */
   async #issue(name: string, revision: number): Promise<string | undefined> {
     const { signedTokens, randomText } = this.#calls.ports;
-    if (signedTokens) return signedTokens.sign({ username: name, revision });
+    if (signedTokens) {
+      const epoch = epochOf(this.#calls.member.header(undefined));
+      return signedTokens.sign({ username: name, revision, epoch });
+    }
     const token = randomText(TOKEN_LETTERS);
     try {
       const command = { type: 'authenticate', name, token, authRevision: revision } as const;
