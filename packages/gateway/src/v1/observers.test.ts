@@ -3,10 +3,19 @@ import { once } from 'node:events';
 import { get } from 'node:http';
 import { after, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ManualClock, runSteps } from '@muster/base';
-import { CALLER_RETURN_MS, CloseCode, KvError, type ObserverList } from '@muster/contract';
+import { deferred, ManualClock, runSteps } from '@muster/base';
+import {
+  CALLER_RETURN_MS,
+  CloseCode,
+  type ErrorCode,
+  KvError,
+  type ObserverList,
+  WATCH_PROTOCOL,
+} from '@muster/contract';
+import type { EtcdApi } from '@muster/kv';
+import { WebSocket } from 'ws';
 import { json, putJson, serveV1, type TestOptions, type TestServer, Watcher } from '../../test/v1-harness.ts';
-import { Observers } from './observers.ts';
+import { type ObserverReport, Observers } from './observers.ts';
 
 const servers: TestServer[] = [];
 after(() => Promise.all(servers.map((server) => server.stop())));
@@ -196,7 +205,8 @@ function smallTable() {
   const add = (name: string, seen = () => 4) =>
     table.add({ ns: 'default', name }, { client: name, address: '10.0.0.1' }, seen);
   const report = (service = 'orders', revision = 5) =>
-    runSteps(table.reports([{ ns: 'default', service, revision, named: true }]))[0] ?? assert.fail();
+    (runSteps(table.reports([{ ns: 'default', service, revision, named: true }])) as ObserverReport[])[0] ??
+    assert.fail();
   return { clock, table, add, report };
 }
 
@@ -286,6 +296,48 @@ test('a subscription that ends for lack of a leader still counts, and one withou
     await watcher.find('end');
     server.api.range = range;
     assert.equal((await observers()).waiting, waiting, code);
+  }
+});
+
+/** Subscribes with a token whose watch the store never answers, as if its client put the refusal off. */
+async function undecided(server: TestServer, transport: 'socket' | 'stream', read: () => Promise<void>) {
+  const api: Pick<EtcdApi, 'range' | 'watch'> = server.api;
+  const range = api.range.bind(api);
+  const arrived = deferred<void>();
+  api.range = async (request, options) => {
+    if (options?.token === 'eve') await read();
+    return range(request, options);
+  };
+  api.watch = () => {
+    arrived.resolve();
+    return { cancel() {}, resume() {}, requestProgress() {}, synced: true, nextRevision: 0 };
+  };
+  const headers = { authorization: 'Bearer eve' };
+  if (transport === 'stream') {
+    await server.v1.app.request('/v1/watch?service=orders&calls=true', { headers });
+  } else {
+    const ws = new WebSocket(`ws://127.0.0.1:${server.port}/v1/watch`, WATCH_PROTOCOL, { headers });
+    await once(ws, 'open');
+    ws.send(JSON.stringify({ t: 'hello', v: 1 }));
+    ws.send(JSON.stringify({ t: 'sub', id: 'x', sel: { service: { name: 'orders', calls: true } } }));
+  }
+  await arrived.promise;
+}
+
+test('a subscription that has not begun yet counts, unless the store denies its client the service', async () => {
+  const fails = (code: ErrorCode) => () => Promise.reject(new KvError(code));
+  for (const [name, transport, read, allSeen] of [
+    ['denied', 'socket', fails('PERMISSION_DENIED'), true],
+    ['denied', 'stream', fails('PERMISSION_DENIED'), true],
+    ['logged out', 'socket', fails('INVALID_AUTH_TOKEN'), true],
+    ['permitted', 'socket', async () => {}, false],
+    ['permitted', 'stream', async () => {}, false],
+    ['overloaded', 'socket', fails('TOO_MANY_REQUESTS'), false],
+    ['unanswered', 'socket', () => deferred<void>().promise, false],
+  ] as const) {
+    const { server, observers } = await serve();
+    await undecided(server, transport, read);
+    assert.equal((await observers()).allSeen, allSeen, `${name} on a ${transport}`);
   }
 });
 

@@ -1,5 +1,5 @@
 /** Tracks which clients of this gateway call which service, and the revision that each has seen. */
-import { type Clock, Shares, type Steps } from '@muster/base';
+import { type Clock, Shares, type Steps, slicesOf } from '@muster/base';
 import { CALLER_RETURN_MS, type Observer, type ObserverList } from '@muster/contract';
 
 /**
@@ -13,6 +13,17 @@ const NAMED_MAX = 100;
 /** One step of a report looks at this many subscriptions. */
 const STEP_ENTRIES = 512;
 
+/** A report waits this long to learn whether new subscriptions are permitted. Other members wait longer for it. */
+const VERDICT_MS = 200;
+
+/** Tells whether a subscription's client may read the service. */
+export type Permission = {
+  /** The store has let the subscription begin. */
+  readonly mayHaveView: boolean;
+  /** Asks the store. It resolves with false if the store gives no verdict, and never rejects. */
+  isDenied(): Promise<boolean>;
+};
+
 /** A client on one socket. */
 export type ObserverClient = Pick<Observer, 'client' | 'address'>;
 
@@ -22,6 +33,11 @@ type Entry = {
   /** Returns the revision up to which the client has seen everything. HTTP streams do not report one. */
   seen: (() => number) | undefined;
   lostAtMs: number | undefined;
+  permission: Permission | undefined;
+  /** The question to the store that is under way. */
+  verdict: Promise<void> | undefined;
+  /** The store's latest verdict. It no longer matters once the subscription has begun. */
+  isDenied: boolean;
 };
 
 export type ObserverQuestion = {
@@ -46,6 +62,10 @@ type Callers = {
   silent: number;
   /** The number of subscriptions beyond the limit, which were not looked at. */
   skipped: number;
+  /** The subscriptions that have not begun yet, each with the revision that its client has seen. */
+  readonly doubtful: Map<Entry, number | undefined>;
+  /** Callers that the table does not know may be about to come back. */
+  readonly reconnecting: boolean;
 };
 
 /**
@@ -80,56 +100,119 @@ export class Observers {
     { ns, name }: { readonly ns: string; readonly name: string },
     client: ObserverClient,
     seen?: () => number,
+    permission?: Permission,
   ): (isLost: boolean) => void {
     this.#forgetLost();
-    const entry: Entry = { service: keyOf(ns, name), client, seen, lostAtMs: undefined };
+    const entry: Entry = {
+      service: keyOf(ns, name),
+      client,
+      seen,
+      lostAtMs: undefined,
+      permission,
+      verdict: undefined,
+      isDenied: false,
+    };
     const entries = this.#byService.get(entry.service) ?? new Set();
     this.#byService.set(entry.service, entries.add(entry));
     return (isLost) => (isLost ? this.#lose(entry) : this.#forget(entry));
   }
 
-  /** Answers questions in steps. Those about one service share one look at its subscriptions. */
-  *reports(questions: readonly ObserverQuestion[]): Steps<ObserverReport[]> {
+  /**
+   * Answers questions in steps. Those about one service share one look at its subscriptions.
+   *
+   * A subscription that has not begun may belong to a caller that comes back with an old view, or to a user who may not
+   * read the service. The answers then wait for the store's verdict, and leave out only those that it denies.
+   */
+  *reports(questions: readonly ObserverQuestion[]): Steps<ObserverReport[] | Promise<ObserverReport[]>> {
     this.#forgetLost();
     const known = new Map<string, Callers>();
-    const reports: ObserverReport[] = [];
+    const verdicts: Promise<void>[] = [];
     for (const question of questions) {
       const key = keyOf(question.ns, question.service);
-      const callers = known.get(key) ?? (yield* this.#callersOf(question));
-      known.set(key, callers);
-      reports.push(this.#report(callers, question));
+      if (!known.has(key)) known.set(key, yield* this.#callersOf(question, verdicts));
       yield;
     }
-    return reports;
+    const rest = this.#conclude(questions, known);
+    if (verdicts.length === 0) return yield* rest;
+    return this.#inTime(verdicts).then(() => slicesOf(this.#clock).run(rest, { connection: this }));
   }
 
-  *#callersOf({ ns, service }: ObserverQuestion): Steps<Callers> {
-    const callers: Callers = { clients: new Map(), gone: new Map(), silent: 0, skipped: 0 };
+  *#callersOf({ ns, service }: ObserverQuestion, verdicts: Promise<void>[]): Steps<Callers> {
     const now = this.#clock.nowMs();
-    for (const name of [service, '*']) {
-      const entries = this.#byService.get(keyOf(ns, name)) ?? new Set();
-      let count = 0;
-      for (const { client, seen, lostAtMs = now } of entries) {
-        if (count === this.#countMax) {
-          callers.skipped += Math.max(1, entries.size - count);
+    const keys = [keyOf(ns, service), keyOf(ns, '*')];
+    const callers: Callers = {
+      clients: new Map(),
+      gone: new Map(),
+      silent: 0,
+      skipped: 0,
+      doubtful: new Map(),
+      reconnecting: now < this.#allExpectedUntilMs || keys.some((key) => this.#expected.has(key)),
+    };
+    for (const key of keys) {
+      const entries = this.#byService.get(key) ?? new Set();
+      let counted = 0;
+      let looked = 0;
+      for (const entry of entries) {
+        if (counted === this.#countMax) {
+          callers.skipped += Math.max(1, entries.size - looked);
           break;
         }
-        const group = now - lostAtMs < LOST_MS ? callers.clients : callers.gone;
-        if (seen) group.set(client, Math.min(seen(), group.get(client) ?? Number.POSITIVE_INFINITY));
-        else callers.silent++;
-        if (++count % STEP_ENTRIES === 0) yield;
+        const { client, seen, lostAtMs = now, permission } = entry;
+        // Doubtful ones do not count against the limit, or they could crowd out those that are permitted.
+        if (permission && !permission.mayHaveView) {
+          callers.doubtful.set(entry, seen?.());
+          verdicts.push((entry.verdict ??= this.#judge(entry, permission)));
+        } else {
+          count(callers, now - lostAtMs < LOST_MS ? callers.clients : callers.gone, client, seen?.());
+          counted++;
+        }
+        if (++looked % STEP_ENTRIES === 0) yield;
       }
     }
     return callers;
   }
 
-  #report({ clients, gone, silent, skipped }: Callers, question: ObserverQuestion): ObserverReport {
-    const { ns, service, revision, named } = question;
+  /** The subscription's own refusal cannot be awaited, because its client can put that off by not reading. */
+  async #judge(entry: Entry, permission: Permission): Promise<void> {
+    entry.isDenied = await permission.isDenied();
+    entry.verdict = undefined;
+  }
+
+  #inTime(verdicts: readonly Promise<void>[]): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#clock.schedule(VERDICT_MS, resolve);
+      void Promise.all(verdicts).then(() => {
+        this.#clock.cancel(timer);
+        resolve();
+      });
+    });
+  }
+
+  *#conclude(
+    questions: readonly ObserverQuestion[],
+    known: ReadonlyMap<string, Callers>,
+  ): Steps<ObserverReport[]> {
+    for (const callers of known.values()) {
+      let looked = 0;
+      for (const [{ client, isDenied }, seen] of callers.doubtful) {
+        if (!isDenied) count(callers, callers.clients, client, seen);
+        if (++looked % STEP_ENTRIES === 0) yield;
+      }
+    }
+    const reports: ObserverReport[] = [];
+    for (const question of questions) {
+      reports.push(this.#report(known.get(keyOf(question.ns, question.service)) as Callers, question));
+      yield;
+    }
+    return reports;
+  }
+
+  #report(
+    { clients, gone, silent, skipped, reconnecting }: Callers,
+    { revision, named }: ObserverQuestion,
+  ): ObserverReport {
     const waiting = countBehind(clients, revision);
     const goneBehind = countBehind(gone, revision);
-    const reconnecting =
-      this.#clock.nowMs() < this.#allExpectedUntilMs ||
-      [service, '*'].some((name) => this.#expected.has(keyOf(ns, name)));
     const unknown = [];
     if (silent > 0) unknown.push(`${silent} over event streams, which acknowledge nothing`);
     if (skipped > 0) unknown.push(`${skipped} beyond the ${this.#countMax} subscriptions that are checked`);
@@ -153,6 +236,7 @@ export class Observers {
       const last = seen?.();
       if (last !== undefined) entry.seen = () => last;
       entry.lostAtMs = now;
+      entry.permission = undefined;
       this.#lostPlaces.take(service);
       this.#lost.add(entry);
       return;
@@ -182,6 +266,16 @@ export class Observers {
       this.#expected.delete(service);
     }
   }
+}
+
+function count(
+  callers: Callers,
+  group: Callers['clients'],
+  client: ObserverClient,
+  seen: number | undefined,
+): void {
+  if (seen === undefined) callers.silent++;
+  else group.set(client, Math.min(seen, group.get(client) ?? Number.POSITIVE_INFINITY));
 }
 
 function countBehind(clients: ReadonlyMap<ObserverClient, number>, revision: number): number {

@@ -1,5 +1,14 @@
 /** Feeds a selection's snapshot and events to a socket or stream. It buffers at most one shared batch. */
-import { type BudgetShare, type Holder, headerCharge, keyCharge, type Steps, type Turns } from '@muster/base';
+import {
+  type BudgetShare,
+  EMPTY_BYTES,
+  type Holder,
+  headerCharge,
+  hex,
+  keyCharge,
+  type Steps,
+  type Turns,
+} from '@muster/base';
 import { type GapReason, KvError } from '@muster/contract';
 import { chargeForEvents } from '@muster/etcd';
 import type {
@@ -121,6 +130,21 @@ export class Feed {
    */
   get mayHaveView(): boolean {
     return this.#subscribed || this.#isCutOff;
+  }
+
+  /** Asks the store whether it denies the client this selection. Resolves with false if it gives no verdict. */
+  isDenied(): Promise<boolean> {
+    const { api, reads, limits } = this.#context;
+    const { span } = this.#selection;
+    const { token, source } = this.#options.call;
+    const call = this.#context.callOptions(undefined, token, undefined, source);
+    const name = JSON.stringify(['may read', hex(span.key), hex(span.rangeEnd ?? EMPTY_BYTES), token]);
+    return reads
+      .get(name, limits.deadlineMs, () => api.range({ ...span, countOnly: true }, call))
+      .then(
+        () => false,
+        (error: unknown) => [401, 403].includes(KvError.from(error).row.http),
+      );
   }
 
   /** Whether backpressure is holding events back. */

@@ -124,6 +124,10 @@ export class HttpWatch implements Outlet {
     return this.#feed?.mayHaveView === true;
   }
 
+  async isDenied(): Promise<boolean> {
+    return this.#feed?.isDenied() ?? false;
+  }
+
   get hasRoom(): boolean {
     if (this.#sink === undefined) return false;
     const { limits, budget } = this.#context;

@@ -113,7 +113,8 @@ export class WatchGateway implements StreamOwner {
     const calls = query.calls === true && request.header('sec-fetch-mode') !== 'navigate';
     if (query.service !== undefined && calls && this.#streams.has(stream)) {
       const self = { client: '', address: holder.address };
-      this.#streams.set(stream, this.#observers.add({ ns: namespaceOf(request), name: query.service }, self));
+      const service = { ns: namespaceOf(request), name: query.service };
+      this.#streams.set(stream, this.#observers.add(service, self, undefined, stream));
     }
     return response;
   }

@@ -265,7 +265,7 @@ export class WsSession {
       if ('service' in frame.sel && frame.sel.service.calls) {
         const { name, ns = DEFAULT_NAMESPACE } = frame.sel.service;
         const seen = () => subscription.seen;
-        const leave = this.#deps.observers.add({ ns, name }, this.#self, seen);
+        const leave = this.#deps.observers.add({ ns, name }, this.#self, seen, subscription);
         this.#observing.set(id, (isLost) => leave(isLost && subscription.mayHaveView));
       }
       subscription.start(this.#epoch);

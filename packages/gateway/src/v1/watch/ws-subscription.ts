@@ -9,11 +9,12 @@ import type { ClusterWatch } from '../cluster-state.ts';
 import type { V1Context } from '../context.ts';
 import { parseCursor } from '../cursors.ts';
 import { problemOf } from '../errors.ts';
+import type { Permission } from '../observers.ts';
 import type { EncodedRevision } from './encode.ts';
 import { Feed, type Outlet } from './feed.ts';
 import { kvSelection, type Selection, serviceSelection } from './selection.ts';
 
-export interface SocketSubscription {
+export interface SocketSubscription extends Permission {
   readonly id: string;
   start(epoch: string): void;
   /** Call this when the socket may have room again. */
@@ -25,7 +26,6 @@ export interface SocketSubscription {
   readonly lagging: boolean;
   /** The client has processed all events up to this revision. */
   readonly seen: number;
-  readonly mayHaveView: boolean;
   close(): void;
 }
 
@@ -88,6 +88,10 @@ class KeySubscription implements SocketSubscription, Outlet {
 
   get mayHaveView(): boolean {
     return this.#feed.mayHaveView;
+  }
+
+  isDenied(): Promise<boolean> {
+    return this.#feed.isDenied();
   }
 
   get seen(): number {
@@ -222,6 +226,10 @@ class ClusterSubscription implements SocketSubscription {
       outbox.push(textFrame(encodeFrame(subd)));
     }
     outbox.push(textFrame(encodeFrame({ t: 'cluster', id: this.id, ...state })));
+  }
+
+  async isDenied(): Promise<boolean> {
+    return false;
   }
 
   ack(): void {}
