@@ -104,6 +104,32 @@ describe('tokens', () => {
     }
   });
 
+  test('outlast an image that changes no rights, but those issued meanwhile need a new login', async () => {
+    const cluster = await cluster3(7);
+    const leader = await cluster.elect();
+    const cut = cluster.members.find((m) => m !== leader) as SimMember;
+    const root = await login(cluster, leader, 'root');
+    const use = (options: CallOptions) => cluster.wait(codeOf(get(cut, 'a', options)));
+    const skipping = async <T>(missed: () => Promise<T>): Promise<T> => {
+      for (const m of cluster.members) if (m !== cut) cluster.network.cut(m.id, cut.id);
+      const result = await missed();
+      await cluster.wait(put(leader, 'a', INTERNAL));
+      cluster.deliverImage(leader, cut);
+      assert.ok(await cluster.run(2000, () => cut.member?.applied === leader.member?.applied));
+      cluster.network.heal();
+      return result;
+    };
+    assert.equal(await use(root), 'ok');
+    const ann = await skipping(() => login(cluster, leader, 'ann'));
+    assert.deepEqual([await use(root), await use(ann)], ['ok', 'INVALID_AUTH_TOKEN']);
+    await skipping(async () => {
+      await cluster.wait(leader.api.authDisable(INTERNAL));
+      await cluster.wait(leader.api.authEnable());
+    });
+    assert.equal(await use(root), 'INVALID_AUTH_TOKEN');
+    assert.equal(await use(await login(cluster, leader, 'ann')), 'ok');
+  });
+
   test('signed ones are good for their revision alone, on every member, and outlive restarts', async () => {
     const cluster = await signing(3, 4);
     const [a, b] = cluster.members as [SimMember, SimMember];

@@ -80,10 +80,11 @@ export class ImageInstaller {
       member.imageFailure = undefined;
       if (error) return member.options.onFatal(error);
       assert(meta.index > member.applied, () => `image ${meta.index} would undo entry ${member.applied}`);
+      const authRevision = member.machine.auth.revision;
       member.machine = openMachine(member.options, member.limits);
       member.applyLoop.restart(meta);
       // Clients can read the new state from now on, and the entries that it stands for may have ended tokens and rights.
-      member.tokens.clear();
+      if (member.machine.auth.revision !== authRevision) member.tokens.clear();
       revokeWatches(member);
       member.memoryLog.reset(meta.index, meta.term);
       member.proposer.pending.forbidRetry();
