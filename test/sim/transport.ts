@@ -91,7 +91,7 @@ export class SimTransport implements PeerTransport {
   }
 
   oldestProtocol(): number {
-    return 3;
+    return 4;
   }
 
   close(done: () => void): void {

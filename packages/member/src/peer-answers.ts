@@ -1,10 +1,10 @@
 import { mark } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { HashKvResult } from '@muster/kv';
+import { checkLease, checkUser, type HashKvResult } from '@muster/kv';
 import type { NodeId } from '@muster/raft';
 import type { Member } from './member.ts';
 import { isCaughtUp } from './membership/checks.ts';
-import type { MemberAnswer, MemberCall } from './requests/member-call-codec.ts';
+import type { LeaseCall, MemberAnswer, MemberCall } from './requests/member-call-codec.ts';
 import { hashKeys } from './upkeep/hashing.ts';
 
 /** The most long lists of a lease's keys that are collected at a time. The member that asks charges its client. */
@@ -43,7 +43,7 @@ export class PeerAnswers {
     }
     const notLeader = () => done({ type: 'error', code: 'NOT_LEADER' });
     if (!this.#member.lessor.primary) return notLeader();
-    if (call.type === 'keepAlive') this.#member.lessor.holdForRenewal(call.id);
+    if (call.type === 'keepAlive' && !this.#refusal(call)) this.#member.lessor.holdForRenewal(call.id);
     const confirmed = (error: KvError | undefined): void => {
       if (error) return done({ type: 'error', code: error.code });
       if (!this.#member.lessor.primary) {
@@ -52,6 +52,8 @@ export class PeerAnswers {
       }
       if (call.type === 'learnerReady')
         return done({ type: 'learnerReady', ready: this.#learnerReady(call.id) });
+      const refusal = this.#refusal(call);
+      if (refusal) return done(refusal);
       if (call.type === 'timeToLive') return this.#timeToLive(call.id, call.keys, done);
       this.#member.lessor.renew(call.id, (ttlSeconds, failure) =>
         done(failure ? { type: 'error', code: failure.code } : { type: 'keepAlive', ttlSeconds }),
@@ -61,9 +63,26 @@ export class PeerAnswers {
     this.#member.reads.wait(undefined, confirmed, isUnaffected);
   }
 
-  /** Whether the lease exists now and after all committed entries. Its renewal then need not wait for a slow write. */
+  /** Refuses a client that was identified by other rights than the leader's, or that may not renew the lease. */
+  #refusal({ type, id, origin }: LeaseCall): MemberAnswer | undefined {
+    if (origin === undefined) return undefined;
+    const { auth, leases } = this.#member.machine;
+    try {
+      if (type === 'keepAlive') checkLease(auth, origin, leases, id);
+      else checkUser(auth, origin);
+      return undefined;
+    } catch (error) {
+      return { type: 'error', code: KvError.from(error).code };
+    }
+  }
+
+  /**
+   * Whether the lease exists, and the committed entries leave it and all rights as they are. Its renewal then need not
+   * wait for a slow write.
+   */
   #outlastsQueue(id: bigint): boolean {
-    return this.#member.machine.leases.has(id) && !this.#member.applyLoop.willRevoke(id);
+    const { machine, applyLoop } = this.#member;
+    return machine.leases.has(id) && !applyLoop.willRevoke(id) && !applyLoop.willChangeRights;
   }
 
   #sharedHash(revision: number): Promise<HashKvResult> {

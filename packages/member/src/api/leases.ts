@@ -1,13 +1,18 @@
 import { FairTurns } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { type CallOptions, checkLease, checkReadAll, checkUser, type EtcdApi } from '@muster/kv';
+import { type CallOptions, checkLease, checkReadAll, checkUser, type EtcdApi, type Origin } from '@muster/kv';
 import type { Member } from '../member.ts';
-import type { MemberCall } from '../requests/member-call-codec.ts';
+import type { LeaseCall } from '../requests/member-call-codec.ts';
 import type { Calls, Check } from './calls.ts';
 import { LeaseEviction } from './lease-eviction.ts';
 
 /** The errors of a client that is not logged in, as opposed to a user who lacks a right. */
 const UNIDENTIFIED: ReadonlySet<string> = new Set(['USER_EMPTY', 'INVALID_AUTH_TOKEN', 'AUTH_OLD_REVISION']);
+
+/** The first version of the peer protocol in which a call about a lease names its client. */
+const ORIGIN_SINCE = 4;
+/** How often a call is repeated because the leader knew newer rights than this member. */
+const NEWER_RIGHTS_RETRIES = 3;
 
 /** The long lists of a lease's keys that one member asks for at a time. The leader has room for those of eight members. */
 const LISTS_AT_ONCE = 2;
@@ -43,22 +48,32 @@ export function leaseService(calls: Calls) {
     },
 
     async leaseKeepAlive({ id }, options = {}) {
-      const check: Check = (auth, origin) => checkLease(auth, origin, member.machine.leases, id);
-      await calls.permit(options, check).catch((error) => {
-        if (!calls.ports.legacy || !UNIDENTIFIED.has(KvError.from(error).code)) throw error;
-      });
-      const { ttlSeconds } = await calls.callLeader({ type: 'keepAlive', id }, options, 'keepAlive');
+      const permit = () => permitRenewal(calls, id, options);
+      const { ttlSeconds } = await byCurrentRights(calls, options, permit, (client) =>
+        calls.callLeader({ type: 'keepAlive', id, ...client }, options, 'keepAlive'),
+      );
       return calls.withHeader({ id, ttlSeconds });
     },
 
     async leaseTimeToLive(request, options = {}) {
-      const call = { type: 'timeToLive', id: request.id, keys: request.keys ?? false } satisfies MemberCall;
-      await calls.permit(options, checkUser);
-      const isLong = call.keys && member.machine.leases.hasManyKeys(call.id);
-      const answer = isLong
-        ? longList(calls, lists, call, options)
-        : calls.callLeader(call, options, 'timeToLive');
-      const { ttlSeconds, grantedTtlSeconds, keys } = await answer;
+      const permit = () => calls.permit(options, checkUser);
+      const { ttlSeconds, grantedTtlSeconds, keys } = await byCurrentRights(
+        calls,
+        options,
+        permit,
+        (client) => {
+          const call = {
+            type: 'timeToLive',
+            id: request.id,
+            keys: request.keys ?? false,
+            ...client,
+          } as const;
+          const isLong = call.keys && member.machine.leases.hasManyKeys(call.id);
+          return isLong
+            ? longList(calls, lists, call, options)
+            : calls.callLeader(call, options, 'timeToLive');
+        },
+      );
       await calls.permit(options, (auth, origin) => checkReadAll(auth, origin, () => keys));
       return calls.withHeader({ id: request.id, ttlSeconds, grantedTtlSeconds, keys });
     },
@@ -74,13 +89,41 @@ export function leaseService(calls: Calls) {
   } satisfies Partial<EtcdApi>;
 }
 
-/** Asks for a long list of a lease's keys when it is the client's turn, unless its first key is denied already. */
-async function longList(
+/** With `legacy`, a client that is not logged in may renew any lease. */
+function permitRenewal(calls: Calls, id: bigint, options: CallOptions): Promise<Origin> {
+  const check: Check = (auth, origin) => checkLease(auth, origin, calls.member.machine.leases, id);
+  return calls.permit(options, check).catch((error): Origin => {
+    if (!calls.ports.legacy || !UNIDENTIFIED.has(KvError.from(error).code)) throw error;
+    return 'internal';
+  });
+}
+
+/**
+ * Calls the leader in the name of the client that `permit` returns. If the leader refuses that client, this member
+ * catches up and judges again. A read barrier before every call would make renewals wait for slow writes.
+ */
+async function byCurrentRights<T>(
   calls: Calls,
-  lists: FairTurns,
-  call: MemberCall & { id: bigint },
   options: CallOptions,
-) {
+  permit: () => Promise<Origin>,
+  ask: (client: Pick<LeaseCall, 'origin'>) => Promise<T>,
+): Promise<T> {
+  for (let retries = 0; ; retries++) {
+    const origin = await permit();
+    const isNamed = origin !== 'internal' && calls.member.options.transport.oldestProtocol() >= ORIGIN_SINCE;
+    try {
+      return await ask(isNamed ? { origin } : {});
+    } catch (error) {
+      const { code } = KvError.from(error);
+      const isAboutRights = UNIDENTIFIED.has(code) || code === 'PERMISSION_DENIED';
+      if (!isAboutRights || retries === NEWER_RIGHTS_RETRIES) throw error;
+    }
+    await calls.barrier(options);
+  }
+}
+
+/** Asks for a long list of a lease's keys when it is the client's turn, unless its first key is denied already. */
+async function longList(calls: Calls, lists: FairTurns, call: LeaseCall, options: CallOptions) {
   const { member } = calls;
   const { caller, timeoutMs } = options;
   const deadlineMs = member.clock.nowMs() + member.timeoutMs(timeoutMs);

@@ -1,6 +1,7 @@
 import { KvError } from '@muster/contract';
 import {
   type Alarm,
+  type CallOptions,
   checkRoot,
   checkUser,
   type EtcdApi,
@@ -108,6 +109,8 @@ function storageCalls(calls: Calls, upkeep: StorageUpkeep | undefined) {
     async *snapshot(options = {}) {
       await calls.permit(options, checkRoot);
       if (!upkeep) throw new KvError('UNIMPLEMENTED');
+      await catchUpIfPossible(calls, options);
+      await calls.permit(options, checkRoot);
       try {
         yield* upkeep.backup(options.signal);
       } catch (error) {
@@ -115,6 +118,29 @@ function storageCalls(calls: Calls, upkeep: StorageUpkeep | undefined) {
       }
     },
   } satisfies Partial<EtcdApi>;
+}
+
+/**
+ * Waits until this member has the cluster's newest state, and with it the newest rights. It gives up if the member is
+ * cut off or its disk is full, because a backup is needed most then. The client's timeout must not shorten the wait.
+ */
+async function catchUpIfPossible(calls: Calls, { signal }: CallOptions): Promise<void> {
+  const { member } = calls;
+  const endMs = member.clock.nowMs() + member.timeoutMs();
+  const attempt = { internal: true, timeoutMs: member.options.electionMs, ...(signal && { signal }) };
+  const isCutOff = () => member.watchdog.lost && !member.isFollowing;
+  while (!isCutOff() && member.diskFull === undefined && member.clock.nowMs() < endMs) {
+    try {
+      return await calls.barrier(attempt);
+    } catch (error) {
+      const { code } = KvError.from(error);
+      if (code !== 'TIMEOUT' && code !== 'NO_LEADER') throw error;
+    }
+  }
+  member.options.log(
+    'warn',
+    'a backup is served by a member that cannot catch up, so it may lack recent changes',
+  );
 }
 
 function statusOf(member: Member, settings: MaintenanceOptions): StatusResult {

@@ -1,5 +1,5 @@
 import { assert, mark, type Steps } from '@muster/base';
-import { type ApplyOutcome, decodeCommand, revokedLease } from '@muster/kv';
+import { type ApplyOutcome, changesRights, decodeCommand, revokedLease } from '@muster/kv';
 import { type ConfState, decodeConfChange, type Entry, type SnapshotMeta } from '@muster/raft';
 import { commitAt } from '../replication/raft-meta.ts';
 import { type Applying, afterResponse, beforeResponse, onTermApplied } from './effects.ts';
@@ -25,6 +25,8 @@ export class ApplyLoop {
   #long: Long | undefined;
   /** The leases that queued entries revoke, each with the index of the last such entry. */
   readonly #revoked = new Map<bigint, number>();
+  /** The index of the last queued entry that changes users, roles or authentication. */
+  #rightsIndex = 0;
   /** The newest revision that was published to the watch hub. */
   #revision: number;
 
@@ -43,10 +45,17 @@ export class ApplyLoop {
     return (this.#revoked.get(lease) ?? 0) > this.#member.meta.index;
   }
 
+  /** Whether a committed entry that is not applied yet changes users, roles or authentication. */
+  get willChangeRights(): boolean {
+    return this.#rightsIndex > this.#member.meta.index;
+  }
+
   push(entries: readonly Entry[]): void {
     for (const entry of entries) {
       this.#queue.push(entry);
-      const lease = entry.type === 'config' ? undefined : revokedLease(entry.data);
+      if (entry.type === 'config') continue;
+      if (changesRights(entry.data)) this.#rightsIndex = entry.index;
+      const lease = revokedLease(entry.data);
       if (lease !== undefined) this.#revoked.set(lease, entry.index);
     }
     this.#member.committed += entries.length;

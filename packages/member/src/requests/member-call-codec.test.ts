@@ -13,9 +13,17 @@ import {
 const id = fc.bigInt({ min: -(1n << 63n), max: (1n << 63n) - 1n });
 
 test('calls survive their codec', () => {
+  const user = fc.tuple(fc.string({ unit: 'grapheme' }), fc.nat());
+  const origin = fc.oneof(
+    fc.constant('anonymous' as const),
+    user.map(([username, authRevision]) => ({ username, authRevision })),
+  );
   const call: fc.Arbitrary<MemberCall> = fc.oneof(
     id.map((lease): MemberCall => ({ type: 'keepAlive', id: lease })),
     fc.tuple(id, fc.boolean()).map(([lease, keys]): MemberCall => ({ type: 'timeToLive', id: lease, keys })),
+    fc
+      .tuple(id, fc.boolean(), origin)
+      .map(([id, keys, origin]): MemberCall => ({ type: 'timeToLive', id, keys, origin })),
     fc.uint8Array().map((question): MemberCall => ({ type: 'gateway', question })),
   );
   fc.assert(fc.property(call, (c) => assert.deepEqual(decodeCall(encodeCall(c)), c)));

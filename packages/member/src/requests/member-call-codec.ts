@@ -1,20 +1,25 @@
-import { utf8, utf8Text } from '@muster/base';
+import { utf8, utf8Text, utf8TextOrUndefined } from '@muster/base';
 import { ERRORS, type ErrorCode, KvError } from '@muster/contract';
-import type { HashKvResult } from '@muster/kv';
+import type { HashKvResult, Origin } from '@muster/kv';
 
 /**
  * A request from member to member that bypasses the log. Only the leader answers `keepAlive`, `timeToLive` and
  * `learnerReady`; any member answers the others. `Admission` explains `isKnown`.
  */
 export type MemberCall =
-  | { readonly type: 'keepAlive'; readonly id: bigint }
-  | { readonly type: 'timeToLive'; readonly id: bigint; readonly keys: boolean }
+  | LeaseCall
   | { readonly type: 'isKnown'; readonly id: bigint }
   | { readonly type: 'learnerReady'; readonly id: bigint }
   /** Here `id` is the revision. */
   | { readonly type: 'hashKv'; readonly id: bigint }
   /** One gateway asks another. The bytes are opaque to the members. */
   | { readonly type: 'gateway'; readonly question: Uint8Array };
+
+/** With `origin`, the leader checks the client's right again, because the member that calls may lag. */
+export type LeaseCall = { readonly id: bigint; readonly origin?: Exclude<Origin, 'internal'> } & (
+  | { readonly type: 'keepAlive' }
+  | { readonly type: 'timeToLive'; readonly keys: boolean }
+);
 
 export type MemberAnswer =
   | { readonly type: 'keepAlive'; readonly ttlSeconds: number }
@@ -42,28 +47,55 @@ export type MemberAnswer =
 const CALLS = ['keepAlive', 'timeToLive', 'isKnown', 'learnerReady', 'hashKv', 'gateway'] as const;
 const ANSWERS = ['keepAlive', 'timeToLive', 'error', 'isKnown', 'learnerReady', 'hashKv', 'gateway'] as const;
 
-/** Layout: kind u8, then a gateway's question as it is, or id i64 and flags u8. Big-endian. */
+const FLAG = { keys: 1, anonymous: 2, user: 4 } as const;
+const CALL_BYTES = 10;
+const USERNAME_AT = CALL_BYTES + 8;
+
+/**
+ * Layout: kind u8, then a gateway's question as it is, or id i64 and flags u8. A user follows as auth revision i64 and
+ * name. Big-endian.
+ */
 export function encodeCall(call: MemberCall): Uint8Array {
   if (call.type === 'gateway') return textBytes(CALLS.indexOf(call.type), call.question);
-  const bytes = new Uint8Array(10);
+  const origin = 'origin' in call ? call.origin : undefined;
+  const user = typeof origin === 'object' ? { ...origin, name: utf8(origin.username) } : undefined;
+  const bytes = new Uint8Array(user ? USERNAME_AT + user.name.length : CALL_BYTES);
   const view = new DataView(bytes.buffer);
   view.setUint8(0, CALLS.indexOf(call.type));
   view.setBigInt64(1, BigInt.asIntN(64, call.id));
-  if (call.type === 'timeToLive') view.setUint8(9, call.keys ? 1 : 0);
+  const keys = call.type === 'timeToLive' && call.keys ? FLAG.keys : 0;
+  view.setUint8(9, keys | (origin === 'anonymous' ? FLAG.anonymous : 0) | (user ? FLAG.user : 0));
+  if (user) {
+    view.setBigInt64(CALL_BYTES, BigInt(user.authRevision));
+    bytes.set(user.name, USERNAME_AT);
+  }
   return bytes;
+}
+
+/** Returns `undefined` if the bytes do not fit the flags. */
+function decodeOrigin(bytes: Uint8Array, view: DataView): Pick<LeaseCall, 'origin'> | undefined {
+  const flags = bytes[9] ?? 0;
+  if (!(flags & FLAG.user)) {
+    if (bytes.length !== CALL_BYTES) return undefined;
+    return flags & FLAG.anonymous ? { origin: 'anonymous' } : {};
+  }
+  const username = utf8TextOrUndefined(bytes.subarray(USERNAME_AT));
+  if (bytes.length < USERNAME_AT || username === undefined) return undefined;
+  return { origin: { username, authRevision: Number(view.getBigInt64(CALL_BYTES)) } };
 }
 
 /** Returns `undefined` for a malformed or unknown call. */
 export function decodeCall(bytes: Uint8Array): MemberCall | undefined {
   if (bytes[0] === CALLS.indexOf('gateway')) return { type: 'gateway', question: bytes.slice(1) };
-  if (bytes.length !== 10) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const client = decodeOrigin(bytes, view);
+  if (client === undefined) return undefined;
   const type = CALLS[view.getUint8(0)];
   switch (type) {
     case 'keepAlive':
-      return { type, id: view.getBigInt64(1) };
+      return { type, id: view.getBigInt64(1), ...client };
     case 'timeToLive':
-      return { type, id: view.getBigInt64(1), keys: view.getUint8(9) === 1 };
+      return { type, id: view.getBigInt64(1), keys: (view.getUint8(9) & FLAG.keys) !== 0, ...client };
     case 'isKnown':
     case 'learnerReady':
     case 'hashKv':

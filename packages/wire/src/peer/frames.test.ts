@@ -120,8 +120,8 @@ describe('the handshake', () => {
   it('is refused with the reason', () => {
     assert.equal(refusal({}), undefined);
     assert.match(
-      refusal({ versionMin: 4, versionMax: 5 })?.reason ?? '',
-      /speaks peer protocol 4 to 5, this member speaks 1 to 3/,
+      refusal({ versionMin: 5, versionMax: 6 })?.reason ?? '',
+      /speaks peer protocol 5 to 6, this member speaks 1 to 4/,
     );
     assert.match(
       refusal({ clusterId: 6n })?.reason ?? '',

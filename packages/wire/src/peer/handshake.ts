@@ -7,9 +7,9 @@ import { PEER_LIMITS } from './limits.ts';
 
 /**
  * The newest and oldest supported versions of the peer protocol. Version 2 added the log command `storeEpoch`, and
- * version 3 added `leaseRevokeUnused`.
+ * version 3 added `leaseRevokeUnused`. Since version 4, calls about leases name their client.
  */
-export const PROTOCOL_VERSION = 3;
+export const PROTOCOL_VERSION = 4;
 export const PROTOCOL_VERSION_MIN = 1;
 
 export const MAGIC = 0x5253_554d; // "MUSR"

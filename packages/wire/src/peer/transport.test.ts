@@ -344,13 +344,13 @@ describe('the peer transport', () => {
       assert.deepEqual(info, {
         clusterId: 7n,
         versionMin: 1,
-        versionMax: 3,
+        versionMax: 4,
         serverVersion: '0.1.0',
         members,
         removed: [2n],
       });
       assert.ok(speaksWith(info));
-      assert.ok(!speaksWith({ versionMin: 4, versionMax: 9 }));
+      assert.ok(!speaksWith({ versionMin: 5, versionMax: 9 }));
     });
   });
 
