@@ -58,6 +58,8 @@ export type MembershipPolicy = {
   /** Refuse changes that could cost the cluster its quorum. */
   readonly strictReconfigCheck: boolean;
   readonly learnersMax: number;
+  /** Refuse peer URLs without TLS. */
+  readonly onlyTls?: boolean;
   /** The id of a member added at this wall-clock time, in whole seconds since 1970. */
   readonly memberIdOf: (peerUrls: readonly string[], unixSeconds: number) => bigint;
   readonly unixSeconds: () => number;

@@ -64,6 +64,10 @@ function createMember(
     membership: {
       strictReconfigCheck: config.membership.strictReconfig,
       learnersMax: config.membership.maxLearners,
+      // A member that also listens without TLS is on its way to or from TLS, and needs both schemes.
+      onlyTls:
+        config.peerTls?.policy.requireCertificate === true &&
+        config.listenPeerUrls.every((url) => url.startsWith('https:')),
       // etcd leaves the cluster's token out of ids that are given at run time.
       memberIdOf: (peerUrls, unixSeconds) => memberIdOf(peerUrls, String(unixSeconds)),
       unixSeconds: () => Math.floor(Date.now() / 1000),

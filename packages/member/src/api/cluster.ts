@@ -25,7 +25,7 @@ import type { Calls } from './calls.ts';
  */
 export function clusterService(calls: Calls) {
   const { member } = calls;
-  const { strictReconfigCheck, learnersMax, memberIdOf, unixSeconds } = member.options.membership;
+  const { strictReconfigCheck, learnersMax, onlyTls, memberIdOf, unixSeconds } = member.options.membership;
   // etcd leaves the revision out of this service's headers.
   const respond = (members: readonly MemberInfo[]) => ({ members, header: member.header(undefined) });
   const turns = new FairTurns(1);
@@ -54,7 +54,7 @@ export function clusterService(calls: Calls) {
     async memberAdd(request, options = {}) {
       await calls.permit(options, checkRoot);
       calls.admit(options);
-      const peerUrls = checkedPeerUrls(request.peerUrls);
+      const peerUrls = checkedPeerUrls(request.peerUrls, onlyTls);
       const isLearner = request.isLearner ?? false;
       const id = memberIdOf(peerUrls, unixSeconds());
       const command = { type: 'memberAdd', id, peerUrls, isLearner, learnersMax } as const;
@@ -74,7 +74,11 @@ export function clusterService(calls: Calls) {
     async memberUpdate({ id, peerUrls }, options = {}) {
       await calls.permit(options, checkRoot);
       calls.admit(options);
-      return change({ type: 'memberUpdate', id, peerUrls: checkedPeerUrls(peerUrls) }, options, () => {});
+      return change(
+        { type: 'memberUpdate', id, peerUrls: checkedPeerUrls(peerUrls, onlyTls) },
+        options,
+        () => {},
+      );
     },
 
     async memberPromote({ id }, options = {}) {

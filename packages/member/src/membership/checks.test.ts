@@ -102,6 +102,13 @@ describe('strict reconfiguration checks', () => {
       'http://b:1/',
       'unix://b:1',
       'http://u@b:1',
+      'http://b:0',
+      'http://a\\b:1',
+      'http://a,b:1',
+      'http://a\0b:1',
+      'http://[:::]:1',
+      'http://1.2.3.999:1',
+      `http://${'a'.repeat(254)}:1`,
     ]) {
       assert.equal(
         outcome(() => checkedPeerUrls([bad])),
@@ -111,6 +118,19 @@ describe('strict reconfiguration checks', () => {
     }
     assert.equal(
       outcome(() => checkedPeerUrls([])),
+      'MEMBER_BAD_URLS',
+    );
+  });
+
+  it('takes at most 16 URLs, and only https from a member whose peers must show certificates', () => {
+    const urls = Array.from({ length: 17 }, (_, i) => `https://muster_${i}.example:2380`);
+    assert.equal(checkedPeerUrls(urls.slice(1), true).length, 16);
+    assert.equal(
+      outcome(() => checkedPeerUrls(urls)),
+      'MEMBER_BAD_URLS',
+    );
+    assert.equal(
+      outcome(() => checkedPeerUrls(['https://a:1', 'http://b:1'], true)),
       'MEMBER_BAD_URLS',
     );
   });

@@ -8,6 +8,12 @@ const HEALTHY_MS = 5000;
 /** A learner may be promoted once it has this share of the leader's log (etcd: 90 %). */
 const READY_SHARE = 0.9;
 
+/** Every member stores these URLs, sends them in handshakes and dials them in turn, so their number is bounded. */
+const URLS_MAX = 16;
+/** A name in the DNS has at most 253 characters. Nothing can be dialled at port 0. */
+const PEER_URL = /^https?:\/\/(?:\[[0-9a-fA-F:.]{2,45}\]|[\p{L}\p{N}._-]{1,253}):(?!0+$)\d{1,5}$/u;
+const SHOWN_CHARS = 300;
+
 /** The cluster as one member sees it. */
 export type ClusterView = {
   readonly self: NodeId;
@@ -70,18 +76,25 @@ function healthy(view: ClusterView, voters: readonly MemberInfo[]): number {
   return voters.filter(isHealthy).length;
 }
 
-/** Returns the URLs sorted and without duplicates. Throws `MEMBER_BAD_URLS` unless each is just scheme, host and port. */
-export function checkedPeerUrls(urls: readonly string[]): readonly string[] {
-  const trimmed = urls.map((url) => url.trim());
-  const isBad = (url: string) => {
-    const port = /^https?:\/\/(?:\[[0-9a-fA-F:.%]+\]|[^\s:/?#@[\]]+):(\d{1,5})$/.exec(url)?.[1];
-    return port === undefined || Number(port) > 65_535;
+/**
+ * Returns the URLs sorted and without duplicates. Throws `MEMBER_BAD_URLS` unless each is just scheme, host and port.
+ * With `onlyTls` it refuses `http://`, at which the members would talk to anybody, in clear text.
+ */
+export function checkedPeerUrls(urls: readonly string[], onlyTls = false): readonly string[] {
+  const refuse = (detail: string): never => {
+    throw new KvError('MEMBER_BAD_URLS', { detail });
   };
-  const bad = trimmed.length === 0 ? 'none' : trimmed.find(isBad);
-  if (bad !== undefined) {
-    throw new KvError('MEMBER_BAD_URLS', {
-      detail: `got ${bad}; expected URLs such as http://10.0.0.1:2380`,
-    });
+  if (urls.length === 0 || urls.length > URLS_MAX)
+    refuse(`got ${urls.length} URLs; expected 1 to ${URLS_MAX}`);
+  const trimmed = urls.map((url) => url.trim());
+  for (const url of trimmed) {
+    // The transport parses URLs by the standard, which also refuses malformed addresses and ports.
+    if (!PEER_URL.test(url) || !URL.canParse(url)) {
+      refuse(`got ${url.slice(0, SHOWN_CHARS)}; expected URLs such as http://10.0.0.1:2380`);
+    }
+    if (onlyTls && !url.startsWith('https:')) {
+      refuse(`got ${url}; expected https, because this member requires certificates of its peers`);
+    }
   }
   return [...new Set(trimmed)].sort();
 }
