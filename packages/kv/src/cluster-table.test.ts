@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { expectMarks } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { ClusterTable, type MemberChange } from './cluster-table.ts';
+import { decodeCommand, encodeCommand } from './commands.ts';
 import { MemoryEngine } from './memory-engine.ts';
 
 const outcome = (table: ClusterTable, change: MemberChange): string => {
@@ -26,6 +27,20 @@ const add = (id: bigint, url: string, isLearner = false): MemberChange => ({
 });
 
 describe('changes of the members', () => {
+  it('are refused if the voters are no longer those that they were checked against', () => {
+    const table = new ClusterTable(new MemoryEngine());
+    for (const id of [1n, 2n, 3n]) table.change(add(id, `http://h:${id}`, id === 3n));
+    for (const [type, id, ifVoters, expected] of [
+      ['memberPromote', 3n, [1n], 'UNHEALTHY_CLUSTER'],
+      ['memberPromote', 3n, [1n, 2n], 'done'],
+      ['memberRemove', 1n, [1n, 2n], 'UNHEALTHY_CLUSTER'],
+      ['memberRemove', 1n, [1n, 2n, 3n], 'done'],
+    ] as const) {
+      const { command } = decodeCommand(encodeCommand({ member: 1n, sequence: 1 }, { type, id, ifVoters }));
+      assert.equal(outcome(table, command as MemberChange), expected);
+    }
+  });
+
   it('are judged in the order of etcd, and survive a restart', (t) => {
     expectMarks(t, 'kv: last-voter-stays', 'kv: removed-id-does-not-come-back');
     const engine = new MemoryEngine();

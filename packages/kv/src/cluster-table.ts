@@ -53,6 +53,7 @@ export class ClusterTable {
 
   /** Applies a membership change. An invalid one throws the same `KvError` on every member and changes nothing. */
   change(command: MemberChange): void {
+    if (command.type !== 'memberUpdate' && command.ifVoters) this.#mustHaveVoters(command.ifVoters);
     switch (command.type) {
       case 'memberAdd':
         return this.#add(command);
@@ -92,6 +93,14 @@ export class ClusterTable {
     const member = this.#members.get(id);
     if (member === undefined || member.removed) throw new KvError('MEMBER_NOT_FOUND');
     return member;
+  }
+
+  #mustHaveVoters(expected: readonly bigint[]): void {
+    const voters = this.members().flatMap(({ id, isLearner }) => (isLearner ? [] : [id]));
+    if (voters.join() === expected.join()) return;
+    throw new KvError('UNHEALTHY_CLUSTER', {
+      detail: 'the voters have changed since this was checked: try again',
+    });
   }
 
   #mustKeepVoter(leaving: MemberRecord): void {

@@ -43,7 +43,8 @@ export type Command =
     }
   /**
    * Membership changes. All but `memberUpdate` travel as the context of a raft configuration change. `learnersMax` is
-   * the proposer's limit, so that every member reaches the same decision.
+   * the proposer's limit, so that every member reaches the same decision. A change with `ifVoters` is refused unless
+   * these are still the voters, in ascending order, because the proposer has checked it against them.
    */
   | {
       readonly type: 'memberAdd';
@@ -51,9 +52,10 @@ export type Command =
       readonly peerUrls: readonly string[];
       readonly isLearner: boolean;
       readonly learnersMax: number;
+      readonly ifVoters?: readonly bigint[];
     }
-  | { readonly type: 'memberRemove'; readonly id: bigint }
-  | { readonly type: 'memberPromote'; readonly id: bigint }
+  | { readonly type: 'memberRemove'; readonly id: bigint; readonly ifVoters?: readonly bigint[] }
+  | { readonly type: 'memberPromote'; readonly id: bigint; readonly ifVoters?: readonly bigint[] }
   | { readonly type: 'memberUpdate'; readonly id: bigint; readonly peerUrls: readonly string[] }
   | AuthCommand
   /** Sets the store's epoch if the current one is `instead` (absent: none). The leader proposes a random number. */
@@ -199,10 +201,12 @@ function writeBody(command: Command): void {
       writer.u64(command.id);
       writeTexts(command.peerUrls);
       writer.u8(command.isLearner ? 1 : 0);
-      return writer.varint(command.learnersMax);
+      writer.varint(command.learnersMax);
+      return writeVoters(command.ifVoters);
     case 'memberRemove':
     case 'memberPromote':
-      return writer.u64(command.id);
+      writer.u64(command.id);
+      return writeVoters(command.ifVoters);
     case 'memberUpdate':
       writer.u64(command.id);
       return writeTexts(command.peerUrls);
@@ -220,6 +224,16 @@ function writeBody(command: Command): void {
 function writeTexts(texts: readonly string[]): void {
   writer.varint(texts.length);
   for (const text of texts) writer.text(text);
+}
+
+function writeVoters(voters: readonly bigint[] | undefined): void {
+  if (voters === undefined) return;
+  writer.varint(voters.length);
+  for (const id of voters) writer.u64(id);
+}
+
+function readVoters(reader: ByteReader): { readonly ifVoters?: readonly bigint[] } {
+  return reader.hasMore ? { ifVoters: reader.list(() => reader.u64()) } : {};
 }
 
 function readBody(kind: Command['type'], reader: ByteReader): Command {
@@ -250,11 +264,12 @@ function readBody(kind: Command['type'], reader: ByteReader): Command {
     case 'memberAdd': {
       const id = reader.u64();
       const peerUrls = reader.list(() => reader.text());
-      return { type: kind, id, peerUrls, isLearner: reader.u8() === 1, learnersMax: reader.varint() };
+      const isLearner = reader.u8() === 1;
+      return { type: kind, id, peerUrls, isLearner, learnersMax: reader.varint(), ...readVoters(reader) };
     }
     case 'memberRemove':
     case 'memberPromote':
-      return { type: kind, id: reader.u64() };
+      return { type: kind, id: reader.u64(), ...readVoters(reader) };
     case 'memberUpdate':
       return { type: kind, id: reader.u64(), peerUrls: reader.list(() => reader.text()) };
     case 'storeEpoch':

@@ -20,6 +20,9 @@ async function add(cluster: SimCluster, via: SimMember, isLearner: boolean): Pro
   return cluster.join(member.id, via);
 }
 
+/** Returns three members without the strict check, so that raft gets every change at once. */
+const unchecked = (seed: number) => new SimCluster(3, seed, {}, false);
+
 const started = (on: SimMember, id: bigint) => () =>
   on.member?.machine.members().find((m) => m.id === id)?.name === `m${id}`;
 
@@ -52,6 +55,37 @@ describe('members', () => {
       'no error',
       'MEMBER_NOT_ENOUGH_STARTED',
     ]);
+  });
+
+  test('changes that arrive at several members together are checked against one another too', async () => {
+    const cluster = new SimCluster(3, 37);
+    await cluster.elect();
+    await cluster.run(6000);
+    const additions = cluster.members.map(({ api, id }) => code(api.memberAdd({ peerUrls: [url(id)] })));
+    assert.deepEqual((await cluster.wait(Promise.all(additions))).sort(), [
+      'MEMBER_NOT_ENOUGH_STARTED',
+      'no error',
+      'no error',
+    ]);
+    await cluster.wait(put(await cluster.elect(), 'a', '1'));
+  });
+
+  test('a member that is frozen with its connections open counts as down', async () => {
+    const cluster = new SimCluster(3, 38);
+    const leader = await cluster.elect();
+    const { api } = leader;
+    const [frozen, running] = cluster.members.filter((m) => m !== leader) as [SimMember, SimMember];
+    await cluster.run(500);
+    frozen.clock.pause();
+    assert.equal(await code(cluster.wait(api.memberAdd({ peerUrls: [url(4n)] }))), 'UNHEALTHY_CLUSTER');
+    assert.equal(await code(cluster.wait(api.memberRemove({ id: running.id }))), 'UNHEALTHY_CLUSTER');
+    assert.equal(await code(cluster.wait(api.memberRemove({ id: frozen.id }), 500)), 'no error');
+    cluster.crash(frozen);
+    const learner = await add(cluster, leader, true);
+    assert.ok(await cluster.run(5000, started(leader, learner.id)));
+    await cluster.run(500);
+    learner.clock.pause();
+    assert.equal(await code(cluster.wait(api.memberPromote({ id: learner.id }))), 'LEARNER_NOT_READY');
   });
 
   test('a learner that is down is not promoted, however much of the log it has', async () => {
@@ -93,7 +127,7 @@ describe('members', () => {
 
   test('a change through a follower reaches the leader, and changes wait for one another', async (t) => {
     expectMarks(t, 'member: forwarded-write-refused', 'member: membership-change-travels-alone');
-    const cluster = new SimCluster(3, 42);
+    const cluster = unchecked(42);
     const leader = await cluster.elect();
     await cluster.run(500);
     const [follower, other] = cluster.members.filter((m) => m !== leader) as [SimMember, SimMember];
@@ -202,7 +236,7 @@ describe('members', () => {
   test('a leader is removed although one of those who could follow it stands still', async (t) => {
     expectMarks(t, 'member: write-retried-after-a-leader-change', 'raft: message-of-an-old-term-dropped');
     for (const still of [0, 1]) {
-      const cluster = new SimCluster(3, 53);
+      const cluster = unchecked(53);
       const leader = await cluster.elect();
       await cluster.run(500);
       const others = cluster.members.filter((m) => m !== leader);

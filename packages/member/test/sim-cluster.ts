@@ -38,7 +38,7 @@ export class SimCluster {
   readonly #limits: Partial<MemberLimits>;
   #lastId: number;
   /** etcd's strict-reconfig-check. */
-  strict = true;
+  strict: boolean;
   /** This applies to members that start from now on. 0 means no quota. */
   quotaBytes = 0;
 
@@ -50,7 +50,8 @@ export class SimCluster {
     throw error;
   };
 
-  constructor(size: number, seed: number | string, limits: Partial<MemberLimits> = {}) {
+  constructor(size: number, seed: number | string, limits: Partial<MemberLimits> = {}, strict = true) {
+    this.strict = strict;
     this.prng = new Prng(seed);
     this.auth = simAuth(this.prng);
     this.network = new SimNetwork(this.clock, this.prng);

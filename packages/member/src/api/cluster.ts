@@ -8,6 +8,7 @@ import {
   type EtcdApi,
   type MemberInfo,
 } from '@muster/kv';
+import { majority } from '@muster/raft';
 import type { Member } from '../member.ts';
 import {
   type ClusterView,
@@ -16,8 +17,20 @@ import {
   checkPromote,
   checkRemove,
   isStarted,
+  votersOf,
 } from '../membership/checks.ts';
+import { enoughAnswer } from '../membership/roll-call.ts';
 import type { Calls } from './calls.ts';
+
+/** The first version of the peer protocol whose members know `ifVoters`. */
+const IF_VOTERS_SINCE = 4;
+/** A member counts as down if it does not answer for this many election timeouts. */
+const ANSWER_ELECTIONS = 2;
+/** How often a change is checked again because one through another member came first. */
+const OVERTAKEN_RETRIES = 8;
+
+type VoterChange = Extract<Command, { type: 'memberAdd' | 'memberRemove' | 'memberPromote' }>;
+type Change = VoterChange | Extract<Command, { type: 'memberUpdate' }>;
 
 /**
  * etcd's Cluster service. The checks here use this member's view and keep a change from costing the cluster its quorum.
@@ -25,30 +38,14 @@ import type { Calls } from './calls.ts';
  */
 export function clusterService(calls: Calls) {
   const { member } = calls;
-  const { strictReconfigCheck, learnersMax, onlyTls, memberIdOf, unixSeconds } = member.options.membership;
-  // etcd leaves the revision out of this service's headers.
-  const respond = (members: readonly MemberInfo[]) => ({ members, header: member.header(undefined) });
-  const turns = new FairTurns(1);
-  /** Changes take turns, so that `check` sees the result of those that arrived before. */
-  const change = (command: Command, options: CallOptions, check: (view: ClusterView) => void) => {
-    const { clock } = member;
-    const deadlineMs = clock.nowMs() + member.timeoutMs(options.timeoutMs);
-    const giveUp = (): never => {
-      throw new KvError(options.caller?.over ? 'CANCELED' : 'TIMEOUT');
-    };
-    const propose = async () => {
-      if (strictReconfigCheck) check(viewOf(member));
-      const timeoutMs = Math.max(1, deadlineMs - clock.nowMs());
-      return respond((await calls.replicate(command, { ...options, timeoutMs }, 'members')).members);
-    };
-    return turns.run(options.caller, propose, { clock, deadlineMs, giveUp });
-  };
+  const { learnersMax, onlyTls, memberIdOf, unixSeconds } = member.options.membership;
+  const change = changesInTurn(calls);
   return {
     async memberList(request = {}, options = {}) {
       if (!calls.ports.legacy) await calls.permit(options, checkUser);
       calls.admit(options);
       if (request.linearizable) await calls.barrier(options);
-      return respond(member.membership.members());
+      return respond(member, member.membership.members());
     },
 
     async memberAdd(request, options = {}) {
@@ -92,6 +89,93 @@ export function clusterService(calls: Calls) {
       return change({ type: 'memberPromote', id }, options, checkPromote);
     },
   } satisfies Partial<EtcdApi>;
+}
+
+/** etcd leaves the revision out of this service's headers. */
+function respond(member: Member, members: readonly MemberInfo[]) {
+  return { members, header: member.header(undefined) };
+}
+
+/** Changes take turns, so that `check` sees the result of those that arrived before. */
+function changesInTurn(calls: Calls) {
+  const { member } = calls;
+  const { strictReconfigCheck } = member.options.membership;
+  const turns = new FairTurns(1);
+  return (command: Change, options: CallOptions, check: (view: ClusterView) => void) => {
+    const { clock } = member;
+    const deadlineMs = clock.nowMs() + member.timeoutMs(options.timeoutMs);
+    const giveUp = (): never => {
+      throw new KvError(options.caller?.over ? 'CANCELED' : 'TIMEOUT');
+    };
+    const leftMs = () => Math.max(1, deadlineMs - clock.nowMs());
+    const propose = async (checked: Change) =>
+      respond(
+        member,
+        (await calls.replicate(checked, { ...options, timeoutMs: leftMs() }, 'members')).members,
+      );
+    const run = () =>
+      strictReconfigCheck && command.type !== 'memberUpdate'
+        ? strictly(member, command, { check, propose, leftMs })
+        : propose(command);
+    return turns.run(options.caller, run, { clock, deadlineMs, giveUp });
+  };
+}
+
+type StrictSteps<T> = {
+  readonly check: (view: ClusterView) => void;
+  readonly propose: (command: Change) => Promise<T>;
+  readonly leftMs: () => number;
+};
+
+/**
+ * Checks a change and proposes it for the voters that it was checked against. If a change through another member comes
+ * first, this one is refused when it is applied, and is checked again.
+ */
+async function strictly<T>(
+  member: Member,
+  command: VoterChange,
+  { check, propose, leftMs }: StrictSteps<T>,
+): Promise<T> {
+  const voterIds = () => votersOf(viewOf(member)).map(({ id }) => id);
+  for (let retries = 0; ; retries++) {
+    const ifVoters = voterIds();
+    check(viewOf(member));
+    await requireAnswers(
+      member,
+      command,
+      ifVoters,
+      Math.min(leftMs(), ANSWER_ELECTIONS * member.options.electionMs),
+    );
+    const isKnownToAll = member.options.transport.oldestProtocol() >= IF_VOTERS_SINCE;
+    try {
+      return await propose(isKnownToAll ? { ...command, ifVoters } : command);
+    } catch (error) {
+      const isOvertaken =
+        KvError.from(error).code === 'UNHEALTHY_CLUSTER' && voterIds().join() !== ifVoters.join();
+      if (!isOvertaken || retries === OVERTAKEN_RETRIES) throw error;
+    }
+  }
+}
+
+/** Throws unless a majority of the voters that there will be after the change answers now. */
+async function requireAnswers(
+  member: Member,
+  command: VoterChange,
+  voters: readonly bigint[],
+  timeoutMs: number,
+): Promise<void> {
+  const { id } = command;
+  if (command.type === 'memberAdd' && (command.isLearner || voters.length === 1)) return;
+  if (command.type === 'memberRemove' && !voters.includes(id)) return;
+  if (command.type === 'memberPromote' && !(await enoughAnswer(member, [id], 1, timeoutMs))) {
+    throw new KvError('LEARNER_NOT_READY');
+  }
+  const others = voters.filter((voter) => voter !== id);
+  const after = command.type === 'memberRemove' ? others : [...others, id];
+  const needed = majority(after.length);
+  if (await enoughAnswer(member, after, needed, timeoutMs)) return;
+  const detail = `the change needs ${needed} of ${after.length} voters, but fewer answer: start or remove those that are down`;
+  throw new KvError('UNHEALTHY_CLUSTER', { detail });
 }
 
 function viewOf({ id: self, machine, options }: Member): ClusterView {

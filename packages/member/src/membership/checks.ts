@@ -67,7 +67,7 @@ export function isStarted(member: MemberInfo): boolean {
   return member.name !== '';
 }
 
-function votersOf(view: ClusterView): readonly MemberInfo[] {
+export function votersOf(view: ClusterView): readonly MemberInfo[] {
   return view.members.filter((member) => !member.isLearner);
 }
 
