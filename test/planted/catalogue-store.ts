@@ -13,9 +13,9 @@ export const STORE: readonly Planted[] = [
     edits: [
       {
         file: 'packages/kv/src/applier.ts',
-        find: '      result = yield* runTxn(store, writer, command.txn);\n',
+        find: '      result = yield* runTxn(store, writer, command);\n',
         replace:
-          '      try {\n        result = yield* runTxn(store, writer, command.txn);\n      } catch (error) {\n        writer.finish();\n        throw error;\n      }\n',
+          '      try {\n        result = yield* runTxn(store, writer, command);\n      } catch (error) {\n        writer.finish();\n        throw error;\n      }\n',
       },
       {
         file: TXN,
@@ -51,8 +51,9 @@ export const STORE: readonly Planted[] = [
     edits: [
       {
         file: TXN,
-        find: "if (range.kind === 'single') return holdsFor(store, compare, store.liveHead(compare.key));",
-        replace: "if (range.kind === 'single') return holdsFor(store, compare, store.head(compare.key));",
+        find: "if (range.kind === 'single') return holdsFor(store, compare, store.liveHead(compare.key), looked);",
+        replace:
+          "if (range.kind === 'single') return holdsFor(store, compare, store.head(compare.key), looked);",
       },
     ],
     oracle: ['linearizability'],

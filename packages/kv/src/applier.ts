@@ -5,18 +5,11 @@ import { isAuthCommand } from './auth/auth-commands.ts';
 import type { AuthResult, AuthStore } from './auth/auth-store.ts';
 import type { ClusterTable } from './cluster-table.ts';
 import type { Command } from './commands.ts';
+import { checkKept, keptBy } from './kept-values.ts';
 import type { LateRead } from './late-reads.ts';
 import { type MvccStore, RevisionWriter } from './mvcc-store.ts';
 import { executeDeleteRange, executePut, executeTxn, isLongTxn, planTxn } from './txn.ts';
-import type {
-  Alarm,
-  DeleteRangeResult,
-  Event,
-  MemberInfo,
-  PutResult,
-  TxnRequest,
-  TxnResult,
-} from './types.ts';
+import type { Alarm, DeleteRangeResult, Event, MemberInfo, PutResult, TxnResult } from './types.ts';
 
 /** The result of a command, tagged with the command's type. */
 export type ApplyResult =
@@ -122,13 +115,14 @@ export class Applier {
     let result: ApplyResult;
     if (command.type === 'put') {
       checkPut(store, command.put, () => store.liveHead(command.put.key) !== undefined);
+      checkKept(store, keptBy(store, command.put), command.putTotalMax);
       result = { type: 'put', put: executePut(store, writer, command.put) };
     } else if (command.type === 'deleteRange') {
       const lateReads: LateRead[] = [];
       const deleteRange = yield* executeDeleteRange(store, writer, command.deleteRange, lateReads);
       result = { type: 'deleteRange', deleteRange, lateReads };
     } else {
-      result = yield* runTxn(store, writer, command.txn);
+      result = yield* runTxn(store, writer, command);
     }
     if (writer.lacksEvents && store.wantPrevValues) yield* tellAudience(store, writer);
     writer.finish();
@@ -181,10 +175,10 @@ export class Applier {
 function* runTxn(
   store: MvccStore,
   writer: RevisionWriter,
-  request: TxnRequest,
+  { txn, putTotalMax }: Extract<Command, { readonly type: 'txn' }>,
 ): Steps<Extract<ApplyResult, { readonly type: 'txn' }>> {
   store.counters.txns++;
-  const planned = yield* planTxn(store, request);
+  const planned = yield* planTxn(store, txn, putTotalMax);
   if (isLongTxn(store, planned)) yield* writer.pause();
   const lateReads: LateRead[] = [];
   const result = yield* executeTxn(store, writer, planned, lateReads);

@@ -16,9 +16,10 @@ import { readDeleteRange, readPut, readTxn, writeDeleteRange, writePut, writeTxn
 import type { AlarmType, DeleteRangeRequest, PutRequest, TxnRequest } from './types.ts';
 
 export type Command =
-  | { readonly type: 'put'; readonly put: PutRequest }
+  /** For `putTotalMax`, see `checkKept`. */
+  | { readonly type: 'put'; readonly put: PutRequest; readonly putTotalMax?: number }
   | { readonly type: 'deleteRange'; readonly deleteRange: DeleteRangeRequest }
-  | { readonly type: 'txn'; readonly txn: TxnRequest }
+  | { readonly type: 'txn'; readonly txn: TxnRequest; readonly putTotalMax?: number }
   | { readonly type: 'compact'; readonly revision: number; readonly physical: boolean }
   /** The proposer chooses `id`, which is never 0. */
   | { readonly type: 'leaseGrant'; readonly id: bigint; readonly ttlSeconds: number }
@@ -168,11 +169,13 @@ function writeBody(command: Command): void {
   if (isAuthCommand(command)) return writeAuthCommand(writer, command);
   switch (command.type) {
     case 'put':
-      return writePut(writer, command.put);
+      writePut(writer, command.put);
+      return writePutTotalMax(command.putTotalMax);
     case 'deleteRange':
       return writeDeleteRange(writer, command.deleteRange);
     case 'txn':
-      return writeTxn(writer, command.txn);
+      writeTxn(writer, command.txn);
+      return writePutTotalMax(command.putTotalMax);
     case 'compact':
       writer.signedVarint(command.revision);
       return writer.u8(command.physical ? 1 : 0);
@@ -221,6 +224,10 @@ function writeBody(command: Command): void {
   }
 }
 
+function writePutTotalMax(bytes: number | undefined): void {
+  if (bytes !== undefined) writer.u64(BigInt(bytes));
+}
+
 function writeTexts(texts: readonly string[]): void {
   writer.varint(texts.length);
   for (const text of texts) writer.text(text);
@@ -240,11 +247,11 @@ function readBody(kind: Command['type'], reader: ByteReader): Command {
   if (isAuthCommandType(kind)) return readAuthCommand(kind, reader);
   switch (kind) {
     case 'put':
-      return { type: kind, put: readPut(reader) };
+      return withPutTotalMax({ type: kind, put: readPut(reader) }, reader);
     case 'deleteRange':
       return { type: kind, deleteRange: readDeleteRange(reader) };
     case 'txn':
-      return { type: kind, txn: readTxn(reader) };
+      return withPutTotalMax({ type: kind, txn: readTxn(reader) }, reader);
     case 'compact':
       return { type: kind, revision: reader.signedVarint(), physical: reader.u8() === 1 };
     case 'leaseGrant':
@@ -279,6 +286,10 @@ function readBody(kind: Command['type'], reader: ByteReader): Command {
     default:
       return assertNever(kind, 'command');
   }
+}
+
+function withPutTotalMax(command: Command & { readonly type: 'put' | 'txn' }, reader: ByteReader): Command {
+  return reader.hasMore ? { ...command, putTotalMax: Number(reader.u64()) } : command;
 }
 
 function readCheckpoints(reader: ByteReader): { id: bigint; remainingTtlSeconds: number }[] {

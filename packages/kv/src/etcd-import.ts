@@ -107,6 +107,7 @@ export class BackendImport {
       'meta',
       STORE_META_KEY,
       encodeStoreMeta({
+        putTotal: 0,
         currentRevision,
         compactRevision: target,
         finishedRevision: this.#finished,

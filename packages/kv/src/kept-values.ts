@@ -1,8 +1,9 @@
 /** A put with `ignoreValue` stores the key's value once more, so the request does not show what it adds to the store. */
 import type { Steps } from '@muster/base';
+import { KvError } from '@muster/contract';
 import type { Command } from './commands.ts';
 import type { MvccStore } from './mvcc-store.ts';
-import type { RequestOp } from './types.ts';
+import type { PutRequest, RequestOp } from './types.ts';
 
 /** Whether any put of the command has `ignoreValue`. */
 export function keepsValues(command: Command | RequestOp): boolean {
@@ -14,10 +15,7 @@ export function keepsValues(command: Command | RequestOp): boolean {
 /** Returns the present size of the values that the command keeps. Of two branches, the larger counts. */
 export function* keptBytesOf(store: MvccStore, command: Command | RequestOp): Steps<number> {
   if (store.meter.spend()) yield;
-  if (command.type === 'put') {
-    const head = command.put.ignoreValue ? store.liveHead(command.put.key) : undefined;
-    return head === undefined ? 0 : store.valueOf(head).value.length;
-  }
+  if (command.type === 'put') return keptBy(store, command.put);
   if (command.type !== 'txn') return 0;
   let larger = 0;
   for (const branch of [command.txn.success, command.txn.failure]) {
@@ -26,4 +24,20 @@ export function* keptBytesOf(store: MvccStore, command: Command | RequestOp): St
     larger = Math.max(larger, bytes);
   }
   return larger;
+}
+
+/** Returns the present size of the value that a put keeps, or 0. */
+export function keptBy(store: MvccStore, { key, ignoreValue }: PutRequest): number {
+  const head = ignoreValue ? store.liveHead(key) : undefined;
+  return head === undefined ? 0 : store.valueOf(head).value.length;
+}
+
+/**
+ * Throws `NO_SPACE` if the kept values no longer fit into the room that the proposer saw below its quota. The log entry
+ * carries that room as a limit for `MvccStore.putTotal`, so whatever was put in between counts, through any member, and
+ * all members decide alike.
+ */
+export function checkKept(store: MvccStore, keptBytes: number, putTotalMax: number | undefined): void {
+  if (keptBytes > 0 && putTotalMax !== undefined && store.putTotal + keptBytes > putTotalMax)
+    throw new KvError('NO_SPACE');
 }

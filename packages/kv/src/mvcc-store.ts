@@ -171,6 +171,12 @@ export class MvccStore extends MvccReader {
   wantPrevValues = true;
   /** If there is one, it gets the changes of a long command, whose outcome then has no events. */
   audience: Audience | undefined;
+  /**
+   * The bytes of all keys and values put. Unlike the size of an engine, it is the same on every member, so a command's
+   * outcome may depend on it. It stays 0 until a command with `putTotalMax` puts something, because members are upgraded
+   * at different places of the log.
+   */
+  putTotal = 0;
 
   constructor(engine: Engine, leases: LeaseTable, readStepWeight: number = READ_STEP_WEIGHT) {
     super(engine, readStepWeight);

@@ -10,7 +10,7 @@ import {
   rangeRequest,
   txnRequest,
 } from '../test/store-harness.ts';
-import type { Command } from './commands.ts';
+import { type Command, decodeCommand, encodeCommand } from './commands.ts';
 import type { AlarmType } from './types.ts';
 
 const answer = (h: Harness, command: Command): string => {
@@ -115,6 +115,38 @@ test('the quota counts what was written since it was last measured', () => {
   const big: Command = { type: 'put', put: putRequest('k', 'x'.repeat(1000)) };
   assert.deepEqual([answer(h, big), answer(h, big)], ['done', 'done']);
   assert.match(answer(h, big), /space exceeded/);
+});
+
+test("kept values are judged by the proposer's room, alike after a restart and with another quota", () => {
+  const stores = [new Harness({ quotaBytes: 5000 }), new Harness()] as const;
+  const key = utf8('k');
+  for (const h of stores) h.run({ type: 'put', put: { key, value: new Uint8Array(1500) } });
+  const limited = stores[0].machine.withRoom({ type: 'put', put: { key, ignoreValue: true } });
+  const { command } = decodeCommand(encodeCommand({ member: 1n, sequence: 1 }, limited));
+  for (const h of stores) {
+    for (let copies = 0; copies < 4; copies++) {
+      h.apply(command);
+      h.seal();
+      if (h === stores[1]) h.crash();
+    }
+    assert.equal(h.machine.currentRevision, 4);
+  }
+});
+
+test('a transaction that reads more than 256 MiB is refused when it is applied', () => {
+  const h = new Harness();
+  const key = utf8('k');
+  h.run({ type: 'put', put: { key, value: new Uint8Array(1024 * 1024) } });
+  const comparing = (count: number): Command => {
+    const compare = Array(count).fill({ key, target: 'value', result: 'notEqual' });
+    return h.machine.withRoom({
+      type: 'txn',
+      txn: { compare, success: [{ type: 'put', put: { key, ignoreValue: true } }], failure: [] },
+    });
+  };
+  assert.equal(answer(h, comparing(255)), 'done');
+  assert.match(answer(h, comparing(256)), /too many operations/);
+  assert.equal(h.machine.currentRevision, 3);
 });
 
 test('members: set, attributes, removal that is never taken back, all kept over a restart', (t) => {

@@ -39,7 +39,7 @@ export const COMPACTION_BATCH = 512;
 export type StateMachineOptions = {
   /** Grants below it are raised to it. All members must agree on it, or their leases differ. */
   readonly minLeaseTtlSeconds: number;
-  /** Writes are refused at this many bytes in use; 0 or absent is no quota. It affects responses, never the state. */
+  /** Writes are refused at this many bytes in use; 0 or absent is no quota. It affects the state only via `withRoom`. */
   readonly quotaBytes?: number;
   readonly compactionBatch?: number;
   /** Roughly how many records one step of a read visits. */
@@ -94,6 +94,7 @@ export class StateMachine {
     const meta = readStoreMeta(engine);
     this.#store.currentRevision = meta.currentRevision;
     this.#store.compactRevision = meta.compactRevision;
+    this.#store.putTotal = meta.putTotal;
     this.#compactor = new Compactor(this.#store, options.compactionBatch ?? COMPACTION_BATCH, meta);
     this.#quotaBytes = options.quotaBytes ?? 0;
     this.#applier = new Applier({
@@ -182,8 +183,10 @@ export class StateMachine {
       const revision = this.currentRevision;
       if (events.length > 0) assert(revision === before + 1, () => `revision ${before} -> ${revision}`);
       if (revision !== before) this.#metaChanged = true;
+      const putBytes = counters.putBytes - putBytesBefore;
+      if (this.#store.putTotal > 0 || 'putTotalMax' in command) this.#store.putTotal += putBytes;
       // Only the bytes that were put show the values that the command has kept.
-      const cost = Math.max(commandCost(command), counters.putBytes - putBytesBefore);
+      const cost = Math.max(commandCost(command), putBytes);
       this.#bytesSince += cost;
       if (cost === 0 || cost < room) return { revision, events, result };
       mark('kv: write-that-fills-the-store-takes-place');
@@ -232,6 +235,13 @@ export class StateMachine {
     if (this.#bytesSince === 0)
       this.#bytesInUse = this.#engine.size().inUse + (this.#engine.unmeasuredBytes ?? 0);
     return this.#quotaBytes - this.#bytesInUse - this.#bytesSince;
+  }
+
+  /** Adds the present room below the quota to a write, so that what it keeps and reads is checked again at apply. */
+  withRoom(command: Command): Command {
+    if (command.type !== 'put' && command.type !== 'txn') return command;
+    const putTotalMax = this.#store.putTotal + Math.max(0, Math.floor(this.roomBytes));
+    return { ...command, putTotalMax: Math.min(putTotalMax, Number.MAX_SAFE_INTEGER) };
   }
 
   /** Measures the values that the command would store again because of `ignoreValue`. */
@@ -391,6 +401,7 @@ export class StateMachine {
       compactRevision: this.compactRevision,
       finishedRevision: this.#compactor.finishedRevision,
       compaction: this.#compactor.state,
+      putTotal: this.#store.putTotal,
     };
   }
 }

@@ -11,6 +11,8 @@ export const NEVER_COMPACTED = -1;
 const FORMAT = 1;
 const LEARNER = 1;
 const REMOVED = 2;
+const HAS_COMPACTION = 1;
+const HAS_PUT_TOTAL = 2;
 
 export const STORE_META_KEY: Uint8Array = utf8('store');
 /** This record is absent after `forgetEpoch`, and in stores written before epochs existed. */
@@ -38,6 +40,8 @@ export type StoreMeta = {
   /** The revision up to which removal is complete; -1 when nothing was ever removed. */
   readonly finishedRevision: number;
   readonly compaction: CompactionState | undefined;
+  /** See `MvccStore`. */
+  readonly putTotal: number;
 };
 
 const writer = new ByteWriter();
@@ -54,7 +58,8 @@ export function encodeStoreMeta(meta: StoreMeta): Uint8Array {
   writer.varint(meta.currentRevision);
   writer.signedVarint(meta.compactRevision);
   writer.signedVarint(meta.finishedRevision);
-  writer.u8(meta.compaction === undefined ? 0 : 1);
+  writer.u8((meta.compaction === undefined ? 0 : HAS_COMPACTION) | (meta.putTotal > 0 ? HAS_PUT_TOTAL : 0));
+  if (meta.putTotal > 0) writer.varint(meta.putTotal);
   if (meta.compaction !== undefined) {
     writer.varint(meta.compaction.target);
     writer.raw(revisionKey(meta.compaction.cursor.main, meta.compaction.cursor.sub));
@@ -67,11 +72,14 @@ function decodeStoreMeta(bytes: Uint8Array): StoreMeta {
   const currentRevision = reader.varint();
   const compactRevision = reader.signedVarint();
   const finishedRevision = reader.signedVarint();
-  if (reader.u8() === 0) return { currentRevision, compactRevision, finishedRevision, compaction: undefined };
+  const flags = reader.u8();
+  const putTotal = flags & HAS_PUT_TOTAL ? reader.varint() : 0;
+  const meta = { currentRevision, compactRevision, finishedRevision, putTotal };
+  if (!(flags & HAS_COMPACTION)) return { ...meta, compaction: undefined };
   const target = reader.varint();
   const cursor = reader.rest();
   const at = { main: revisionMain(cursor), sub: revisionSub(cursor) };
-  return { currentRevision, compactRevision, finishedRevision, compaction: { target, cursor: at } };
+  return { ...meta, compaction: { target, cursor: at } };
 }
 
 const EMPTY_STORE_META: StoreMeta = {
@@ -79,6 +87,7 @@ const EMPTY_STORE_META: StoreMeta = {
   compactRevision: NEVER_COMPACTED,
   finishedRevision: NEVER_COMPACTED,
   compaction: undefined,
+  putTotal: 0,
 };
 
 export function readStoreMeta(engine: EngineReader): StoreMeta {

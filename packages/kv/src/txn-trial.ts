@@ -1,22 +1,17 @@
 /**
- * Tries the reads of a writing transaction before it is proposed, and refuses an expensive one, because all other writes
- * wait while it is applied. The trial sees one member's state, so it must never run for a committed entry.
+ * Tries the reads of a writing transaction before it is proposed, to keep an expensive one out of the log: all other
+ * writes would wait until `planTxn` refuses it. The trial sees one member's state, so it never runs for a committed entry.
  */
 import type { Steps } from '@muster/base';
-import { KvError } from '@muster/contract';
 import { keyRange } from './key-range.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import { eachHead } from './range.ts';
 import { decodeHead, type KeyHead } from './records.ts';
-import { holdsFor, look } from './txn.ts';
+import { addBytes, holdsFor, type Looked, look } from './txn.ts';
 import type { Compare, PutRequest, TxnRequest } from './types.ts';
 
-/** The most that the compares and puts of one transaction may read. */
-const READ_MIB_MAX = 256;
-/** This many reads of single keys need no trial. With the default request limit they stay below `READ_MIB_MAX`. */
+/** This many reads of single keys need no trial. With the default request limit they cannot read too much. */
 const UNTRIED_READS_MAX = 128;
-
-type Cost = { keys: number; bytes: number };
 
 /** Whether a writing transaction may read enough to be worth a trial. */
 export function needsTrial(request: TxnRequest): boolean {
@@ -43,7 +38,7 @@ function readsValue({ prevKv = false, ignoreValue = false }: PutRequest): boolea
 export function* tryTxn(
   store: MvccStore,
   request: TxnRequest,
-  cost: Cost = { keys: 0, bytes: 0 },
+  cost: Looked = { keys: 0, bytes: 0 },
 ): Steps<void> {
   for (const compare of request.compare) {
     if (store.meter.spend()) yield;
@@ -65,18 +60,8 @@ export function* tryTxn(
 }
 
 /** Returns whether the compare goes on. Tombstones count here but not at apply, because they differ between members. */
-function tryCompare(store: MvccStore, compare: Compare, head: KeyHead | undefined, cost: Cost): boolean {
+function tryCompare(store: MvccStore, compare: Compare, head: KeyHead | undefined, cost: Looked): boolean {
   look(cost);
   if (head === undefined || head.deleted) return true;
-  const before = store.meter.bytes;
-  const holds = holdsFor(store, compare, head);
-  addBytes(cost, store.meter.bytes - before);
-  return holds;
-}
-
-function addBytes(cost: Cost, bytes: number): void {
-  cost.bytes += bytes;
-  if (cost.bytes <= READ_MIB_MAX * 1024 * 1024) return;
-  const detail = `its compares and puts read more than ${READ_MIB_MAX} MiB: compare revisions instead of values, or split it`;
-  throw new KvError('TOO_MANY_OPS', { detail });
+  return holdsFor(store, compare, head, cost);
 }

@@ -2,6 +2,7 @@ import { assert, binaryString, compareBytes, fromBinaryString, mark, type Steps 
 import { KvError } from '@muster/contract';
 import { checkTxnPut } from './apply-guards.ts';
 import { IntervalSet } from './interval-set.ts';
+import { checkKept, keptBy } from './kept-values.ts';
 import { type KeyRange, keyRange } from './key-range.ts';
 import { type LateRead, leaveRead } from './late-reads.ts';
 import { type MvccStore, type RevisionWriter, SHORT_VALUE_READS_MAX } from './mvcc-store.ts';
@@ -35,6 +36,8 @@ const AFTER_ALL_KEYS = '\u0100';
 
 /** The most keys that one transaction's compares may visit, because all other writes wait meanwhile. */
 const COMPARED_MAX = 200_000;
+/** The most that its compares and puts may read, for the same reason. */
+const READ_MIB_MAX = 256;
 
 /** A transaction with its path chosen: all compares saw the state before it. */
 type PlannedTxn = { readonly succeeded: boolean; readonly ops: readonly PlannedOp[] };
@@ -46,15 +49,19 @@ type PlannedOp =
  * Chooses the path and checks everything on it that could fail (docs/etcd-behaviour.md#26-txn), so that executing it
  * cannot. Throws with nothing changed.
  */
-export function* planTxn(store: MvccStore, request: TxnRequest): Steps<PlannedTxn> {
-  const planned = yield* planWithin(store, request, new IntervalSet(), { keys: 0 });
+export function* planTxn(store: MvccStore, request: TxnRequest, putTotalMax?: number): Steps<PlannedTxn> {
+  // An entry without `putTotalMax` may also be applied by an older member, which does not limit the bytes.
+  const bytes = putTotalMax === undefined ? Number.NEGATIVE_INFINITY : 0;
+  const looked = { keys: 0, bytes, keptBytes: 0 };
+  const planned = yield* planWithin(store, request, new IntervalSet(), looked);
   // Ranges are checked after all puts, as in etcd, so that clients get the same error when several apply.
   checkRanges(store, planned);
+  checkKept(store, looked.keptBytes, putTotalMax);
   return planned;
 }
 
-/** The number of keys that all compares have visited so far. */
-type Looked = { keys: number };
+/** The keys that all compares have visited so far, and the stored bytes that compares and puts have read. */
+export type Looked = { keys: number; bytes: number };
 
 /** Counts one compared key. Throws `TOO_MANY_OPS` beyond the limit. */
 export function look(looked: Looked): void {
@@ -63,12 +70,20 @@ export function look(looked: Looked): void {
   throw new KvError('TOO_MANY_OPS', { detail });
 }
 
+/** Counts bytes that were read. Throws `TOO_MANY_OPS` beyond the limit. */
+export function addBytes(looked: Looked, bytes: number): void {
+  looked.bytes += bytes;
+  if (looked.bytes <= READ_MIB_MAX * 1024 * 1024) return;
+  const detail = `its compares and puts read more than ${READ_MIB_MAX} MiB: compare revisions instead of values, or split it`;
+  throw new KvError('TOO_MANY_OPS', { detail });
+}
+
 /** `deleted` is what operations before this transaction delete. */
 function* planWithin(
   store: MvccStore,
   request: TxnRequest,
   deleted: IntervalSet,
-  looked: Looked,
+  looked: Looked & { keptBytes: number },
 ): Steps<PlannedTxn> {
   let succeeded = true;
   for (const compare of request.compare) {
@@ -81,6 +96,9 @@ function* planWithin(
     if (store.meter.spend()) yield;
     if (op.type === 'txn') ops.push({ type: 'txn', txn: yield* planWithin(store, op.txn, deleted, looked) });
     else ops.push(checkedOp(store, op, deleted));
+    const keptBytes = op.type === 'put' ? keptBy(store, op.put) : 0;
+    looked.keptBytes += keptBytes;
+    addBytes(looked, keptBytes);
   }
   return { succeeded, ops };
 }
@@ -128,32 +146,36 @@ function checkRange(store: MvccStore, { revision = 0 }: RangeRequest): void {
 function* holds(store: MvccStore, compare: Compare, looked: Looked): Steps<boolean> {
   if (store.meter.spend()) yield;
   const range = keyRange(compare.key, compare.rangeEnd);
-  if (range.kind === 'single') return holdsFor(store, compare, store.liveHead(compare.key));
+  if (range.kind === 'single') return holdsFor(store, compare, store.liveHead(compare.key), looked);
   let found = false;
   let holdsForAll = true;
   if (range.kind === 'interval') {
-    yield* eachHead(store, range, (_, record) => {
+    yield* eachHead(store, range, (key, record) => {
       const head = decodeHead(record);
       if (head.deleted) return 1;
       look(looked);
+      addBytes(looked, key.length);
       found = true;
-      holdsForAll = holdsFor(store, compare, head);
+      holdsForAll = holdsFor(store, compare, head, looked);
       return holdsForAll ? 1 : undefined;
     });
   }
-  return found ? holdsForAll : holdsFor(store, compare, undefined);
+  return found ? holdsForAll : holdsFor(store, compare, undefined, looked);
 }
 
 export function holdsFor(
   store: MvccStore,
   { target, result, operand }: Compare,
   head: KeyHead | undefined,
+  looked?: Looked,
 ): boolean {
   switch (target) {
     case 'value': {
       if (head === undefined) return false;
       const bytes = operand?.kind === 'value' ? operand.bytes : NO_VALUE;
-      return satisfies(result, compareBytes(store.valueOf(head).value, bytes));
+      const { value } = store.valueOf(head);
+      if (looked) addBytes(looked, value.length);
+      return satisfies(result, compareBytes(value, bytes));
     }
     case 'lease': {
       const lease = head?.lease ?? 0n;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
 import type { KvError } from '@muster/contract';
-import type { RequestOp } from '@muster/kv';
+import type { EtcdApi, RequestOp } from '@muster/kv';
 import type { Member } from '../src/index.ts';
 import { SimCluster } from './sim-cluster.ts';
 
@@ -12,9 +12,9 @@ const keys = Array.from({ length: 20 }, (_, i) => utf8(`k${i}`));
 const keeping = keys.map((key): RequestOp => ({ type: 'put', put: { key, ignoreValue: true } }));
 const COPY = { compare: [], success: keeping, failure: [] };
 
-/** One member whose 20 keys take 1 MB. */
-async function limitedTo(quotaBytes: number) {
-  const cluster = new SimCluster(1, 5, { largeBytesMax: MB / 10 });
+/** A cluster whose 20 keys take 1 MB. */
+async function limitedTo(quotaBytes: number, size = 1) {
+  const cluster = new SimCluster(size, 5, { largeBytesMax: MB / 10 });
   for (const m of cluster.members) cluster.crash(m);
   cluster.quotaBytes = quotaBytes;
   for (const m of cluster.members) cluster.start(m);
@@ -29,7 +29,7 @@ async function limitedTo(quotaBytes: number) {
       );
     return new Set(await cluster.wait(Promise.all(Array.from({ length: count }, ended))));
   };
-  return { api, machine, together };
+  return { cluster, api, machine, together };
 }
 
 test('values that a transaction keeps count against the quota before it is applied', async () => {
@@ -60,4 +60,46 @@ test('concurrent transactions that store nothing in the end raise no alarm', asy
   const compare = [{ key: utf8('k0'), target: 'version', result: 'equal' } as const];
   assert.deepEqual(await together(15, () => api.txn({ ...COPY, compare })), new Set(['done']));
   assert.deepEqual(machine.alarms(), []);
+});
+
+test('transactions that keep values at several members together stop at the quota', async () => {
+  const { cluster, machine, together } = await limitedTo(2.5 * MB, 3);
+  const apis = cluster.members.map(({ api }) => api);
+  const catchUp = () => cluster.wait(Promise.all(apis.map((api) => api.range({ key: utf8('k0') }))));
+  await catchUp();
+  const before = machine.currentRevision;
+  let at = 0;
+  const ends = await together(3, () => (apis[at++] as EtcdApi).txn(COPY));
+  assert.deepEqual(ends, new Set(['done', 'NO_SPACE']));
+  await catchUp();
+  for (const { member } of cluster.members) assert.equal(member?.machine.currentRevision, before + 1);
+  assert.notDeepEqual(machine.alarms(), []);
+});
+
+test('a transaction whose kept values grow while it waits stops at the quota, and raises the alarm', async () => {
+  const { cluster, api, machine } = await limitedTo(2.5 * MB, 3);
+  const follower = cluster.members.find((m) => m.api !== api)?.api as EtcdApi;
+  const key = utf8('grows');
+  await cluster.wait(follower.put({ key }));
+  await cluster.wait(follower.put({ key, ignoreValue: true }));
+  cluster.network.options.delayMs = 50;
+  const growing = api.put({ key, value: new Uint8Array(MB) });
+  await cluster.run(5);
+  const copying = follower.txn({ ...COPY, success: [{ type: 'put', put: { key, ignoreValue: true } }] });
+  await assert.rejects(cluster.wait(copying), { code: 'NO_SPACE' });
+  assert.equal(machine.currentRevision, (await growing).revision);
+  assert.equal(machine.alarms().length, 1);
+});
+
+test('no log entry carries the room while an older member could not read it', async (t) => {
+  const { cluster, api, machine } = await limitedTo(4.5 * MB);
+  const applied = t.mock.method(machine, 'applySteps');
+  for (const protocol of [3, 4]) {
+    cluster.network.protocol = protocol;
+    await cluster.wait(api.txn(COPY));
+  }
+  assert.deepEqual(
+    applied.mock.calls.map(({ arguments: [command] }) => 'putTotalMax' in command),
+    [false, true],
+  );
 });

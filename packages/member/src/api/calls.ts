@@ -7,6 +7,7 @@ import {
   type CallOptions,
   type Command,
   keepsValues,
+  needsTrial,
   type Origin,
   type StateMachine,
   type WithHeader,
@@ -20,6 +21,9 @@ import type { AuthPorts } from './auth-ports.ts';
 
 /** How often a write is proposed again because rights changed between its check and its apply. */
 const OLD_REVISION_RETRIES = 3;
+
+/** The first version of the peer protocol whose members know `putTotalMax`. */
+const ROOM_SINCE = 4;
 
 const tooMany = () => new KvError('TOO_MANY_REQUESTS');
 
@@ -184,17 +188,22 @@ export class Calls {
     options: CallOptions,
     type: T,
   ): Promise<Result<T>> {
-    const keptBytes = keepsValues(command) ? await this.#keptBytes(command, options) : 0;
+    const keeps = keepsValues(command);
+    const keptBytes = keeps ? await this.#keptBytes(command, options) : 0;
     if (!this.member.machine.quotaAllows(command, keptBytes)) {
       await this.#writer(command, options);
       await this.#refuseIfFull(command, keptBytes, options);
     }
     try {
-      return await this.replicate(command, options, type, keptBytes);
+      const mayGrow = keeps || (command.type === 'txn' && needsTrial(command.txn));
+      const isChecked = mayGrow && this.member.options.transport.oldestProtocol() >= ROOM_SINCE;
+      const proposed = isChecked ? this.member.machine.withRoom(command) : command;
+      return await this.replicate(proposed, options, type, keptBytes);
     } catch (error) {
       // Other writes have filled the store meanwhile. This one may have been applied, so its error must stay as it is.
       if (error instanceof KvError && error.code === 'NO_SPACE') {
-        await this.#refuseIfFull(command, keptBytes, options).catch(() => {});
+        const keptNow = keeps ? await this.#keptBytes(command, options).catch(() => keptBytes) : 0;
+        await this.#refuseIfFull(command, keptNow, options).catch(() => {});
       }
       throw error;
     }

@@ -7,8 +7,8 @@ import { PEER_LIMITS } from './limits.ts';
 
 /**
  * The newest and oldest supported versions of the peer protocol. Version 2 added the log command `storeEpoch`, and
- * version 3 added `leaseRevokeUnused`. Since version 4, calls about leases name their client, and changes of
- * members name the voters that they were checked against.
+ * version 3 added `leaseRevokeUnused`. Since version 4, calls about leases name their client, changes of
+ * members name the voters that they were checked against, and writes may carry `putTotalMax`.
  */
 export const PROTOCOL_VERSION = 4;
 export const PROTOCOL_VERSION_MIN = 1;
