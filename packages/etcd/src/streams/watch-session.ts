@@ -7,6 +7,7 @@ import { METHODS } from '../methods.ts';
 import { splitInSteps, type WatchMessage, type WatchStreamRequest } from '../protobuf/watch.ts';
 import type { Backend } from '../routes.ts';
 import { statusOf } from '../status.ts';
+import { ProgressHold } from './progress-hold.ts';
 import type { CallStream, StreamSession } from './session.ts';
 
 type Watcher = {
@@ -17,6 +18,8 @@ type Watcher = {
   readonly charge: number;
   handle: WatchHandle | undefined;
   created: boolean;
+  /** If only the start of a batch was sent: its last revision. The store offers the whole batch again. */
+  sentUpTo: number;
 };
 
 type Events = WatchResponse & { readonly type: 'events' };
@@ -44,6 +47,9 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   readonly #unasked = new Set<Watcher>();
   /** The watches that are paused by backpressure. */
   readonly #stalled: WaitingLine<Watcher>;
+  readonly #hold: ProgressHold<Watcher>;
+  /** True if progress was requested during the hold, whose revision is too old for that request. */
+  #isAskedAgain = false;
   #nextId = 0n;
   #charged = 0;
   #busy = false;
@@ -65,6 +71,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     // ends.
     const { signal: _, ...lasting } = stream.options;
     this.#options = lasting;
+    this.#hold = new ProgressHold(backend.clock);
     this.#stalled = new WaitingLine<Watcher>(
       backend.clock,
       () => this.#hasRoom,
@@ -88,7 +95,9 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
       case 'cancel':
         return this.#cancel(request.watchId);
       case 'progress':
-        return this.#requestProgress();
+        if (this.#hold.revision === undefined) this.#requestProgress();
+        else this.#isAskedAgain = true;
+        return;
       case 'none':
         return;
     }
@@ -113,6 +122,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     this.#watchers.clear();
     this.#unasked.clear();
     this.#stalled.clear();
+    this.#hold.end();
   }
 
   #create(request: CreateRequest): void {
@@ -127,6 +137,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
       charge,
       handle: undefined,
       created: false,
+      sentUpTo: 0,
     };
     this.#busy = true;
     this.#watchers.set(watcher.id, watcher);
@@ -199,21 +210,18 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   #deliver(watcher: Watcher, response: WatchResponse): boolean | 'later' {
     if (this.#closed) return true;
     this.#lastHeader = response.header;
-    if (!this.#hasRoom && response.type === 'events') {
-      // The events are declined, or else each of the stream's watches would add a batch to the full buffer.
-      this.#stalled.add(watcher);
-      return 'later';
-    }
     switch (response.type) {
       case 'created':
         watcher.created = true;
+        // The new watch may begin after the revision of the hold.
+        this.#giveUpHold();
         this.#send({ header: response.header, watchId: watcher.id, created: true });
         // From now on the client applies progress responses to this watch too, so a pending one waits for its history.
         if (this.#progressRevision !== undefined) this.#ask(watcher);
         this.#answered();
         break;
       case 'events':
-        this.#sendEvents(watcher, response);
+        if (!this.#takeEvents(watcher, response)) return 'later';
         break;
       case 'progress':
         this.#progress(watcher, response.header);
@@ -224,6 +232,31 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     }
     if (!this.#hasRoom) this.#stalled.add(watcher);
     return this.#hasRoom;
+  }
+
+  /** Returns false if the store must offer the batch again. */
+  #takeEvents(watcher: Watcher, offered: Events): boolean {
+    const { revision } = this.#hold;
+    if (this.#hasRoom && revision !== undefined && offered.batch.lastRevision > revision) {
+      const start = partOf(offered, watcher.sentUpTo, revision);
+      if (start) this.#sendEvents(watcher, start);
+      watcher.sentUpTo = start?.batch.lastRevision ?? watcher.sentUpTo;
+      this.#reachedHold(watcher);
+      if (this.#hold.revision !== undefined) {
+        this.#hold.paused.add(watcher);
+        return false;
+      }
+    }
+    if (!this.#hasRoom) {
+      // The events are declined, or else each of the stream's watches would add a batch to the full buffer.
+      this.#stalled.add(watcher);
+      return false;
+    }
+    const rest =
+      watcher.sentUpTo === 0 ? offered : partOf(offered, watcher.sentUpTo, offered.batch.lastRevision);
+    if (offered.batch.lastRevision >= watcher.sentUpTo) watcher.sentUpTo = 0;
+    if (rest) this.#sendEvents(watcher, rest);
+    return true;
   }
 
   #sendEvents(watcher: Watcher, response: Events): void {
@@ -251,7 +284,9 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
       if (!this.#closed) this.#stream.end(statusOf(thrown));
     }
     this.#isEncoding = false;
-    if (!this.#closed) this.#goOn();
+    if (this.#closed) return;
+    this.#answerHold();
+    this.#goOn();
   }
 
   *#encodeLong(watcher: Watcher, { batch, header }: Events): Steps<Out[]> {
@@ -272,10 +307,14 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     const revision = header.revision ?? 0;
     this.#reached = Math.max(this.#reached, revision);
     if (this.#unasked.has(watcher) || !this.#isOpen(watcher)) {
-      if (watcher.progressNotify) this.#send({ header, watchId: watcher.id });
+      // During a hold, the client is about to get the progress of all watches, which must not be the lower one.
+      const isHeld = revision > (this.#hold.revision ?? revision);
+      if (watcher.progressNotify && !isHeld) this.#send({ header, watchId: watcher.id });
       return;
     }
     this.#unasked.add(watcher);
+    if (this.#hold.revision !== undefined)
+      return revision < this.#hold.revision ? this.#ask(watcher) : this.#reachedHold(watcher);
     this.#progressRevision = Math.min(this.#progressRevision ?? 0, revision);
     // Without this, a stream with many watches would ask them again and again for as long as writes go on.
     if (this.#haveAllReported && this.#progressRevision < this.#reached && !this.#isEncoding)
@@ -298,9 +337,39 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   #answerProgress(header: ResponseHeader): void {
     const revision = this.#progressRevision;
     if (revision === undefined || revision === Number.MAX_SAFE_INTEGER || !this.#haveAllReported) return;
-    if (revision < this.#reached) return this.#requestProgress();
+    if (revision < this.#reached) {
+      this.#hold.begin(this.#reached, this.#watchers.values(), () => this.#giveUpHold());
+      return this.#requestProgress();
+    }
     this.#progressRevision = undefined;
     this.#send({ header: { ...header, revision }, watchId: NO_WATCH_ID });
+  }
+
+  /** The watch has no more events up to the revision of the hold. */
+  #reachedHold(watcher: Watcher): void {
+    this.#unasked.add(watcher);
+    this.#hold.behind.delete(watcher);
+    this.#answerHold();
+  }
+
+  #answerHold(): void {
+    const { revision, behind } = this.#hold;
+    if (revision === undefined || behind.size > 0 || this.#isEncoding) return;
+    const header = { ...(this.#lastHeader as ResponseHeader), revision };
+    if (this.#watchers.size > 0) this.#send({ header, watchId: NO_WATCH_ID });
+    this.#progressRevision = undefined;
+    this.#endHold(this.#isAskedAgain);
+  }
+
+  #giveUpHold(): void {
+    if (this.#hold.revision !== undefined) this.#endHold(true);
+  }
+
+  #endHold(isRequested: boolean): void {
+    this.#isAskedAgain = false;
+    for (const watcher of this.#hold.end()) this.#stalled.add(watcher);
+    this.#stalled.advance();
+    if (isRequested) this.#requestProgress();
   }
 
   #canceled(watcher: Watcher, response: WatchResponse & { readonly type: 'canceled' }): void {
@@ -313,7 +382,6 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
       this.#send({ header, watchId: NO_WATCH_ID, created: true, canceled: true, cancelReason });
       return this.#answered();
     }
-    this.#forget(watcher);
     if (compactRevision > 0) {
       // etcd leaves the revision out here.
       const bare = { clusterId: header.clusterId, memberId: header.memberId, raftTerm: header.raftTerm };
@@ -321,14 +389,20 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     } else {
       this.#send({ header, watchId: watcher.id, canceled: true, cancelReason: reason });
     }
+    // This may send progress, which the client must not apply to a watch that has lost events.
+    this.#forget(watcher);
   }
 
   #forget(watcher: Watcher): void {
     if (this.#watchers.delete(watcher.id)) this.#charge(-watcher.charge);
     this.#stalled.delete(watcher);
     const wasAsked = !this.#unasked.delete(watcher);
-    if (wasAsked && this.#lastHeader !== undefined) this.#answerProgress(this.#lastHeader);
+    this.#hold.behind.delete(watcher);
+    this.#hold.paused.delete(watcher);
+    if (this.#hold.revision !== undefined) this.#answerHold();
+    else if (wasAsked && this.#lastHeader !== undefined) this.#answerProgress(this.#lastHeader);
     if (this.#watchers.size > 0) return;
+    this.#giveUpHold();
     this.#progressRevision = undefined;
     // The next watch may be one of a store that has replaced this one, and whose revisions are lower.
     this.#reached = 0;
@@ -365,6 +439,14 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     answer(header);
     this.#answered();
   }
+}
+
+/** Returns the events after revision `after` and up to `upTo`, or `undefined` if there are none. */
+function partOf(response: Events, after: number, upTo: number): Events | undefined {
+  const events = response.batch.events.filter(({ kv }) => kv.modRevision > after && kv.modRevision <= upTo);
+  const lastRevision = events.at(-1)?.kv.modRevision;
+  if (lastRevision === undefined) return undefined;
+  return { ...response, batch: { headerRevision: response.batch.headerRevision, lastRevision, events } };
 }
 
 /** Copies what a watch needs. A decoded key is a view, which would keep its whole message in memory. */

@@ -31,6 +31,8 @@ export const CLIENT_LIMITS = {
   watchLostMs: 5_000,
   /** Servers drop progress requests while a watch lags, so the request is repeated at this interval. */
   progressRetryMs: 200,
+  /** The next request may follow this soon after a response, because a client's events may be held back for it. */
+  progressPauseMs: 10,
   /** An old server's progress is believed after this many consecutive responses without an event in between. */
   progressAnswers: 16,
   /** The pause between attempts to read the store's current revision. */

@@ -166,18 +166,18 @@ export class RemoteWatch implements WatchHandle {
   /**
    * A `trusted` server reports progress only after it has sent all earlier events. Older servers choose at random
    * between pending events and pending progress. A long run of progress responses without an event therefore shows that
-   * no event was pending when the first one was sent.
+   * no event was pending when the first one was sent. Returns whether the progress was accepted.
    */
-  progress(said: ResponseHeader, requested: boolean, trusted: boolean): void {
-    if (this.#parked || (requested && !this.#wantsProgress)) return;
+  progress(said: ResponseHeader, requested: boolean, trusted: boolean): boolean {
+    if (this.#parked || (requested && !this.#wantsProgress)) return false;
     if (this.#calm.answers++ === 0) this.#calm.revision = said.revision ?? 0;
-    if (!trusted && this.#calm.answers < CLIENT_LIMITS.progressAnswers) return;
+    if (!trusted && this.#calm.answers < CLIENT_LIMITS.progressAnswers) return false;
     const revision = trusted ? (said.revision ?? 0) : this.#calm.revision;
     const header = { ...said, revision };
     // Progress before the watch's position, or before a start in the future, is not reported.
     if (revision < Math.max(this.#expected - 1, this.#futureStart)) {
       this.#calm.answers = 0;
-      return;
+      return false;
     }
     this.#seen(header);
     this.#caughtUp = true;
@@ -185,6 +185,7 @@ export class RemoteWatch implements WatchHandle {
     const asked = this.#wantsProgress || (this.request.progressNotify ?? false);
     this.#wantsProgress = false;
     if (asked) this.#take({ type: 'progress', header });
+    return true;
   }
 
   /** Delivers the final response. The watch is no longer on any stream. */

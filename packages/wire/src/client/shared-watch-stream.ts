@@ -81,10 +81,22 @@ export class SharedWatchStream {
     const wanting = [...this.#byId.values()].some(({ watch }) => watch?.wantsProgress);
     if (!wanting) return;
     this.#write({ type: 'progress' });
-    this.#progressTimer = this.#clock.schedule(CLIENT_LIMITS.progressRetryMs, () => {
+    this.#askAgainIn(CLIENT_LIMITS.progressRetryMs);
+  }
+
+  #askAgainIn(delayMs: number): void {
+    if (this.#progressTimer) this.#clock.cancel(this.#progressTimer);
+    this.#progressTimer = this.#clock.schedule(delayMs, () => {
       this.#progressTimer = undefined;
       this.requestProgress();
     });
+  }
+
+  #progress(header: WatchMessage['header']): void {
+    let isAnswered = false;
+    for (const { watch } of this.#byId.values())
+      if (watch?.progress(header, true, this.progressTrusted)) isAnswered = true;
+    if (isAnswered && !this.#closed) this.#askAgainIn(CLIENT_LIMITS.progressPauseMs);
   }
 
   close(): void {
@@ -118,10 +130,7 @@ export class SharedWatchStream {
     if (this.#closed) return;
     if (answer.created) return this.#created(answer);
     const { header, events = [] } = answer;
-    if (answer.watchId === -1n && !answer.canceled && events.length === 0) {
-      for (const { watch } of this.#byId.values()) watch?.progress(header, true, this.progressTrusted);
-      return;
-    }
+    if (answer.watchId === -1n && !answer.canceled && events.length === 0) return this.#progress(header);
     const place = this.#byId.get(answer.watchId);
     if (answer.canceled) {
       this.#byId.delete(answer.watchId);

@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { EventEmitter } from 'node:events';
+import { test } from 'node:test';
+import { ManualClock, utf8 } from '@muster/base';
+import { NO_HEADER, type WatchStreamRequest } from '@muster/etcd';
+import { CLIENT_LIMITS } from './limits.ts';
+import { RemoteWatch } from './remote-watch.ts';
+import { SharedWatchStream } from './shared-watch-stream.ts';
+
+test('a request for progress follows a response soon, unless that response was of no use', () => {
+  const clock = new ManualClock();
+  let requests = 0;
+  const write = ({ type }: WatchStreamRequest) => (requests += type === 'progress' ? 1 : 0);
+  const server = Object.assign(new EventEmitter(), { write });
+  const stream = new SharedWatchStream(server as never, undefined, clock, { onCreated() {} } as never);
+  stream.progressTrusted = true;
+  const owner = { wantProgress: () => stream.requestProgress() };
+  const watch = new RemoteWatch({ key: utf8('k') }, () => true, undefined, owner as never, clock);
+  stream.add(watch);
+  server.emit('data', { header: { ...NO_HEADER, revision: 5 }, watchId: 0n, created: true });
+  watch.requestProgress();
+  for (const revision of [5, 4]) {
+    server.emit('data', { header: { ...NO_HEADER, revision }, watchId: -1n });
+    watch.requestProgress();
+    clock.advance(CLIENT_LIMITS.progressPauseMs);
+    assert.equal(requests, 2);
+  }
+});
