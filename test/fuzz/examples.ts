@@ -9,7 +9,7 @@ import { joined, randomBytes } from './mutate.ts';
 export function leaderCall(prng: Prng): MemberCall {
   const id = prng.uint64();
   const type = prng.pick(['keepAlive', 'timeToLive', 'isKnown', 'learnerReady', 'hashKv'] as const);
-  return type === 'timeToLive' ? { type, id, keys: prng.chance(0.5) } : { type, id };
+  return { type, id };
 }
 
 export function leaderAnswer(prng: Prng): MemberAnswer {
@@ -17,10 +17,8 @@ export function leaderAnswer(prng: Prng): MemberAnswer {
   switch (prng.int(0, 6)) {
     case 0:
       return { type: 'keepAlive', ttlSeconds };
-    case 1: {
-      const keys = Array.from({ length: prng.int(0, 4) }, () => randomBytes(prng, 30));
-      return { type: 'timeToLive', ttlSeconds, grantedTtlSeconds: 5, keys };
-    }
+    case 1:
+      return { type: 'timeToLive', ttlSeconds, grantedTtlSeconds: 5 };
     case 2:
       return {
         type: 'isKnown',

@@ -4,7 +4,7 @@ import type { Bounds, Engine } from './engine.ts';
 import { PAIR_BYTES } from './gathered.ts';
 import { keyAfter } from './key-range.ts';
 import { decodeLease, encodeLease, idKey, idOfKey, type LeaseRecord } from './state-records.ts';
-import { WEIGHED_KEY_BYTES, weightOf } from './work-meter.ts';
+import { weightOf } from './work-meter.ts';
 
 /** etcd's upper bound of a time to live, in seconds. */
 export const MAX_LEASE_TTL_SECONDS = 9_000_000_000;
@@ -69,27 +69,17 @@ export class LeaseTable {
 
   /**
    * Like `keysOf`, but in steps between which the state may change. A key that stays attached throughout is included;
-   * one that is attached or detached meanwhile may or may not be.
+   * one that is attached or detached meanwhile may or may not be. Each step yields the memory that it has added.
    */
   *keysInSteps(id: bigint): Steps<Uint8Array[]> {
     const keys: Uint8Array[] = [];
-    for (let from: Uint8Array | undefined; ; yield) {
+    for (let from: Uint8Array | undefined; ; ) {
       const batch = this.keyBatch(id, STEP_KEYS, from);
       for (const key of batch.keys) keys.push(key);
       if (batch.next === undefined) return keys;
       from = batch.next;
+      yield batch.keys.reduce((sum, key) => sum + PAIR_BYTES + key.length, 0);
     }
-  }
-
-  /** Yields the memory that the list of `keysInSteps` would take, step by step, and keeps none of it. */
-  *measureKeys(id: bigint): Steps<object> {
-    let from: Uint8Array | undefined;
-    do {
-      const { keys, next } = this.keyBatch(id, STEP_KEYS, from);
-      from = next;
-      yield keys.reduce((sum, key) => sum + PAIR_BYTES + key.length, 0);
-    } while (from !== undefined);
-    return {};
   }
 
   /**
@@ -114,12 +104,6 @@ export class LeaseTable {
       if (weight >= weightMax) return { keys, next: keyAfter(key.slice(ID_BYTES)) };
     }
     return { keys };
-  }
-
-  /** Whether `keysInSteps` may take more than one step. */
-  hasManyKeys(id: bigint): boolean {
-    const { keys, next } = this.keyBatch(id, STEP_KEYS, undefined, WEIGHED_KEY_BYTES);
-    return next !== undefined || keys.some((key) => key.length >= WEIGHED_KEY_BYTES);
   }
 
   /** The keys attached to any lease. With `keyBytes`, longer keys may be cut. */

@@ -7,9 +7,6 @@ import { isCaughtUp } from './membership/checks.ts';
 import type { LeaseCall, MemberAnswer, MemberCall } from './requests/member-call-codec.ts';
 import { hashKeys } from './upkeep/hashing.ts';
 
-/** The most long lists of a lease's keys that are collected at a time. The member that asks charges its client. */
-const LISTS_MAX = 16;
-
 /**
  * Answers calls from members, including this one. Only the leader answers about leases. Like etcd 3.6 it first confirms
  * its leadership with a read-index round, so that a deposed leader renews nothing. Many renewals share one round.
@@ -18,7 +15,6 @@ export class PeerAnswers {
   readonly #member: Member;
   /** The running hashes by revision. A peer that repeats its call shares the running one. */
   readonly #hashes = new Map<number, Promise<HashKvResult>>();
-  #lists = 0;
 
   constructor(member: Member) {
     this.#member = member;
@@ -54,7 +50,7 @@ export class PeerAnswers {
         return done({ type: 'learnerReady', ready: this.#learnerReady(call.id) });
       const refusal = this.#refusal(call);
       if (refusal) return done(refusal);
-      if (call.type === 'timeToLive') return this.#timeToLive(call.id, call.keys, done);
+      if (call.type === 'timeToLive') return done(this.#timeToLive(call.id));
       this.#member.lessor.renew(call.id, (ttlSeconds, failure) =>
         done(failure ? { type: 'error', code: failure.code } : { type: 'keepAlive', ttlSeconds }),
       );
@@ -109,28 +105,14 @@ export class PeerAnswers {
     return { type: 'isKnown', known: member.clientUrls.length > 0, index, voters };
   }
 
-  #timeToLive(id: bigint, withKeys: boolean, done: (answer: MemberAnswer) => void): void {
-    const { leases } = this.#member.machine;
-    const lease = leases.get(id);
-    if (!lease) return done({ type: 'timeToLive', ttlSeconds: -1, grantedTtlSeconds: 0, keys: [] });
-    const answer = (keys: readonly Uint8Array[]): void =>
-      done({
-        type: 'timeToLive',
-        ttlSeconds: this.#member.lessor.remainingSeconds(id),
-        grantedTtlSeconds: lease.ttlSeconds,
-        keys,
-      });
-    if (!withKeys) return answer([]);
-    const fail = (error: unknown) => done({ type: 'error', code: KvError.from(error).code });
-    const steps = leases.keysInSteps(id);
-    if (this.#lists >= LISTS_MAX) {
-      // A list that takes a single step is still served.
-      const first = steps.next();
-      return first.done ? answer(first.value) : fail(new KvError('TOO_MANY_REQUESTS'));
-    }
-    const keys = this.#member.slices.run(steps);
-    if (!(keys instanceof Promise)) return answer(keys);
-    this.#lists++;
-    keys.finally(() => this.#lists--).then(answer, fail);
+  #timeToLive(id: bigint): MemberAnswer {
+    const { machine, lessor } = this.#member;
+    const lease = machine.leases.get(id);
+    if (!lease) return { type: 'timeToLive', ttlSeconds: -1, grantedTtlSeconds: 0 };
+    return {
+      type: 'timeToLive',
+      ttlSeconds: lessor.remainingSeconds(id),
+      grantedTtlSeconds: lease.ttlSeconds,
+    };
   }
 }

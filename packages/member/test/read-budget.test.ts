@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
 import type { CallOptions, RangeRequest, RequestOp } from '@muster/kv';
-import { SimCluster } from './sim-cluster.ts';
+import type { Member } from '../src/index.ts';
+import { SimCluster, type SimMember } from './sim-cluster.ts';
 
 const KEYS = 40;
 const VALUE_BYTES = 100_000;
@@ -119,4 +120,18 @@ test("a long list of a lease's keys stops when its client is evicted", async () 
   const list = (budget: number) => cluster.wait(api.leaseTimeToLive({ id: 1n, keys: true }, client(budget)));
   await assert.rejects(list(BUDGET), { code: 'CANCELED' });
   assert.equal((await list(5 * BUDGET)).keys.length, KEYS);
+});
+
+test("a follower lists a lease's keys itself, so the leader holds none of them for that client", async (t) => {
+  const cluster = new SimCluster(3, 1);
+  const leader = await cluster.elect();
+  const follower = cluster.members.find((m) => m !== leader) as SimMember;
+  await cluster.wait(leader.api.leaseGrant({ id: 1n, ttlSeconds: 600 }));
+  cluster.network.cut(leader.id, follower.id);
+  await cluster.wait(Promise.all(keys.map((key) => leader.api.put({ key, lease: 1n }))));
+  cluster.network.heal();
+  const onLeader = t.mock.method((leader.member as Member).machine.leases, 'keysInSteps');
+  const listed = await cluster.wait(follower.api.leaseTimeToLive({ id: 1n, keys: true }));
+  assert.deepEqual(listed.keys, keys);
+  assert.equal(onLeader.mock.callCount(), 0);
 });

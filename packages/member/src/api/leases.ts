@@ -1,6 +1,14 @@
-import { FairTurns } from '@muster/base';
+import type { Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { type CallOptions, checkLease, checkReadAll, checkUser, type EtcdApi, type Origin } from '@muster/kv';
+import {
+  type CallOptions,
+  checkLease,
+  checkReadAll,
+  checkUser,
+  type EtcdApi,
+  type Origin,
+  type StateMachine,
+} from '@muster/kv';
 import type { Member } from '../member.ts';
 import type { LeaseCall } from '../requests/member-call-codec.ts';
 import type { Calls, Check } from './calls.ts';
@@ -14,14 +22,10 @@ const ORIGIN_SINCE = 4;
 /** How often a call is repeated because the leader knew newer rights than this member. */
 const NEWER_RIGHTS_RETRIES = 3;
 
-/** The long lists of a lease's keys that one member asks for at a time. The leader has room for those of eight members. */
-const LISTS_AT_ONCE = 2;
-
 /** etcd's Lease service. Grants and revokes go through the log; the leader's `Lessor` answers for renewals and time. */
 export function leaseService(calls: Calls) {
   const { member } = calls;
   const eviction = new LeaseEviction(calls);
-  const lists = new FairTurns(LISTS_AT_ONCE);
   // As in etcd, a lease lives at least one and a half election timeouts.
   const minTtlSeconds = Math.ceil((1.5 * member.options.electionMs) / 1000);
   return {
@@ -55,27 +59,18 @@ export function leaseService(calls: Calls) {
       return calls.withHeader({ id, ttlSeconds });
     },
 
-    async leaseTimeToLive(request, options = {}) {
+    async leaseTimeToLive({ id, keys: withKeys }, options = {}) {
+      const listed = withKeys ? await listKeys(calls, id, options) : [];
+      // The lease may have been granted since, and must not be reported without its keys.
+      if (listed === undefined)
+        return calls.withHeader({ id, ttlSeconds: -1, grantedTtlSeconds: 0, keys: [] });
       const permit = () => calls.permit(options, checkUser);
-      const { ttlSeconds, grantedTtlSeconds, keys } = await byCurrentRights(
-        calls,
-        options,
-        permit,
-        (client) => {
-          const call = {
-            type: 'timeToLive',
-            id: request.id,
-            keys: request.keys ?? false,
-            ...client,
-          } as const;
-          const isLong = call.keys && member.machine.leases.hasManyKeys(call.id);
-          return isLong
-            ? longList(calls, lists, call, options)
-            : calls.callLeader(call, options, 'timeToLive');
-        },
+      const { ttlSeconds, grantedTtlSeconds } = await byCurrentRights(calls, options, permit, (client) =>
+        calls.callLeader({ type: 'timeToLive', id, ...client }, options, 'timeToLive'),
       );
+      const keys = grantedTtlSeconds === 0 ? [] : listed;
       await calls.permit(options, (auth, origin) => checkReadAll(auth, origin, () => keys));
-      return calls.withHeader({ id: request.id, ttlSeconds, grantedTtlSeconds, keys });
+      return calls.withHeader({ id, ttlSeconds, grantedTtlSeconds, keys });
     },
 
     async leaseLeases(options = {}) {
@@ -122,30 +117,18 @@ async function byCurrentRights<T>(
   }
 }
 
-/** Asks for a long list of a lease's keys when it is the client's turn, unless its first key is denied already. */
-async function longList(calls: Calls, lists: FairTurns, call: LeaseCall, options: CallOptions) {
-  const { member } = calls;
-  const { caller, timeoutMs } = options;
-  const deadlineMs = member.clock.nowMs() + member.timeoutMs(timeoutMs);
-  const first = (keyBytes: number) => member.machine.leases.keyBatch(call.id, 1, undefined, keyBytes).keys;
-  await calls.permit(options, (auth, origin) => checkReadAll(auth, origin, first));
-  const owner = {
-    address: caller?.address ?? '',
-    connection: call.id,
-    get over() {
-      return caller?.over === true;
-    },
-  };
-  const giveUp = (): never => {
-    throw new KvError(owner.over ? 'CANCELED' : 'TIMEOUT');
-  };
-  const ask = async () => {
-    if (owner.over || member.clock.nowMs() >= deadlineMs) giveUp();
-    // The leader knows no client and sends the list whole, so the client is charged beforehand, by this member's copy.
-    if (caller?.hold) await calls.inSlices(options, (machine) => machine.leases.measureKeys(call.id));
-    return calls.callLeader(call, options, 'timeToLive');
-  };
-  return lists.run(owner, ask, { clock: member.clock, deadlineMs, giveUp });
+/**
+ * Reads a lease's keys like a linearizable range, unless its first key is denied already. It does so here and not on
+ * the leader, because only this member can charge the client. Returns `undefined` if there is no such lease.
+ */
+async function listKeys(calls: Calls, id: bigint, options: CallOptions) {
+  const first = (keyBytes: number) => calls.member.machine.leases.keyBatch(id, 1, undefined, keyBytes).keys;
+  const check: Check = (auth, origin) => checkReadAll(auth, origin, first);
+  function* list({ leases }: StateMachine): Steps<{ keys?: readonly Uint8Array[] }> {
+    return leases.has(id) ? { keys: yield* leases.keysInSteps(id) } : {};
+  }
+  const { keys } = await calls.permitRead(options, false, check, () => calls.inSlices(options, list));
+  return keys;
 }
 
 /** Returns a positive id that is unused here. If another member picks the same, the second grant fails at apply. */

@@ -20,10 +20,8 @@ test('calls survive their codec', () => {
   );
   const call: fc.Arbitrary<MemberCall> = fc.oneof(
     id.map((lease): MemberCall => ({ type: 'keepAlive', id: lease })),
-    fc.tuple(id, fc.boolean()).map(([lease, keys]): MemberCall => ({ type: 'timeToLive', id: lease, keys })),
-    fc
-      .tuple(id, fc.boolean(), origin)
-      .map(([id, keys, origin]): MemberCall => ({ type: 'timeToLive', id, keys, origin })),
+    id.map((lease): MemberCall => ({ type: 'timeToLive', id: lease })),
+    fc.tuple(id, origin).map(([id, origin]): MemberCall => ({ type: 'timeToLive', id, origin })),
     fc.uint8Array().map((question): MemberCall => ({ type: 'gateway', question })),
   );
   fc.assert(fc.property(call, (c) => assert.deepEqual(decodeCall(encodeCall(c)), c)));
@@ -33,12 +31,11 @@ test('answers survive their codec', () => {
   const seconds = fc.integer({ min: -1, max: 9_000_000_000 });
   const answer: fc.Arbitrary<MemberAnswer> = fc.oneof(
     seconds.map((ttlSeconds): MemberAnswer => ({ type: 'keepAlive', ttlSeconds })),
-    fc.tuple(seconds, seconds, fc.array(fc.uint8Array({ minLength: 1, maxLength: 20 }))).map(
-      ([ttlSeconds, grantedTtlSeconds, keys]): MemberAnswer => ({
+    fc.tuple(seconds, seconds).map(
+      ([ttlSeconds, grantedTtlSeconds]): MemberAnswer => ({
         type: 'timeToLive',
         ttlSeconds,
         grantedTtlSeconds,
-        keys,
       }),
     ),
     fc

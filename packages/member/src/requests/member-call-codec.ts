@@ -18,17 +18,12 @@ export type MemberCall =
 /** With `origin`, the leader checks the client's right again, because the member that calls may lag. */
 export type LeaseCall = { readonly id: bigint; readonly origin?: Exclude<Origin, 'internal'> } & (
   | { readonly type: 'keepAlive' }
-  | { readonly type: 'timeToLive'; readonly keys: boolean }
+  | { readonly type: 'timeToLive' }
 );
 
 export type MemberAnswer =
   | { readonly type: 'keepAlive'; readonly ttlSeconds: number }
-  | {
-      readonly type: 'timeToLive';
-      readonly ttlSeconds: number;
-      readonly grantedTtlSeconds: number;
-      readonly keys: readonly Uint8Array[];
-    }
+  | { readonly type: 'timeToLive'; readonly ttlSeconds: number; readonly grantedTtlSeconds: number }
   | { readonly type: 'error'; readonly code: ErrorCode }
   /**
    * `known` says that the caller has published itself, so its log once had entries. `voters` are those as of `index`;
@@ -47,6 +42,7 @@ export type MemberAnswer =
 const CALLS = ['keepAlive', 'timeToLive', 'isKnown', 'learnerReady', 'hashKv', 'gateway'] as const;
 const ANSWERS = ['keepAlive', 'timeToLive', 'error', 'isKnown', 'learnerReady', 'hashKv', 'gateway'] as const;
 
+/** Older members set `keys` to ask the leader for a lease's keys. Such a call is refused. */
 const FLAG = { keys: 1, anonymous: 2, user: 4 } as const;
 const CALL_BYTES = 10;
 const USERNAME_AT = CALL_BYTES + 8;
@@ -63,8 +59,7 @@ export function encodeCall(call: MemberCall): Uint8Array {
   const view = new DataView(bytes.buffer);
   view.setUint8(0, CALLS.indexOf(call.type));
   view.setBigInt64(1, BigInt.asIntN(64, call.id));
-  const keys = call.type === 'timeToLive' && call.keys ? FLAG.keys : 0;
-  view.setUint8(9, keys | (origin === 'anonymous' ? FLAG.anonymous : 0) | (user ? FLAG.user : 0));
+  view.setUint8(9, (origin === 'anonymous' ? FLAG.anonymous : 0) | (user ? FLAG.user : 0));
   if (user) {
     view.setBigInt64(CALL_BYTES, BigInt(user.authRevision));
     bytes.set(user.name, USERNAME_AT);
@@ -95,7 +90,7 @@ export function decodeCall(bytes: Uint8Array): MemberCall | undefined {
     case 'keepAlive':
       return { type, id: view.getBigInt64(1), ...client };
     case 'timeToLive':
-      return { type, id: view.getBigInt64(1), keys: (view.getUint8(9) & FLAG.keys) !== 0, ...client };
+      return view.getUint8(9) & FLAG.keys ? undefined : { type, id: view.getBigInt64(1), ...client };
     case 'isKnown':
     case 'learnerReady':
     case 'hashKv':
@@ -114,15 +109,9 @@ export function encodeAnswer(answer: MemberAnswer): Uint8Array {
       return out.bytes;
     }
     case 'timeToLive': {
-      const out = answerBytes(kind, 16 + answer.keys.reduce((n, key) => n + 4 + key.length, 0));
+      const out = answerBytes(kind, 16);
       out.view.setBigInt64(1, BigInt(answer.ttlSeconds));
       out.view.setBigInt64(9, BigInt(answer.grantedTtlSeconds));
-      let at = 17;
-      for (const key of answer.keys) {
-        out.view.setUint32(at, key.length);
-        out.bytes.set(key, at + 4);
-        at += 4 + key.length;
-      }
       return out.bytes;
     }
     case 'error':
@@ -165,7 +154,6 @@ export function decodeAnswer(bytes: Uint8Array): MemberAnswer {
           type,
           ttlSeconds: Number(view.getBigInt64(1)),
           grantedTtlSeconds: Number(view.getBigInt64(9)),
-          keys: decodeKeys(bytes, view),
         };
       case 'isKnown':
         return {
@@ -213,15 +201,4 @@ function decodeIds(view: DataView, from: number): bigint[] {
   const ids: bigint[] = [];
   for (let at = from; at < view.byteLength; at += 8) ids.push(view.getBigUint64(at));
   return ids;
-}
-
-function decodeKeys(bytes: Uint8Array, view: DataView): Uint8Array[] {
-  const keys: Uint8Array[] = [];
-  for (let at = 17; at < bytes.length; ) {
-    const length = view.getUint32(at);
-    if (at + 4 + length > bytes.length) throw new RangeError('key runs past the end');
-    keys.push(bytes.slice(at + 4, at + 4 + length));
-    at += 4 + length;
-  }
-  return keys;
 }
