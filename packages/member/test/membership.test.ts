@@ -3,6 +3,7 @@ import { describe, test } from 'node:test';
 import { expectMarks, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { WatchResponse } from '@muster/kv';
+import type { Member } from '../src/index.ts';
 import { chosenSeeds, FaultRun } from './fault-run.ts';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';
 
@@ -97,6 +98,28 @@ describe('members', () => {
     cluster.crash(learner);
     await cluster.run(500);
     assert.equal(await code(cluster.wait(first.api.memberPromote({ id: learner.id }))), 'LEARNER_NOT_READY');
+  });
+
+  test('a removal that has waited for the promotion of its member is checked as that of a voter', async (t) => {
+    const cluster = new SimCluster(3, 38);
+    const leader = await cluster.elect();
+    await cluster.run(6000);
+    const learner = await add(cluster, leader, true);
+    await cluster.run(6000);
+    // The other two voters have only just connected, so they do not count as healthy.
+    const { transport } = (leader.member as Member).options;
+    t.mock.method(transport, 'connectedForMs', (id: bigint) => (id === learner.id ? 6000 : 0));
+    const { api } = leader;
+    const { proposer, machine } = leader.member as Member;
+    cluster.network.options.delayMs = 50;
+    const promotion = code(api.memberPromote({ id: learner.id }));
+    assert.ok(await cluster.run(1000, () => proposer.pending.size > 0));
+    assert.ok(machine.members().some(({ isLearner }) => isLearner));
+    const removal = code(api.memberRemove({ id: learner.id }));
+    assert.deepEqual(await cluster.wait(Promise.all([promotion, removal])), [
+      'no error',
+      'UNHEALTHY_CLUSTER',
+    ]);
   });
 
   test('one grows to three, the third by way of a learner, and each has the data', async () => {

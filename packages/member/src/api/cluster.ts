@@ -64,8 +64,9 @@ export function clusterService(calls: Calls) {
     async memberRemove({ id }, options = {}) {
       await calls.permit(options, checkRoot);
       calls.admit(options);
-      const leaving = find(member, id);
-      return change({ type: 'memberRemove', id }, options, (view) => checkRemove(view, leaving));
+      find(member, id);
+      // An earlier change may promote or remove the member while this one waits for its turn.
+      return change({ type: 'memberRemove', id }, options, (view) => checkRemove(view, find(member, id)));
     },
 
     async memberUpdate({ id, peerUrls }, options = {}) {
