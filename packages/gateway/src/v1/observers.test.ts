@@ -14,11 +14,19 @@ import {
 } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
 import { WebSocket } from 'ws';
+import { RealClock } from '../../../../test/support/real-clock.ts';
 import { json, putJson, serveV1, type TestOptions, type TestServer, Watcher } from '../../test/v1-harness.ts';
 import { type ObserverReport, Observers } from './observers.ts';
 
 const servers: TestServer[] = [];
 after(() => Promise.all(servers.map((server) => server.stop())));
+
+/** Timers fire, but no time passes, so a lost caller is still awaited however long the process has stalled. */
+class StandingClock extends RealClock {
+  override nowMs(): number {
+    return 0;
+  }
+}
 
 async function serve(options: TestOptions = {}) {
   const server = await serveV1({ deps: { askOthers: async () => [] }, ...options });
@@ -257,7 +265,7 @@ test('a lost caller for which there is no room at all is still expected', () => 
 });
 
 test('a caller that moves, gives up on the member or is closed by it still counts', async () => {
-  const { server, observers } = await serve();
+  const { server, observers } = await serve({ clock: new StandingClock() });
   const ends: Record<string, (watcher: Watcher) => void> = {
     moved: ({ ws }) => ws.close(1000, 'moved'),
     silent: ({ ws }) => ws.close(CloseCode.SILENT),
@@ -270,7 +278,7 @@ test('a caller that moves, gives up on the member or is closed by it still count
 });
 
 test('a caller that was sent away, or whose stream has ended, still counts', async () => {
-  const { server, observers } = await serve();
+  const { server, observers } = await serve({ clock: new StandingClock() });
   const { watcher } = await calling(server, 'shop');
   await (await server.ask('/v1/watch?service=orders&calls=true&snapshot=true')).body
     ?.pipeThrough(new TextDecoderStream())
@@ -288,7 +296,7 @@ test('a subscription that ends for lack of a leader still counts, and one withou
     ['NO_LEADER', 1],
     ['PERMISSION_DENIED', 0],
   ] as const) {
-    const { server, observers } = await serve();
+    const { server, observers } = await serve({ clock: new StandingClock() });
     const { range } = server.api;
     server.api.range = () => Promise.reject(new KvError(code));
     const watcher = await Watcher.open(server.port);
