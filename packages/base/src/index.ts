@@ -39,5 +39,4 @@ export { type RefusalReason, Refusals } from './refusals.ts';
 export { Shares } from './shares.ts';
 export { runSteps, Slices, type Steps, slicesOf } from './slices.ts';
 export { TextMap } from './text-map.ts';
-export { Turns } from './turns.ts';
 export { WaitingLine } from './waiting-line.ts';

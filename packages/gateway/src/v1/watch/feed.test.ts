@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { ManualClock, Prng, Turns, utf8 } from '@muster/base';
+import { FairTurns, ManualClock, Prng, utf8 } from '@muster/base';
 import { countParses } from '../../../test/parses.ts';
 import { StoreApi } from '../../../test/store-api.ts';
 import { gatewayLimits } from '../../limits.ts';
@@ -56,7 +56,7 @@ function setup() {
     const outlet: Outlet = {
       readyForRevision: () => true,
       hasRoom: true,
-      turns: new Turns(),
+      turns: new FairTurns(1),
       holder: { address, connection: {} },
       subscribed() {},
       snapshot: (_rev, items) => told.push(`snapshot of ${JSON.parse(items).length}`),

@@ -2,12 +2,12 @@
 import {
   type BudgetShare,
   EMPTY_BYTES,
+  type FairTurns,
   type Holder,
   headerCharge,
   hex,
   keyCharge,
   type Steps,
-  type Turns,
 } from '@muster/base';
 import { type GapReason, KvError } from '@muster/contract';
 import { chargeForEvents } from '@muster/etcd';
@@ -33,7 +33,7 @@ export interface Outlet {
   /** Whether the send buffer has room. */
   readonly hasRoom: boolean;
   /** Feeds that share a send buffer take turns, so that only one snapshot slice is in memory at a time. */
-  readonly turns: Turns;
+  readonly turns: FairTurns;
   /** The client whose budget is charged. */
   readonly holder: Holder;
   subscribed(mode: 'resume' | 'snapshot', rev: number): void;
@@ -405,7 +405,7 @@ export class Feed {
     };
     // The store charges the caller for what it reads, and the request that would release it has long been answered.
     const release = () => call.caller?.hold?.(0);
-    while (await this.#outlet.turns.take(() => sendSlice().finally(release))) {}
+    while (await this.#outlet.turns.run(undefined, () => sendSlice().finally(release))) {}
     return revision;
   }
 

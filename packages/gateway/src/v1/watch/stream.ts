@@ -1,5 +1,5 @@
 /** One subscription as an HTTP response: Server-Sent Events or newline-delimited JSON. */
-import { type BudgetShare, type Holder, type Timer, Turns } from '@muster/base';
+import { type BudgetShare, FairTurns, type Holder, type Timer } from '@muster/base';
 import type { GapReason, KvError, StreamFrame } from '@muster/contract';
 import type { ClusterWatch } from '../cluster-state.ts';
 import type { V1Context } from '../context.ts';
@@ -64,7 +64,7 @@ export class HttpWatch implements Outlet {
   readonly #release: () => void;
   readonly #feed: Feed | undefined;
   #sink: Sink | undefined;
-  readonly turns = new Turns();
+  readonly turns = new FairTurns(1);
   readonly holder: Holder;
   /** Accounts for bytes that are queued but not yet handed to Node. */
   readonly #unsent: BudgetShare;

@@ -1,6 +1,6 @@
 /** One WebSocket of the watch protocol. */
 import type { IncomingMessage } from 'node:http';
-import { type BudgetShare, keyCharge, type Timer, Turns } from '@muster/base';
+import { type BudgetShare, FairTurns, keyCharge, type Timer } from '@muster/base';
 import {
   type ClientFrame,
   CloseCode,
@@ -100,7 +100,7 @@ export class WsSession {
       context: this.#context,
       cluster: deps.cluster,
       outbox: this.#outbox,
-      turns: new Turns(),
+      turns: new FairTurns(1),
       holder,
       call: () => this.#call(),
       onProgress: (id, rev) => this.#progressed(id, rev),

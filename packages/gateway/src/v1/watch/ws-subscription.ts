@@ -1,5 +1,5 @@
 /** The subscriptions of a WebSocket, with their credit-based flow control. */
-import type { Holder, Turns } from '@muster/base';
+import type { FairTurns, Holder } from '@muster/base';
 import type { ClusterState, GapReason, KvError, ServerFrame, SubFrame } from '@muster/contract';
 import { encodeFrame } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
@@ -33,7 +33,7 @@ export type SessionHooks = {
   readonly context: V1Context;
   readonly cluster: ClusterWatch;
   readonly outbox: Outbox;
-  readonly turns: Turns;
+  readonly turns: FairTurns;
   readonly holder: Holder;
   /** Returns call options with the client's latest token. */
   call(): CallOptions;
@@ -126,7 +126,7 @@ class KeySubscription implements SocketSubscription, Outlet {
     this.#feed.close();
   }
 
-  get turns(): Turns {
+  get turns(): FairTurns {
     return this.#hooks.turns;
   }
 
