@@ -30,8 +30,8 @@ test('a waiter leaves at its deadline or when its client has gone, and takes no 
   const turns = new FairTurns(1);
   const first = deferred<string>();
   void turns.run(undefined, () => first.promise);
-  const wait = (owner: { connection: string; over?: boolean }, deadlineMs: number) =>
-    turns.run(owner, async () => 'ran', { clock, deadlineMs, giveUp: () => `left ${owner.connection}` });
+  const wait = (owner: { connection: string; over?: boolean }, timeoutMs: number) =>
+    turns.run(owner, async () => 'ran', { clock, timeoutMs, giveUp: () => `left ${owner.connection}` });
   const leaving = { connection: 'b', over: false };
   const [late, gone, patient] = [
     wait({ connection: 'a' }, 10),
@@ -47,4 +47,22 @@ test('a waiter leaves at its deadline or when its client has gone, and takes no 
   assert.equal(await patient, 'ran');
   assert.equal(clock.untilNext(), undefined);
   assert.equal(await wait({ connection: 'c' }, 9000), 'ran');
+});
+
+test('a job gets the time that is left, and does not begin for a client that has just gone', async () => {
+  const clock = new ManualClock();
+  const turns = new FairTurns(1);
+  const first = deferred<void>();
+  void turns.run(undefined, () => first.promise);
+  const owners = [
+    { connection: 'a', over: false },
+    { connection: 'b', over: false },
+  ] as const;
+  const all = owners.map((owner) =>
+    turns.run(owner, async (leftMs) => leftMs, { clock, timeoutMs: 100, giveUp: () => -1 }),
+  );
+  clock.advance(30);
+  Object.assign(owners[1], { over: true });
+  first.resolve();
+  assert.deepEqual(await Promise.all(all), [70, -1]);
 });

@@ -6,8 +6,12 @@ const LOOK_MS = 500;
 
 type Client = Owner & { readonly over?: boolean };
 
-/** A waiter leaves the queue at `deadlineMs`, or when its client is `over`. `giveUp` then runs instead of its job. */
-type Patience<T> = { readonly clock: Clock; readonly deadlineMs: number; giveUp(): T | Promise<T> };
+/** If `timeoutMs` passes or the client is `over` before a job can begin, `giveUp` runs instead. */
+type Patience<T> = {
+  readonly clock: Clock;
+  readonly timeoutMs?: number | undefined;
+  giveUp(): T | Promise<T>;
+};
 
 /**
  * Limits how many jobs run at a time. The owners of waiting jobs take turns, so one with many jobs delays only itself.
@@ -21,12 +25,22 @@ export class FairTurns {
     this.#free = atOnce;
   }
 
-  async run<T>(owner: Client | undefined, job: () => Promise<T>, patience?: Patience<T>): Promise<T> {
+  /** `job` gets what is left of the timeout, in whole milliseconds, or `Infinity` if there is none. */
+  async run<T>(
+    owner: Client | undefined,
+    job: (leftMs: number) => Promise<T>,
+    patience?: Patience<T>,
+  ): Promise<T> {
+    const nowMs = () => patience?.clock.nowMs() ?? 0;
+    const startMs = nowMs();
+    const timeoutMs = patience?.timeoutMs ?? Number.POSITIVE_INFINITY;
+    const left = () => (patience && owner?.over ? 0 : Math.ceil(timeoutMs - (nowMs() - startMs)));
     if (this.#free > 0) this.#free--;
     else if (patience === undefined) await new Promise<void>((begin) => this.#waiting.push(owner, begin));
-    else if (!(await this.#turnWithin(owner, patience))) return patience.giveUp();
+    else if (!(await this.#turnWithin(owner, patience.clock, left))) return patience.giveUp();
     try {
-      return await job();
+      const leftMs = left();
+      return await (patience && leftMs <= 0 ? patience.giveUp() : job(leftMs));
     } finally {
       const next = this.#waiting.shift();
       if (next) next();
@@ -35,7 +49,7 @@ export class FairTurns {
   }
 
   /** Resolves with whether the waiter got its turn. */
-  #turnWithin(owner: Client | undefined, { clock, deadlineMs }: Patience<unknown>): Promise<boolean> {
+  #turnWithin(owner: Client | undefined, clock: Clock, left: () => number): Promise<boolean> {
     return new Promise((resolve) => {
       let timer: Timer | undefined;
       const begin = (): void => {
@@ -43,8 +57,8 @@ export class FairTurns {
         resolve(true);
       };
       const look = (): void => {
-        const leftMs = deadlineMs - clock.nowMs();
-        if (leftMs > 0 && !owner?.over) timer = clock.schedule(Math.min(Math.ceil(leftMs), LOOK_MS), look);
+        const leftMs = left();
+        if (leftMs > 0) timer = clock.schedule(Math.min(leftMs, LOOK_MS), look);
         else {
           this.#waiting.remove(owner, begin);
           resolve(false);

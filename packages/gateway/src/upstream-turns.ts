@@ -19,20 +19,16 @@ function turnsByName(atOnce: number, clock: Clock) {
   return async <T>(name: string, options: CallOptions, call: Call<T>): Promise<T> => {
     const { caller, timeoutMs } = options;
     if (caller === undefined) return call(options);
-    const deadlineMs = clock.nowMs() + (timeoutMs ?? Number.POSITIVE_INFINITY);
     const giveUp = (): never => {
       throw new KvError(caller.over ? 'CANCELED' : 'DEADLINE');
     };
-    const begin = () => {
-      const leftMs = Math.ceil(deadlineMs - clock.nowMs());
-      if (caller.over || leftMs <= 0) return giveUp();
-      return call(timeoutMs === undefined ? options : { ...options, timeoutMs: leftMs });
-    };
+    const begin = (leftMs: number) =>
+      call(timeoutMs === undefined ? options : { ...options, timeoutMs: leftMs });
     const own = named.get(name) ?? { turns: new FairTurns(atOnce), calls: 0 };
     named.set(name, own);
     own.calls++;
     try {
-      return await own.turns.run(caller, begin, { clock, deadlineMs, giveUp });
+      return await own.turns.run(caller, begin, { clock, timeoutMs, giveUp });
     } finally {
       if (--own.calls === 0) named.delete(name);
     }

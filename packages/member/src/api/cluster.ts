@@ -104,21 +104,22 @@ function changesInTurn(calls: Calls) {
   const turns = new FairTurns(1);
   return (command: Change, options: CallOptions, check: (view: ClusterView) => void) => {
     const { clock } = member;
-    const deadlineMs = clock.nowMs() + member.timeoutMs(options.timeoutMs);
     const giveUp = (): never => {
       throw new KvError(options.caller?.over ? 'CANCELED' : 'TIMEOUT');
     };
-    const leftMs = () => Math.max(1, deadlineMs - clock.nowMs());
-    const propose = async (checked: Change) =>
-      respond(
-        member,
-        (await calls.replicate(checked, { ...options, timeoutMs: leftMs() }, 'members')).members,
-      );
-    const run = () =>
-      strictReconfigCheck && command.type !== 'memberUpdate'
+    const run = (timeoutMs: number) => {
+      const deadlineMs = clock.nowMs() + timeoutMs;
+      const leftMs = () => Math.max(1, deadlineMs - clock.nowMs());
+      const propose = async (checked: Change) =>
+        respond(
+          member,
+          (await calls.replicate(checked, { ...options, timeoutMs: leftMs() }, 'members')).members,
+        );
+      return strictReconfigCheck && command.type !== 'memberUpdate'
         ? strictly(member, command, { check, propose, leftMs })
         : propose(command);
-    return turns.run(options.caller, run, { clock, deadlineMs, giveUp });
+    };
+    return turns.run(options.caller, run, { clock, timeoutMs: member.timeoutMs(options.timeoutMs), giveUp });
   };
 }
 

@@ -23,12 +23,12 @@ export class Gunzipper {
   readonly #messageBytes: number;
   readonly #turns = new FairTurns(1);
   readonly #places = new Shares(WAITING_MAX);
-  readonly #patience: { readonly clock: Clock; readonly deadlineMs: number; giveUp(): undefined };
+  readonly #patience: { readonly clock: Clock; giveUp(): undefined };
 
   /** `messageBytes` is the most that a message may expand to. */
   constructor(messageBytes: number, clock: Clock) {
     this.#messageBytes = messageBytes;
-    this.#patience = { clock, deadlineMs: Number.POSITIVE_INFINITY, giveUp: () => undefined };
+    this.#patience = { clock, giveUp: () => undefined };
   }
 
   /** Returns the message if it is short and valid. Otherwise it needs `inTurn`. */

@@ -87,7 +87,11 @@ export async function keepAliveLeases(
   for (let at = 0; at < ids.length; at += RENEWED_AT_ONCE) {
     const some = ids.slice(at, at + RENEWED_AT_ONCE);
     // Past the deadline, `renew` reports a timeout for each lease without calling the store.
-    const patience = { clock: context.clock, deadlineMs, giveUp: () => renew(some) };
+    const patience = {
+      clock: context.clock,
+      timeoutMs: deadlineMs - context.clock.nowMs(),
+      giveUp: () => renew(some),
+    };
     results.push(...(await context.renewals.run(caller, () => renew(some), patience)));
   }
   return json({ results }, 200, new Headers({ 'cache-control': 'no-store' }));
