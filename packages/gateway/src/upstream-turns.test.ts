@@ -30,6 +30,26 @@ test("a client's ranges wait for its earlier ones, within their deadlines, and n
   assert.equal(underWay.length, 12);
 });
 
+test('reads of single keys take turns too, but one that hangs gives its turn up', async () => {
+  const clock = new ManualClock();
+  let begun = 0;
+  const call = () => new Promise(() => begun++);
+  const api = withUpstreamTurns({ range: call, txn: call } as unknown as EtcdApi, clock);
+  const range = { key: utf8('a') };
+  const as = (address: string) => ({ caller: { address, connection: {}, over: false } });
+  for (let i = 0; i < 100; i++) void api.range(range, as('many'));
+  assert.equal(begun, 32);
+  void api.range(range, as('other'));
+  void api.range({ ...range, serializable: true }, as('many'));
+  assert.equal(begun, 34);
+  clock.advance(250);
+  await nextTurn();
+  assert.equal(begun, 66);
+  const success = Array(5).fill({ type: 'range', range });
+  for (let i = 0; i < 100; i++) void api.txn({ compare: [], success, failure: [] }, as('many'));
+  assert.equal(begun, 74, 'a transaction of many keys counts as a range');
+});
+
 test('invented tokens give an address only so many ranges, and its other connections get their turn', async () => {
   const underWay: { token: string | undefined; end: () => void }[] = [];
   const call = (_: unknown, { token }: CallOptions) =>
