@@ -177,7 +177,10 @@ export class Feed {
       this.#canceled(this.#heldCancel);
       return;
     }
-    if (!this.#stalled || !this.#outlet.readyForRevision(this.#behind())) return;
+    if (!this.#stalled) return;
+    // Without a known backlog there is no lag to report. The next batch, if there is one, asks for credit itself.
+    const behind = this.#behind();
+    if (!(behind === 0 ? this.#outlet.hasRoom : this.#outlet.readyForRevision(behind))) return;
     this.#stalled = false;
     this.#handle?.resume();
   }

@@ -112,6 +112,21 @@ test('without credit nothing more comes; acks bring the rest, in order, from his
   }
 });
 
+test('a large revision that uses up the credit is no lag yet', async () => {
+  const server = await serve();
+  const watcher = await Watcher.open(server.port);
+  watcher.send({ t: 'sub', id: 'x', sel: kv('k'), credit: 1 });
+  await watcher.next('subd');
+  const success = Array.from({ length: 100 }, (_, i) => ({
+    type: 'put' as const,
+    put: { key: Buffer.from(`k${i}`), value: Buffer.alloc(10_000, 1) },
+  }));
+  await server.api.txn({ compare: [], success, failure: [] });
+  await watcher.next('ev');
+  await put(server, 'k', 'next');
+  assert.equal((await watcher.find('lag')).behind, 1);
+});
+
 test('a lagging subscription whose history is compacted away gets a snapshot', async () => {
   const server = await serve();
   const watcher = await Watcher.open(server.port);
