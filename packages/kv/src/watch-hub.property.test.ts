@@ -123,6 +123,8 @@ class Run {
       batchRevisions: this.prng.pick([1, 3, 10]),
       batchBytes: this.prng.pick([1, 1000, 1_000_000]),
       turnWork: this.prng.pick([1, 7, 1000]),
+      liveCalls: this.prng.pick([1, 5, 1e9]),
+      liveMs: 0,
       progressIntervalMs: 1000,
     };
     this.hub = new WatchHub({ source: this.store, clock: this.clock, header, limits });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { binaryString, expectMarks, utf8, utf8Text } from '@muster/base';
 import { END, lines, SMALL, type Taken, World } from '../test/watch-world.ts';
-import type { WatchHandle } from './api.ts';
+import type { WatchHandle, WatchSink } from './api.ts';
 
 test('created comes first, in a later turn, with the revision of the call', (t) => {
   expectMarks(t, 'kv: watch-refilled-from-the-ring');
@@ -44,6 +44,32 @@ test('watchers of one range with equal options get the same batch object, others
   assert.equal(world.hub.stats().groups, 2);
 });
 
+test('a burst of revisions for a crowd is spread over turns, and other clients do not wait for the crowd', (t) => {
+  expectMarks(t, 'kv: load-makes-a-cursor');
+  const world = new World({ liveCalls: 10, liveMs: 0 });
+  const served: string[] = [];
+  const watch = (address: string, connection: object) => {
+    const revisions: number[] = [];
+    const sink: WatchSink = (response) => {
+      if (response.type !== 'events') return true;
+      served.push(address);
+      revisions.push(...response.batch.events.map(({ kv }) => kv.modRevision));
+      return true;
+    };
+    world.hub.watch({ key: utf8('a') }, sink, 'anonymous', { address, connection });
+    return revisions;
+  };
+  const connection = {};
+  const all = [watch('single', {}), ...Array.from({ length: 500 }, () => watch('crowd', connection))];
+  world.settle();
+  const written = Array.from({ length: 50 }, () => world.put('a'));
+  assert.equal(served.length, 10);
+  world.settle();
+  assert.ok(served.lastIndexOf('single') < 20, `its last batch was number ${served.lastIndexOf('single')}`);
+  for (const revisions of all) assert.deepEqual(revisions, written);
+  assert.equal(world.hub.stats().slowWatchers, 0);
+});
+
 test('of a crowd of ranges over one key those of whoever has most are thinned', (t) => {
   expectMarks(t, 'kv: crowd-of-ranges-is-thinned');
   const world = new World({ ...SMALL, overlaps: 10 });
@@ -56,7 +82,7 @@ test('of a crowd of ranges over one key those of whoever has most are thinned', 
         return true;
       },
       'anonymous',
-      source,
+      { address: source, connection: {} },
     );
   watch('honest', 'y', '10.0.0.1');
   for (let i = 0; i < 10; i++) watch(`greedy${i}`, `z${i}`, '10.0.0.2');

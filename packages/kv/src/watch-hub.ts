@@ -1,4 +1,4 @@
-import { assert, type Clock, mark, Prng, Shares } from '@muster/base';
+import { assert, type Clock, mark, type Owner, Prng, Shares } from '@muster/base';
 import { ERRORS, type ErrorCode } from '@muster/contract';
 import type { ResponseHeader, WatchHandle, WatchRequest, WatchResponse, WatchSink } from './api.ts';
 import type { Audience } from './audience.ts';
@@ -12,6 +12,7 @@ import { DEFAULT_WATCH_LIMITS, overlapVictims, type WatchLimits } from './watch-
 import { Preview, USUAL_OVERLAPS } from './watch-preview.ts';
 import { PeriodicProgress } from './watch-progress.ts';
 import { type HistorySource, RefillCache } from './watch-refill.ts';
+import { LiveBudget, WorkQueue } from './watch-turns.ts';
 import { Watcher, type WatcherOwner } from './watcher.ts';
 
 export type { HistoryQuery, HistorySlice, HistorySource } from './watch-refill.ts';
@@ -44,7 +45,7 @@ export type WatchStats = {
  * Hands the events of applied revisions to watchers (docs/etcd-behaviour.md#28-watch).
  *
  * Watchers of one range with equal options are a group. A synced group gets one batch object per revision, shared by
- * all its sinks. A watcher whose sink is full is a cursor and nothing else; after `resume` it is refilled, in slices
+ * all its sinks. A watcher whose sink is full, or for which a turn has no time left, is a cursor and nothing else; when it has room it is refilled, in slices
  * and in turns with the others, from a bounded ring of recent revisions or from the store, until it is synced again.
  * When compaction overtakes a cursor it is canceled with the compact revision.
  *
@@ -63,8 +64,9 @@ export class WatchHub implements WatcherOwner, Audience {
   readonly #watchers = new Set<Watcher>();
   /** Counts the watchers of each client address. */
   readonly #shares: Shares;
-  /** These watchers have work to do, in order. One that still lags after its step goes to the back. */
-  readonly #work = new Set<Watcher>();
+  /** A watcher that still lags after its step goes to the back. */
+  readonly #work = new WorkQueue();
+  readonly #live: LiveBudget;
   readonly #future = new FutureWatchers();
   /** Watchers that wait for the revision of their progress floor. */
   readonly #awaitingFloor = new Set<Watcher>();
@@ -85,6 +87,7 @@ export class WatchHub implements WatcherOwner, Audience {
     this.#header = options.header;
     this.#limits = { ...DEFAULT_WATCH_LIMITS, ...options.limits };
     this.#shares = new Shares(this.#limits.watchers);
+    this.#live = new LiveBudget(options.clock, this.#limits);
     this.#groups = new WatchGroups(this.#limits.overlaps);
     const prng = options.prng ?? new Prng('watch progress');
     this.#periodic = new PeriodicProgress(options.clock, prng, this.#limits);
@@ -148,13 +151,13 @@ export class WatchHub implements WatcherOwner, Audience {
   }
 
   /**
-   * Starts a watch; see `EtcdApi.watch`. `revoke` checks the rights of `holder`, and `source` is the client's address.
+   * Starts a watch; see `EtcdApi.watch`. `revoke` checks the rights of `holder`, and the watch takes the turns of `client`.
    */
-  watch(request: WatchRequest, sink: WatchSink, holder: Origin = 'anonymous', source?: string): WatchHandle {
-    const watcher = this.#makeWatcher(request, sink, holder, source);
+  watch(request: WatchRequest, sink: WatchSink, holder: Origin = 'anonymous', client?: Owner): WatchHandle {
+    const watcher = this.#makeWatcher(request, sink, holder, client);
     this.#watchers.add(watcher);
     if (watcher.group) {
-      this.#shares.take(source);
+      this.#shares.take(watcher.source);
       watcher.group.members++;
       if (request.progressNotify) this.#periodic.add(watcher);
     }
@@ -169,7 +172,7 @@ export class WatchHub implements WatcherOwner, Audience {
       next: 0,
       progressFloor: 0,
       startCompacted: false,
-      source: undefined,
+      client: undefined,
     };
     const watcher = new Watcher(this, sink, reason, at, 'anonymous');
     this.#watchers.add(watcher);
@@ -261,15 +264,15 @@ export class WatchHub implements WatcherOwner, Audience {
     if (watcher.state === 'synced' || watcher.state === 'future') this.#enqueue(watcher);
   }
 
-  #makeWatcher(request: WatchRequest, sink: WatchSink, holder: Origin, source: string | undefined): Watcher {
+  #makeWatcher(request: WatchRequest, sink: WatchSink, holder: Origin, client: Owner | undefined): Watcher {
     const current = Math.max(this.#newest, this.#source.currentRevision);
     const start = request.startRevision ?? 0;
     const next = start === 0 ? current + 1 : start;
     const startCompacted = start > 0 && start < this.#source.compactRevision;
     const progressFloor = Math.max(start, current);
-    const at = { createdRevision: current, next, progressFloor, startCompacted, source };
+    const at = { createdRevision: current, next, progressFloor, startCompacted, client };
     const range = watchRange(request.key, request.rangeEnd);
-    const refusal = this.#refusal(range.kind === 'empty', start, source);
+    const refusal = this.#refusal(range.kind === 'empty', start, client?.address);
     if (refusal !== undefined) return new Watcher(this, sink, refusal, at, holder);
     const options = watchOptions(request.filters, request.prevKv);
     const group = this.#groups.ensure(range, options, this.#newest + 1);
@@ -300,13 +303,15 @@ export class WatchHub implements WatcherOwner, Audience {
       group.lastMatched = revision;
       group.events = events ?? [];
       if (events) touched.push(group);
-      else for (const watcher of [...group.synced]) this.#fallBehind(watcher, revision);
+      else {
+        if (group.synced.length > 0) mark('kv: long-command-makes-a-cursor');
+        for (const watcher of [...group.synced]) this.#fallBehind(watcher, revision);
+      }
     }
     return touched;
   }
 
   #fallBehind(watcher: Watcher, revision: number): void {
-    mark('kv: long-command-makes-a-cursor');
     watcher.leave();
     watcher.next = revision;
     watcher.deferredRevision = revision;
@@ -326,6 +331,11 @@ export class WatchHub implements WatcherOwner, Audience {
       // A watcher that left moved the last one to its place, where it may come up a second time.
       if (watcher === undefined || watcher.next > revision) {
         mark('kv: sink-changed-the-group-it-is-in');
+        continue;
+      }
+      if (!this.#live.take()) {
+        mark('kv: load-makes-a-cursor');
+        this.#fallBehind(watcher, revision);
         continue;
       }
       watcher.next = revision + 1;
@@ -361,12 +371,13 @@ export class WatchHub implements WatcherOwner, Audience {
       const watcher = this.#leaving.pop() as Watcher;
       if (watcher.state !== 'closed') this.#finish(watcher, 0, ERRORS.TOO_MANY_REQUESTS.text);
     }
-    for (const watcher of this.#work) {
-      if (budget <= 0) {
+    for (;;) {
+      if (budget <= 0 && this.#work.size > 0) {
         mark('kv: watchers-take-turns');
         break;
       }
-      this.#work.delete(watcher);
+      const watcher = this.#work.shift();
+      if (watcher === undefined) break;
       budget -= this.#step(watcher);
       if (this.#clock.nowMs() >= endMs) break;
     }

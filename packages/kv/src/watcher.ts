@@ -1,4 +1,4 @@
-import { assert } from '@muster/base';
+import { assert, type Owner } from '@muster/base';
 import type { WatchHandle, WatchSink } from './api.ts';
 import type { Origin } from './auth/auth-checks.ts';
 import type { WatchGroup } from './watch-groups.ts';
@@ -25,9 +25,10 @@ export type WatcherOwner = {
 export class Watcher implements WatchHandle {
   readonly owner: WatcherOwner;
   readonly sink: WatchSink;
-  /** The user who watches, and the client's address. */
+  /** The user who watches. */
   readonly holder: Origin;
-  readonly source: string | undefined;
+  /** The client whose turn the watcher takes. */
+  readonly client: Owner | undefined;
   /** Absent on a refused watcher. */
   readonly group: WatchGroup<Watcher> | undefined;
   /** etcd's text for a refused watcher. */
@@ -42,13 +43,15 @@ export class Watcher implements WatchHandle {
   readonly progressFloor: number;
   /** The watch asked for a revision that was compacted already; it is canceled whatever its group saw. */
   readonly startCompacted: boolean;
-  /** The last revision that the watcher was synced for but had to read from history, because of its size. */
+  /** The last revision that the watcher was synced for but had to read from history, because of its size or of the load. */
   deferredRevision = 0;
   wantsProgress = false;
   /** When the next periodic progress is due; Infinity when not asked for. */
   progressDueMs = Number.POSITIVE_INFINITY;
   /** `next` when the last periodic progress was due: unchanged means idle since. */
   progressMark = 0;
+  /** The watcher's place in the hub's `WorkQueue`. */
+  work: 'none' | 'due' | 'withdrawn' = 'none';
   /** Index in `group.synced`. */
   slot = -1;
 
@@ -56,11 +59,11 @@ export class Watcher implements WatchHandle {
     owner: WatcherOwner,
     sink: WatchSink,
     target: WatchGroup<Watcher> | string,
-    at: Pick<Watcher, 'createdRevision' | 'next' | 'progressFloor' | 'startCompacted' | 'source'>,
+    at: Pick<Watcher, 'createdRevision' | 'next' | 'progressFloor' | 'startCompacted' | 'client'>,
     holder: Origin,
   ) {
     this.holder = holder;
-    this.source = at.source;
+    this.client = at.client;
     this.owner = owner;
     this.sink = sink;
     this.group = typeof target === 'string' ? undefined : target;
@@ -70,6 +73,10 @@ export class Watcher implements WatchHandle {
     this.next = at.next;
     this.progressFloor = at.progressFloor;
     this.startCompacted = at.startCompacted;
+  }
+
+  get source(): string | undefined {
+    return this.client?.address;
   }
 
   cancel(): void {

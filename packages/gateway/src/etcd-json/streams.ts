@@ -97,7 +97,8 @@ export class JsonStream implements CallStream<JsonLine> {
   #resumeBody: (() => void) | undefined;
 
   constructor(deps: StreamDeps, { route, output, options, holder }: StreamStart, onClose: () => void) {
-    this.options = { ...options, source: holder.address };
+    const { connection, address } = holder;
+    this.options = { ...options, source: address, caller: { connection, address, over: false } };
     this.#deps = deps;
     this.#method = route.method;
     this.#output = output;

@@ -162,8 +162,9 @@ export class V1Context {
   }
 
   /** Options for a watch: it has no deadline, and ends when the member is cut off, since no events would arrive. */
-  watchCall({ token, source }: CallOptions): CallOptions {
+  watchCall({ token, source, caller }: CallOptions): CallOptions {
     return {
+      ...(caller && { caller: { connection: caller.connection, address: caller.address, over: false } }),
       requireLeader: 'lasting',
       ...(token === undefined ? {} : { token }),
       ...(source === undefined ? {} : { source }),

@@ -70,7 +70,8 @@ function start(
   // A token takes precedence over the certificate, so a watch that came with one ends instead.
   const isNamed = origin === 'anonymous' && token === undefined && certificateName !== undefined;
   const holder: Origin = isNamed ? { username: certificateName, authRevision: ANY_USER_OF_THE_NAME } : origin;
-  const watch = (into: WatchSink) => member.hub.watch(request, into, holder, source);
+  const client = { address: source, connection: options.caller?.connection ?? member };
+  const watch = (into: WatchSink) => member.hub.watch(request, into, holder, client);
   return options.requireLeader ? untilLeaderIsLost(member, watch, sink) : watch(sink);
 }
 

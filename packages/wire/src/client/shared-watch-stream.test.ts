@@ -12,7 +12,10 @@ test('a request for progress follows a response soon, unless that response was o
   let requests = 0;
   const write = ({ type }: WatchStreamRequest) => (requests += type === 'progress' ? 1 : 0);
   const server = Object.assign(new EventEmitter(), { write });
-  const stream = new SharedWatchStream(server as never, undefined, clock, { onCreated() {} } as never);
+  const stream = new SharedWatchStream(server as never, undefined, clock, {
+    onMessage() {},
+    onCreated() {},
+  } as never);
   stream.progressTrusted = true;
   const owner = { wantProgress: () => stream.requestProgress() };
   const watch = new RemoteWatch({ key: utf8('k') }, () => true, undefined, owner as never, clock);

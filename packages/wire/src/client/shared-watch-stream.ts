@@ -3,12 +3,15 @@ import type { Clock, Timer } from '@muster/base';
 import type { WatchMessage, WatchStreamRequest } from '@muster/etcd';
 import { type CallFailure, failureOf } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
+import type { Pausable } from './read-turns.ts';
 import type { RemoteWatch } from './remote-watch.ts';
 
 /** A watch's slot on a stream. `watch` is cleared when the watch leaves. */
 type Place = { watch: RemoteWatch | undefined; id: bigint | undefined };
 
 type WatchStreamHooks = {
+  /** A message has been handled. The stream may be paused now. */
+  onMessage(stream: Pausable): void;
   /** A watch was created: the stream works. */
   onCreated(): void;
   /** The server refused or ended one watch; it is off the stream. */
@@ -46,7 +49,10 @@ export class SharedWatchStream {
     this.token = token;
     this.#clock = clock;
     this.#hooks = hooks;
-    stream.on('data', (answer: WatchMessage) => this.#take(answer));
+    stream.on('data', (answer: WatchMessage) => {
+      this.#take(answer);
+      hooks.onMessage(stream);
+    });
     stream.on('error', (error: ServiceError) => this.#end(failureOf(error)));
     stream.on('end', () => this.#end(failureOf({ code: 14, details: 'Connection dropped' } as ServiceError)));
   }

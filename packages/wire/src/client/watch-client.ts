@@ -7,6 +7,7 @@ import type { EndpointChannel, Sending } from './channel.ts';
 import { CallFailure } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { ClientLog } from './options.ts';
+import { ReadTurns } from './read-turns.ts';
 import { RemoteWatch, type WatchOwner } from './remote-watch.ts';
 import { SharedWatchStream } from './shared-watch-stream.ts';
 
@@ -18,10 +19,12 @@ export class WatchClient {
   readonly #sender: CallSender;
   readonly #log: ClientLog | undefined;
   readonly #groups = new Map<string, WatchGroup>();
+  readonly #turns: ReadTurns;
   #unshared = 0;
 
   constructor(sender: CallSender, log: ClientLog | undefined) {
     this.#sender = sender;
+    this.#turns = new ReadTurns(sender.clock);
     this.#log = log;
   }
 
@@ -31,7 +34,7 @@ export class WatchClient {
     if (!group && this.#groups.size >= CLIENT_LIMITS.streamGroups)
       return this.#refuse(request, sink, options);
     if (!group) {
-      const made: WatchGroup = new WatchGroup(this.#sender, options, this.#log, () => {
+      const made: WatchGroup = new WatchGroup(this.#sender, this.#turns, options, this.#log, () => {
         // A new group can have replaced this one since it became empty.
         if (this.#groups.get(key) === made) this.#groups.delete(key);
       });
@@ -63,6 +66,7 @@ export class WatchClient {
 /** Spreads the watches of one credential over as many streams as they need, and reopens lost streams. */
 class WatchGroup implements WatchOwner {
   readonly #sender: CallSender;
+  readonly #turns: ReadTurns;
   readonly #options: CallOptions;
   readonly #log: ClientLog | undefined;
   readonly #onEmpty: () => void;
@@ -81,11 +85,13 @@ class WatchGroup implements WatchOwner {
 
   constructor(
     sender: CallSender,
+    turns: ReadTurns,
     options: CallOptions | undefined,
     log: ClientLog | undefined,
     onEmpty: () => void,
   ) {
     this.#sender = sender;
+    this.#turns = turns;
     const { token, requireLeader } = options ?? {};
     this.#options = {
       ...(token === undefined ? {} : { token }),
@@ -198,6 +204,7 @@ class WatchGroup implements WatchOwner {
       sending.token,
       this.#sender.clock,
       {
+        onMessage: (source) => this.#turns.took(source),
         onCreated: () => {
           this.#failures = 0;
           this.#authTries = 0;

@@ -224,7 +224,7 @@ export class Feed {
     this.#handle = this.#context.api.watch(
       request,
       (response) => this.#take(response, startRevision),
-      this.#context.watchCall(this.#options.call),
+      this.#context.watchCall({ ...this.#options.call, caller: { ...this.#outlet.holder, over: false } }),
     );
   }
 
