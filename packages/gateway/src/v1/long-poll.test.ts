@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { ManualClock } from '@muster/base';
 import { testV1 } from '../../test/v1-harness.ts';
 
@@ -90,6 +92,30 @@ test('?wait alone waits from now on, for a change or for a key to appear', async
   assert.deepEqual(
     (await Promise.all(still)).map(({ status }) => status),
     [304, 404],
+  );
+});
+
+test('a held read does not keep the value that it has seen', async (t) => {
+  const { clock, ask, api, v1 } = held();
+  await put(ask, 'k');
+  const range = api.range.bind(api);
+  const read: WeakRef<object>[] = [];
+  // A mock would keep its results.
+  api.range = async (...args) => {
+    const result = await range(...args);
+    const kvs = result.kvs.map((kv) => ({ ...kv }));
+    for (const kv of kvs) read.push(new WeakRef(kv));
+    return { ...result, kvs };
+  };
+  t.after(() => put(ask, 'k'));
+  void ask('/v1/kv/k?wait=30s');
+  await settle(clock);
+  assert.equal(v1.stats().streams, 1);
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc')();
+  assert.deepEqual(
+    read.map((each) => each.deref()),
+    [undefined],
   );
 });
 

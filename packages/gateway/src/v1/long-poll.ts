@@ -37,23 +37,30 @@ export async function answerConditional(context: V1Context, request: Conditional
     if (!(await isOfStore(context, since, first.header, span.key, call))) {
       throw foreignCursor(since, context.epochOf(first.header));
     }
-    return holdFrom(context, request, since.revision, first, () => true);
+    return holdFrom(context, request, since.revision, withoutBody(first), () => true);
   }
   if (!ifNoneMatch && request.fromNow) {
-    return holdFrom(context, request, revisionOf(first.header), first, () => true);
+    return holdFrom(context, request, revisionOf(first.header), withoutBody(first), () => true);
   }
   if (!ifNoneMatch || matchesNone(ifNoneMatch, first.etag)) return first.respond();
   if (request.waitMs === undefined) return notModified(context, first);
-  return holdFrom(context, request, revisionOf(first.header), first, (look) =>
+  return holdFrom(context, request, revisionOf(first.header), withoutBody(first), (look) =>
     matchesNone(ifNoneMatch, look.etag),
   );
+}
+
+/** What a long poll keeps while it waits. Thousands of them must not each hold a copy of a large value. */
+type Seen = Pick<Look, 'header' | 'etag'> & { readonly respondMissing?: Look['respond'] };
+
+function withoutBody({ header, etag, respond }: Look): Seen {
+  return etag === undefined ? { header, respondMissing: respond } : { header, etag };
 }
 
 async function holdFrom(
   context: V1Context,
   request: Conditional,
   revision: number,
-  first: Look,
+  first: Seen,
   changed: (look: Look) => boolean,
 ): Promise<Response> {
   const release = context.takeStream(request.call);
@@ -61,16 +68,22 @@ async function holdFrom(
   // Jitter keeps long polls that started together from ending together.
   const deadline = context.clock.nowMs() + waitMs + context.prng.float() * (waitMs / 16);
   const change = new NextChange(context, request, revision + 1, deadline);
+  let last = first;
+  /** Returns the response if the selection has changed. It has its own function so that nothing else outlives it. */
+  const lookAgain = async (): Promise<Response | undefined> => {
+    const look = await request.look();
+    last = withoutBody(look);
+    return changed(look) ? look.respond() : undefined;
+  };
   try {
-    let last = first;
     while ((await change.next()) === 'changed') {
       // One write may wake thousands of polls.
       const slices = slicesOf(context.clock);
       if (slices.spent) await slices.turn(request.call.caller);
-      last = await request.look();
-      if (changed(last)) return last.respond();
+      const response = await lookAgain();
+      if (response !== undefined) return response;
     }
-    if (last.etag === undefined) return last.respond();
+    if (last.respondMissing) return last.respondMissing();
     return notModified(context, last, Math.round(waitMs / 1000));
   } finally {
     change.close();
@@ -78,7 +91,7 @@ async function holdFrom(
   }
 }
 
-function notModified(context: V1Context, look: Look, waitedSeconds?: number): Response {
+function notModified(context: V1Context, look: Seen, waitedSeconds?: number): Response {
   const headers = new Headers({
     'x-store-revision': String(revisionOf(look.header)),
     'x-store-epoch': context.epochOf(look.header),
