@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock } from '@muster/base';
+import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { ClusterWatch } from './cluster-state.ts';
 import type { V1Context } from './context.ts';
@@ -62,4 +63,48 @@ test('a listener whose permission cannot be checked now holds up no other', asyn
     await nextTurn();
   }
   assert.deepEqual(told, [1, 2, 3]);
+});
+
+test('listeners learn that their token has ended, or that the cluster no longer answers', async () => {
+  const clock = new ManualClock();
+  const valid = new Set<string | undefined>(['old', 'new']);
+  let revision = 1;
+  let isReachable = true;
+  const api = {
+    async status({ token }: CallOptions) {
+      if (!isReachable) throw new KvError('TIMEOUT');
+      if (!valid.has(token)) throw new KvError(token === undefined ? 'USER_EMPTY' : 'INVALID_AUTH_TOKEN');
+      return { header: { memberId: 1n, revision }, leader: 1n, raftTerm: 2 };
+    },
+    memberList: async () => ({ members: [{ id: 1n, name: 'one', peerUrls: [], clientUrls: [] }] }),
+  };
+  const calls = { aloneCall: (call: CallOptions) => call, ownCall: () => ({}) };
+  const context = { api, clock, limits: { clusterPollMs: 1000 }, ...calls } as unknown as V1Context;
+  const cluster = new ClusterWatch(context, {});
+  const last: Record<string, string> = {};
+  for (const token of ['new', 'old']) {
+    cluster.listen({
+      call: () => ({ token }),
+      told: (state) =>
+        void (last[token] = `${state.revision} ${state.members[0]?.health} ${state.leader !== null}`),
+      refused: ({ code }) => void (last[token] = code),
+    });
+  }
+  const poll = async (): Promise<void> => {
+    for (let i = 0; i < 5; i++) await nextTurn().then(() => clock.advance(1000));
+  };
+  await poll();
+  valid.delete('old');
+  revision++;
+  await poll();
+  assert.deepEqual(last, { new: '2 up true', old: 'INVALID_AUTH_TOKEN' });
+  isReachable = false;
+  await poll();
+  assert.equal(last.new, '2 unknown false');
+  isReachable = true;
+  await poll();
+  assert.equal(last.new, '2 up true');
+  valid.clear();
+  await poll();
+  assert.equal(last.new, 'INVALID_AUTH_TOKEN');
 });

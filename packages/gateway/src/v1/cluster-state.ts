@@ -18,6 +18,11 @@ const TOLD_AT_ONCE = 64;
 /** The next listeners wait no longer for these checks, since one can take its whole timeout without a quorum. */
 const CHECKS_WAIT_MS = 50;
 
+/** After polls have failed for this many intervals, listeners are told that the cluster's state is unknown. */
+const UNKNOWN_AFTER_POLLS = 3;
+
+const isRefusal = (thrown: unknown): boolean => [401, 403].includes(KvError.from(thrown).row.http);
+
 /** Any response counts, because a member that cannot serve is still running. */
 async function probeUrl(clientUrl: string): Promise<boolean> {
   try {
@@ -90,7 +95,7 @@ export class ClusterWatch {
       await this.#context.api.status(this.#context.aloneCall(listener.call()));
     } catch (thrown) {
       const error = KvError.from(thrown);
-      if (error.row.http !== 401 && error.row.http !== 403) throw error;
+      if (!isRefusal(error)) throw error;
       if (this.#listeners.has(listener)) {
         this.#leave(listener);
         listener.refused(error);
@@ -102,11 +107,44 @@ export class ClusterWatch {
   #schedule(): void {
     if (this.#timer || this.#listeners.size === 0) return;
     this.#timer = this.#context.clock.schedule(this.#context.limits.clusterPollMs, () => {
-      this.#look().then(
-        () => this.#again(),
-        () => this.#again(),
-      );
+      void this.#look()
+        .catch((error) => (isRefusal(error) ? this.#borrowToken() : this.#tellUnknown()))
+        // The next poll tries again.
+        .catch(() => {})
+        .then(() => this.#again());
     });
+  }
+
+  /** The token of the polls has ended. This takes that of the first listener that is still permitted, and refuses those before. */
+  async #borrowToken(): Promise<void> {
+    for (const listener of this.#listeners.keys()) {
+      if (!(await this.#maySee(listener))) continue;
+      this.#token = listener.call().token;
+      return;
+    }
+  }
+
+  /** Permissions cannot be checked now, so each listener gets only the members that it knows already. */
+  async #tellUnknown(): Promise<void> {
+    const { clock, limits } = this.#context;
+    let count = 0;
+    for (const listener of this.#listeners.keys()) {
+      if (++count % TOLD_AT_ONCE === 0) await slicesOf(clock).turn({ connection: this });
+      if (clock.nowMs() - this.#lookedAtMs < UNKNOWN_AFTER_POLLS * limits.clusterPollMs) return;
+      const told = this.#listeners.get(listener);
+      if (!told) continue;
+      const known: ClusterState = JSON.parse(told);
+      const members = known.members.map((member) => ({
+        ...member,
+        leader: false,
+        health: 'unknown' as const,
+      }));
+      const state = { ...known, members, leader: null };
+      const text = JSON.stringify(state);
+      if (text === told) continue;
+      this.#listeners.set(listener, text);
+      listener.told(state);
+    }
   }
 
   #again(): void {
