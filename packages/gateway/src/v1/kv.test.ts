@@ -116,6 +116,13 @@ test("a proxy that compresses changes a key's tag, and it still names the revisi
   }
 });
 
+test('a part of a value is not stored as the whole', async () => {
+  const { ask } = testV1();
+  const headers = { 'content-range': 'bytes 0-3/10' };
+  assert.equal((await ask('/v1/kv/k', { method: 'PUT', body: 'part', headers })).status, 400);
+  assert.equal((await ask('/v1/kv/k')).status, 404);
+});
+
 test('conditional reads', async () => {
   const { ask } = testV1();
   await ask('/v1/kv/k', { method: 'PUT', body: 'v' });

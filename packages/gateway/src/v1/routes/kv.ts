@@ -65,6 +65,9 @@ export async function putKey(context: V1Context, request: PutKeyRequest, key: Ui
   requireKeySize(key, context.limits.keyBytes);
   const { query } = request;
   requireValues(query.encoding, query.prev === true, PREV);
+  // RFC 9110, section 14.5: the part must not be taken for the whole value.
+  if (request.header('content-range') !== undefined)
+    throw badRequest('header Content-Range: a value cannot be written in parts, so send all of it');
   const value = await request.bytes(context.limits.valueBytes);
   const isJson = mediaType(request.header('content-type')) === 'application/json';
   const fault = isJson && (await request.decode(jsonFaultSteps(value), value.length));
