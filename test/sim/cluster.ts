@@ -249,6 +249,8 @@ export class SimCluster {
       electionMs: ELECTION_MS,
       quotaBytes: QUOTA_BYTES,
       watchProgressMs: 500,
+      // Time stands still within a simulated turn, so only a budget of 0 ms makes watchers fall behind under load.
+      ...(limits.applyBatchMax === 8 && { watchLimits: { liveCalls: 2, liveMs: 0 } }),
       limits,
       clock: process,
       slices: slowSlices(process, settings.turnMs),

@@ -1,5 +1,5 @@
 import type { Clock, Prng, Slices } from '@muster/base';
-import type { Engine, MemberInfo } from '@muster/kv';
+import type { Engine, MemberInfo, WatchLimits } from '@muster/kv';
 import type { NodeId } from '@muster/raft';
 import type { MemberLimits } from './limits.ts';
 import type { ImageStore, MemberLog, PeerTransport, Wal, WalContents } from './ports.ts';
@@ -29,6 +29,8 @@ export type MemberOptions = {
   readonly tokenTtlSeconds?: number;
   /** Milliseconds between progress messages of watches that asked for them. */
   readonly watchProgressMs?: number;
+  /** The simulator lowers these, so that small runs take the paths of large ones. */
+  readonly watchLimits?: Partial<WatchLimits>;
   /** A batch that takes longer to apply is counted and logged as slow. By default none is. */
   readonly slowApplyMs?: number;
   readonly observe?: (what: Observation, value: number) => void;

@@ -163,7 +163,7 @@ export abstract class MemberState {
 
 /** The hub outlives the state machine, so it looks the machine up on every access. */
 function openHub(member: MemberState): WatchHub {
-  const { clock, prng, watchProgressMs } = member.options;
+  const { clock, prng, watchProgressMs, watchLimits } = member.options;
   return new WatchHub({
     source: {
       get currentRevision() {
@@ -177,6 +177,6 @@ function openHub(member: MemberState): WatchHub {
     clock,
     header: (revision) => member.header(revision),
     prng,
-    ...(watchProgressMs === undefined ? {} : { limits: { progressIntervalMs: watchProgressMs } }),
+    limits: { ...watchLimits, ...(watchProgressMs !== undefined && { progressIntervalMs: watchProgressMs }) },
   });
 }
