@@ -88,7 +88,7 @@ export class WatchGroups<W> {
     else this.#ranges.delete(range.start, range.end);
   }
 
-  /** Matches the events of one revision; returns the groups that got any, in no particular order. */
+  /** Matches the events of one revision; returns the groups with synced watchers that got any, in no particular order. */
   match(revision: number, events: readonly Event[]): readonly WatchGroup<W>[] {
     this.crowdedKey = undefined;
     if (this.#all.size === 0) return NO_GROUPS;
@@ -104,6 +104,13 @@ export class WatchGroups<W> {
       if (this.#found.length > this.#overlapsMax) this.crowdedKey = event.kv.key;
     }
     return touched;
+  }
+
+  /** Returns how many ranges contain the key. */
+  overlapsAt(key: Uint8Array): number {
+    this.#found.length = 0;
+    this.#ranges.stab(binaryString(key), this.#found);
+    return this.#found.length;
   }
 
   /** Calls `visit` with each group that an event belongs to. `key` is its key. Returns how many ranges contain it. */
@@ -142,12 +149,13 @@ function offer<W>(slot: Slot<W>, event: Event, revision: number, touched: WatchG
   let plain: Event | undefined;
   for (const group of slot) {
     if (!group || !passesFilters(group.options, event)) continue;
-    if (group.lastMatched !== revision) {
-      group.lastMatched = revision;
+    const isFirst = group.lastMatched !== revision;
+    group.lastMatched = revision;
+    if (group.synced.length === 0) continue;
+    if (isFirst) {
       group.events = [];
       touched.push(group);
     }
-    if (group.synced.length === 0) continue;
     group.events.push(group.options.prevKv ? event : (plain ??= withoutPrevKv(event)));
   }
 }

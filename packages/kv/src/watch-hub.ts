@@ -107,6 +107,21 @@ export class WatchHub implements WatcherOwner, Audience {
     return this.#newest;
   }
 
+  /**
+   * Estimates the cost of matching these events against overlapping ranges, as a share of what one turn of the event
+   * loop may spend on that. It stops counting at 1.
+   */
+  costOf(events: readonly Event[]): number {
+    if (this.#groups.ranges <= USUAL_OVERLAPS) return 0;
+    const { overlapMatches } = this.#limits;
+    let matches = 0;
+    for (const { kv } of events) {
+      matches += Math.max(0, this.#groups.overlapsAt(kv.key) - USUAL_OVERLAPS);
+      if (matches >= overlapMatches) return 1;
+    }
+    return matches / overlapMatches;
+  }
+
   /** See `Audience`. The next call of `publish` must be for the revision of these events. */
   preview(event: Event, readPrevious: () => KeyValue | undefined): number {
     this.#preview ??= new Preview(this.#groups, this.#limits);

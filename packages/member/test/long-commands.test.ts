@@ -196,3 +196,21 @@ test('a lease is renewed beside a long command, unless a revoke of it is committ
   ]);
   await cluster.wait(gone, 60_000);
 });
+
+test('writes to a key that lies in many watched ranges are applied a few at a time', async (t) => {
+  const cluster = new SimCluster(1, 1);
+  const m = await cluster.elect();
+  for (let i = 0; i < 1016; i++) m.api.watch({ key: utf8('a'), rangeEnd: utf8(`z${i}`) }, () => true);
+  await cluster.run(10);
+  const { applyLoop, machine } = m.member as Member;
+  const run = applyLoop.run.bind(applyLoop);
+  let longest = 0;
+  t.mock.method(applyLoop, 'run', () => {
+    const before = machine.currentRevision;
+    const isMoreLeft = run();
+    longest = Math.max(longest, machine.currentRevision - before);
+    return isMoreLeft;
+  });
+  await cluster.wait(Promise.all(Array.from({ length: 300 }, () => put(m, 'b', 'v'))));
+  assert.ok(longest > 1 && longest <= 51, `${longest} writes in one batch`);
+});

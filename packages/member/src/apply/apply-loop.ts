@@ -83,7 +83,7 @@ export class ApplyLoop {
   }
 
   #applyBatch(): boolean {
-    const { machine, engine, clock, limits, meta } = this.#member;
+    const { machine, engine, clock, limits, meta, hub } = this.#member;
     const endMs = clock.nowMs() + limits.applySliceMs;
     if (this.#long) {
       engine.takeUp();
@@ -95,6 +95,7 @@ export class ApplyLoop {
     const authBefore = machine.auth.revision;
     let { index, term, confState } = meta;
     let long: Long | undefined;
+    let watchCost = 0;
     // A change of rights ends the batch, so that watches are checked before they get later events.
     while (this.#head < end && machine.auth.revision === authBefore) {
       const entry = this.#queue[this.#head] as Entry;
@@ -103,11 +104,13 @@ export class ApplyLoop {
       else if (entry.data.length > 0) {
         long = this.#apply(entry, done);
         if (long) break;
+        watchCost += hub.costOf((done.at(-1) as Applied).outcome.events);
       }
       this.#head++;
       index = entry.index;
       term = entry.term;
-      if (clock.nowMs() >= endMs) break;
+      // Events are published after the batch, so its time limit does not cover them.
+      if (watchCost >= 1 || clock.nowMs() >= endMs) break;
     }
     if (machine.auth.revision !== authBefore && this.#head < end)
       mark('member: change-of-rights-cuts-a-batch');
