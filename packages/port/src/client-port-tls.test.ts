@@ -457,8 +457,11 @@ describe('the client port with TLS', () => {
       'ECONNRESET the certificate is valid for none of node.example',
     );
     const lost = ca.issue({ name: 'lost laptop' });
+    const older = readFileSync(ca.revoke());
     const crl = ca.revoke(lost.cert);
     assert.equal(await check({}, { ...files(), crl }, client), '200 1.1 ');
+    assert.equal(await check({}, { ...files(), crl }, lost), 'ECONNRESET the certificate is revoked');
+    writeFileSync(crl, Buffer.concat([older, readFileSync(crl)]));
     assert.equal(await check({}, { ...files(), crl }, lost), 'ECONNRESET the certificate is revoked');
   });
 

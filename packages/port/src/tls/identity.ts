@@ -375,7 +375,8 @@ function lacksDescriptors(cause: unknown): boolean {
 function revocationLists(bytes: Buffer): string[] {
   const text = bytes.toString('latin1');
   const lists = text.match(/-----BEGIN X509 CRL-----[\s\S]*?-----END X509 CRL-----/g);
-  if (lists !== null) return lists;
+  // OpenSSL uses the newest list of an authority, and the first if they were made in the same second.
+  if (lists !== null) return lists.reverse();
   const body = bytes.toString('base64').replace(/.{64}/g, '$&\n');
   return [`-----BEGIN X509 CRL-----\n${body}\n-----END X509 CRL-----\n`];
 }
