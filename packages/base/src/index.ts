@@ -37,6 +37,7 @@ export { printable, printableLines } from './printable.ts';
 export { type Chance, Prng } from './prng.ts';
 export { type RefusalReason, Refusals } from './refusals.ts';
 export { Shares } from './shares.ts';
-export { runSteps, Slices, type Steps, slicesOf } from './slices.ts';
+export { runSteps, Slices, type Steps, slicesOf, whileWanted } from './slices.ts';
+export { Sorter, sortInSteps } from './sorter.ts';
 export { TextMap } from './text-map.ts';
 export { WaitingLine } from './waiting-line.ts';

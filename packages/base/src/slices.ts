@@ -16,6 +16,25 @@ export function runSteps<T>(steps: Steps<T>): T {
   }
 }
 
+/** The client that a task works for. */
+type Client = { readonly over: boolean; hold?(bytes: number): void };
+
+/** Charges `client` for the bytes that the steps yield, and throws `gone()` instead of going on once it is over. */
+export function* whileWanted<T>(steps: Steps<T>, client: Client | undefined, gone: () => Error): Steps<T> {
+  let heldBytes = 0;
+  try {
+    for (;;) {
+      const step = steps.next();
+      if (step.done) return step.value;
+      if (step.value !== undefined) client?.hold?.((heldBytes += step.value));
+      yield;
+      if (client?.over) throw gone();
+    }
+  } finally {
+    steps.return(undefined as never);
+  }
+}
+
 /** The length of a slice. Each event-loop turn has one slice for new tasks and one for unfinished tasks. */
 const SLICE_MS = 3;
 /** A task counts as long once it has used this many slices. */

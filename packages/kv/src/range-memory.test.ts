@@ -1,9 +1,8 @@
 /** A range must report the memory that it gathers while it scans, so that its client's budget can stop it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runSteps } from '@muster/base';
+import { runSteps, Sorter } from '@muster/base';
 import { Harness, rangeRequest } from '../test/store-harness.ts';
-import { Sorter } from './sorter.ts';
 import type { RangeRequest } from './types.ts';
 
 const KEYS = 4000;

@@ -1,11 +1,10 @@
-import { compareBytes, notePayloadBytes, runSteps, type Steps } from '@muster/base';
+import { compareBytes, notePayloadBytes, runSteps, Sorter, type Steps } from '@muster/base';
 import type { Entry } from './engine.ts';
 import { Gathered, PAIR_BYTES } from './gathered.ts';
 import { countKeys } from './key-counts.ts';
 import { type KeyRange, keyAfter, keyRange } from './key-range.ts';
 import { ALL_CHANGES, type MvccStore } from './mvcc-store.ts';
 import { decodeHead, isDeletion, type KeyHead, mainOfRecord } from './records.ts';
-import { Sorter } from './sorter.ts';
 import type { KeyValue, RangeRequest, RangeResult, SortTarget } from './types.ts';
 import type { WorkMeter } from './work-meter.ts';
 

@@ -1,4 +1,4 @@
-import type { Steps } from '@muster/base';
+import type { Steps } from './slices.ts';
 
 /** Items sorted at a time: a fraction of a millisecond. */
 const RUN = 512;
@@ -108,4 +108,14 @@ export class Sorter<T> {
       if ((i - from + 1) % RUN === 0) yield;
     }
   }
+}
+
+/** Returns a sorted copy of `items`. */
+export function* sortInSteps<T>(items: readonly T[], compare: (a: T, b: T) => number): Steps<T[]> {
+  const sorter = new Sorter(compare, items.length, () => 0);
+  for (const [i, item] of items.entries()) {
+    sorter.push(item);
+    if ((i + 1) % RUN === 0) yield;
+  }
+  return yield* sorter.finish();
 }
