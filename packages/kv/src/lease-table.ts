@@ -1,4 +1,4 @@
-import { assert, mark, runSteps, type Steps } from '@muster/base';
+import { assert, mark, prefixEnd, runSteps, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Bounds, Engine } from './engine.ts';
 import { PAIR_BYTES } from './gathered.ts';
@@ -12,6 +12,10 @@ export const MAX_LEASE_TTL_SECONDS = 9_000_000_000;
 const ID_BYTES = 8;
 /** Attached keys that one step looks at. */
 const STEP_KEYS = 256;
+/** Leases that one step lists. */
+const STEP_LEASES = 1024;
+/** Roughly the memory of one lease id in a list and in the response. */
+const LISTED_BYTES = 32;
 const NOTHING = new Uint8Array(0);
 
 export type Lease = {
@@ -31,6 +35,10 @@ export type LeaseCheckpoint = { readonly id: bigint; readonly remainingTtlSecond
 export class LeaseTable {
   readonly #engine: Engine;
   readonly #leases = new Map<bigint, Lease>();
+  /** Numbers the leases that were granted while a listing was under way, so that it can leave them out. */
+  readonly #recent = new Map<bigint, number>();
+  #grants = 0;
+  #listings = 0;
 
   constructor(engine: Engine) {
     this.#engine = engine;
@@ -60,6 +68,25 @@ export class LeaseTable {
   /** Like `list`, but lazy: leases may be granted and revoked during the iteration. */
   all(): Iterable<Lease> {
     return this.#leases.values();
+  }
+
+  /**
+   * Lists the ids in the order of `list`. A lease that exists throughout is included. One that is granted between the
+   * steps is not, so no id appears twice.
+   */
+  *idsInSteps(): Steps<bigint[]> {
+    const grantsBefore = this.#grants;
+    const ids: bigint[] = [];
+    this.#listings++;
+    try {
+      for (const id of this.#leases.keys()) {
+        if (this.#grants > grantsBefore && (this.#recent.get(id) ?? 0) > grantsBefore) break;
+        if (ids.push(id) % STEP_LEASES === 0) yield STEP_LEASES * LISTED_BYTES;
+      }
+      return ids;
+    } finally {
+      if (--this.#listings === 0) this.#recent.clear();
+    }
   }
 
   /** The keys attached to a lease, ascending. */
@@ -106,9 +133,29 @@ export class LeaseTable {
     return { keys };
   }
 
-  /** The keys attached to any lease. With `keyBytes`, longer keys may be cut. */
-  *attachedKeys(keyBytes?: number): Generator<Uint8Array> {
-    for (const [key] of this.#engine.iterate('leaseKeys', cutTo(keyBytes))) yield key.subarray(ID_BYTES);
+  /**
+   * Returns the keys of all leases in batches, between which the state may change. Longer keys are cut to `keyBytes`,
+   * and those of one lease that are equal then may appear only once.
+   */
+  *attachedKeys(keyBytes: number): Generator<Uint8Array[]> {
+    const cutBytes = ID_BYTES + keyBytes;
+    for (let bounds: Bounds = {}; ; ) {
+      const keys: Uint8Array[] = [];
+      let last: Uint8Array | undefined;
+      let weight = 0;
+      for (const [key] of this.#engine.iterate('leaseKeys', { ...bounds, keyBytes: cutBytes })) {
+        keys.push(key.slice(ID_BYTES, cutBytes));
+        weight += weightOf(key.length);
+        if (weight < STEP_KEYS) continue;
+        last = key.slice(0, cutBytes);
+        break;
+      }
+      yield keys;
+      if (last === undefined) return;
+      const isCut = last.length === cutBytes;
+      if (isCut && last.every((byte) => byte === 0xff)) return;
+      bounds = { from: isCut ? prefixEnd(last) : keyAfter(last) };
+    }
   }
 
   /** Throws etcd's error if the lease cannot be granted. The proposer must already have replaced id 0. */
@@ -156,6 +203,7 @@ export class LeaseTable {
 
   grant(id: bigint, ttlSeconds: number): Lease {
     assert(!this.#leases.has(id), () => `lease ${id} granted twice`);
+    if (this.#listings > 0) this.#recent.set(id, ++this.#grants);
     return this.#store({ id, ttlSeconds, remainingTtlSeconds: 0 });
   }
 
@@ -170,6 +218,7 @@ export class LeaseTable {
   /** Forgets a lease whose keys are detached already. */
   remove(id: bigint): void {
     assert(this.#leases.delete(id), () => `lease ${id} removed, but there is none`);
+    this.#recent.delete(id);
     this.#engine.delete('leases', idKey(id));
   }
 

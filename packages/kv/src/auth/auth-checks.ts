@@ -1,5 +1,5 @@
 /** Permission checks (docs/etcd-behaviour.md#214-auth), run when a request arrives and again when it is applied. */
-import { assertNever, hex, mark, utf8TextOrUndefined } from '@muster/base';
+import { assertNever, hex, mark, type Steps, utf8TextOrUndefined } from '@muster/base';
 import { idToHex, KvError } from '@muster/contract';
 import type { Command } from '../commands.ts';
 import type { LeaseTable } from '../lease-table.ts';
@@ -48,18 +48,27 @@ export function checkRead(auth: AuthStore, origin: Origin, key: Uint8Array, rang
   requireRead(rightsOf(auth, origin), key, rangeEnd);
 }
 
-/** Requires read permission on every key. `keys` may cut each to the given number of bytes. */
-export function checkReadAll(
-  auth: AuthStore,
-  origin: Origin,
-  keys: (keyBytes: number) => Iterable<Uint8Array>,
-): void {
-  const rights = rightsOf(auth, origin);
+type Batches = (keyBytes: number) => Iterable<readonly Uint8Array[]>;
+
+/**
+ * Requires read permission on every key, by the rights at the time of the call. Each batch is a step, and `batches` may cut
+ * each key to the given number of bytes.
+ */
+export function checkReadAll(auth: AuthStore, origin: Origin, batches: Batches): Steps<void> {
+  return requireReadAll(rightsOf(auth, origin), batches);
+}
+
+function* requireReadAll(rights: KeyRights | undefined, batches: Batches): Steps<void> {
   if (rights === undefined || rights === EVERY_RIGHT) return;
-  for (const key of keys(rights.keyBytes)) {
-    // The message must not reveal the key.
-    if (!rights.mayRead(key.length > rights.keyBytes ? key.subarray(0, rights.keyBytes) : key))
-      throw denied('there are keys on leases that this user may not read');
+  let isFirst = true;
+  for (const keys of batches(rights.keyBytes)) {
+    if (!isFirst) yield;
+    isFirst = false;
+    for (const key of keys) {
+      // The message must not reveal the key.
+      if (!rights.mayRead(key.length > rights.keyBytes ? key.subarray(0, rights.keyBytes) : key))
+        throw denied('there are keys on leases that this user may not read');
+    }
   }
 }
 

@@ -75,18 +75,20 @@ export class Calls {
     options: CallOptions,
     serializable: boolean,
     check: Check,
-    read: () => T | Promise<T | typeof REPLACED>,
+    read: (origin: Origin) => T | Promise<T | typeof REPLACED>,
   ): Promise<T> {
     const identified = this.gate.identify(options);
     const origin = identified instanceof Promise ? await identified : identified;
     if (!serializable) await this.barrier(options);
     for (;;) {
       if (this.member.slices.spent) await this.#turn(options);
+      // An internal read may be part of cleaning up after the client.
+      if (options.caller?.over && !options.internal) throw new KvError('CANCELED');
       let now = this.gate.again(origin, options);
       // Rights may change again while a token is being verified.
       while (now instanceof Promise) now = this.gate.again(await now, options);
       check(this.member.machine.auth, now);
-      const answer = read();
+      const answer = read(now);
       const settled = answer instanceof Promise ? await answer : answer;
       if (settled !== REPLACED) return settled;
       mark('member: read-begins-again-in-another-state');

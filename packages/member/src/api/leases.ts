@@ -1,4 +1,4 @@
-import type { Steps } from '@muster/base';
+import { FairTurns, runSteps, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import {
   type CallOptions,
@@ -22,10 +22,20 @@ const ORIGIN_SINCE = 4;
 /** How often a call is repeated because the leader knew newer rights than this member. */
 const NEWER_RIGHTS_RETRIES = 3;
 
+/** The rights to this many keys are checked in one step. */
+const CHECKED_KEYS = 256;
+/**
+ * Lists of more leases than this take turns. A list grows by megabytes in one slice, and that of an evicted client is
+ * freed only at its next slice, so hundreds side by side would exceed the budget.
+ */
+const SHORT_LIST_LEASES = 1024;
+const LONG_LISTS_AT_ONCE = 4;
+
 /** etcd's Lease service. Grants and revokes go through the log; the leader's `Lessor` answers for renewals and time. */
 export function leaseService(calls: Calls) {
   const { member } = calls;
   const eviction = new LeaseEviction(calls);
+  const longLists = new FairTurns(LONG_LISTS_AT_ONCE);
   // As in etcd, a lease lives at least one and a half election timeouts.
   const minTtlSeconds = Math.ceil((1.5 * member.options.electionMs) / 1000);
   return {
@@ -69,19 +79,32 @@ export function leaseService(calls: Calls) {
         calls.callLeader({ type: 'timeToLive', id, ...client }, options, 'timeToLive'),
       );
       const keys = grantedTtlSeconds === 0 ? [] : listed;
-      await calls.permit(options, (auth, origin) => checkReadAll(auth, origin, () => keys));
       return calls.withHeader({ id, ttlSeconds, grantedTtlSeconds, keys });
     },
 
     async leaseLeases(options = {}) {
-      const check: Check = (auth, origin) =>
-        checkReadAll(auth, origin, (keyBytes) => member.machine.leases.attachedKeys(keyBytes));
-      return calls.permitRead(options, false, check, () => {
-        const ids = member.machine.leases.list().map((lease) => lease.id);
-        return calls.withHeader({ leases: member.lessor.byExpiry(ids) });
-      });
+      if (member.machine.leases.size <= SHORT_LIST_LEASES) return listLeases(calls, options);
+      const { caller } = options;
+      const giveUp = (): never => {
+        throw new KvError(caller?.over ? 'CANCELED' : 'TIMEOUT');
+      };
+      const patience = { clock: member.clock, timeoutMs: member.timeoutMs(options.timeoutMs), giveUp };
+      return longLists.run(caller, (timeoutMs) => listLeases(calls, { ...options, timeoutMs }), patience);
     },
   } satisfies Partial<EtcdApi>;
+}
+
+/** The keys are checked last, because a lease may get a key that the client must not read while the ids are listed. */
+function listLeases(calls: Calls, options: CallOptions) {
+  function* list({ auth, leases }: StateMachine, origin: Origin): Steps<{ leases: readonly bigint[] }> {
+    const check = checkReadAll(auth, origin, (keyBytes) => leases.attachedKeys(keyBytes));
+    const ids = yield* leases.idsInSteps();
+    yield* check;
+    return { leases: calls.member.lessor.byExpiry(ids) };
+  }
+  return calls.permitRead(options, false, checkUser, (origin) =>
+    calls.inSlices(options, (machine) => list(machine, origin)),
+  );
 }
 
 /** With `legacy`, a client that is not logged in may renew any lease. */
@@ -122,13 +145,24 @@ async function byCurrentRights<T>(
  * the leader, because only this member can charge the client. Returns `undefined` if there is no such lease.
  */
 async function listKeys(calls: Calls, id: bigint, options: CallOptions) {
-  const first = (keyBytes: number) => calls.member.machine.leases.keyBatch(id, 1, undefined, keyBytes).keys;
-  const check: Check = (auth, origin) => checkReadAll(auth, origin, first);
-  function* list({ leases }: StateMachine): Steps<{ keys?: readonly Uint8Array[] }> {
-    return leases.has(id) ? { keys: yield* leases.keysInSteps(id) } : {};
+  const first = (keyBytes: number) => [calls.member.machine.leases.keyBatch(id, 1, undefined, keyBytes).keys];
+  const checkFirst: Check = (auth, origin) => runSteps(checkReadAll(auth, origin, first));
+  function* list({ auth, leases }: StateMachine, origin: Origin): Steps<{ keys?: readonly Uint8Array[] }> {
+    if (!leases.has(id)) return {};
+    // The check is created now, so that it goes by the rights at which the client was identified.
+    const check = checkReadAll(auth, origin, () => batchesOf(keys));
+    const keys: readonly Uint8Array[] = yield* leases.keysInSteps(id);
+    yield* check;
+    return { keys };
   }
-  const { keys } = await calls.permitRead(options, false, check, () => calls.inSlices(options, list));
+  const { keys } = await calls.permitRead(options, false, checkFirst, (origin) =>
+    calls.inSlices(options, (machine) => list(machine, origin)),
+  );
   return keys;
+}
+
+function* batchesOf(keys: readonly Uint8Array[]): Generator<readonly Uint8Array[]> {
+  for (let at = 0; at < keys.length; at += CHECKED_KEYS) yield keys.slice(at, at + CHECKED_KEYS);
 }
 
 /** Returns a positive id that is unused here. If another member picks the same, the second grant fails at apply. */
