@@ -3,7 +3,13 @@
 import type { LeaseTimeToLiveResult, SnapshotChunk, UserAddRequest, WithHeader } from '@muster/kv';
 import { derivedCodec, type ResponseCodec } from './derived-codec.ts';
 import * as rpc from './gen/rpc_pb.js';
-import { longDeleteRangeJson, longKeysJson, longRangeJson, longTxnJson } from './json/long-responses.ts';
+import {
+  longDeleteRangeJson,
+  longKeysJson,
+  longLeasesJson,
+  longRangeJson,
+  longTxnJson,
+} from './json/long-responses.ts';
 import {
   deleteRangeFromJson,
   putFromJson,
@@ -15,14 +21,27 @@ import {
 import { deleteRangeJson, putJson, rangeJson, txnJson, watchJson } from './json/responses.ts';
 import { compactRequest, deleteRangeRequest, putRequest, rangeRequest } from './protobuf/kv-requests.ts';
 import { deleteRangeResponse, putResponse, rangePart, rangeResponse } from './protobuf/kv-responses.ts';
-import { longDeleteRange, longRange, longTxn } from './protobuf/long-responses.ts';
+import {
+  readLongDeleteRange,
+  readLongKeys,
+  readLongLeases,
+  readLongRange,
+  readLongTxn,
+} from './protobuf/long-reads.ts';
+import { longDeleteRange, longKeys, longLeases, longRange, longTxn } from './protobuf/long-responses.ts';
 import { txnRequest, txnResponse } from './protobuf/txn.ts';
 import { watchRequest, watchResponse } from './protobuf/watch.ts';
 
 export const HAND_WRITTEN = {
   range: {
     request: { ...rangeRequest, fromJson: rangeFromJson },
-    response: { ...rangeResponse, inSteps: longRange, toJson: rangeJson, toJsonParts: longRangeJson },
+    response: {
+      ...rangeResponse,
+      readInSteps: readLongRange,
+      inSteps: longRange,
+      toJson: rangeJson,
+      toJsonParts: longRangeJson,
+    },
   },
   rangeStream: { request: { ...rangeRequest, fromJson: rangeFromJson }, response: rangePart },
   put: {
@@ -33,6 +52,7 @@ export const HAND_WRITTEN = {
     request: { ...deleteRangeRequest, fromJson: deleteRangeFromJson },
     response: {
       ...deleteRangeResponse,
+      readInSteps: readLongDeleteRange,
       inSteps: longDeleteRange,
       toJson: deleteRangeJson,
       toJsonParts: longDeleteRangeJson,
@@ -40,7 +60,13 @@ export const HAND_WRITTEN = {
   },
   txn: {
     request: { ...txnRequest, fromJson: txnFromJson, fromJsonInSteps: txnFromJsonInSteps },
-    response: { ...txnResponse, inSteps: longTxn, toJson: txnJson, toJsonParts: longTxnJson },
+    response: {
+      ...txnResponse,
+      readInSteps: (bytes: Uint8Array) => readLongTxn(bytes),
+      inSteps: longTxn,
+      toJson: txnJson,
+      toJsonParts: longTxnJson,
+    },
   },
   compact: { request: compactRequest },
   watch: {
@@ -61,19 +87,25 @@ export const snapshotResponse = derivedCodec<SnapshotChunk>(rpc.SnapshotResponse
 /** A lease can have any number of keys. */
 export const leaseTimeToLiveResponse: ResponseCodec<WithHeader<LeaseTimeToLiveResult>> = {
   ...derivedCodec(rpc.LeaseTimeToLiveResponseSchema),
+  readInSteps: (bytes) => readLongKeys(bytes, leaseTimeToLiveResponse),
+  inSteps: (result) => longKeys(result, leaseTimeToLiveResponse, 5),
   toJsonParts: (result) => longKeysJson(result, leaseTimeToLiveResponse.toJson),
 };
 
 type Leases<T> = WithHeader<{ readonly leases: readonly T[] }>;
 
 /** The protocol wraps each lease id in a message. */
-export const leaseLeasesResponse = derivedCodec<Leases<bigint>, Leases<{ id: bigint }>>(
-  rpc.LeaseLeasesResponseSchema,
-  {
-    toApi: ({ header, leases }) => ({ header, leases: leases.map(({ id }) => id) }),
-    fromApi: ({ header, leases }) => ({ header, leases: leases.map((id) => ({ id })) }),
-  },
-);
+const wrappedLeases = derivedCodec<Leases<bigint>, Leases<{ id: bigint }>>(rpc.LeaseLeasesResponseSchema, {
+  toApi: ({ header, leases }) => ({ header, leases: leases.map(({ id }) => id) }),
+  fromApi: ({ header, leases }) => ({ header, leases: leases.map((id) => ({ id })) }),
+});
+
+export const leaseLeasesResponse: ResponseCodec<Leases<bigint>> = {
+  ...wrappedLeases,
+  readInSteps: (bytes) => readLongLeases(bytes, wrappedLeases),
+  inSteps: longLeases,
+  toJsonParts: longLeasesJson,
+};
 
 type UserAddMessage = UserAddRequest & { readonly options?: { readonly noPassword: boolean } };
 

@@ -7,6 +7,8 @@ export const SHORT_ITEMS = 256;
 export const SHORT_BYTES = 64 * 1024;
 /** Roughly the memory that a key-value pair takes besides its payload. */
 export const ITEM_BYTES = 200;
+/** Roughly the memory that a lease id takes in a list. */
+export const LEASE_ID_BYTES = 32;
 
 export const payloadBytes = ({ key, value }: KeyValue): number => key.length + value.length;
 
@@ -15,6 +17,9 @@ export const sum = <T>(items: readonly T[], of: (item: T) => number): number => 
   for (const item of items) all += of(item);
   return all;
 };
+
+export const areFewKeys = (keys: readonly Uint8Array[]): boolean =>
+  keys.length <= SHORT_ITEMS && sum(keys, (key) => key.length) <= SHORT_BYTES;
 
 /** Estimates the memory that the pairs occupy. */
 export const bytesOf = (kvs: readonly KeyValue[]): number =>

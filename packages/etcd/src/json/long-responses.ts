@@ -1,7 +1,17 @@
 /** Produces the same text as responses.ts, but in parts, so that a large response does not block the event loop. */
 import type { Steps } from '@muster/base';
 import type { DeleteRangeResult, KeyValue, RangeResult, ResponseOp, TxnResult, WithHeader } from '@muster/kv';
-import { bytesOf, ITEM_BYTES, isShortTxn, SHORT_BYTES, SHORT_ITEMS, sum, txnBytes } from '../sizes.ts';
+import {
+  areFewKeys,
+  bytesOf,
+  ITEM_BYTES,
+  isShortTxn,
+  LEASE_ID_BYTES,
+  SHORT_BYTES,
+  SHORT_ITEMS,
+  sum,
+  txnBytes,
+} from '../sizes.ts';
 import { encodeBase64 } from './base64.ts';
 import {
   deletedMember,
@@ -42,10 +52,19 @@ export function longKeysJson<T extends { readonly keys: readonly Uint8Array[] }>
   result: T,
   toJson: (result: T) => string,
 ): TextParts | undefined {
-  if (result.keys.length <= SHORT_ITEMS) return undefined;
+  if (areFewKeys(result.keys)) return undefined;
   const keys = list('keys', result.keys, (key) => `"${encodeBase64(key)}"`);
   const heldBytes = sum(result.keys, (key) => ITEM_BYTES + key.length);
   return inParts(enclose(toJson({ ...result, keys: [] }).slice(0, -1), keys), heldBytes);
+}
+
+export function longLeasesJson({
+  header,
+  leases,
+}: WithHeader<{ readonly leases: readonly bigint[] }>): TextParts | undefined {
+  if (leases.length <= SHORT_ITEMS) return undefined;
+  const ids = list('leases', leases, (id) => `{"ID":"${id}"}`);
+  return inParts(enclose(openWithHeader(header), ids), leases.length * LEASE_ID_BYTES);
 }
 
 /** Joins the parts for a transport that needs the response in one piece. */

@@ -3,10 +3,10 @@ import { test } from 'node:test';
 import { runSteps, type Steps, utf8 } from '@muster/base';
 import type { KeyValue, RangeResult, TxnResult } from '@muster/kv';
 import { METHODS } from '../methods.ts';
-import { encode } from './codec.ts';
+import { type Codec, encode } from './codec.ts';
 
 const header = { clusterId: 1n, memberId: 2n, revision: 7, raftTerm: 3 };
-const { range, deleteRange, txn } = METHODS;
+const { range, deleteRange, txn, leaseLeases, leaseTimeToLive } = METHODS;
 
 function keyValues(count: number, valueBytes: number): KeyValue[] {
   return Array.from({ length: count }, (_, i) => ({
@@ -48,6 +48,34 @@ test('a long answer has the bytes that its codec writes at once, in several buff
   const responses = [{ type: 'txn', txn: inner } as const, { type: 'range', range: found([]) } as const];
   const whole = { header, revision: 7, succeeded: true, responses };
   check(txn.response.inSteps?.(whole), encode(txn.response, whole));
+  checkRead(range.response, { ...found(many), header });
+  checkRead(deleteRange.response, deleted);
+  checkRead(txn.response, whole);
+});
+
+function checkRead<T>(codec: Codec<T>, value: T): void {
+  const bytes = new Uint8Array(encode(codec, value));
+  const read = () => codec.readInSteps?.(bytes) ?? assert.fail('a long answer is decoded in steps');
+  assert.ok([...read()].length > 10);
+  assert.deepEqual(runSteps(read()), codec.read(bytes));
+}
+
+test('long lists of leases and of keys are encoded and decoded in steps', () => {
+  const leases = { header, leases: Array.from({ length: 3000 }, (_, i) => BigInt(2 * i - 99) << 50n) };
+  check(leaseLeases.response.inSteps?.(leases), encode(leaseLeases.response, leases));
+  checkRead(leaseLeases.response, leases);
+  const text = [...(leaseLeases.response.toJsonParts?.(leases)?.texts ?? [])].join('');
+  assert.equal(text, leaseLeases.response.toJson(leases));
+
+  const { response } = leaseTimeToLive;
+  const withKeys = (keys: Uint8Array[]) => ({ header, id: 1n, ttlSeconds: 2, grantedTtlSeconds: 3, keys });
+  const many = withKeys(keyValues(3000, 0).map(({ key }) => key));
+  const long = withKeys(keyValues(40, 9000).map(({ value }) => value));
+  for (const answer of [many, long]) {
+    check(response.inSteps?.(answer), encode(response, answer));
+    assert.equal([...(response.toJsonParts?.(answer)?.texts ?? [])].join(''), response.toJson(answer));
+  }
+  checkRead(response, many);
 });
 
 test('a short answer is encoded at once', () => {

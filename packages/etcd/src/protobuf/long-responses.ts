@@ -1,13 +1,14 @@
 /** Produces the same bytes as the codecs, but in steps, so that a large response does not block the event loop. */
 import type { Steps } from '@muster/base';
 import type { DeleteRangeResult, KeyValue, RangeResult, ResponseOp, TxnResult, WithHeader } from '@muster/kv';
-import { isShortTxn, payloadBytes, SHORT_BYTES, SHORT_ITEMS, sum } from '../sizes.ts';
-import { encodeWith } from './codec.ts';
+import { areFewKeys, isShortTxn, payloadBytes, SHORT_BYTES, SHORT_ITEMS, sum } from '../sizes.ts';
+import { type Codec, encode, encodeWith } from './codec.ts';
 import { writeHeader, writeRevisionHeader } from './header.ts';
-import { writeKeyValues } from './key-value.ts';
+import { writeKeyValue } from './key-value.ts';
 import { writeDeleteRangeResult, writePutResult, writeRangeResult } from './kv-responses.ts';
+import type { ProtoWriter } from './writer.ts';
 
-/** A buffer is closed when it reaches this many pairs or bytes. */
+/** A buffer is closed when it reaches this many items or bytes. */
 const GROUP_ITEMS = 256;
 const GROUP_BYTES = 64 * 1024;
 
@@ -24,13 +25,49 @@ export function longTxn(result: WithHeader<TxnResult>): Steps<Buffer[]> | undefi
   return isShortTxn(result, isShort) ? undefined : behindHeader(result, txnParts(result));
 }
 
+/** Encodes a response whose last field is a list of keys. `codec` writes the fields before it. */
+export function longKeys<T extends { readonly keys: readonly Uint8Array[] }>(
+  result: T,
+  codec: Codec<T>,
+  field: number,
+): Steps<Buffer[]> | undefined {
+  if (areFewKeys(result.keys)) return undefined;
+  const keys = listParts(
+    result.keys,
+    (key) => key.length,
+    (writer, key) => writer.setBytes(field, key),
+  );
+  return behind(encode(codec, { ...result, keys: [] }), keys);
+}
+
+export function longLeases(
+  result: WithHeader<{ readonly leases: readonly bigint[] }>,
+): Steps<Buffer[]> | undefined {
+  if (result.leases.length <= SHORT_ITEMS) return undefined;
+  const write = (writer: ProtoWriter, id: bigint) => {
+    const mark = writer.size;
+    writer.id(1, id);
+    writer.message(2, mark);
+  };
+  return behindHeader(
+    result,
+    listParts(result.leases, () => 0, write),
+  );
+}
+
 function isShort(kvs: readonly KeyValue[]): boolean {
   return kvs.length <= SHORT_ITEMS && sum(kvs, payloadBytes) <= SHORT_BYTES;
 }
 
-function* behindHeader({ header }: WithHeader<unknown>, result: Steps<Buffer[]>): Steps<Buffer[]> {
-  const first = encodeWith((writer) => writeHeader(writer, header));
-  return [first, ...(yield* result)];
+function behindHeader({ header }: WithHeader<unknown>, result: Steps<Buffer[]>): Steps<Buffer[]> {
+  return behind(
+    encodeWith((writer) => writeHeader(writer, header)),
+    result,
+  );
+}
+
+function* behind(first: Buffer, rest: Steps<Buffer[]>): Steps<Buffer[]> {
+  return [first, ...(yield* rest)];
 }
 
 function* rangeParts(result: RangeResult): Steps<Buffer[]> {
@@ -44,16 +81,27 @@ function* deleteRangeParts(result: DeleteRangeResult): Steps<Buffer[]> {
   return [first, ...(yield* keyValueParts(3, result.prevKvs))];
 }
 
-function* keyValueParts(field: number, kvs: readonly KeyValue[]): Steps<Buffer[]> {
+function keyValueParts(field: number, kvs: readonly KeyValue[]): Steps<Buffer[]> {
+  return listParts(kvs, payloadBytes, (writer, kv) => writeKeyValue(writer, field, kv));
+}
+
+function* listParts<T>(
+  items: readonly T[],
+  bytesOf: (item: T) => number,
+  write: (writer: ProtoWriter, item: T) => void,
+): Steps<Buffer[]> {
   const parts: Buffer[] = [];
-  for (let from = 0; from < kvs.length; ) {
+  for (let from = 0; from < items.length; ) {
     let to = from;
     let bytes = 0;
-    while (to < kvs.length && to - from < GROUP_ITEMS && bytes < GROUP_BYTES) {
-      bytes += payloadBytes(kvs[to++] as KeyValue);
+    while (to < items.length && to - from < GROUP_ITEMS && bytes < GROUP_BYTES) {
+      bytes += bytesOf(items[to++] as T);
     }
-    const group = kvs.slice(from, to);
-    parts.push(encodeWith((writer) => writeKeyValues(writer, field, group)));
+    parts.push(
+      encodeWith((writer) => {
+        for (let i = to - 1; i >= from; i--) write(writer, items[i] as T);
+      }),
+    );
     from = to;
     yield;
   }

@@ -34,6 +34,11 @@ export class ProtoReader {
     return this.#bytes.length;
   }
 
+  /** The number of bytes read so far. */
+  get offset(): number {
+    return this.#at;
+  }
+
   more(end: number): boolean {
     return this.#at < end;
   }

@@ -217,7 +217,7 @@ function writeResponseOp(writer: ProtoWriter, op: ResponseOp): void {
   writer.message(3, mark);
 }
 
-function readResponseOp(reader: ProtoReader, depth: number): ResponseOp {
+export function readResponseOp(reader: ProtoReader, depth: number): ResponseOp {
   const end = reader.message();
   let op: ResponseOp | undefined;
   while (reader.more(end)) {
@@ -239,7 +239,7 @@ function readResponseOp(reader: ProtoReader, depth: number): ResponseOp {
   return op;
 }
 
-function bare<T extends object>(result: WithHeader<T>): T {
+export function bare<T extends object>(result: WithHeader<T>): T {
   const { header: _, ...rest } = result;
   return rest as unknown as T;
 }
@@ -250,8 +250,12 @@ function writeTxnResult(writer: ProtoWriter, result: TxnResult): void {
   writer.flag(2, result.succeeded);
 }
 
-function readTxnResult(reader: ProtoReader, end: number, depth: number): WithHeader<TxnResult> {
+export function checkDepth(depth: number): void {
   if (depth > DEPTH_MAX) throw new ProtoError('transactions nested too deep');
+}
+
+function readTxnResult(reader: ProtoReader, end: number, depth: number): WithHeader<TxnResult> {
+  checkDepth(depth);
   const responses: ResponseOp[] = [];
   let header: ResponseHeader = NO_HEADER;
   let succeeded = false;

@@ -59,6 +59,7 @@ export class CallSender {
           epoch: options?.epoch,
           timeoutMs: leftMs(),
           signal: options?.signal,
+          caller: options?.caller,
         });
         channel.succeeded();
         return answer;

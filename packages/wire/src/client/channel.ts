@@ -8,10 +8,10 @@ import {
   type CallOptions as GrpcCallOptions,
   Metadata,
 } from '@grpc/grpc-js';
-import type { Clock } from '@muster/base';
+import { type Clock, type Steps, slicesOf, whileWanted } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { type Codec, encode, type Method } from '@muster/etcd';
-import type { ResponseHeader } from '@muster/kv';
+import type { Caller, ResponseHeader } from '@muster/kv';
 import { ANY_EPOCH, EPOCH_METADATA } from '../grpc/metadata.ts';
 import type { Certificates } from './certificates.ts';
 import type { Endpoint } from './endpoint.ts';
@@ -27,6 +27,8 @@ export type Sending = {
   /** The deadline in milliseconds from now, if there is one. */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** The client that is charged while a long response is decoded. */
+  readonly caller?: Caller | undefined;
 };
 
 export type ChannelSettings = {
@@ -42,6 +44,8 @@ export type ChannelSettings = {
 const CLIENT_API_VERSION = '3.5';
 /** grpc-js needs an interval even when pings are off. */
 const NEVER_MS = 2 ** 31 - 1;
+/** A response of this length takes about a millisecond to decode, at worst. */
+const LONG_RESPONSE_BYTES = 16 * 1024;
 
 /** The connection to one member. It reconnects by itself and tracks the member's health. */
 export class EndpointChannel {
@@ -104,14 +108,14 @@ export class EndpointChannel {
       const call = this.#client.makeUnaryRequest(
         method.path,
         (value: Q) => encode(method.request, value),
-        answers.decode,
+        (bytes: Buffer) => bytes,
         request,
         metadataOf(sending),
         optionsOf(sending),
-        (error, answer) => {
+        (error, bytes) => {
           signal?.removeEventListener('abort', abort);
           if (error) reject(signal?.aborted ? canceled() : failureOf(error));
-          else resolve(answer as A);
+          else resolve(answers.decodeInSlices(bytes as Buffer, this.#clock, sending.caller));
         },
       );
       answers.of(call);
@@ -180,14 +184,33 @@ class ResponseDecoder<A> {
     return call;
   }
 
-  readonly decode = (bytes: Buffer): A => {
-    // Byte fields are slices of the input, and callers expect plain Uint8Arrays, not Buffers.
-    const answer = this.#codec.read(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
+  readonly decode = (bytes: Buffer): A => this.#withEpoch(this.#codec.read(plain(bytes)));
+
+  /** Rejects with a `CallFailure`. */
+  async decodeInSlices(bytes: Buffer, clock: Clock, caller: Caller | undefined): Promise<A> {
+    try {
+      const steps: Steps<A> | undefined =
+        bytes.length < LONG_RESPONSE_BYTES ? undefined : this.#codec.readInSteps?.(plain(bytes));
+      if (steps === undefined) return this.decode(bytes);
+      return this.#withEpoch(await slicesOf(clock).run(whileWanted(steps, caller, canceled), caller));
+    } catch (thrown) {
+      if (thrown instanceof CallFailure) throw thrown;
+      throw new CallFailure(
+        GrpcCode.INTERNAL,
+        `the response cannot be decoded: ${(thrown as Error).message}`,
+      );
+    }
+  }
+
+  #withEpoch(answer: A): A {
     const { header } = answer as { header?: ResponseHeader };
     if (this.#epoch === undefined || header === undefined) return answer;
     return { ...answer, header: { ...header, epoch: this.#epoch } };
-  };
+  }
 }
+
+/** Byte fields are slices of the input, and callers expect plain Uint8Arrays, not Buffers. */
+const plain = (bytes: Buffer) => new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
 function metadataOf({ token, requireLeader, epoch = ANY_EPOCH }: Sending): Metadata {
   const metadata = new Metadata();

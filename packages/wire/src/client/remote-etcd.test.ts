@@ -9,6 +9,7 @@ import {
 } from '@grpc/grpc-js';
 import { utf8 } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
+import { encode, METHODS, NO_HEADER } from '@muster/etcd';
 import { parseEndpoint } from './endpoint.ts';
 import { failureOf, kvErrorOf } from './failure.ts';
 import type { ConnectOptions } from './options.ts';
@@ -58,7 +59,7 @@ test('statuses become rows of the table, or keep their code and text', () => {
 /** A server that answers `answers` to each call of one method, in turn; empty bytes are an empty message. */
 async function serve(
   path: string,
-  answers: (ServiceError | undefined)[],
+  answers: (ServiceError | Buffer | undefined)[],
   options: Partial<ConnectOptions> = {},
 ) {
   const calls: string[] = [];
@@ -66,7 +67,8 @@ async function serve(
   const handle: handleUnaryCall<Buffer, Buffer> = (call, done: sendUnaryData<Buffer>) => {
     calls.push(String(call.metadata.get('token')[0] ?? ''));
     const error = answers.shift();
-    if (error) done(error);
+    if (error instanceof Uint8Array) done(null, error);
+    else if (error) done(error);
     else done(null, Buffer.alloc(0));
   };
   const same = (bytes: Buffer) => bytes;
@@ -238,4 +240,21 @@ test('credentials that were refused are not tried again with every call', async 
   } finally {
     close();
   }
+});
+
+test('a long response is charged while it is decoded, and dropped when its client is evicted', async (t) => {
+  const leases = Array.from({ length: 5000 }, (_, i) => BigInt(i + 1));
+  const bytes = encode(METHODS.leaseLeases.response, { header: NO_HEADER, leases });
+  const { remote, close } = await serve(METHODS.leaseLeases.path, [bytes, bytes, bytes.subarray(0, -1)]);
+  t.after(close);
+  assert.deepEqual((await remote.api.leaseLeases()).leases, leases);
+  const caller = {
+    connection: {},
+    over: false,
+    hold(held: number) {
+      this.over = held > 50_000;
+    },
+  };
+  await assert.rejects(remote.api.leaseLeases({ caller }), { code: 'CANCELED' });
+  await assert.rejects(remote.api.leaseLeases(), /cannot be decoded/);
 });

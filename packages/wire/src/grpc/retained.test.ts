@@ -168,3 +168,24 @@ test('observers that one write wakes are served over several turns of the event 
     assert.ok(mock.callCount() - before <= 10, `${mock.callCount() - before} responses in one turn`);
   }
 });
+
+test('a long response is encoded no further once its call has ended', async (t) => {
+  const rig = await start(t);
+  const ended = deferred<number>();
+  const STEPS_MAX = 2000;
+  t.mock.method(range.response as Required<typeof range.response>, 'inSteps', function* () {
+    let steps = 0;
+    try {
+      // This step exceeds the budget, which ends the call.
+      yield 200_000;
+      for (; steps < STEPS_MAX; steps++) yield;
+      return [];
+    } finally {
+      ended.resolve(steps);
+    }
+  });
+  const call = new RawCall(rig.session, range.path);
+  call.send(range.request, { key: utf8('a') });
+  assert.equal(await ended.promise, 0);
+  assert.equal((await call.answer).status, GrpcCode.RESOURCE_EXHAUSTED);
+});

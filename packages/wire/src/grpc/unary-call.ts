@@ -1,5 +1,5 @@
-import { type Steps, slicesOf } from '@muster/base';
-import { GrpcCode } from '@muster/contract';
+import { type Steps, slicesOf, whileWanted } from '@muster/base';
+import { GrpcCode, KvError } from '@muster/contract';
 import {
   callWhenDecoded,
   chargedRoute,
@@ -103,7 +103,10 @@ export class UnaryCall extends ServerCall {
     try {
       const steps = codec.inSteps?.(response);
       if (steps === undefined) return this.#send([encodeFramed(codec, response)]);
-      const parts = slicesOf(this.host.clock).run(framed(steps), this);
+      const parts = slicesOf(this.host.clock).run(
+        whileWanted(framed(steps), this, () => new KvError('CANCELED')),
+        this,
+      );
       if (!(parts instanceof Promise)) return this.#send(parts);
       parts.then(
         (all) => this.#send(all),
