@@ -82,3 +82,18 @@ test("an address's flood of logins holds up neither other addresses nor the user
   await Promise.all([logIn('ann', '10.0.0.1'), logIn('bob', '10.0.0.2')]);
   assert.deepEqual(names, ['ann', ...Array(16).fill('guess'), 'ann', 'bob']);
 });
+
+test('lists of leases and of their keys take turns like ranges', () => {
+  let underWay = 0;
+  const call = () => new Promise(() => underWay++);
+  const remote = { leaseLeases: call, leaseTimeToLive: call } as unknown as EtcdApi;
+  const api = withUpstreamTurns(remote, new ManualClock());
+  const caller = { address: 'one', connection: {}, over: false };
+  for (let i = 0; i < 20; i++) {
+    void api.leaseLeases({ caller });
+    void api.leaseTimeToLive({ id: 1n, keys: true }, { caller });
+  }
+  assert.equal(underWay, 8);
+  void api.leaseTimeToLive({ id: 1n }, { caller });
+  assert.equal(underWay, 9);
+});

@@ -70,6 +70,11 @@ export function withUpstreamTurns(api: EtcdApi, clock: Clock): EtcdApi {
       ),
     txn: (request, options = {}) =>
       read(valuesOfTxn(request), 'txn', options, (left) => api.txn(request, left)),
+    leaseLeases: (options = {}) => inTurn(options, (left) => api.leaseLeases(left)),
+    leaseTimeToLive: (request, options = {}) =>
+      request.keys
+        ? inTurn(options, (left) => api.leaseTimeToLive(request, left))
+        : api.leaseTimeToLive(request, options),
     authenticate: loginsInTurn(api, clock),
   };
 }

@@ -1,4 +1,14 @@
-import { ByteBudget, type Clock, FairTurns, type Log, type Prng, Shares, slicesOf } from '@muster/base';
+import {
+  ByteBudget,
+  type Clock,
+  FairTurns,
+  type Log,
+  type Prng,
+  Shares,
+  type Steps,
+  slicesOf,
+  whileWanted,
+} from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
 import type { GatewayLimits } from '../limits.ts';
@@ -108,6 +118,12 @@ export class V1Context {
   /** Await this before decoding a value. Large ones take turns, because reads that wait together also end together. */
   turnFor(kv: KeyValue | undefined, { caller }: CallOptions): Promise<void> | undefined {
     return kv && kv.value.length >= LARGE_BYTES ? slicesOf(this.clock).turn(caller) : undefined;
+  }
+
+  /** Runs long work for a client in slices. It ends with CANCELED if the client leaves. */
+  inSlices<T>({ caller }: CallOptions, steps: Steps<T>): T | Promise<T> {
+    const wanted = whileWanted(steps, caller, () => new KvError('CANCELED'));
+    return slicesOf(this.clock).run(wanted, caller);
   }
 
   /** The number of open streams and long polls. */

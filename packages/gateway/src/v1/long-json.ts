@@ -17,7 +17,22 @@ export function later<T>(make: () => T): T {
   return { toJSON: make } as T;
 }
 
-/** Serializes `body` lazily. Primitives and values wrapped in `later` are never split between parts. */
+class LaterList<T> {
+  readonly items: readonly T[];
+  readonly make: (item: T) => unknown;
+
+  constructor(items: readonly T[], make: (item: T) => unknown) {
+    this.items = items;
+    this.make = make;
+  }
+}
+
+/** Stands for `items.map(make)` in `jsonParts`, which makes each item only when it serializes it. */
+export function laterEach<T, Made>(items: readonly T[], make: (item: T) => Made): Made[] {
+  return new LaterList(items, make) as unknown as Made[];
+}
+
+/** Serializes `body` lazily. Primitives and what `later` and `laterEach` make are never split between parts. */
 export function* jsonParts(body: unknown): Generator<string, void> {
   let part = '';
   let count = 0;
@@ -33,16 +48,29 @@ export function* jsonParts(body: unknown): Generator<string, void> {
 
 function* texts(value: unknown): Generator<string, void> {
   if (typeof value !== 'object' || value === null || 'toJSON' in value) return yield writeJson(value);
-  const isList = Array.isArray(value);
-  yield isList ? '[' : '{';
+  if (Array.isArray(value)) return yield* listTexts(value, texts);
+  if (value instanceof LaterList)
+    return yield* listTexts(value.items, (item) => [writeJson(value.make(item))]);
+  yield '{';
   let before = '';
   for (const [name, member] of Object.entries(value)) {
     if (member === undefined) continue;
-    yield isList ? before : `${before}${JSON.stringify(name)}:`;
+    yield `${before}${JSON.stringify(name)}:`;
     yield* texts(member);
     before = ',';
   }
-  yield isList ? ']' : '}';
+  yield '}';
+}
+
+function* listTexts<T>(items: readonly T[], textsOf: (item: T) => Iterable<string>): Generator<string, void> {
+  yield '[';
+  let before = '';
+  for (const item of items) {
+    yield before;
+    yield* textsOf(item);
+    before = ',';
+  }
+  yield ']';
 }
 
 /** Lets several responses read the same parts. Each part is produced once, on first use. */

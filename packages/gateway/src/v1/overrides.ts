@@ -1,4 +1,5 @@
 /** Overrides are an operator's settings for an instance. Their keys have no lease and outlive the registration. */
+import { sortInSteps } from '@muster/base';
 import { decodeOverride, type InstanceOverride, ifAbsent, ifModRevision, KvError } from '@muster/contract';
 import type { CallOptions, Compare, RequestOp, ResponseHeader } from '@muster/kv';
 import type { V1Context } from './context.ts';
@@ -11,7 +12,7 @@ import {
   overrideName,
   serviceSpan,
 } from './instances.ts';
-import { scanAll } from './scan.ts';
+import { scanEach } from './scan.ts';
 
 /**
  * Overrides kept per service for unregistered instances. A service with new ids at each start leaves one behind for
@@ -74,13 +75,30 @@ export async function forgetOverride(
 /** Deletes the oldest overrides of unregistered instances beyond `UNREGISTERED_MAX`. */
 export async function pruneOverrides(context: V1Context, of: InstanceId, call: CallOptions): Promise<void> {
   const { ns, service } = of;
-  const { kvs } = await scanAll(context, { span: serviceSpan(ns, service), keysOnly: true }, call);
-  const registered = new Set(kvs.map(({ key }) => instanceName(key, ns)?.id));
-  const left = kvs
-    .map(({ key, modRevision }) => ({ id: overrideName(key, ns)?.id, modRevision }))
-    .filter(
-      (one): one is { id: string; modRevision: number } => one.id !== undefined && !registered.has(one.id),
-    )
-    .sort((a, b) => b.modRevision - a.modRevision);
-  for (const { id } of left.slice(UNREGISTERED_MAX)) await forgetOverride(context, { ns, service, id }, call);
+  const registered = new Set<string>();
+  const left: Leftover[] = [];
+  // An instance's key sorts before its override's key.
+  await scanEach(
+    context,
+    { span: serviceSpan(ns, service), keysOnly: true },
+    call,
+    ({ key, modRevision }) => {
+      const instance = instanceName(key, ns);
+      if (instance) registered.add(instance.id);
+      const id = overrideName(key, ns)?.id;
+      if (id !== undefined && !registered.has(id)) left.push({ id, modRevision });
+      return false;
+    },
+  );
+  if (left.length <= UNREGISTERED_MAX) return;
+  const newestFirst = await context.inSlices(
+    call,
+    sortInSteps(left, (a, b) => b.modRevision - a.modRevision),
+  );
+  for (const { id } of newestFirst.slice(UNREGISTERED_MAX)) {
+    if (call.caller?.over) return;
+    await forgetOverride(context, { ns, service, id }, call);
+  }
 }
+
+type Leftover = { readonly id: string; readonly modRevision: number };

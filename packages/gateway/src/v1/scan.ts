@@ -158,13 +158,3 @@ async function scanCharged(
   }
   return first as Seen;
 }
-
-export async function scanAll(
-  scanner: Scanner,
-  options: ScanOptions,
-  call: CallOptions,
-): Promise<Seen & { readonly kvs: readonly KeyValue[] }> {
-  const kvs: KeyValue[] = [];
-  const seen = await scanEach(scanner, options, call, (kv) => kvs.push(kv) > 0);
-  return { ...seen, kvs };
-}

@@ -67,3 +67,14 @@ test('when the client that a read is charged to is evicted, the others read agai
   assert.deepEqual(await Promise.all(others), ['neighbour', 'x', 'y', 'y']);
   assert.equal(begun.filter((name) => name === 'greedy').length, 2);
 });
+
+test('a read is abandoned only when all of its clients have left', () => {
+  const reads = new SharedReads(new ManualClock());
+  const clients = [1, 2].map(() => ({ connection: {}, over: false }));
+  for (const client of clients) void reads.get('name', 1000, () => new Promise(() => {}), client);
+  for (const client of clients) {
+    assert.equal(reads.isAbandoned('name'), false);
+    client.over = true;
+  }
+  assert.equal(reads.isAbandoned('name'), true);
+});

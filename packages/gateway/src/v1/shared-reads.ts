@@ -1,6 +1,8 @@
 import type { Clock, Owner } from '@muster/base';
 import { KvError } from '@muster/contract';
 
+type Client = Owner & { readonly over?: boolean };
+
 type Run = { next: Promise<unknown> | undefined; readonly over: Promise<void> };
 
 /** A read was refused because of what the client that it was charged to holds. */
@@ -20,6 +22,7 @@ class Refused extends Error {
 export class SharedReads {
   readonly #clock: Clock;
   readonly #runs = new Map<string, Run>();
+  readonly #waiting = new Map<string, Set<{ readonly client: Client | undefined }>>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -29,8 +32,11 @@ export class SharedReads {
    * `name` must cover everything that the result depends on, including credentials. Rejects with DEADLINE after
    * `timeoutMs`, while the read continues for the other callers. Give `payer` if `read` charges a client's budget.
    */
-  get<T>(name: string, timeoutMs: number, read: () => Promise<T>, payer?: Owner): Promise<T> {
+  get<T>(name: string, timeoutMs: number, read: () => Promise<T>, payer?: Client): Promise<T> {
     const deadlineMs = this.#clock.nowMs() + timeoutMs;
+    const waiter = { client: payer };
+    const waiting = this.#waiting.get(name) ?? new Set();
+    this.#waiting.set(name, waiting.add(waiter));
     const own = () =>
       read().catch((error: unknown) => {
         if (payer && KvError.from(error).code === 'TOO_MANY_REQUESTS') throw new Refused(payer, error);
@@ -46,7 +52,16 @@ export class SharedReads {
     const result = this.#join(name, own)
       .catch(orElse(() => this.#join(JSON.stringify({ name, address: payer?.address }), own)))
       .catch(orElse(read));
-    return this.#inTime(result, timeoutMs);
+    return this.#inTime(result, timeoutMs).finally(() => {
+      waiting.delete(waiter);
+      if (waiting.size === 0) this.#waiting.delete(name);
+    });
+  }
+
+  /** Whether all who asked for `name` have left or timed out. */
+  isAbandoned(name: string): boolean {
+    for (const { client } of this.#waiting.get(name) ?? []) if (!client?.over) return false;
+    return true;
   }
 
   #join<T>(name: string, read: () => Promise<T>): Promise<T> {

@@ -1,5 +1,5 @@
 /** Selections of keys: `/v1/kv?prefix=`. */
-import { binaryString, fromBinaryString, prefixEnd, utf8 } from '@muster/base';
+import { binaryString, fromBinaryString, prefixEnd, type Steps, utf8 } from '@muster/base';
 import { type EntryResource, type KeyPage, KvError } from '@muster/contract';
 import { bytesOf } from '@muster/etcd';
 import type { CallOptions, KeyValue, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
@@ -28,7 +28,7 @@ import {
   SPAN_PARAMETERS,
   spanOfQuery,
 } from '../keys.ts';
-import { jsonOfParts, jsonParts, later } from '../long-json.ts';
+import { jsonOfParts, jsonParts, laterEach } from '../long-json.ts';
 import { answerConditional, type Look } from '../long-poll.ts';
 import { refusePreconditions } from '../preconditions.ts';
 import { json, storeHeaders } from '../responses.ts';
@@ -79,7 +79,7 @@ export async function deleteKeys(context: V1Context, request: V1Request<'deleteK
   const headers = storeHeaders(context, result.header);
   if (parsePrefer(request.header('prefer')).minimal) return new Response(null, { status: 204, headers });
   const { deleted, prevKvs } = result;
-  const prev = { prev: prevKvs.map((kv) => later(() => entryOf(kv, query.encoding ?? 'auto'))) };
+  const prev = { prev: laterEach(prevKvs, (kv) => entryOf(kv, query.encoding ?? 'auto')) };
   const body = { deleted, revision: revisionOf(result.header), ...(query.prev && prev) };
   return jsonOfParts(context, request.hono, jsonParts(body), bytesOf(prevKvs), headers);
 }
@@ -102,6 +102,10 @@ function checkCombination(query: ListRequest['query']): void {
   if (query.countOnly) requireFitting(query, 'countOnly', COUNTED);
   requireValues(query.encoding, query.keysOnly !== true, 'one of encoding and keysOnly');
 }
+
+/** One step hashes this many keys, or ends with one that is longer than this. */
+const HASHED_KEYS = 128;
+const HASHED_KEY_BYTES = 1024;
 
 type Page = {
   readonly header: ResponseHeader;
@@ -127,15 +131,23 @@ async function look(
       ? readNextPage(context, request, span, cursor, how)
       : readPage(context, request, span, undefined, how);
   });
-  const etag = new SelectionEtag();
-  for (const kv of page.kvs) etag.add(kv.key, kv.modRevision);
-  for (const prefix of page.prefixes ?? []) etag.add(prefix, 0);
-  // `more` and `count` are part of the body, and can change while the page's keys stay the same.
-  etag.add(utf8(page.more ? 'more' : 'count'), page.count);
-  const tag = etag.text(context.epochOf(page.header));
+  const tag = (await context.inSlices(request.call, etagOf(page))).text(context.epochOf(page.header));
   const next =
     page.next && (await pagePosition(context, span, page.revision, page.next, isLocal, request.call));
   return { header: page.header, etag: tag, respond: () => pageResponse(context, request, page, next, tag) };
+}
+
+/** A sorted page is limited by its number of keys only, and each may be very long. */
+function* etagOf(page: Page): Steps<SelectionEtag> {
+  const etag = new SelectionEtag();
+  for (const [i, { key, modRevision }] of page.kvs.entries()) {
+    etag.add(key, modRevision);
+    if (key.length > HASHED_KEY_BYTES || (i + 1) % HASHED_KEYS === 0) yield;
+  }
+  for (const prefix of page.prefixes ?? []) etag.add(prefix, 0);
+  // `more` and `count` are part of the body, and can change while the page's keys stay the same.
+  etag.add(utf8(page.more ? 'more' : 'count'), page.count);
+  return etag;
 }
 
 function pageResponse(
@@ -153,8 +165,9 @@ function pageResponse(
     revision: page.revision,
     cursor: formatCursor(epoch, page.revision),
     count: page.count,
-    items: page.kvs.map((kv) =>
-      later((): EntryResource => entryOf(kv, query.encoding ?? 'auto', query.keysOnly === true)),
+    items: laterEach(
+      page.kvs,
+      (kv): EntryResource => entryOf(kv, query.encoding ?? 'auto', query.keysOnly === true),
     ),
     ...(page.prefixes ? prefixLists(page.prefixes) : {}),
     ...(page.more ? { more: true } : {}),
@@ -163,7 +176,8 @@ function pageResponse(
     body.nextCursor = formatCursor(epoch, page.revision, next);
     headers.set('link', `<${nextUrl(request, body.nextCursor)}>; rel="next"`);
   }
-  return jsonOfParts(context, request.hono, jsonParts(body), bytesOf(page.kvs), headers);
+  const heldBytes = (page.prefixes ?? []).reduce((sum, prefix) => sum + prefix.length, bytesOf(page.kvs));
+  return jsonOfParts(context, request.hono, jsonParts(body), heldBytes, headers);
 }
 
 function prefixLists(groups: readonly Uint8Array[]): Pick<KeyPage, 'prefixes' | 'prefixesBase64'> {
@@ -346,6 +360,7 @@ async function readGrouped(
       } else {
         const group = fromBinaryString(text.slice(0, end + mark.length));
         groups.push(group);
+        bytes += group.length;
         next = prefixEnd(group);
       }
     }

@@ -1,9 +1,12 @@
 /** `/v1/leases`. An expired lease is reported as 410, where etcd answers with a TTL of 0 or -1. */
+import { sortInSteps } from '@muster/base';
 import { idToHex, KvError, leaseIdFromHex, parseSeconds } from '@muster/contract';
+import { ITEM_BYTES, LEASE_ID_BYTES } from '@muster/etcd';
 import type { ResponseHeader } from '@muster/kv';
 import type { V1Context } from '../context.ts';
 import { keyName } from '../entries.ts';
 import { badRequest, problemOf } from '../errors.ts';
+import { jsonOfParts, jsonParts, laterEach } from '../long-json.ts';
 import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
 
@@ -24,7 +27,16 @@ export async function grantLease(context: V1Context, request: V1Request<'grantLe
 
 export async function listLeases(context: V1Context, request: V1Request<'listLeases'>): Promise<Response> {
   const { header, leases } = await context.api.leaseLeases(request.call);
-  return json({ leases: leases.map(idToHex).sort() }, 200, leaseHeaders(context, header));
+  const sorted = await context.inSlices(request.call, sortInSteps(leases, inHexOrder));
+  const body = { leases: laterEach(sorted, idToHex) };
+  const heldBytes = leases.length * LEASE_ID_BYTES;
+  return jsonOfParts(context, request.hono, jsonParts(body), heldBytes, leaseHeaders(context, header));
+}
+
+/** Hex ids are unsigned, so negative ones come last. */
+function inHexOrder(a: bigint, b: bigint): number {
+  const haveSameSign = a < 0n === b < 0n;
+  return a < b === haveSameSign ? -1 : 1;
 }
 
 export async function getLease(context: V1Context, request: V1Request<'getLease'>): Promise<Response> {
@@ -35,9 +47,10 @@ export async function getLease(context: V1Context, request: V1Request<'getLease'
     id: idToHex(lease.id),
     ttl: lease.ttlSeconds,
     grantedTtl: lease.grantedTtlSeconds,
-    ...(request.query.keys ? { keys: lease.keys.map(keyName) } : {}),
+    ...(request.query.keys ? { keys: laterEach(lease.keys, keyName) } : {}),
   };
-  return json(body, 200, leaseHeaders(context, lease.header));
+  const heldBytes = lease.keys.reduce((sum, key) => sum + ITEM_BYTES + key.length, 0);
+  return jsonOfParts(context, request.hono, jsonParts(body), heldBytes, leaseHeaders(context, lease.header));
 }
 
 export async function revokeLease(context: V1Context, request: V1Request<'revokeLease'>): Promise<Response> {

@@ -32,7 +32,7 @@ import {
   serviceSpan,
 } from '../instances.ts';
 import type { KeySpan } from '../keys.ts';
-import { jsonOfParts, jsonParts, later, SharedParts } from '../long-json.ts';
+import { jsonOfParts, jsonParts, later, laterEach, SharedParts } from '../long-json.ts';
 import { answerConditional, type Look } from '../long-poll.ts';
 import { preconditionsOf } from '../preconditions.ts';
 import { noSuchInstance, type Registered, type Registry } from '../registry.ts';
@@ -65,13 +65,24 @@ function filterOf(query: Readonly<Record<string, unknown>>): InstanceFilter {
   return { ...picked, ...(Object.keys(metadata).length > 0 ? { metadata } : {}) };
 }
 
-/** Options for a shared read, which must survive the deadline and the disconnect of the caller that started it. */
-export function forMany({ limits }: V1Context, call: CallOptions): CallOptions {
+/**
+ * Options for a shared read, which must survive the deadline and the disconnect of the caller that started it. With
+ * the read's `name`, it ends when nobody waits for it any more.
+ */
+export function forMany({ limits, reads }: V1Context, call: CallOptions, name?: string): CallOptions {
   const { caller } = call;
   return {
     ...call,
     timeoutMs: limits.deadlineMaxMs,
-    ...(caller && { caller: { connection: caller.connection, address: caller.address, over: false } }),
+    ...(caller && {
+      caller: {
+        connection: caller.connection,
+        address: caller.address,
+        get over() {
+          return name !== undefined && reads.isAbandoned(name);
+        },
+      },
+    }),
   };
 }
 
@@ -86,9 +97,9 @@ async function answerListing(
   const { token, epoch, timeoutMs = context.limits.deadlineMs } = request.call;
   const ns = namespaceOf(request);
   const name = JSON.stringify([ns, service, asked, token, epoch]);
-  const call = forMany(context, request.call);
+  const call = forMany(context, request.call, name);
   const look = async (): Promise<Look> => {
-    const listing = await context.reads.get(name, timeoutMs, () => list(call), call.caller);
+    const listing = await context.reads.get(name, timeoutMs, () => list(call), request.call.caller);
     const { header, revision, etag } = listing;
     const respond = () => {
       const headers = storeHeaders(context, header, revision);
@@ -131,7 +142,7 @@ async function readListing(
   const { header, revision } = await scanEach(context, { span, serializable }, call, (kv) => {
     if (!see(kv)) return false;
     tag.add(kv.key, kv.modRevision);
-    heldBytes += kv.value.length;
+    heldBytes += kv.key.length + kv.value.length;
     return keeps;
   });
   const epoch = context.epochOf(header);
@@ -157,9 +168,10 @@ export function listServices(context: V1Context, request: V1Request<'listService
     };
     const body = (position: Position): ServiceList => ({
       ...position,
-      services: [...services.values()]
-        .sort((a, b) => (a.name < b.name ? -1 : 1))
-        .map((summary) => later(() => summary)),
+      services: laterEach(
+        [...services.values()].sort((a, b) => (a.name < b.name ? -1 : 1)),
+        (summary) => summary,
+      ),
     });
     return readListing(context, serviceSpan(ns, '*'), serializable, call, { see, keeps: false, body });
   });
@@ -190,7 +202,7 @@ export function listInstances(context: V1Context, request: V1Request<'listInstan
     const body = (position: Position): InstanceList => ({
       service,
       ...position,
-      instances: instances.map((instance) => later(() => instance)),
+      instances: laterEach(instances, (instance) => instance),
     });
     return readListing(context, serviceSpan(ns, service), serializable, call, { see, keeps: true, body });
   });

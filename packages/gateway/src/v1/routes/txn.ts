@@ -16,7 +16,7 @@ import { type Encoding, entryOf } from '../entries.ts';
 import { badRequest } from '../errors.ts';
 import type { JsonMembers } from '../json-text.ts';
 import { base64Bytes, spanOf, textBytes } from '../keys.ts';
-import { jsonOfParts, jsonParts, later } from '../long-json.ts';
+import { jsonOfParts, jsonParts, later, laterEach } from '../long-json.ts';
 import { storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
 
@@ -173,13 +173,13 @@ function opResult(
       return { put: response.put.prevKv ? { prev: previous(response.put.prevKv, encoding) } : {} };
     case 'range': {
       const { count, kvs, more } = response.range;
-      const items = kvs.map((kv) => later(() => entryOf(kv, encoding, op?.get?.keysOnly === true)));
+      const items = laterEach(kvs, (kv) => entryOf(kv, encoding, op?.get?.keysOnly === true));
       return { get: { count, items, ...(more ? { more } : {}) } };
     }
     case 'deleteRange': {
       const { deleted, prevKvs } = response.deleteRange;
-      const prev = prevKvs.map((kv) => previous(kv, encoding));
-      return { delete: { deleted, ...(prev.length > 0 && { prev }) } };
+      const prev = laterEach(prevKvs, (kv) => entryOf(kv, encoding));
+      return { delete: { deleted, ...(prevKvs.length > 0 && { prev }) } };
     }
     case 'txn':
       return { txn: txnResult(response.txn, encoding, op?.txn) };

@@ -1,0 +1,106 @@
+/** However much a client has stored, a small request takes no long step and ends when the client leaves. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { deferred, ManualClock, Prng, utf8 } from '@muster/base';
+import { idToHex, type KeyPage } from '@muster/contract';
+import type { Caller, EtcdApi } from '@muster/kv';
+import { json, serveV1, type TestV1, testV1 } from '../../test/v1-harness.ts';
+import { gatewayLimits } from '../limits.ts';
+import { V1Context } from './context.ts';
+import { instanceKey, overrideKey } from './instances.ts';
+import { jsonParts } from './long-json.ts';
+import { pruneOverrides } from './overrides.ts';
+
+const header = { clusterId: 1n, memberId: 2n, revision: 7, raftTerm: 3 };
+
+/** Replaces some functions of the store. */
+const replacing = (calls: Partial<EtcdApi>) => (api: EtcdApi) =>
+  new Proxy(api, {
+    get: (_, name: keyof EtcdApi) => calls[name] ?? api[name].bind(api),
+  });
+
+/** Returns the body, which must come in several parts. */
+async function inParts({ v1 }: TestV1, path: string) {
+  const { body } = await v1.app.request(`http://test${path}`);
+  const parts: Uint8Array[] = [];
+  for await (const part of body as unknown as AsyncIterable<Uint8Array>) parts.push(part);
+  assert.ok(parts.length > 1, `${path} came in one part`);
+  return JSON.parse(Buffer.concat(parts).toString());
+}
+
+test('the first part of a long list reads only its first items', () => {
+  let reads = 0;
+  const list = new Proxy(Array(20_000).fill(1), {
+    get(items, name) {
+      if (name !== 'length') reads++;
+      return Reflect.get(items, name);
+    },
+  });
+  jsonParts({ list }).next();
+  assert.ok(reads < 2000, `${reads} reads`);
+});
+
+test('many leases, and many keys of a lease, are listed in order and in parts', async () => {
+  const leases = Array.from({ length: 3000 }, (_, i) => BigInt(((i * 7919) % 3001) - 1000));
+  const keys = leases.map((id) => `key ${id}`);
+  const lease = { header, id: 1n, ttlSeconds: 1, grantedTtlSeconds: 1, keys: keys.map((key) => utf8(key)) };
+  const v1 = testV1({
+    wrap: replacing({ leaseLeases: async () => ({ header, leases }), leaseTimeToLive: async () => lease }),
+  });
+  assert.deepEqual(await inParts(v1, '/v1/leases'), { leases: leases.map(idToHex).sort() });
+  assert.deepEqual(
+    (await inParts(v1, '/v1/leases/1?keys=1')).keys,
+    keys.map((key) => ({ key })),
+  );
+});
+
+test('many instances with empty documents are listed in parts', async () => {
+  const v1 = testV1();
+  for (let i = 0; i < 1100; i++) {
+    const key = instanceKey({ ns: 'default', service: 's', id: `${i}`.padStart(60, 'i') });
+    await v1.api.put({ key, value: utf8('{}') });
+  }
+  assert.equal((await inParts(v1, '/v1/services/s/instances')).instances.length, 1100);
+});
+
+test('long prefixes count towards the size of a page', async () => {
+  const { api, ask } = testV1({ limits: { pageBytes: 4096, sliceBytes: 4096 } });
+  for (let i = 0; i < 40; i++) await api.put({ key: utf8(`${`${i}`.padEnd(1000, 'x')}/k`) });
+  const { prefixes = [], more } = await json<KeyPage>(ask('/v1/kv?delimiter=/'));
+  assert.ok(more && prefixes.length < 20, `${prefixes.length} prefixes`);
+});
+
+test('a shared listing ends when its last client has left', { timeout: 10_000 }, async (t) => {
+  const reading = deferred<Caller | undefined>();
+  const range: EtcdApi['range'] = (_, options) => new Promise(() => reading.resolve(options?.caller));
+  const server = await serveV1({ clock: new ManualClock(), wrap: replacing({ range }) });
+  t.after(server.stop);
+  const leave = new AbortController();
+  const asked = fetch(`http://127.0.0.1:${server.port}/v1/services`, { signal: leave.signal });
+  const caller = await reading.promise;
+  assert.equal(caller?.over, false);
+  leave.abort();
+  await assert.rejects(asked);
+  while (!caller?.over) await nextTurn(undefined, { signal: t.signal });
+});
+
+test('old overrides are deleted no longer than the client stays', async () => {
+  const { api } = testV1();
+  const name = (i: number) => ({ ns: 'default', service: 's', id: `i${i}` });
+  for (let i = 0; i < 110; i++) await api.put({ key: overrideKey(name(i)), value: utf8('{}') });
+  const caller = { connection: {}, over: false };
+  const txn: EtcdApi['txn'] = (request) => {
+    caller.over = true;
+    return api.txn(request);
+  };
+  const context = new V1Context({
+    api: replacing({ txn })(api),
+    clock: new ManualClock(),
+    prng: new Prng('overrides'),
+    limits: gatewayLimits(),
+    log: { debug() {}, info() {}, warn() {} },
+  } as ConstructorParameters<typeof V1Context>[0]);
+  await pruneOverrides(context, name(0), { caller });
+  assert.equal((await api.range({ key: utf8('/'), rangeEnd: utf8('0') })).count, 109);
+});
