@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { deferred, ManualClock, Prng, utf8 } from '@muster/base';
+import { deferred, ManualClock, Prng, slicesOf, utf8 } from '@muster/base';
 import { idToHex, type KeyPage } from '@muster/contract';
 import type { Caller, EtcdApi } from '@muster/kv';
 import { json, serveV1, type TestV1, testV1 } from '../../test/v1-harness.ts';
@@ -69,6 +69,19 @@ test('long prefixes count towards the size of a page', async () => {
   for (let i = 0; i < 40; i++) await api.put({ key: utf8(`${`${i}`.padEnd(1000, 'x')}/k`) });
   const { prefixes = [], more } = await json<KeyPage>(ask('/v1/kv?delimiter=/'));
   assert.ok(more && prefixes.length < 20, `${prefixes.length} prefixes`);
+});
+
+test('others have their turns while very long keys are looked at', async (t) => {
+  const clock = new ManualClock();
+  const { api, ask } = testV1({ clock });
+  const prefix = '/muster/default/services/';
+  for (let i = 0; i < 4; i++) await api.put({ key: utf8(`${prefix}${i}`.padEnd(300_000, 'x')) });
+  const { mock } = t.mock.method(slicesOf(clock), 'turn', async () => {});
+  for (const path of ['/v1/services', '/v1/kv?delimiter=/&keysOnly=true']) {
+    mock.resetCalls();
+    assert.equal((await ask(path)).status, 200);
+    assert.ok(mock.callCount() >= 4, `${path}: ${mock.callCount()} turns`);
+  }
 });
 
 test('a shared listing ends when its last client has left', { timeout: 10_000 }, async (t) => {

@@ -83,7 +83,7 @@ type Scanner = {
 };
 
 /** A scan yields to other work after this many bytes. */
-const LOOKED_BYTES = 256 * 1024;
+export const LOOKED_BYTES = 256 * 1024;
 /** Decoding an entry costs about as much as this many bytes, however short it is. */
 const ENTRY_BYTES = 2048;
 
@@ -146,7 +146,7 @@ async function scanCharged(
     }
     const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
     for (const kv of kvs) {
-      looked += ENTRY_BYTES + kv.value.length;
+      looked += ENTRY_BYTES + kv.key.length + kv.value.length;
       if (looked > LOOKED_BYTES) {
         looked = 0;
         caller.hold?.(bytes);

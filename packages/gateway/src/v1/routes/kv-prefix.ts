@@ -1,5 +1,5 @@
 /** Selections of keys: `/v1/kv?prefix=`. */
-import { binaryString, fromBinaryString, prefixEnd, type Steps, utf8 } from '@muster/base';
+import { binaryString, fromBinaryString, prefixEnd, type Steps, slicesOf, utf8 } from '@muster/base';
 import { type EntryResource, type KeyPage, KvError } from '@muster/contract';
 import { bytesOf } from '@muster/etcd';
 import type { CallOptions, KeyValue, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
@@ -33,7 +33,7 @@ import { answerConditional, type Look } from '../long-poll.ts';
 import { refusePreconditions } from '../preconditions.ts';
 import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
-import { scan } from '../scan.ts';
+import { LOOKED_BYTES, scan } from '../scan.ts';
 import { deleteKey, getKey, PREV } from './kv.ts';
 import { longPollOf } from './waits.ts';
 
@@ -335,6 +335,7 @@ async function readGrouped(
   let at: KeySpan = options.span;
   let revision = options.revision ?? 0;
   let bytes = 0;
+  let looked = 0;
   let next: Uint8Array | undefined;
   for (let calls = 0; ; calls++) {
     if (calls > limits.scanItemsTotal)
@@ -350,6 +351,12 @@ async function readGrouped(
     revision = slice.revision;
     next = undefined;
     for (const kv of slice.kvs) {
+      looked += kv.key.length;
+      if (looked > LOOKED_BYTES) {
+        looked = 0;
+        await slicesOf(context.clock).turn(call.caller);
+        if (call.caller?.over) throw new KvError('CANCELED');
+      }
       if (next && binaryString(kv.key) < binaryString(next)) continue;
       const text = binaryString(kv.key);
       const end = text.indexOf(mark, prefixLength);
