@@ -53,12 +53,6 @@ export const LEASES: readonly Planted[] = [
         find: '    this.#primary = false;\n    this.#clear();\n',
         replace: '    this.#primary = false;\n',
       },
-      {
-        file: LESSOR,
-        find: '      const seconds = lease.remainingTtlSeconds',
-        replace:
-          '      if (this.#deadlines.has(lease.id)) continue;\n      const seconds = lease.remainingTtlSeconds',
-      },
     ],
     oracle: ['lease'],
   },

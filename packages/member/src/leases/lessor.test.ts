@@ -141,6 +141,35 @@ describe('lessor', () => {
     assert.equal(log.length, 0, 'one that is gone is not ended again');
   });
 
+  test('a new leader starts many leases over several turns, and serves each at once', (t) => {
+    const { leases, lessor, clock, log, pass } = harness();
+    for (let id = 1n; id <= 10_000n; id++) leases.grant(id, id === 9999n ? 2 : 60);
+    const { mock } = t.mock.method(clock, 'nowMs');
+    lessor.promote();
+    assert.ok(mock.callCount() < 3000, `${mock.callCount()} deadlines were started in one step`);
+    mock.restore();
+    const answers: number[] = [];
+    lessor.renew(10_000n, (ttl) => answers.push(ttl));
+    assert.deepEqual(answers, [60]);
+    clock.runDeferred();
+    assert.equal(lessor.remainingSeconds(10_000n), 60);
+    pass(3500);
+    assert.deepEqual(log[0]?.command, { type: 'leaseRevoke', id: 9999n });
+  });
+
+  test('a backlog of checkpoints is spread over the following ticks', () => {
+    const { leases, lessor, clock, log, applyNext, pass } = harness();
+    for (let id = 1n; id <= 60_000n; id++) leases.grant(id, 600);
+    lessor.promote();
+    clock.runDeferred();
+    pass(DEFAULT_LIMITS.leaseCheckpointMs);
+    for (let ticks = 0; ticks < 95; ticks++) {
+      if (log.length > 0) applyNext();
+      pass(100);
+    }
+    assert.ok(leases.list().every((lease) => lease.remainingTtlSeconds > 0));
+  });
+
   test('leases without keys take turns by granter, and by the magnitude of their TTL', () => {
     const { leases, log, lessor, clock, tick } = harness();
     lessor.promote();

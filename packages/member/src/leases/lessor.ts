@@ -1,6 +1,6 @@
 import { assert, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { Command } from '@muster/kv';
+import type { Command, Lease } from '@muster/kv';
 import type { Requesting } from '../requests/requests.ts';
 import { Expiries } from './expiries.ts';
 
@@ -23,6 +23,10 @@ type Deadline = {
 const SLOT_MS = 250;
 /** A checkpoint that cannot be proposed now is tried again after this time. */
 const POSTPONED_MS = 1000;
+/** Each postponed checkpoint is given a later time than the one before, so that a backlog is not looked at again and again. */
+const POSTPONED_SPACING_MS = 0.125;
+/** A new leader starts this many deadlines in one turn of the event loop. */
+const STARTED_AT_ONCE = 2048;
 /** A leader change may extend a long lease by up to this share of its remaining time. */
 const UNCHECKED_SHARE = 0.01;
 
@@ -47,6 +51,10 @@ export class Lessor {
   /** All slots before this one are empty. */
   #slot = 0;
   #expiries: Expiries<Deadline>;
+  /** The leases that a new leader has not looked at yet. */
+  #inherited: Iterator<Lease> | undefined;
+  /** The time of the checkpoint that was postponed last. */
+  #postponedToMs = 0;
   #primary = false;
   #checkpointing = false;
 
@@ -63,11 +71,32 @@ export class Lessor {
   promote(): void {
     this.#primary = true;
     this.#clear();
-    for (const lease of this.#member.machine.leases.list()) {
-      if (lease.remainingTtlSeconds > 0) mark('member: new-leader-goes-by-a-checkpoint');
-      const seconds = lease.remainingTtlSeconds > 0 ? lease.remainingTtlSeconds : lease.ttlSeconds;
-      this.#start(lease.id, seconds * 1000 + this.#member.options.electionMs, '');
+    this.#inherited = this.#member.machine.leases.all()[Symbol.iterator]();
+    this.#inheritSome(STARTED_AT_ONCE);
+  }
+
+  /** A million leases take a second, so this goes on in later turns. Their time starts later then, which is safe. */
+  #inheritSome(count: number): void {
+    const leases = this.#inherited;
+    if (leases === undefined) return;
+    for (let i = 0; i < count; i++) {
+      const next = leases.next();
+      if (next.done) return void (this.#inherited = undefined);
+      this.#deadlineOf(next.value.id);
     }
+    this.#member.clock.defer(() => {
+      if (this.#inherited === leases) this.#inheritSome(STARTED_AT_ONCE);
+    });
+  }
+
+  /** Starts the deadline of an inherited lease if its turn has not come yet. */
+  #deadlineOf(id: bigint): Deadline | undefined {
+    const known = this.#deadlines.get(id);
+    const lease = known === undefined && this.#inherited && this.#member.machine.leases.get(id);
+    if (!lease) return known;
+    if (lease.remainingTtlSeconds > 0) mark('member: new-leader-goes-by-a-checkpoint');
+    const seconds = lease.remainingTtlSeconds > 0 ? lease.remainingTtlSeconds : lease.ttlSeconds;
+    return this.#start(id, seconds * 1000 + this.#member.options.electionMs, '');
   }
 
   demote(): void {
@@ -90,7 +119,7 @@ export class Lessor {
    */
   holdForRenewal(id: bigint): void {
     const lease = this.#member.machine.leases.get(id);
-    const deadline = this.#deadlines.get(id);
+    const deadline = this.#deadlineOf(id);
     const now = this.#member.clock.nowMs();
     if (!lease || !deadline || isExpired(deadline, now)) return;
     deadline.heldUntilMs = now + this.#member.timeoutMs() + lease.ttlSeconds * 1000;
@@ -103,7 +132,7 @@ export class Lessor {
   renew(id: bigint, done: (ttlSeconds: number, error: KvError | undefined) => void): void {
     assert(this.#primary, 'only the leader renews leases');
     const lease = this.#member.machine.leases.get(id);
-    const deadline = this.#deadlines.get(id);
+    const deadline = this.#deadlineOf(id);
     const now = this.#member.clock.nowMs();
     if (deadline && (deadline.revoking || isExpired(deadline, now))) mark('member: renewal-comes-too-late');
     if (!lease || !deadline || deadline.revoking || isExpired(deadline, now)) return done(0, undefined);
@@ -133,7 +162,7 @@ export class Lessor {
 
   /** Returns the seconds left, rounded down, or -1 for an unknown lease. */
   remainingSeconds(id: bigint): number {
-    const deadline = this.#deadlines.get(id);
+    const deadline = this.#deadlineOf(id);
     if (!deadline) return -1;
     return Math.max(0, Math.floor((deadline.expiresMs - this.#member.clock.nowMs()) / 1000));
   }
@@ -141,13 +170,14 @@ export class Lessor {
   /** Sorts leases by expiry, soonest first. A follower, or a leader with a very long list, leaves the order as it is. */
   byExpiry(ids: readonly bigint[]): readonly bigint[] {
     if (!this.#primary || ids.length > SORTED_MAX) return ids;
-    const ends = ids.map((id) => ({ id, atMs: this.#deadlines.get(id)?.expiresMs ?? 0 }));
+    const ends = ids.map((id) => ({ id, atMs: this.#deadlineOf(id)?.expiresMs ?? 0 }));
     return ends.sort((a, b) => a.atMs - b.atMs).map(({ id }) => id);
   }
 
   /** Moves every deadline `ms` closer, for the test kit. Returns the leases that have expired and are not revoked yet. */
   skip(ms: number): readonly bigint[] {
     const over: bigint[] = [];
+    this.#inheritSome(Number.POSITIVE_INFINITY);
     this.#slots.clear();
     for (const [id, deadline] of this.#deadlines) {
       deadline.expiresMs -= ms;
@@ -188,7 +218,8 @@ export class Lessor {
         else if (deadline.expiresMs <= now || deadline.checkpointDueMs > now) early.push(deadline);
         else if (deadline.renewing === 0 && due.length < most) due.push(deadline);
         else {
-          deadline.checkpointDueMs = now + POSTPONED_MS;
+          this.#postponedToMs = Math.max(this.#postponedToMs + POSTPONED_SPACING_MS, now + POSTPONED_MS);
+          deadline.checkpointDueMs = this.#postponedToMs;
           early.push(deadline);
         }
       }
@@ -237,7 +268,7 @@ export class Lessor {
   }
 
   /** Sets a lease to expire `forMs` from now. */
-  #start(id: bigint, forMs: number, granter: string): void {
+  #start(id: bigint, forMs: number, granter: string): Deadline {
     const now = this.#member.clock.nowMs();
     const deadline: Deadline = {
       id,
@@ -251,6 +282,7 @@ export class Lessor {
     };
     this.#deadlines.set(id, deadline);
     this.#file(deadline);
+    return deadline;
   }
 
   #uncheckedMs(leftMs: number): number {
@@ -265,6 +297,8 @@ export class Lessor {
   }
 
   #clear(): void {
+    this.#inherited = undefined;
+    this.#postponedToMs = 0;
     this.#deadlines.clear();
     this.#slots.clear();
     this.#expiries = this.#noExpiries();
