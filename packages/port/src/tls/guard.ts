@@ -124,7 +124,8 @@ class GuardedConnection {
       Object.defineProperty(secure, name, { value });
     secure.setNoDelay = (...args) => socket.setNoDelay(...args) && secure;
     secure.setKeepAlive = (...args: unknown[]) => Reflect.apply(socket.setKeepAlive, socket, args) && secure;
-    secure.on('error', () => {});
+    // Node only reports a broken record. It would go on reading, and keep all further input in memory.
+    secure.on('error', () => secure.destroy());
     if (!identity.admits(secure)) return void secure.destroy();
     const { requireCertificate, verifyAddress } = identity.policy;
     if (!requireCertificate || !verifyAddress) return this.#admitted(secure);

@@ -151,6 +151,19 @@ test('records that are slow to read are spread over turns of the event loop', as
   }
 });
 
+test('a record that cannot be decrypted ends an established connection', { timeout: 10_000 }, async (t) => {
+  const { port, events, dial } = await serve(t, false);
+  const tcp = connectTcp(port, '127.0.0.1');
+  const socket = new Duplex({ read() {}, write: (chunk, _, done) => void tcp.write(chunk, done) });
+  tcp.on('data', (chunk) => socket.push(chunk)).on('error', () => {});
+  t.after(() => tcp.destroy());
+  dial({ socket });
+  const [, secure] = (await once(events, 'outcome')) as [string, TLSSocket];
+  secure.resume();
+  tcp.write(record(Buffer.alloc(40), 23));
+  await new Promise((resolve) => secure.once('close', resolve));
+});
+
 test('a compressed chain is checked too, and nothing else may take the place of a chain', () => {
   const entry = sized(new X509Certificate(readFileSync(ann.cert)).raw);
   const list = sized(entry);
