@@ -4,6 +4,8 @@ const MS_PER_TURN = 0.5;
 const CHARGE_MAX_MS = 100;
 /** When this many owners have a charge on record, all charges are forgotten. */
 const REMEMBERED_MAX = 10_000;
+/** A line moves its items to the front only when more places than this are empty there. */
+const GAP_MIN = 16;
 
 /** A round-robin of owners, each with one value. */
 class Rota<V> {
@@ -46,9 +48,46 @@ class Rota<V> {
   }
 }
 
+/** One owner's items. An array's own `shift` would move all of them, once there are many thousands. */
+class Line<T> {
+  readonly #items: (T | undefined)[];
+  #first = 0;
+
+  constructor(item: T) {
+    this.#items = [item];
+  }
+
+  get length(): number {
+    return this.#items.length - this.#first;
+  }
+
+  push(item: T): void {
+    this.#items.push(item);
+  }
+
+  /** The line must not be empty. */
+  shift(): T {
+    const item = this.#items[this.#first] as T;
+    this.#items[this.#first++] = undefined;
+    if (this.#first > Math.max(this.length, GAP_MIN)) {
+      this.#items.splice(0, this.#first);
+      this.#first = 0;
+    }
+    return item;
+  }
+
+  /** Returns whether the item was in the line. */
+  remove(item: T): boolean {
+    const at = this.#items.indexOf(item, this.#first);
+    if (at === this.#first) this.shift();
+    else if (at >= 0) this.#items.splice(at, 1);
+    return at >= 0;
+  }
+}
+
 /** A queue that serves its owners round-robin. Each owner's items keep their order. */
 export class FairQueue<T> {
-  readonly #rota = new Rota<T[]>();
+  readonly #rota = new Rota<Line<T>>();
   #size = 0;
 
   get size(): number {
@@ -59,7 +98,7 @@ export class FairQueue<T> {
   push(owner: unknown, item: T): void {
     this.#size++;
     const own = this.#rota.get(owner);
-    if (own === undefined) this.#rota.add(owner, [item]);
+    if (own === undefined) this.#rota.add(owner, new Line(item));
     else own.push(item);
   }
 
@@ -68,7 +107,7 @@ export class FairQueue<T> {
     const next = this.#rota.shift();
     if (next === undefined) return undefined;
     const [owner, items] = next;
-    const item = items.shift() as T;
+    const item = items.shift();
     this.#size--;
     if (items.length > 0) this.#rota.add(owner, items);
     return item;
@@ -76,12 +115,8 @@ export class FairQueue<T> {
 
   /** Returns whether the item was waiting. */
   remove(owner: unknown, item: T): boolean {
-    const items = this.#rota.get(owner) ?? [];
-    const at = items.indexOf(item);
-    if (at < 0) return false;
-    // The oldest item leaves most often, and `shift` need not move the others.
-    if (at === 0) items.shift();
-    else items.splice(at, 1);
+    const items = this.#rota.get(owner);
+    if (!items?.remove(item)) return false;
     this.#size--;
     if (items.length === 0) this.#rota.delete(owner);
     return true;

@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { FairQueue } from './fair-queue.ts';
+import { Prng } from './prng.ts';
+
+test("an owner's items keep their order while some are added, taken and removed", () => {
+  const prng = new Prng('fair queue');
+  const queue = new FairQueue<number>();
+  const expected: number[] = [];
+  for (let item = 0; item < 5000; item++) {
+    if (prng.chance(0.5)) {
+      queue.push('owner', item);
+      expected.push(item);
+    } else if (prng.chance(0.7)) assert.equal(queue.shift(), expected.shift());
+    else {
+      const recent = item - prng.int(0, 20);
+      const at = expected.indexOf(recent);
+      assert.equal(queue.remove('owner', recent), at >= 0);
+      if (at >= 0) expected.splice(at, 1);
+    }
+    assert.equal(queue.size, expected.length);
+  }
+});
+
+test('taking an item costs the same however many its owner has', () => {
+  const queue = new FairQueue<object>();
+  for (let i = 0; i < 200_000; i++) queue.push('owner', {});
+  const before = process.cpuUsage();
+  while (queue.size > 0) queue.shift();
+  const ms = process.cpuUsage(before).user / 1000;
+  assert.ok(ms < 1500, `it took ${ms} ms of CPU time`);
+});
