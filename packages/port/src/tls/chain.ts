@@ -40,8 +40,9 @@ export function chainRefusal(
 ): string | undefined {
   const [leaf] = chain;
   if (leaf === undefined) return undefined;
-  const trusted = chain.filter((each) => authorities.some(({ raw }) => raw.equals(each.raw)));
-  const genuine = new Set(trusted);
+  const genuine = new Set(chain.filter((each) => authorities.some(({ raw }) => raw.equals(each.raw))));
+  // OpenSSL looks for the issuer of the first certificate among the client's, even if that certificate is listed.
+  if (genuine.has(leaf) && !(isSelfIssued(leaf) && leaf.verify(leaf.publicKey))) genuine.delete(leaf);
   const issuers = [...authorities];
   const intermediates: X509Certificate[] = [];
   for (const issuer of issuers) {

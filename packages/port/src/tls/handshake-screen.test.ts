@@ -10,6 +10,7 @@ import { type ConnectionOptions, connect, createServer, type TLSSocket } from 'n
 import { deflateSync } from 'node:zlib';
 import { ByteBudget } from '@muster/base';
 import { CertificateAuthority, type KeyPair } from '../../../../test/support/certificates.ts';
+import { chainRefusal } from './chain.ts';
 import { guardTls } from './guard.ts';
 import { HandshakeScreen } from './handshake-screen.ts';
 import { TlsIdentity } from './identity.ts';
@@ -96,6 +97,14 @@ test('a genuine chain may be untidy, but nothing foreign may come before its aut
     await outcome(shown(old.issue({ name: 'bob' }), old.cert)),
     /intermediate authority .* has expired/,
   );
+});
+
+test('a listed authority whose own issuer is not listed cannot bring in a chain of strangers', () => {
+  const parsed = (file: string) => new X509Certificate(readFileSync(file));
+  const [top, listed, stranger] = [parsed(root.cert), parsed(middle.cert), parsed(other.cert)];
+  assert.match(chainRefusal([listed, stranger], [listed], Date.now()) ?? '', /not trusted/);
+  assert.equal(chainRefusal([listed], [top, listed], Date.now()), undefined);
+  assert.equal(chainRefusal([top], [top], Date.now()), undefined);
 });
 
 test('a handshake is understood if it arrives byte by byte, and after a second hello', async (t) => {
