@@ -5,6 +5,8 @@ import type { Watcher } from './watcher.ts';
 
 /** Reading the CPU time costs as much as a sink, so it is read only once in this many calls. */
 const CALLS_PER_LOOK = 16;
+/** A work queue is swept when its deleted watchers outnumber the others by this many. */
+const WITHDRAWN_MAX = 1024;
 
 /** Limits the sinks that `publish` calls in one turn of the event loop, which would be watchers times revisions. */
 export class LiveBudget {
@@ -58,6 +60,14 @@ export class WorkQueue {
     if (watcher.work !== 'due') return;
     watcher.work = 'withdrawn';
     this.#size--;
+    if (this.#order.size > 2 * this.#size + WITHDRAWN_MAX) this.#sweep();
+  }
+
+  /** `shift` drops only one deleted watcher in each turn of its client, who may end watches much faster. */
+  #sweep(): void {
+    const due: Watcher[] = [];
+    for (let watcher = this.shift(); watcher !== undefined; watcher = this.shift()) due.push(watcher);
+    for (const watcher of due) this.add(watcher);
   }
 
   shift(): Watcher | undefined {
