@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import tls, { createSecureContext, rootCertificates } from 'node:tls';
+import tls, { checkServerIdentity, createSecureContext, rootCertificates } from 'node:tls';
 import { type ChannelCredentials, experimental } from '@grpc/grpc-js';
 import type { ClientTls } from './options.ts';
 
@@ -25,11 +25,13 @@ export class Certificates implements experimental.CertificateProvider {
     for (const listener of this.#identityListeners) listener(this.#identity());
   }
 
-  credentials(): ChannelCredentials {
+  /** A server's certificate must cover `address` if it is given, and otherwise the name that was asked for. */
+  credentials(address: string | undefined): ChannelCredentials {
     const { insecureSkipVerify = false, cert } = this.#tls;
     return experimental.createCertificateProviderChannelCredentials(this, cert === undefined ? null : this, {
       rejectUnauthorized: !insecureSkipVerify,
-      ...(insecureSkipVerify ? { checkServerIdentity: () => undefined } : {}),
+      checkServerIdentity: (name, certificate) =>
+        insecureSkipVerify ? undefined : checkServerIdentity(address ?? name, certificate),
     });
   }
 

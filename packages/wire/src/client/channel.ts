@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import {
   type ChannelOptions,
   Client,
@@ -17,6 +18,9 @@ import type { Certificates } from './certificates.ts';
 import type { Endpoint } from './endpoint.ts';
 import { CallFailure, failureOf } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
+
+/** grpc-js always sends a server name in its TLS hello, and Node 26 refuses to send an IP address as one. */
+const NO_SERVER_NAME = 'unnamed.muster.invalid';
 
 /** The metadata, deadline and signal of one attempt at a call. */
 export type Sending = {
@@ -62,10 +66,12 @@ export class EndpointChannel {
     this.endpoint = endpoint;
     this.#clock = settings.clock;
     this.#onChange = onChange;
+    const name = settings.serverName ?? endpoint.host ?? '';
+    const address = endpoint.secure && isIP(name) !== 0 ? name : undefined;
     this.#client = new Client(
       endpoint.target,
-      endpoint.secure ? settings.certificates.credentials() : credentials.createInsecure(),
-      channelOptions(settings),
+      endpoint.secure ? settings.certificates.credentials(address) : credentials.createInsecure(),
+      { ...channelOptions(settings), ...(address && { 'grpc.ssl_target_name_override': NO_SERVER_NAME }) },
     );
     this.#follow();
   }

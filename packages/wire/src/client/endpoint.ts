@@ -4,6 +4,8 @@ export type Endpoint = {
   readonly url: string;
   /** The address in the form that grpc-js dials. */
   readonly target: string;
+  /** The host's name or IP address, without brackets. A Unix socket has none. */
+  readonly host?: string;
   readonly secure: boolean;
 };
 
@@ -23,5 +25,6 @@ export function parseEndpoint(url: string): Endpoint {
       `endpoint ${JSON.stringify(url)}: expected http://host:port, https://host:port or host:port`,
     );
   }
-  return { url, target: `dns:${match[2]}:${port}`, secure: match[1] === 'https' };
+  const host = (match[2] as string).replace(/^\[|\]$/g, '');
+  return { url, target: `dns:${match[2]}:${port}`, host, secure: match[1] === 'https' };
 }

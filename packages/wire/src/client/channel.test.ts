@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { createSecureServer } from 'node:http2';
+import { type AddressInfo, isIP } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import type { TLSSocket } from 'node:tls';
+import { CertificateAuthority } from '../../../../test/support/certificates.ts';
+import type { ClientTls } from './options.ts';
+import { connectEtcd } from './remote-etcd.ts';
+
+const authority = new CertificateAuthority();
+const own = authority.issue({ name: 'member', addresses: ['127.0.0.1'], hosts: ['localhost'] });
+const foreign = authority.issue({ name: 'other', addresses: ['192.0.2.1'], hosts: ['*.muster.invalid'] });
+
+/** Returns the name that the client asked the server for, or `undefined` if the client refused the server. */
+async function dial(t: TestContext, pair: typeof own, tls: ClientTls = {}): Promise<string | undefined> {
+  let asked: string | undefined;
+  const server = createSecureServer({ cert: readFileSync(pair.cert), key: readFileSync(pair.key) });
+  server.on('stream', (stream) => {
+    asked = String((stream.session?.socket as TLSSocket | undefined)?.servername);
+    stream.respond({ 'content-type': 'application/grpc', 'grpc-status': '12' }, { endStream: true });
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close());
+  const remote = connectEtcd({
+    endpoints: [`https://127.0.0.1:${(server.address() as AddressInfo).port}`],
+    tls: { ca: readFileSync(authority.cert), ...tls },
+    dialTimeoutMs: pair === own || Object.keys(tls).length > 0 ? 10_000 : 300,
+  });
+  await assert.rejects(remote.api.put({ key: Uint8Array.of(1), value: Uint8Array.of(1) }));
+  await remote.close();
+  return asked;
+}
+
+test('an IP address is checked against the certificate but not sent as a name, which newer Node refuses', async (t) => {
+  const [byAddress, byOther, unchecked, byName, refused] = await Promise.all([
+    dial(t, own),
+    dial(t, foreign, { serverName: '192.0.2.1' }),
+    dial(t, foreign, { insecureSkipVerify: true }),
+    dial(t, own, { serverName: 'localhost' }),
+    dial(t, foreign),
+  ]);
+  for (const name of [byAddress, byOther, unchecked]) assert.ok(name !== undefined && isIP(name) === 0, name);
+  assert.equal(byName, 'localhost');
+  assert.equal(refused, undefined);
+});
