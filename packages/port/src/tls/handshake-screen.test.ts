@@ -148,9 +148,10 @@ test('records that are slow to read are spread over turns of the event loop', as
   const [, socket] = (await once(events, 'outcome')) as [string, TLSSocket];
   const records = 120;
   let read = 0;
-  socket.on('data', () => {
-    read++;
-    for (const end = performance.now() + 1; performance.now() < end; );
+  // Newer versions of Node deliver several records in one event.
+  socket.on('data', ({ length }: Buffer) => {
+    read += length / 512;
+    for (const end = performance.now() + length / 512; performance.now() < end; );
   });
   client.setMaxSendFragment(512);
   client.write(Buffer.alloc(512 * records));
