@@ -3,13 +3,16 @@
  * (decision 0034). It can only refuse: OpenSSL alone accepts a client. Formats: RFC 8446, RFC 5246 and RFC 8879.
  */
 import type { X509Certificate } from 'node:crypto';
-import { brotliDecompressSync, inflateSync, zstdDecompressSync } from 'node:zlib';
+import zlib from 'node:zlib';
 import { CERTIFICATES_MAX, certificateOf } from './chain.ts';
 import { RecordOpener } from './record-opener.ts';
 
 const Content = { changeCipherSpec: 20, alert: 21, handshake: 22, encrypted: 23 } as const;
 const Message = { clientHello: 1, certificate: 11, compressedCertificate: 25 } as const;
-const DECOMPRESS = [undefined, inflateSync, brotliDecompressSync, zstdDecompressSync] as const;
+/** Node has this function since 22.15. */
+const { zstdDecompressSync } = zlib as { readonly zstdDecompressSync?: typeof zlib.inflateSync };
+/** By the number of the algorithm. */
+const DECOMPRESS = [undefined, zlib.inflateSync, zlib.brotliDecompressSync, zstdDecompressSync] as const;
 
 const RECORD_HEAD_BYTES = 5;
 const RECORD_BYTES_MAX = 2 ** 14 + 2048;
