@@ -56,6 +56,8 @@ for (const [name, program] of [
         await next.ready(async () => assert.equal((await muster.kv.list('report/')).items.length, 2));
         return next;
       });
+      // Unless this one is waiting by then, the election has no leader in between.
+      await first.ready(async () => assert.equal((await muster.kv.list('report/')).items.length, 2));
       await first.stop('SIGINT');
       assert.equal(await leader(), 'this one');
       const next = (await ours) as Child;
