@@ -3,6 +3,7 @@ import { EventEmitter } from 'node:events';
 import { test } from 'node:test';
 import { ManualClock, utf8 } from '@muster/base';
 import { NO_HEADER, type WatchStreamRequest } from '@muster/etcd';
+import type { WatchResponse } from '@muster/kv';
 import { CLIENT_LIMITS } from './limits.ts';
 import { RemoteWatch } from './remote-watch.ts';
 import { SharedWatchStream } from './shared-watch-stream.ts';
@@ -28,4 +29,32 @@ test('a request for progress follows a response soon, unless that response was o
     clock.advance(CLIENT_LIMITS.progressPauseMs);
     assert.equal(requests, 2);
   }
+});
+
+test("a progress response that etcd made before a watch existed does not skip that watch's history", () => {
+  const clock = new ManualClock();
+  const server = Object.assign(new EventEmitter(), { write() {} });
+  const hooks = { onMessage() {}, onCreated() {} };
+  const stream = new SharedWatchStream(server as never, undefined, clock, hooks as never);
+  stream.progressTrusted = true;
+  const header = { ...NO_HEADER, revision: 9 };
+  const open = (watchId: bigint, startRevision: number) => {
+    const seen: string[] = [];
+    const sink = ({ type }: WatchResponse) => seen.push(type) > 0;
+    const owner = { wantProgress: () => stream.requestProgress() };
+    const watch = new RemoteWatch({ key: utf8('k'), startRevision }, sink, undefined, owner as never, clock);
+    stream.add(watch);
+    server.emit('data', { header, watchId, created: true });
+    watch.requestProgress();
+    return seen;
+  };
+  const first = open(0n, 0);
+  const [withHistory, without] = [open(1n, 5), open(2n, 8)];
+  server.emit('data', { header, watchId: -1n });
+  assert.deepEqual([first, withHistory, without], [['created', 'progress'], ['created'], ['created']]);
+  server.emit('data', { header, watchId: 1n, events: [{ type: 'put', kv: { modRevision: 5 } }] });
+  clock.advance(CLIENT_LIMITS.progressPauseMs);
+  server.emit('data', { header, watchId: -1n });
+  assert.deepEqual(withHistory, ['created', 'events', 'progress']);
+  assert.deepEqual(without, ['created', 'progress']);
 });

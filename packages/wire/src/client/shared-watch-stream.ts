@@ -7,7 +7,14 @@ import type { Pausable } from './read-turns.ts';
 import type { RemoteWatch } from './remote-watch.ts';
 
 /** A watch's slot on a stream. `watch` is cleared when the watch leaves. */
-type Place = { watch: RemoteWatch | undefined; id: bigint | undefined };
+type Place = {
+  watch: RemoteWatch | undefined;
+  id: bigint | undefined;
+  /** How many requests for progress the stream had sent before the watch's create request. */
+  requestsBefore: number;
+  /** Set while responses to those requests may still arrive: see `#isOvertaken`. */
+  doubt: { readonly createdRevision: number; responsesMax: number } | undefined;
+};
 
 type WatchStreamHooks = {
   /** A message has been handled. The stream may be paused now. */
@@ -37,6 +44,9 @@ export class SharedWatchStream {
   readonly #waiting: Place[] = [];
   readonly #creating: Place[] = [];
   #progressTimer: Timer | undefined;
+  #progressRequests = 0;
+  /** At most this many responses to those are still to come. Servers drop some requests, so it may be fewer. */
+  #unanswered = 0;
   #closed = false;
 
   constructor(
@@ -66,7 +76,7 @@ export class SharedWatchStream {
   }
 
   add(watch: RemoteWatch): void {
-    const place: Place = { watch, id: undefined };
+    const place: Place = { watch, id: undefined, requestsBefore: 0, doubt: undefined };
     this.#places.set(watch, place);
     this.#waiting.push(place);
     this.#create();
@@ -86,6 +96,8 @@ export class SharedWatchStream {
     if (this.#closed || this.#progressTimer) return;
     const wanting = [...this.#byId.values()].some(({ watch }) => watch?.wantsProgress);
     if (!wanting) return;
+    this.#progressRequests++;
+    this.#unanswered++;
     this.#write({ type: 'progress' });
     this.#askAgainIn(CLIENT_LIMITS.progressRetryMs);
   }
@@ -99,10 +111,31 @@ export class SharedWatchStream {
   }
 
   #progress(header: WatchMessage['header']): void {
-    let isAnswered = false;
-    for (const { watch } of this.#byId.values())
-      if (watch?.progress(header, true, this.progressTrusted)) isAnswered = true;
-    if (isAnswered && !this.#closed) this.#askAgainIn(CLIENT_LIMITS.progressPauseMs);
+    this.#unanswered = Math.max(0, this.#unanswered - 1);
+    let isUseful = false;
+    for (const place of this.#byId.values()) {
+      if (this.#isOvertaken(place, header) || place.watch?.progress(header, true, this.progressTrusted))
+        isUseful = true;
+    }
+    if (isUseful && !this.#closed) this.#askAgainIn(CLIENT_LIMITS.progressPauseMs);
+  }
+
+  /**
+   * Whether a progress response may be older than the watch, and so says nothing about its history. etcd sends
+   * `created` through a queue of its own, which overtakes the responses that wait behind events.
+   */
+  #isOvertaken(place: Place, { revision = 0 }: WatchMessage['header']): boolean {
+    const { doubt } = place;
+    if (doubt === undefined) return false;
+    if (revision <= doubt.createdRevision && doubt.responsesMax-- > 0) return true;
+    this.#endDoubt(place);
+    return false;
+  }
+
+  /** The server has sent something that is newer than the watch, so it has dealt with all requests from before. */
+  #endDoubt(place: Place): void {
+    place.doubt = undefined;
+    this.#unanswered = Math.min(this.#unanswered, this.#progressRequests - place.requestsBefore);
   }
 
   close(): void {
@@ -119,6 +152,7 @@ export class SharedWatchStream {
       const { watch } = place;
       if (!watch) continue;
       this.#creating.push(place);
+      place.requestsBefore = this.#progressRequests;
       const request = { ...watch.request, startRevision: watch.startRevision };
       this.#write({ type: 'create', watch: request, watchId: 0n, fragment: true });
     }
@@ -144,6 +178,7 @@ export class SharedWatchStream {
       return;
     }
     if (!place?.watch) return;
+    if (place.doubt !== undefined) this.#endDoubt(place);
     if (events.length === 0 && !answer.fragment) place.watch.progress(header, false, true);
     else place.watch.events(header, events, answer.fragment ?? false);
   }
@@ -161,6 +196,10 @@ export class SharedWatchStream {
     this.#byId.set(answer.watchId, place);
     this.#hooks.onCreated();
     if (!watch) return this.#cancel(answer.watchId);
+    const { revision: createdRevision = 0, epoch } = answer.header;
+    // A server that reports an epoch is Muster, which keeps the order.
+    if (epoch === undefined && watch.startRevision > 0 && watch.startRevision <= createdRevision)
+      place.doubt = { createdRevision, responsesMax: this.#unanswered };
     watch.created(answer.header);
     if (watch.wantsProgress) this.requestProgress();
   }
