@@ -16,12 +16,23 @@ export function differences(before: string | undefined, after: string | undefine
   return paths.map((path) => ({ path, before: old.get(path), after: now.get(path) }));
 }
 
+/** The name of the only member of an object that stands for a number. */
+const NUMBER = '\0number';
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
+/** `JSON.parse` rounds long numbers, which would hide a change of their last digits. Throws unless `text` is JSON. */
+function parseKeepingNumbers(text: string): unknown {
+  JSON.parse(text);
+  const keep = (token: string) => (token.startsWith('"') ? token : JSON.stringify({ [NUMBER]: token }));
+  return JSON.parse(text.replace(STRING_OR_NUMBER, keep));
+}
+
 function leavesOf(text: string | undefined): ReadonlyMap<string, string> {
   const leaves = new Map<string, string>();
   if (text === undefined) return leaves;
   let whole: unknown;
   try {
-    whole = JSON.parse(text);
+    whole = parseKeepingNumbers(text);
   } catch {
     return leaves.set('', JSON.stringify(text));
   }
@@ -29,6 +40,11 @@ function leavesOf(text: string | undefined): ReadonlyMap<string, string> {
   for (let next = waiting.pop(); next; next = waiting.pop()) {
     const [path, value] = next;
     const members = typeof value === 'object' && value !== null ? Object.entries(value) : [];
+    const digits = members.length === 1 ? (value as Record<string, unknown>)[NUMBER] : undefined;
+    if (typeof digits === 'string') {
+      leaves.set(path, digits);
+      continue;
+    }
     if (members.length === 0) leaves.set(path, JSON.stringify(value));
     for (const [name, member] of members.reverse())
       waiting.push([path === '' ? name : `${path}.${name}`, member]);
