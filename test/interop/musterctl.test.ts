@@ -303,9 +303,15 @@ for (const kind of KINDS) {
           assert.equal((await on(MUSTERCTL, line)).code, 0, line);
         const line = `import --auth --prefix q/ --follow=false ${there}`;
         const imported = await on(MUSTERCTL, line);
-        assert.match(imported.err, /^copied 2 roles, and 2 users\npasswords cannot be copied.* ann, root /);
+        assert.match(
+          imported.err,
+          /^copied 2 roles, and 2 users\nwarning: .*\npasswords cannot be copied.* ann, root /,
+        );
         // Again, it finds them there.
-        assert.match((await on(MUSTERCTL, line)).err, /^copied 2 roles, and 0 users\n$/);
+        assert.match(
+          (await on(MUSTERCTL, line)).err,
+          /^copied 2 roles, and 0 users\nwarning: the import does not enable authentication.*\n$/,
+        );
         for (const show of ['role get reader', 'user get ann', 'user list'])
           assert.equal((await at(show)).out, (await on(MUSTERCTL, show)).out);
         const passwd = (name: string) =>

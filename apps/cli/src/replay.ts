@@ -1,6 +1,6 @@
 import type { Event, RequestOp } from '@muster/kv';
 
-export type Revision = { readonly revision: number; readonly events: readonly Event[] };
+type Revision = { readonly revision: number; readonly events: readonly Event[] };
 
 /** Events in groups of one revision each, as they were committed. */
 export function* byRevision(events: readonly Event[]): Generator<Revision> {
@@ -13,8 +13,8 @@ export function* byRevision(events: readonly Event[]): Generator<Revision> {
   }
 }
 
-/** The request that does to `key` what the event did; `lease` 0n is none. */
-export function operationOf(event: Event, key: Uint8Array, lease: bigint): RequestOp {
+/** The request that does to `key` what the event did, without its lease. */
+export function operationOf(event: Event, key: Uint8Array): RequestOp {
   if (event.type === 'delete') return { type: 'deleteRange', deleteRange: { key } };
-  return { type: 'put', put: { key, value: event.kv.value, ...(lease !== 0n && { lease }) } };
+  return { type: 'put', put: { key, value: event.kv.value } };
 }

@@ -1,63 +1,62 @@
-import { KvError } from '@muster/contract';
-import type { Event, KeyValue, RequestOp } from '@muster/kv';
+import type { Event, KeyValue } from '@muster/kv';
 import type { EtcdClient } from '../client.ts';
 import { connectDestination } from '../destination.ts';
 import { watchMessages } from '../events.ts';
-import { badArgs, Failure, onlyArg } from '../failure.ts';
+import { badArgs, Exit, Failure, onlyArg } from '../failure.ts';
 import { copyAuth } from '../import/auth.ts';
-import { stateBatches } from '../import/batches.ts';
+import { type Change, creations, isSame, keyText } from '../import/change.ts';
 import { ImportedLeases } from '../import/leases.ts';
-import { type Marker, MarkerKey } from '../import/marker.ts';
-import { Pipeline } from '../import/pipeline.ts';
-import { type KeyRange, pagesByChange, pagesByKey, type SourceState, sourceState } from '../import/source.ts';
+import { MarkerKey } from '../import/marker.ts';
+import {
+  type KeyRange,
+  pagesByCreation,
+  pagesByKey,
+  type SourceState,
+  sourceState,
+} from '../import/source.ts';
 import { ImportTarget } from '../import/target.ts';
-import { verifySame } from '../import/verify.ts';
+import { compareClusters, type Pair, pairsOf } from '../import/verify.ts';
+import { ImportWriter } from '../import/writer.ts';
 import type { Call, Run } from '../line/command.ts';
 import { idText } from '../print/cluster-views.ts';
 import { canceledWatchText } from '../print/kv-views.ts';
 import { bar, type Progress, progressLine } from '../progress.ts';
 import { prefixRange } from '../range.ts';
-import { byRevision, operationOf, type Revision } from '../replay.ts';
+import { byRevision } from '../replay.ts';
 import type { IMPORT_FLAGS } from '../tree/other.ts';
 
 type ImportCall = Call<typeof IMPORT_FLAGS>;
 
 /** The marker takes one operation of each transaction. */
 const OPS_MIN = 2;
-/** The most revisions in flight to the destination. */
-const UNDER_WAY_MAX = 64;
-
-type Step = Revision & { readonly operations: readonly RequestOp[]; readonly marker: Marker };
+const OVERWRITE = 'If no client has written to the destination, run the import again with --overwrite';
 
 export const importCluster: Run<typeof IMPORT_FLAGS> = async (call) => {
   const { args, flags, signal } = call;
   const destination = onlyArg(args, 'import takes one destination argument');
   if (flags['max-txn-ops'] < OPS_MIN) throw badArgs(`--max-txn-ops: expected at least ${OPS_MIN}`);
-  const source = await call.connect();
-  const target = await connectDestination(call, destination);
-  const state = await sourceState(source, signal);
-  const copy = new Importer(call, source, target, state);
-  const stop = new AbortController();
-  const renewing = copy.leases.keepAlive(AbortSignal.any([signal, stop.signal]));
   try {
-    await copy.run();
-  } finally {
-    stop.abort();
-    await renewing;
+    const source = await call.connect();
+    const target = await connectDestination(call, destination);
+    await new Importer(call, source, target, await sourceState(source, signal)).run();
+  } catch (error) {
+    if (flags.follow || !signal.aborted) throw error;
+    throw new Failure('the import was interrupted: run it again to resume', Exit.INTERRUPTED);
   }
 };
 
 class Importer {
-  readonly leases: ImportedLeases;
   readonly #call: ImportCall;
   readonly #source: EtcdClient;
   readonly #target: EtcdClient;
   readonly #state: SourceState;
   readonly #range: KeyRange;
   readonly #markerKey: MarkerKey;
-  readonly #writes: ImportTarget;
+  readonly #leases: ImportedLeases;
+  readonly #writer: ImportWriter;
   readonly #progress: Progress;
-  #marker: Marker;
+  /** Ends the wait for the source's next change when keys have to be restored. */
+  #interrupt = new AbortController();
 
   constructor(call: ImportCall, source: EtcdClient, target: EtcdClient, state: SourceState) {
     const { flags, signal } = call;
@@ -68,40 +67,50 @@ class Importer {
     this.#range = prefixRange(flags.prefix);
     const id = idText(state.clusterId);
     this.#markerKey = new MarkerKey(target, flags.marker === '' ? `/muster/import/${id}` : flags.marker);
-    this.#writes = new ImportTarget(target, this.#markerKey, flags['max-txn-ops'], signal);
     this.#progress = progressLine(call.io);
-    this.#marker = { source: state.epoch ?? id, prefix: flags.prefix, revision: 0 };
-    this.leases = new ImportedLeases(source, target);
+    const warn = (text: string) => this.#warn(text);
+    this.#leases = new ImportedLeases(source, target, signal, warn);
+    const writes = new ImportTarget(target, this.#markerKey, flags['max-txn-ops'], signal);
+    const marker = { source: state.epoch ?? id, prefix: flags.prefix, revision: 0 };
+    this.#writer = new ImportWriter(writes, this.#leases, marker, warn);
   }
 
   async run(): Promise<void> {
-    const { io, flags, signal } = this.#call;
+    const { flags, signal } = this.#call;
+    const stop = new AbortController();
+    const renewing = this.#leases.keepAlive(AbortSignal.any([signal, stop.signal]), () => {
+      if (this.#writer.hasKeysToRestore) this.#interrupt.abort();
+    });
     try {
-      await this.#begin();
+      const isResumed = await this.#begin();
       if (flags.auth) await this.#copyAuth();
-      if (this.#marker.copying !== undefined || this.#marker.revision < this.#state.compacted) {
-        await this.#copyState();
-      }
-      if (flags.prefix === '') await this.leases.ensureAll(signal);
+      await this.#prepare(isResumed);
+      if (flags.prefix === '') await this.#leases.ensureAll();
       await this.#replay(this.#state.revision);
-      if (signal.aborted) return;
-      const { keys, hash } = await this.#verify();
-      this.#progress.done();
-      io.out(
-        `imported ${keys} keys and ${this.leases.size} leases up to revision ${this.#marker.revision}, `,
-      );
-      io.out(`verified: sha256 ${hash}\n`);
-      if (flags.follow) await this.#replay(undefined);
+      signal.throwIfAborted();
+      await this.#verify();
+      if (flags.follow) await this.#replay(Number.POSITIVE_INFINITY);
       else await this.#target.api.deleteRange({ key: this.#markerKey.key }, this.#target.options(signal));
     } finally {
       this.#progress.done();
+      stop.abort();
+      await renewing;
     }
+  }
+
+  #warn(text: string): void {
+    this.#progress.done();
+    this.#call.io.err(`warning: ${text}\n`);
   }
 
   async #copyAuth(): Promise<void> {
     const { io, signal } = this.#call;
     const { roles, users } = await copyAuth(this.#source, this.#target, signal);
     io.err(`copied ${roles} roles, and ${users.length} users\n`);
+    this.#warn(
+      'the import does not enable authentication, does not follow changes of users and roles, and never removes a ' +
+        'user, role or permission: compare them before you switch',
+    );
     if (users.length === 0) return;
     io.err(
       `passwords cannot be copied, and those of the users ${users.join(', ')} are random now: set them with ` +
@@ -109,12 +118,12 @@ class Importer {
     );
   }
 
-  /** Resumes from the marker. Without one, the destination must have no keys in the imported range. */
-  async #begin(): Promise<void> {
+  /** Resumes from the marker. Without one, the destination must have no keys in the range. Returns whether it resumes. */
+  async #begin(): Promise<boolean> {
     const { signal, io } = this.#call;
     const found = await this.#markerKey.read(signal);
     if (found) {
-      const { source, prefix } = this.#marker;
+      const { source, prefix } = this.#writer.marker;
       if (found.source !== source || found.prefix !== prefix) {
         throw new Failure(
           `the marker at the destination is from store ${found.source}, prefix ${JSON.stringify(found.prefix)}; ` +
@@ -128,9 +137,9 @@ class Importer {
             'restored since. Delete what was imported, and the marker, to start over',
         );
       }
-      this.#marker = found;
+      this.#writer.marker = found;
       io.err(`resuming from revision ${found.revision}\n`);
-      return;
+      return true;
     }
     const { count } = await this.#target.api.range(
       { ...this.#range, countOnly: true },
@@ -138,156 +147,150 @@ class Importer {
     );
     if (count > 0) {
       throw new Failure(
-        `the destination has ${count} keys with prefix ${JSON.stringify(this.#marker.prefix)}: expected none`,
+        `the destination has ${count} keys with prefix ${JSON.stringify(this.#call.flags.prefix)}: expected none`,
       );
+    }
+    return false;
+  }
+
+  /** Brings the destination to a revision from which the source's history can be replayed. */
+  async #prepare(isResumed: boolean): Promise<void> {
+    const { revision, copying } = this.#writer.marker;
+    const { compacted } = this.#state;
+    if (!isResumed) {
+      if (compacted > 0) await this.#copyState(compacted, 0);
+    } else if (copying !== undefined || this.#call.flags.overwrite) {
+      const at = Math.max(compacted, copying ?? revision);
+      await this.#copyState(at, await this.#overwrite(at));
+    } else if (revision < compacted) {
+      throw new Failure(
+        `the source is compacted up to revision ${compacted}, and the import had reached ${revision}, so it cannot ` +
+          `tell the source's changes from writes at the destination. ${OVERWRITE}`,
+      );
+    } else {
+      this.#leases.isResuming = true;
+      for await (const kv of this.#copiedKeys()) await this.#leases.ensure(kv.lease);
+      this.#leases.isResuming = false;
     }
   }
 
-  /**
-   * Copies the state at the source's compact revision, in order of modification. After an interruption it copies only
-   * the keys changed since the marker, and deletes those that are gone.
-   */
-  async #copyState(): Promise<void> {
-    const { signal, flags } = this.#call;
-    const at = this.#state.compacted;
-    const after = this.#marker.revision;
-    const { source, prefix } = this.#marker;
-    await this.#deleteVanished(at, { source, prefix, revision: after, copying: at });
-    for await (const kvs of pagesByChange(this.#source, this.#range, at, after, signal)) {
-      const revisions = byRevision(kvs.map(asPut));
-      for (const { revision, events } of stateBatches(revisions, flags['max-txn-ops'] - 1)) {
-        await this.#applyEvents(events, { source, prefix, revision, copying: at });
+  /** Copies the keys at revision `at` that were created after `after`, with one transaction per create revision. */
+  async #copyState(at: number, after: number): Promise<void> {
+    const writer = this.#writer;
+    for await (const kvs of pagesByCreation(this.#source, this.#range, at, after, this.#call.signal)) {
+      for (const [revision, changes] of creations(kvs)) {
+        await writer.add(changes, revision, at);
         this.#progress.update(`${bar(revision, at)} of the state at revision ${at}`);
       }
     }
-    this.#marker = { source, prefix, revision: at };
-    await this.#writes.apply([], this.#marker);
+    await writer.add([], at);
+    await writer.drain();
   }
 
-  /** Deletes the destination's keys that the source does not have at revision `at`. */
-  async #deleteVanished(at: number, marker: Marker): Promise<void> {
-    const { signal } = this.#call;
-    const { header, count } = await this.#target.api.range(
-      { ...this.#range, countOnly: true },
-      this.#target.options(signal),
-    );
-    if (count === 0) return;
-    const theirs = keysOf(pagesByKey(this.#source, this.#range, at, signal));
-    let next = await theirs.next();
-    let gone: RequestOp[] = [];
-    for await (const key of keysOf(pagesByKey(this.#target, this.#range, header.revision ?? 0, signal))) {
-      while (!next.done && Buffer.compare(next.value, key) < 0) next = await theirs.next();
-      const isThere = !next.done && Buffer.compare(next.value, key) === 0;
-      if (isThere || Buffer.compare(key, this.#markerKey.key) === 0) continue;
-      gone.push({ type: 'deleteRange', deleteRange: { key } });
-      if (gone.length < this.#call.flags['max-txn-ops'] - 1) continue;
-      await this.#writes.apply(gone, marker);
-      gone = [];
+  /**
+   * Makes the destination equal to the source at `at` for the keys created up to the revision that it returns, and
+   * deletes all others. That revision lies before every key that is missing or out of order.
+   */
+  async #overwrite(at: number): Promise<number> {
+    const writer = this.#writer;
+    const { firstMisplaced } = await compareClusters(this.#pairs(at));
+    const kept = Math.min(writer.marker.revision, firstMisplaced - 1);
+    await writer.apply([], kept, at);
+    let changes: Change[] = [];
+    let count = 0;
+    for await (const { key, theirs, ours } of this.#pairs(at)) {
+      const after = theirs && theirs.createRevision <= kept ? theirs : undefined;
+      await this.#leases.ensure(after?.lease ?? 0n);
+      if (isSame(ours, after)) continue;
+      if (!isSame(ours, theirs)) count++;
+      if (changes.push({ key, before: ours, after }) < this.#call.flags['max-txn-ops'] - 1) continue;
+      await writer.apply(changes, kept, at);
+      changes = [];
     }
-    await this.#writes.apply(gone, marker);
+    await writer.apply(changes, kept, at);
+    if (count > 0) this.#warn(`overwrote or deleted ${count} keys that differed from the source`);
+    return kept;
   }
 
-  /** Replays history from the marker, one transaction per revision, up to `until` or until stopped. */
-  async #replay(until: number | undefined): Promise<void> {
-    const { signal } = this.#call;
-    if (until !== undefined && this.#marker.revision >= until) return;
-    const { source, prefix } = this.#marker;
-    const request = {
-      ...this.#range,
-      startRevision: this.#marker.revision + 1,
-      progressNotify: true,
-    };
-    const reached = () => until !== undefined && this.#marker.revision >= until;
-    const from = this.#marker.revision;
-    const steps = this.#pipeline((revision) => {
-      if (until === undefined) return;
-      this.#progress.update(`${bar(revision - from, until - from)} revision ${revision} of ${until}`);
-    });
+  /** Replays history from the marker up to `until`, or until the import is stopped. */
+  async #replay(until: number): Promise<void> {
+    while (!this.#call.signal.aborted) {
+      this.#interrupt = new AbortController();
+      await this.#writer.restore(() => this.#copiedKeys());
+      if (this.#writer.marker.revision >= until) return;
+      await this.#watch(until, AbortSignal.any([this.#call.signal, this.#interrupt.signal]));
+    }
+  }
+
+  async #watch(until: number, signal: AbortSignal): Promise<void> {
+    const writer = this.#writer;
+    const from = writer.marker.revision;
+    const request = { ...this.#range, startRevision: from + 1, progressNotify: true, prevKv: true };
+    const isBounded = Number.isFinite(until);
     for await (const message of watchMessages(this.#source.api, request, signal, {}, (handle) =>
-      until === undefined ? undefined : handle.requestProgress(),
+      isBounded ? handle.requestProgress() : undefined,
     )) {
-      if (message.type === 'canceled') {
-        throw new Failure(
-          `watch was canceled (${canceledWatchText(message)}): run the import again to resume`,
-        );
+      if (message.type === 'canceled') throw stoppedFollowing(canceledWatchText(message));
+      const passed = message.type === 'progress' ? (message.header.revision ?? 0) : 0;
+      if (passed > writer.marker.revision) await writer.apply([], passed);
+      for (const { revision, events } of byRevision(message.type === 'events' ? message.batch.events : [])) {
+        await writer.add(events.map(changeOf), revision);
+        if (isBounded)
+          this.#progress.update(`${bar(revision - from, until - from)} revision ${revision} of ${until}`);
       }
-      if (message.type === 'progress') await this.#passed(message.header.revision ?? 0);
-      if (message.type === 'events') {
-        for (const { revision, events } of byRevision(message.batch.events)) {
-          const marker = { source, prefix, revision };
-          await steps.add({ revision, events, operations: await this.#operations(events), marker });
-        }
-        await steps.drain();
-      }
-      if (reached()) return;
+      await writer.drain();
+      if (writer.marker.revision >= until) return;
     }
   }
 
-  #pipeline(onRevision: (revision: number) => void): Pipeline<Step> {
-    return new Pipeline({
-      widthMax: UNDER_WAY_MAX,
-      send: ({ operations, marker }) => this.#writes.send(operations, marker),
-      settle: (steps) =>
-        this.#writes.settle(
-          this.#marker,
-          steps.map(({ marker }) => marker),
-        ),
-      apply: ({ events, marker }) => this.#applyEvents(events, marker),
-      onDone: ({ marker }) => {
-        this.#marker = marker;
-        onRevision(marker.revision);
-      },
-    });
-  }
-
-  /** Advances the marker to a revision up to which the imported range has no further changes. */
-  async #passed(revision: number): Promise<void> {
-    if (revision <= this.#marker.revision) return;
-    const marker = { source: this.#marker.source, prefix: this.#marker.prefix, revision };
-    await this.#writes.apply([], marker);
-    this.#marker = marker;
-  }
-
-  /** Applies events. If a lease has expired at the destination, it is granted again and the write retried once. */
-  async #applyEvents(events: readonly Event[], marker: Marker): Promise<void> {
-    try {
-      await this.#writes.apply(await this.#operations(events), marker);
-    } catch (error) {
-      if (!(error instanceof KvError) || error.code !== 'LEASE_NOT_FOUND') throw error;
-      for (const { kv } of events) this.leases.forget(kv.lease);
-      await this.#writes.apply(await this.#operations(events), marker);
-    }
-  }
-
-  async #operations(events: readonly Event[]): Promise<RequestOp[]> {
-    const operations: RequestOp[] = [];
-    for (const event of events) {
-      const lease = event.type === 'put' ? await this.leases.ensure(event.kv.lease, this.#call.signal) : 0n;
-      operations.push(operationOf(event, event.kv.key, lease));
-    }
-    return operations;
-  }
-
-  async #verify() {
+  /** The source's keys as of the marker. */
+  async *#copiedKeys(): AsyncGenerator<KeyValue> {
     const { signal } = this.#call;
-    const { header } = await this.#target.api.range(
-      { key: this.#markerKey.key },
-      this.#target.options(signal),
+    const { revision } = this.#writer.marker;
+    // The marker stays behind while only keys outside the prefix change, so its revision may be compacted.
+    const probe = { key: this.#range.key, revision, countOnly: true };
+    const at = await this.#source.api.range(probe, this.#source.options(signal)).then(
+      () => revision,
+      async () => Math.max(revision, (await sourceState(this.#source, signal)).compacted),
     );
-    return verifySame(
-      { client: this.#source, revision: this.#marker.revision },
-      { client: this.#target, revision: header.revision ?? 0 },
-      this.#range,
-      this.#markerKey.key,
-      signal,
-    );
+    for await (const kvs of pagesByKey(this.#source, this.#range, at, signal))
+      yield* kvs.filter((kv) => kv.modRevision <= revision);
+  }
+
+  async *#pairs(revision: number): AsyncGenerator<Pair> {
+    const { signal } = this.#call;
+    const { key } = this.#markerKey;
+    const { header } = await this.#target.api.range({ key }, this.#target.options(signal));
+    const theirs = pagesByKey(this.#source, this.#range, revision, signal);
+    yield* pairsOf(theirs, pagesByKey(this.#target, this.#range, header.revision ?? 0, signal), key);
+  }
+
+  /** Differences do not end an import that follows, because clients that have switched cause them. */
+  async #verify(): Promise<void> {
+    const { io, flags } = this.#call;
+    const { revision } = this.#writer.marker;
+    const hasEnded = async (id: bigint) => {
+      const state = (await this.#leases.refresh(id))?.state;
+      return state !== 'live' && state !== 'revoked';
+    };
+    const { keys, hash, differences, examples } = await compareClusters(this.#pairs(revision), hasEnded);
+    this.#progress.done();
+    const imported = `imported ${keys} keys and ${this.#leases.size} leases up to revision ${revision}`;
+    if (differences === 0) return io.out(`${imported}, verified: sha256 ${hash}\n`);
+    for (const example of examples) this.#warn(example);
+    io.out(`${imported}, with ${differences} differences\n`);
+    const text = `the destination differs from the source. ${OVERWRITE}`;
+    if (!flags.follow) throw new Failure(text);
+    this.#warn(text);
   }
 }
 
-function asPut(kv: KeyValue): Event {
-  return { type: 'put', kv };
+function changeOf({ type, kv, prevKv }: Event): Change {
+  if (!prevKv && (type === 'delete' || kv.version > 1))
+    throw stoppedFollowing(`the former value of ${keyText(kv.key)} is compacted`);
+  return { key: kv.key, before: prevKv, after: type === 'put' ? kv : undefined };
 }
 
-async function* keysOf(pages: AsyncIterable<readonly KeyValue[]>): AsyncGenerator<Uint8Array> {
-  for await (const kvs of pages) for (const kv of kvs) yield kv.key;
+function stoppedFollowing(reason: string): Failure {
+  return new Failure(`the import cannot follow the source any more (${reason}): run it again`);
 }

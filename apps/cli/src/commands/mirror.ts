@@ -84,7 +84,7 @@ async function follow(mirror: Mirror, prefix: string, startRevision: number): Pr
     for (const { events } of byRevision(message.batch.events)) {
       for (let i = 0; i < events.length; i += mirror.opsMax) {
         const part = events.slice(i, i + mirror.opsMax);
-        const success = part.map((event) => operationOf(event, mirror.rename(event.kv.key), 0n));
+        const success = part.map((event) => operationOf(event, mirror.rename(event.kv.key)));
         await target.api.txn({ compare: [], success, failure: [] }, target.options(signal));
         mirror.count += part.length;
       }

@@ -1,3 +1,4 @@
+import { equalBytes } from '@muster/base';
 import { ifAbsent } from '@muster/contract';
 import type { Compare } from '@muster/kv';
 import type { EtcdClient } from '../client.ts';
@@ -9,9 +10,9 @@ export type Marker = {
   /** The source's epoch, or the cluster's id in hexadecimal where it has none. */
   readonly source: string;
   readonly prefix: string;
-  /** Everything up to this revision of the source is there, deletions too unless `copying`. */
+  /** Everything up to this revision of the source is there, unless `copying`. */
   readonly revision: number;
-  /** The state at this revision is being copied; what changed up to `revision` is there. */
+  /** The state at this revision is being copied; the keys created up to `revision` are there. */
   readonly copying?: number;
 };
 
@@ -37,6 +38,10 @@ export class MarkerKey {
     return this.#bytes === undefined
       ? ifAbsent(key)
       : { key, target: 'value', result: 'equal', operand: { kind: 'value', bytes: this.#bytes } };
+  }
+
+  isAsLastSeen(bytes: Uint8Array | undefined): boolean {
+    return bytes && this.#bytes ? equalBytes(bytes, this.#bytes) : bytes === this.#bytes;
   }
 
   encode(marker: Marker): Buffer {

@@ -1,6 +1,4 @@
-type Change = { readonly revision: number };
-
-type PipelineOptions<T extends Change> = {
+type PipelineOptions<T> = {
   /** Sends a change without waiting for earlier ones. Resolves with false unless it is known to be applied. */
   readonly send: (change: T) => Promise<boolean>;
   /** Finds out how many of these finished requests were applied. The applied ones are always a prefix. */
@@ -15,7 +13,7 @@ type PipelineOptions<T extends Change> = {
  * Applies changes in order with several in flight. Each must be refused unless its predecessor is applied, so that the
  * applied changes are always a prefix, in whatever order they arrive. A failure halves the number in flight.
  */
-export class Pipeline<T extends Change> {
+export class Pipeline<T> {
   readonly #options: PipelineOptions<T>;
   #underWay: { readonly change: T; readonly done: Promise<boolean> }[] = [];
   #width: number;

@@ -3,11 +3,11 @@ import { test } from 'node:test';
 import type { EtcdApi, KeyValue, RangeRequest } from '@muster/kv';
 import type { EtcdClient } from '../client.ts';
 import { bytesOf, prefixRange } from '../range.ts';
-import { pagesByChange, pagesByKey } from './source.ts';
+import { pagesByCreation, pagesByKey } from './source.ts';
 
 const header = { clusterId: 1n, memberId: 1n, revision: 9_999, raftTerm: 1 };
 
-/** A store that knows what the pages ask for: order by key or change, a least revision, a limit. */
+/** A store that knows what the pages ask for: order by key or creation, a least revision, a limit. */
 function clientOf(all: readonly KeyValue[]): EtcdClient & { readonly asked: number[] } {
   const asked: number[] = [];
   const range = async (request: RangeRequest) => {
@@ -16,11 +16,11 @@ function clientOf(all: readonly KeyValue[]): EtcdClient & { readonly asked: numb
     const found = all.filter(
       (kv) =>
         Buffer.compare(kv.key, request.key) >= 0 &&
-        kv.modRevision >= (request.minModRevision ?? 0) &&
-        kv.modRevision <= (request.revision ?? 0),
+        kv.createRevision >= (request.minCreateRevision ?? 0) &&
+        kv.createRevision <= (request.revision ?? 0),
     );
     found.sort((a, b) =>
-      request.sortTarget === 'mod' ? a.modRevision - b.modRevision : Buffer.compare(a.key, b.key),
+      request.sortTarget === 'create' ? a.createRevision - b.createRevision : Buffer.compare(a.key, b.key),
     );
     const kvs = found.slice(0, limit);
     return { header, revision: 9_999, kvs, more: found.length > limit, count: found.length };
@@ -36,15 +36,15 @@ function clientOf(all: readonly KeyValue[]): EtcdClient & { readonly asked: numb
   };
 }
 
-function kvOf(name: string, modRevision: number, size = 1): KeyValue {
+function kvOf(name: string, createRevision: number, size = 1): KeyValue {
   const value = new Uint8Array(size);
-  return { key: bytesOf(name), value, createRevision: modRevision, modRevision, version: 1, lease: 0n };
+  return { key: bytesOf(name), value, createRevision, modRevision: 9_000, version: 1, lease: 0n };
 }
 
 const signal = new AbortController().signal;
 const everything = prefixRange('');
 
-test('pages by change bring every key once, in order, and no revision in two pages', async () => {
+test('pages by creation bring every key once, in order, and no revision in two pages', async () => {
   const all = [
     ...Array.from({ length: 150 }, (_, i) => kvOf(`a${String(i).padStart(4, '0')}`, i + 2)),
     // More keys of one revision than the first page holds.
@@ -52,8 +52,8 @@ test('pages by change bring every key once, in order, and no revision in two pag
     kvOf('c', 501),
   ];
   const pages: KeyValue[][] = [];
-  for await (const kvs of pagesByChange(clientOf(all), everything, 9_999, 0, signal)) pages.push([...kvs]);
-  const revisions = pages.flat().map((kv) => kv.modRevision);
+  for await (const kvs of pagesByCreation(clientOf(all), everything, 9_999, 0, signal)) pages.push([...kvs]);
+  const revisions = pages.flat().map((kv) => kv.createRevision);
   assert.equal(new Set(pages.flat()).size, all.length);
   assert.equal(pages.flat().length, all.length);
   assert.deepEqual(
@@ -61,10 +61,10 @@ test('pages by change bring every key once, in order, and no revision in two pag
     revisions.toSorted((a, b) => a - b),
   );
   pages.slice(1).forEach((page, i) => {
-    assert.ok((pages[i]?.at(-1)?.modRevision ?? 0) < (page[0]?.modRevision ?? 0));
+    assert.ok((pages[i]?.at(-1)?.createRevision ?? 0) < (page[0]?.createRevision ?? 0));
   });
   const later: KeyValue[] = [];
-  for await (const kvs of pagesByChange(clientOf(all), everything, 9_999, 499, signal)) later.push(...kvs);
+  for await (const kvs of pagesByCreation(clientOf(all), everything, 9_999, 499, signal)) later.push(...kvs);
   assert.equal(later.length, 451);
 });
 

@@ -39,10 +39,10 @@ export async function* pagesByKey(
 }
 
 /**
- * Pages through the keys at `revision` that changed after `after`, in order of modification. Keys with the same mod
+ * Pages through the keys at `revision` that were created after `after`, in order of creation. Keys with the same create
  * revision are never split over two pages.
  */
-export async function* pagesByChange(
+export async function* pagesByCreation(
   client: EtcdClient,
   range: KeyRange,
   revision: number,
@@ -53,16 +53,16 @@ export async function* pagesByChange(
   let from = after + 1;
   for (;;) {
     const { kvs, more } = await client.api.range(
-      { ...range, limit, revision, minModRevision: from, sortOrder: 'ascend', sortTarget: 'mod' },
+      { ...range, limit, revision, minCreateRevision: from, sortOrder: 'ascend', sortTarget: 'create' },
       client.options(signal),
     );
     const last = kvs.at(-1);
     if (!last) return;
     // The last revision may continue past this page, so leave it to the next one.
-    const whole = more ? kvs.filter((kv) => kv.modRevision < last.modRevision) : kvs;
+    const whole = more ? kvs.filter((kv) => kv.createRevision < last.createRevision) : kvs;
     if (whole.length > 0) yield whole;
     if (!more) return;
-    from = last.modRevision;
+    from = last.createRevision;
     limit = whole.length === 0 ? limit * 2 : nextLimit(kvs);
   }
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RequestOp, TxnRequest } from '@muster/kv';
+import type { KeyValue, TxnRequest } from '@muster/kv';
 import type { EtcdClient } from '../client.ts';
 import { type Marker, MarkerKey } from './marker.ts';
 import { ImportTarget } from './target.ts';
@@ -34,10 +34,8 @@ test('a key of the source that has the name of the marker is left out', async ()
   };
   const client = { api: { txn }, options: () => ({}) } as unknown as EtcdClient;
   const target = new ImportTarget(client, new MarkerKey(client, 'm'), 128, new AbortController().signal);
-  const put = (key: string): RequestOp => ({
-    type: 'put',
-    put: { key: Buffer.from(key), value: Buffer.from('1') },
-  });
-  await target.apply([put('a'), put('m'), put('b')], markerAt(1));
+  const after = { value: Buffer.from('1'), lease: 0n } as Partial<KeyValue> as KeyValue;
+  const changes = ['a', 'm', 'b'].map((key) => ({ key: Buffer.from(key), before: undefined, after }));
+  await target.apply(changes, markerAt(1), async () => true);
   assert.deepEqual(written, ['a', 'b', 'm']);
 });

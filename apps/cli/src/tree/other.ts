@@ -133,6 +133,9 @@ export const IMPORT_FLAGS = {
   follow: bool('keep copying changes from the source until stopped', true),
   marker: string('key at the destination that records the progress (default /muster/import/<cluster id>)'),
   'max-txn-ops': int('Maximum number of operations in one transaction at the destination', 128),
+  overwrite: bool(
+    'when resuming, make the destination equal to the source, and discard what clients wrote there',
+  ),
   prefix: string('Only keys with this prefix'),
 };
 
@@ -168,7 +171,7 @@ export const OTHER_COMMANDS: readonly Command[] = [
     summary: 'Copies a live etcd cluster into another one, then follows it',
     usage: '[options] <destination>',
     description:
-      'From the cluster of --endpoints to <destination>. Keys keep their order of changes and their leases. What the ' +
+      'From the cluster of --endpoints to <destination>. Keys keep their order of creation and their leases. What the ' +
       'source still has of its history is replayed; what was compacted away is copied as it stands. Run again, ' +
       'an interrupted import resumes where it stopped.',
     flags: IMPORT_FLAGS,

@@ -1,0 +1,197 @@
+/** `musterctl import` beside clients that switch, leases that end, and interruptions. Each test has its own prefix. */
+import assert from 'node:assert/strict';
+import { after, before, describe, type TestContext, test } from 'node:test';
+import type { EtcdApi } from '@muster/kv';
+import { connectEtcd, type RemoteEtcd } from '@muster/wire';
+import { Child } from '../support/child.ts';
+import { MUSTERCTL } from '../support/programs.ts';
+import { canRun, type Servers, startServers } from './servers.ts';
+
+const SHORT_TTL = 3;
+const bytes = (text: string) => Buffer.from(text);
+const under = (prefix: string) => ({ key: bytes(prefix), rangeEnd: bytes(`${prefix}~`) });
+const put = (api: EtcdApi, key: string, value: string, lease = 0n) =>
+  api.put({ key: bytes(key), value: bytes(value), lease });
+const grant = async (api: EtcdApi, ttlSeconds: number) => (await api.leaseGrant({ id: 0n, ttlSeconds })).id;
+
+/** Lists `key=value` without the prefix, in order of creation. */
+async function listed(api: EtcdApi, prefix: string): Promise<string> {
+  const { kvs } = await api.range({ ...under(prefix), sortTarget: 'create', sortOrder: 'ascend' });
+  return kvs
+    .map(({ key, value }) => `${Buffer.from(key.subarray(prefix.length))}=${Buffer.from(value)}`)
+    .join(' ');
+}
+
+/** Renews a lease until the test ends or the returned function is called. */
+function renew(t: TestContext, api: EtcdApi, id: bigint): () => void {
+  const timer = setInterval(() => api.leaseKeepAlive({ id }).catch(() => {}), 200);
+  t.after(() => clearInterval(timer));
+  return () => clearInterval(timer);
+}
+
+const said = (child: Child, pattern: RegExp) => child.ready(async () => assert.match(child.output, pattern));
+
+let servers: Servers[] = [];
+let remotes: RemoteEtcd[] = [];
+let old: EtcdApi;
+let fresh: EtcdApi;
+
+before(async () => {
+  servers = await Promise.all([startServers(canRun('etcd') ? 'etcd' : 'muster'), startServers('muster')]);
+  remotes = servers.map(({ endpoints }) => connectEtcd({ endpoints }));
+  [old, fresh] = remotes.map(({ api }) => api) as [EtcdApi, EtcdApi];
+  // The import needs seconds to find out that an old etcd was never compacted.
+  await compact();
+});
+
+after(async () => {
+  await Promise.all(remotes.map((remote) => remote.close()));
+  await Promise.all(servers.map((one) => one.stop()));
+});
+
+function start(t: TestContext, prefix: string, ...flags: string[]): Child {
+  const [from, to] = servers.map(({ addresses }) => addresses[0]) as [string, string];
+  const own = [`--prefix=${prefix}`, `--marker=marker/${prefix}`];
+  const child = new Child(MUSTERCTL, [`--endpoints=${from}`, 'import', ...own, ...flags, to]);
+  t.after(() => child.stop('SIGKILL'));
+  return child;
+}
+
+async function following(t: TestContext, prefix: string, ...flags: string[]): Promise<Child> {
+  const child = start(t, prefix, ...flags);
+  await said(child, /, verified/);
+  return child;
+}
+
+const arrives = (child: Child, prefix: string, expected: string) =>
+  child.ready(async () => assert.equal(await listed(fresh, prefix), expected));
+
+const compact = async () => old.compact({ revision: (await put(old, 'other', '')).header.revision ?? 0 });
+
+describe('an import beside clients of the destination', { concurrency: true, timeout: 60_000 }, () => {
+  test('their writes stay, and each conflict is reported', async (t) => {
+    const lease = await grant(old, 300);
+    for (const key of ['put', 'deleted', 'gone']) await put(old, `a/${key}`, 'old');
+    await put(old, 'a/revoked', 'old', lease);
+    const child = await following(t, 'a/');
+    for (const key of ['put', 'deleted', 'created']) await put(fresh, `a/${key}`, 'new');
+    await fresh.deleteRange({ key: bytes('a/gone') });
+    await fresh.leaseRevoke({ id: lease });
+    await old.deleteRange({ key: bytes('a/deleted') });
+    await put(old, 'a/revoked', 'late', lease);
+    for (const key of ['put', 'gone', 'created', 'plain']) await put(old, `a/${key}`, 'late');
+    await arrives(child, 'a/', 'put=new deleted=new created=new plain=late');
+    for (const key of ['put', 'deleted', 'gone', 'created', 'revoked'])
+      await said(child, new RegExp(`conflict: .*"a/${key}"`));
+  });
+
+  test('a lease that is renewed there keeps its keys, and one that nobody renews loses them', async (t) => {
+    const [moved, dead, revoked] = [
+      await grant(old, SHORT_TTL),
+      await grant(old, SHORT_TTL),
+      await grant(old, 300),
+    ];
+    const stops = [moved, dead].map((id) => renew(t, old, id));
+    for (const key of ['same', 'rewritten']) await put(old, `b/${key}`, 'old', moved);
+    for (const key of ['dead', 'reborn']) await put(old, `b/${key}`, 'old', dead);
+    await put(old, 'b/revoked', 'old', revoked);
+    const child = await following(t, 'b/');
+    await old.leaseRevoke({ id: revoked });
+    for (const stop of stops) stop();
+    const stop = renew(t, fresh, moved);
+    await put(fresh, 'b/rewritten', 'new');
+    await child.ready(async () => assert.equal(await listed(old, 'b/'), ''));
+    await put(old, 'b/reborn', 'again');
+    await arrives(child, 'b/', 'same=old rewritten=new reborn=again');
+    stop();
+    await arrives(child, 'b/', 'rewritten=new reborn=again');
+  });
+
+  test('keys that expire during a stall are restored in their order', async (t) => {
+    for (const key of ['z', 'a']) {
+      const lease = await grant(old, SHORT_TTL);
+      renew(t, old, lease);
+      await put(old, `c/${key}`, '', lease);
+    }
+    const child = await following(t, 'c/');
+    child.process.kill('SIGSTOP');
+    await arrives(child, 'c/', '');
+    child.process.kill('SIGCONT');
+    await arrives(child, 'c/', 'z= a=');
+    await said(child, /restored "c\/z"/);
+  });
+
+  test('a resumed import restores keys, reports a changed queue, and mends it with --overwrite', async (t) => {
+    const lease = await grant(old, SHORT_TTL);
+    renew(t, old, lease);
+    await put(old, 'd/leader', '', lease);
+    await put(old, 'd/waiter', '', await grant(old, 300));
+    const first = await following(t, 'd/');
+    first.process.kill('SIGSTOP');
+    await arrives(first, 'd/', 'waiter=');
+    await first.stop('SIGKILL');
+    const second = start(t, 'd/');
+    await said(second, /"d\/" have another order.*--overwrite/s);
+    assert.doesNotMatch(second.output, /verified/);
+    assert.equal(await listed(fresh, 'd/'), 'waiter= leader=');
+    await second.stop('SIGINT');
+    await following(t, 'd/', '--overwrite');
+    assert.equal(await listed(fresh, 'd/'), 'leader= waiter=');
+  });
+
+  test('a key with another lease is a difference', async (t) => {
+    await put(old, 'e/k', 'v', await grant(old, 300));
+    await (await following(t, 'e/')).stop('SIGINT');
+    await put(fresh, 'e/k', 'v');
+    const child = start(t, 'e/', '--follow=false');
+    assert.equal(await child.exited, 'exit code 1');
+    assert.match(child.output, /"e\/k" has another value or lease/);
+  });
+
+  test('large values are copied, and one that does not fit is named', async (t) => {
+    for (const value of ['a', 'b']) await put(old, 'f/large', value.repeat(1_000_000));
+    const child = await following(t, 'f/');
+    await put(old, 'f/huge', 'a'.repeat(1_572_780));
+    await said(child, /"f\/huge" with its 1572780 bytes.*--max-request-bytes/);
+  });
+});
+
+test('compacted keys keep their order of creation, also when the import resumes', async (t) => {
+  const lease = await grant(old, 300);
+  await put(old, 'g/z', '1', lease);
+  await put(old, 'g/y', '1', lease);
+  for (const key of ['x', 'w', 'v']) await put(old, `g/${key}`, '1');
+  const success = ['t', 'u'].map((key) => ({
+    type: 'put' as const,
+    put: { key: bytes(`g/${key}`), value: bytes('1') },
+  }));
+  await old.txn({ compare: [], success, failure: [] });
+  await put(old, 'g/z', '2', lease);
+  await put(old, 'g/t', '2');
+  await compact();
+  const first = await following(t, 'g/');
+  assert.equal(await listed(fresh, 'g/'), 'z=2 y=1 x=1 w=1 v=1 t=2 u=1');
+  const { kvs } = await fresh.range(under('g/'));
+  assert.equal(kvs[0]?.createRevision, kvs[1]?.createRevision);
+  await first.stop('SIGINT');
+
+  for (const key of ['x', 'v']) await old.deleteRange({ key: bytes(`g/${key}`) });
+  for (const key of ['x', 'w']) await put(old, `g/${key}`, '3');
+  await compact();
+  const refused = start(t, 'g/');
+  await said(refused, /the source is compacted .* --overwrite/);
+  await following(t, 'g/', '--overwrite');
+  assert.equal(await listed(fresh, 'g/'), 'z=2 y=1 w=3 t=2 u=1 x=3');
+});
+
+test('make-mirror, unlike the import, copies no leases and writes over the destination', async (t) => {
+  await put(old, 'h/k', 'old', await grant(old, 300));
+  const [from, to] = servers.map(({ addresses }) => addresses[0]) as [string, string];
+  const child = new Child(MUSTERCTL, [`--endpoints=${from}`, 'make-mirror', '--prefix=h/', to]);
+  t.after(() => child.stop('SIGKILL'));
+  await arrives(child, 'h/', 'k=old');
+  await put(fresh, 'h/k', 'new');
+  await put(old, 'h/k', 'late', await grant(old, 300));
+  await arrives(child, 'h/', 'k=late');
+  assert.equal((await fresh.range(under('h/'))).kvs[0]?.lease, 0n);
+});
