@@ -12,6 +12,9 @@ type HealthQuery = {
   readonly serializable: boolean;
 };
 
+/** The alarms that make a member unhealthy. */
+export const ALARMS = ['NOSPACE', 'CORRUPT'] as const;
+
 /** The key need not exist. */
 const PROBE = { key: new TextEncoder().encode('health'), keysOnly: true, limit: 1 } as const;
 
@@ -55,7 +58,7 @@ export async function checkHealth(api: EtcdApi, query: HealthQuery, options: Cal
     // The member's own disk error is more informative than the alarm's name.
     const trouble = excluded.has('NOSPACE') || !status ? undefined : ownTrouble(status);
     if (trouble !== undefined) return unhealthy(`ALARM NOSPACE: ${trouble}`);
-    for (const name of ['NOSPACE', 'CORRUPT']) {
+    for (const name of ALARMS) {
       if (raised.includes(name)) return unhealthy(`ALARM ${name}`);
     }
     if (!query.serializable && status?.leader === 0n) return unhealthy('RAFT NO LEADER');

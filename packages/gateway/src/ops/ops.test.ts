@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { KvError } from '@muster/contract';
@@ -55,6 +56,21 @@ function patient() {
   };
   return { api, get, gateway };
 }
+
+test('a flood of health checks shares its reads, and like one of scrapes is answered over several turns', async (t) => {
+  const { api, get } = patient();
+  const { mock } = t.mock.method(api, 'range');
+  for (const path of ['/health?exclude=', '/livez?exclude=', '/readyz?exclude=', '/metrics?']) {
+    mock.resetCalls();
+    let answered = 0;
+    for (let i = 0; i < 500; i++) void get(`${path}${i}`).then(() => answered++);
+    for (let before = 0; before < 500; before = answered) {
+      await nextTurn();
+      assert.ok(answered - before <= 130, `${answered - before} answers to ${path} in one turn`);
+    }
+    assert.ok(mock.callCount() <= 2, `${mock.callCount()} reads for ${path}`);
+  }
+});
 
 test('/health', async () => {
   const { api, get, gateway } = patient();

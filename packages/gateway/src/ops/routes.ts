@@ -1,8 +1,18 @@
 /** Serves health, version and metrics at etcd's paths and in its formats. */
+import { type Clock, utf8 } from '@muster/base';
 import type { EtcdApi } from '@muster/kv';
 import { type Context, Hono } from 'hono';
-import { type Check, checkHealth, LIVEZ_CHECKS, permitted, READYZ_CHECKS, runChecks } from './health.ts';
+import {
+  ALARMS,
+  type Check,
+  checkHealth,
+  LIVEZ_CHECKS,
+  permitted,
+  READYZ_CHECKS,
+  runChecks,
+} from './health.ts';
 import type { Metrics } from './metrics.ts';
+import { SharedProbes } from './shared-probes.ts';
 
 export type VersionInfo = {
   /** Each version has three numbers. `cluster` is `not_decided` until the members agree on one. */
@@ -13,6 +23,7 @@ export type VersionInfo = {
 
 type OpsDeps = {
   readonly api: EtcdApi;
+  readonly clock: Clock;
   readonly metrics: Metrics;
   readonly version: () => VersionInfo;
 };
@@ -28,40 +39,62 @@ const OPTIONS = {
 
 const TEXT = { 'Content-Type': 'text/plain; charset=utf-8' };
 
-export function opsRoutes({ api, metrics, version }: OpsDeps): Hono {
+export function opsRoutes({ api, clock, metrics, version }: OpsDeps): Hono {
   const app = new Hono();
+  const probes = new SharedProbes(clock);
   app.get('/health', async (c) => {
     if (c.req.method !== 'GET') return onlyGet();
     const query = {
-      exclude: c.req.queries('exclude') ?? [],
+      exclude: ALARMS.filter((name) => c.req.queries('exclude')?.includes(name)),
       serializable: c.req.query('serializable') === 'true',
     };
-    const { ok, reason } = await checkHealth(api, query, OPTIONS);
+    const health = probes.run(JSON.stringify(query), () => checkHealth(api, query, OPTIONS));
+    const { ok, reason } = await probes.inTurn(c, health);
     metrics.health(ok);
     return c.body(JSON.stringify({ health: String(ok), reason }), ok ? 200 : 503, TEXT);
   });
-  checkRoutes(app, api, 'livez', LIVEZ_CHECKS);
-  checkRoutes(app, api, 'readyz', READYZ_CHECKS);
+  checkRoutes(app, api, probes, 'livez', LIVEZ_CHECKS);
+  checkRoutes(app, api, probes, 'readyz', READYZ_CHECKS);
   app.get('/version', (c) => {
     if (c.req.method !== 'GET') return onlyGet();
     const { server, cluster, storage } = version();
     return c.json({ etcdserver: server, etcdcluster: cluster, storage });
   });
-  app.all('/debug/vars', async (c) => c.json(await vars(api)));
+  app.all('/debug/vars', async (c) =>
+    c.json(
+      await probes.inTurn(
+        c,
+        probes.run('vars', () => vars(api)),
+      ),
+    ),
+  );
+  const encoded = new WeakMap<Promise<string>, Promise<Uint8Array>>();
   app.all('/metrics', async (c) => {
-    return c.body(await metrics.scrape(), 200, { 'Content-Type': metrics.registry.contentType });
+    const text = metrics.scrape();
+    const bytes = encoded.get(text) ?? text.then(utf8);
+    encoded.set(text, bytes);
+    const body = (await probes.inTurn(c, bytes)) as Uint8Array<ArrayBuffer>;
+    return c.body(body, 200, { 'Content-Type': metrics.registry.contentType });
   });
   for (const path of ['/health', '/livez', '/readyz', '/version']) app.all(path, onlyGet);
   return app;
 }
 
-function checkRoutes(app: Hono, api: EtcdApi, name: string, checks: ReadonlyMap<string, Check>): void {
+function checkRoutes(
+  app: Hono,
+  api: EtcdApi,
+  probes: SharedProbes,
+  name: string,
+  own: ReadonlyMap<string, Check>,
+): void {
+  const checks = new Map<string, Check>();
+  for (const [check, run] of own) checks.set(check, (...args) => probes.run(check, () => run(...args)));
   const answer = async (c: Context, selected: ReadonlyMap<string, Check>): Promise<Response> => {
     const query = {
       verbose: c.req.query('verbose') !== undefined,
       exclude: c.req.queries('exclude') ?? [],
     };
-    const { ok, text } = await runChecks(selected, api, query, OPTIONS);
+    const { ok, text } = await probes.inTurn(c, runChecks(selected, api, query, OPTIONS));
     return c.body(text, ok ? 200 : 503, TEXT);
   };
   app.get(`/${name}`, (c) => (c.req.method === 'GET' ? answer(c, checks) : onlyGet()));
