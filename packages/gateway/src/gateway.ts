@@ -326,10 +326,11 @@ function makeListener(
     requests.add(req, res);
     bodyDeadline.add(req);
     req.once('close', () => bodyDeadline.settle(req));
-    if (URGENT.test(req.url as string)) return void rest(req, res);
-    turns.begin(holderOf(req), () => (req.destroyed ? undefined : void rest(req, res)));
+    const { address, connection } = holderOf(req);
+    const queue = URGENT.test(req.url as string) ? `${address} health` : address;
+    turns.begin({ address: queue, connection }, () => (req.destroyed ? undefined : void rest(req, res)));
   }, budget);
 }
 
-/** Health checks skip the queue, because load balancers treat a slow server as a dead one. */
+/** Health checks do not wait behind the other requests of their address, because load balancers treat a slow server as a dead one. */
 const URGENT = /^\/(health|livez|readyz|version)\b/;

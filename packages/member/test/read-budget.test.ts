@@ -135,3 +135,22 @@ test("a follower lists a lease's keys itself, so the leader holds none of them f
   assert.deepEqual(listed.keys, keys);
   assert.equal(onLeader.mock.callCount(), 0);
 });
+
+test('one address cannot take all places for reads, writes or calls to the leader', async () => {
+  const cluster = new SimCluster(3, 1, { pendingReadsMax: 20, pendingMax: 20, forwardedMax: 20 });
+  const { api } = await cluster.elect();
+  const from = (address: string) => ({ caller: { address, connection: {}, over: false } });
+  const calls = [
+    (address: string) => api.range({ key: utf8('k') }, from(address)),
+    (address: string) => api.put({ key: utf8('k'), value: utf8('v') }, from(address)),
+    (address: string) => api.leaseTimeToLive({ id: 1n }, from(address)),
+  ];
+  for (let round = 0; round < 2; round++) {
+    const flood = Promise.allSettled(
+      calls.flatMap((call) => Array.from({ length: 50 }, () => call('10.0.0.1'))),
+    );
+    await cluster.wait(Promise.all(calls.map((call) => call('10.0.0.2'))));
+    const served = (await cluster.wait(flood)).filter(({ status }) => status === 'fulfilled');
+    assert.ok(served.length >= 3 * 17 && served.length <= 3 * 18, `${served.length} were served`);
+  }
+});

@@ -1,4 +1,4 @@
-import { mark, type Steps } from '@muster/base';
+import { mark, Shares, type Steps } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
 import {
   type ApplyOutcome,
@@ -40,10 +40,17 @@ export class Calls {
   readonly member: Member;
   readonly ports: AuthPorts;
   readonly gate: AuthGate;
+  /** These count what waits by client address, so that one address cannot take every place. */
+  readonly #reads: Shares;
+  readonly #writes: Shares;
+  readonly #leaderCalls: Shares;
 
   constructor(member: Member, ports: AuthPorts) {
     this.ports = ports;
     this.member = member;
+    this.#reads = new Shares(member.limits.pendingReadsMax);
+    this.#writes = new Shares(member.limits.pendingMax);
+    this.#leaderCalls = new Shares(member.limits.forwardedMax);
     this.gate = new AuthGate(member, ports.signedTokens, (options) => this.barrier(options));
   }
 
@@ -96,10 +103,11 @@ export class Calls {
   }
 
   /** Waits for a later turn of the event loop, so that many reads released together do not block it. */
-  #turn({ caller }: CallOptions): Promise<void> {
-    const { slices, limits } = this.member;
-    if (slices.size >= limits.pendingReadsMax) throw new KvError('TOO_MANY_REQUESTS');
-    return slices.turn(caller);
+  #turn(options: CallOptions): Promise<void> {
+    const leave = takePlace(this.#reads, options, '');
+    const turn = this.member.slices.turn(options.caller);
+    void turn.then(leave);
+    return turn;
   }
 
   /** Runs work that does not look at the state, in slices if it is long. */
@@ -176,8 +184,10 @@ export class Calls {
   async barrier(options: CallOptions): Promise<void> {
     this.admit(options);
     return new Promise((resolve, reject) => {
+      const leave = takePlace(this.#reads, options, '');
       const stop = onAbort(options.signal, reject);
       this.member.reads.wait(options.timeoutMs, (error) => {
+        leave();
         stop();
         if (error) reject(error);
         else resolve();
@@ -296,12 +306,14 @@ export class Calls {
     keptBytes: number,
   ): Promise<Result<T>> {
     return new Promise((resolve, reject) => {
+      const leave = takePlace(this.#writes, options);
       const stop = onAbort(options.signal, reject);
       let over = false;
       const done: WriteDone = (outcome, error) => {
         stop();
         if (over) return tellTookPlace(outcome, options);
         over = true;
+        leave();
         if (error) reject(error);
         else if (!outcome) reject(new KvError('INTERNAL', { detail: 'a write ended without an outcome' }));
         else if ('error' in outcome) {
@@ -350,8 +362,10 @@ export class Calls {
   ): Promise<Extract<MemberAnswer, { type: T }>> {
     this.admit(options);
     return new Promise((resolve, reject) => {
+      const leave = takePlace(this.#leaderCalls, options);
       const stop = onAbort(options.signal, reject);
       this.member.memberCalls.callLeader(call, options.timeoutMs, (answer, error) => {
+        leave();
         stop();
         if (error) reject(error);
         else if (answer?.type !== type)
@@ -360,6 +374,18 @@ export class Calls {
       });
     });
   }
+}
+
+/**
+ * Takes a place for the client's address and returns the function that frees it. Throws if the address has its share.
+ * A call without an address counts as `otherwise`, or not at all.
+ */
+function takePlace(places: Shares, { caller, source }: CallOptions, otherwise?: string): () => void {
+  const address = caller?.address ?? source ?? otherwise;
+  if (address === undefined) return () => {};
+  if (!places.hasRoom(address)) throw tooMany();
+  places.take(address);
+  return () => places.leave(address);
 }
 
 function tellTookPlace(outcome: ApplyOutcome | undefined, { tookPlace }: CallOptions): void {

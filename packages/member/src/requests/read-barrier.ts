@@ -11,6 +11,9 @@ type ReadWaiter = {
   readonly isUnaffected: (() => boolean) | undefined;
 };
 
+/** The leader has room for the lease calls of this many members, so that those do not crowd out its own reads. */
+const MEMBERS = 7;
+
 type Round = { readonly context: number; readonly startedMs: number; readonly waiters: ReadWaiter[] };
 
 /**
@@ -39,7 +42,9 @@ export class ReadBarrier {
   wait(timeoutMs: number | undefined, done: ReadWaiter['done'], isUnaffected?: () => boolean): void {
     const member = this.#member;
     if (!member.isServing) return done(new KvError('STOPPED'));
-    if (this.#count >= member.limits.pendingReadsMax) return done(new KvError('TOO_MANY_REQUESTS'));
+    const { pendingReadsMax, forwardedMax } = member.limits;
+    if (this.#count >= pendingReadsMax + MEMBERS * forwardedMax)
+      return done(new KvError('TOO_MANY_REQUESTS'));
     this.#count++;
     this.#queued.push({ deadlineMs: member.clock.nowMs() + member.timeoutMs(timeoutMs), done, isUnaffected });
     member.wake();
