@@ -1,4 +1,4 @@
-import type { StoredInstance } from './instance-document.ts';
+import { applying, type StoredInstance } from './instance-document.ts';
 
 /**
  * Returns an instance's record for Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`), or `undefined` if the
@@ -11,7 +11,7 @@ export function etcdEndpoint(
 ): { readonly key: string; readonly value?: string } | undefined {
   if (!etcdNaming) return undefined;
   const key = `${etcdNaming}/${id}`;
-  const { status, weight = 1 } = { ...own, ...override };
+  const { status, weight = 1 } = { ...own, ...applying(own, override) };
   const address = status === 'up' && weight > 0 ? addressOf(own) : undefined;
   // Metadata stays null: an object makes those versions of grpc-go panic that compare addresses.
   return address === undefined

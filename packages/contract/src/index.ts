@@ -27,6 +27,7 @@ export { etcdEndpoint } from './etcd-naming.ts';
 export { parseExactJson } from './exact-json.ts';
 export { isInstanceHost, isInstanceUrl } from './instance-address.ts';
 export {
+  applying,
   decodeOverride,
   decodeStored,
   type StoredInstance,

@@ -50,6 +50,13 @@ type StoredValue = {
   readonly modRevision: number;
 };
 
+/** Returns the part of an override that applies. An operator's `up` does not, while the owner is shutting down. */
+export function applying(own: Partial<StoredInstance>, override: InstanceOverride = {}): InstanceOverride {
+  return own.status === 'draining' && override.status === 'up'
+    ? { ...override, status: 'draining' }
+    : override;
+}
+
 /** Returns the instance as clients see it: the operator's overrides win over the registered fields. */
 export function shownInstance(
   { service, id }: { readonly service: string; readonly id: string },
@@ -68,7 +75,7 @@ export function shownInstance(
     weight: weight ?? 1,
     tags: tags ?? [],
     metadata: metadata ?? {},
-    ...override,
+    ...applying(own, override),
     ...(override && Object.keys(override).length > 0 ? { override } : {}),
     ...(stored ? {} : { malformed: true }),
     ...(kv.lease === 0n ? {} : { leaseId: idToHex(kv.lease) }),

@@ -1,4 +1,5 @@
 import {
+  applying,
   decodeStored,
   instanceOfKey,
   OVERRIDE_SUFFIX,
@@ -42,7 +43,14 @@ export function instanceOf(kv: KeyValue, namespace: string): InstanceDocument | 
   const { service, id } = name;
   const document = decodeStored(kv.value);
   const { override, ...own }: Partial<StoredInstance> = document ?? {};
-  const { url, address = '', port, zone = '', version = '', ...shown } = { ...own, ...override };
+  const {
+    url,
+    address = '',
+    port,
+    zone = '',
+    version = '',
+    ...shown
+  } = { ...own, ...applying(own, override) };
   const host = port !== undefined && address.includes(':') ? `[${address}]` : address;
   return {
     service,

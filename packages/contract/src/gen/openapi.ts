@@ -267,6 +267,7 @@ export interface paths {
          * Override an instance's fields, for example to drain it
          * @description Sets fields of `override`, which is stored separately from the owner's fields and takes precedence. `null`
          *     clears a field. The override outlives the registration and applies again when the instance registers again.
+         *     One exception lets instances shut down: an override `up` does not hide the owner's `draining`.
          *     `If-Match` and `If-None-Match` make the change conditional.
          */
         patch: operations["patchInstance"];

@@ -316,6 +316,16 @@ test('of instances that are gone for good so many overrides are kept, the newest
   assert.ok(ids.includes('stays') && ids.includes('x102') && !ids.includes('x0') && !ids.includes('x1'));
 });
 
+test("an operator's `up` does not hide that the owner is draining", async () => {
+  const { put, ask, at, list } = registry();
+  await put('a', { status: 'down' });
+  await ask(at('a'), putJson({ status: 'up' }, 'PATCH'));
+  assert.equal((await list())[0]?.status, 'up');
+  await put('a', { status: 'draining' });
+  const [shown] = await list();
+  assert.deepEqual([shown?.status, shown?.override], ['draining', { status: 'up' }]);
+});
+
 test('what an operator overrides stays over what the owner says, until it is taken away', async () => {
   const { put, ask, at, list } = registry();
   await put('a', { weight: 5, tags: ['blue'] });
