@@ -151,6 +151,14 @@ test('it holds for as long as it is renewed, with one put and no more than chang
   assert.equal(registry.puts.at(-1)?.health, 'critical');
 });
 
+test('a health check that returns no health counts as critical', async () => {
+  const { registry, pass, setHealth } = setup();
+  await pass(1000);
+  setHealth(false as never);
+  await pass(6_000);
+  assert.equal(registry.puts.at(-1)?.health, 'critical');
+});
+
 test('an instance that takes more than a second to say how it is is registered meanwhile', async () => {
   const { registry, pass, setHealth } = setup();
   const slow = deferred<'critical'>();

@@ -1,6 +1,7 @@
 import { type Chance, type Clock, type Deferred, deferred, type Timer } from '@muster/base';
 import {
   DEFAULT_NAMESPACE,
+  INSTANCE_HEALTHS,
   type InstancePut,
   idToHex,
   type KvEvent,
@@ -268,7 +269,10 @@ export class Reconciler {
     );
   }
 
-  /** A check that hangs for a whole ttl counts as `critical`. The next check starts only after it has returned. */
+  /**
+   * A check counts as `critical` if it throws, returns something other than a health, or hangs for a whole ttl. The next
+   * check starts only after it has returned.
+   */
   #checkHealth(check: () => Health | Promise<Health>, ttlMs: number, everyMs = ttlMs / 3): void {
     const { clock } = this.#options;
     const report = (health: Health) => {
@@ -278,6 +282,7 @@ export class Reconciler {
     this.#healthTimer = late;
     Promise.resolve()
       .then(check)
+      .then((health) => (INSTANCE_HEALTHS.includes(health) ? health : 'critical'))
       .catch((): Health => 'critical')
       .then((health) => {
         clock.cancel(late);
