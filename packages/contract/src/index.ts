@@ -107,6 +107,7 @@ export {
   type KvEvent,
   type KvItem,
   type KvSelection,
+  MASS_LOSS_MIN,
   type ServerFrame,
   type ServiceEvent,
   type ServiceItem,

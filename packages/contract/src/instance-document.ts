@@ -93,7 +93,7 @@ function urlOf({ address, port }: Pick<StoredInstance, 'address' | 'port'>): { r
 /** Sets fields of a stored document, or removes those given as `undefined`. Other fields stay unchanged. */
 export function withMembers(
   value: Uint8Array,
-  members: Heartbeat | { readonly override: InstanceOverride | undefined },
+  members: Heartbeat | Pick<StoredInstance, 'status'> | { readonly override: InstanceOverride | undefined },
 ): Uint8Array {
   const text = documentText(value);
   let before: unknown;

@@ -13,6 +13,9 @@ export const WATCH_VERSION = 1;
  */
 export const CALLER_RETURN_MS = 8_000;
 
+/** Callers keep expired instances as suspects only if at least this many of a service went together. */
+export const MASS_LOSS_MIN = 3;
+
 /** The two close codes that clients send. They stand alone so that browser bundles can omit `CloseCode`. */
 export const CLOSE_BAD_FRAME = 4400;
 export const CLOSE_SILENT = 4408;

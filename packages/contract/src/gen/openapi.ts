@@ -258,7 +258,8 @@ export interface paths {
         post?: never;
         /**
          * Deregister an instance
-         * @description Deletes the instance's key, and revokes its lease unless other keys are attached.
+         * @description Deletes the instance's key, and revokes its lease unless other keys are attached. In a service of three or more,
+         *     an instance that is `up` is set to `draining` first, so that callers do not take its removal for an expiry.
          */
         delete: operations["deleteInstance"];
         options?: never;

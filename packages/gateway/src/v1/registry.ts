@@ -1,6 +1,7 @@
 /** Implements registration, heartbeats, overrides and deregistration with leases and transactions. */
 import { equalBytes, utf8 } from '@muster/base';
 import {
+  applying,
   decodeStored,
   etcdEndpoint,
   type Heartbeat,
@@ -14,15 +15,24 @@ import {
   isInstanceUrl,
   KvError,
   leaseIdFromHex,
+  MASS_LOSS_MIN,
   parseSeconds,
   type StoredInstance,
   withMembers,
 } from '@muster/contract';
 import type { CallOptions, Compare, KeyValue, PutRequest, RequestOp, ResponseHeader } from '@muster/kv';
+import { permitted } from '../ops/health.ts';
 import { revisionOf, type V1Context } from './context.ts';
 import { badRequest } from './errors.ts';
 import { mirrored } from './etcd-naming.ts';
-import { encodeStored, type InstanceId, instanceKey, isSameOverride, storedFromPut } from './instances.ts';
+import {
+  encodeStored,
+  type InstanceId,
+  instanceKey,
+  isSameOverride,
+  serviceSpan,
+  storedFromPut,
+} from './instances.ts';
 import {
   forgetOverride,
   keepOverride,
@@ -200,15 +210,36 @@ export class Registry {
     call: CallOptions,
   ): Promise<ResponseHeader> {
     for (let attempt = 0; attempt < this.#context.limits.casAttempts; attempt++) {
-      const current = conditions && (await this.#read(name, call));
-      if (current) {
-        if (!current.kv) throw noSuchInstance(name);
-        this.#require(conditions, current);
-      }
-      const header = await this.#deleteIf(name, lease, current?.kv?.modRevision, call);
+      const current = await this.#read(name, call);
+      const { kv } = current;
+      if (!kv) throw noSuchInstance(name);
+      this.#require(conditions, current);
+      const marked = (lease ?? kv.lease) === kv.lease ? await this.#markLeaving(name, kv, call) : undefined;
+      const header = await this.#deleteIf(name, lease, conditions && (marked ?? kv.modRevision), call);
       if (header !== 'conflict') return header;
     }
     throw conflict();
+  }
+
+  /**
+   * Callers cannot tell a deletion from an expiry, and go on calling a service that loses most of its instances at once
+   * while they are `up`. Such an instance is therefore set to `draining` first. Returns its new revision, if it was.
+   */
+  async #markLeaving(name: InstanceId, kv: KeyValue, call: CallOptions): Promise<number | undefined> {
+    const stored = decodeStored(kv.value);
+    if (!stored || { ...stored, ...applying(stored, stored.override) }.status !== 'up') return undefined;
+    try {
+      const span = serviceSpan(name.ns, name.service);
+      const size = await permitted(this.#context.api.range({ ...span, countOnly: true }, call));
+      if (size !== undefined && size.count < MASS_LOSS_MIN) return undefined;
+      const value = withMembers(kv.value, { status: 'draining' });
+      const header = await this.#putIf(name, kv, { value, ignoreLease: true }, call);
+      return typeof header === 'string' ? undefined : revisionOf(header);
+    } catch (error) {
+      // A full store or an oversized document must not keep the instance from being deleted.
+      this.#context.log.debug({ err: error, service: name.service }, 'could not mark an instance as leaving');
+      return undefined;
+    }
   }
 
   /** Throws PRECONDITION_FAILED. The write that follows must compare the revision that was checked here. */

@@ -85,10 +85,9 @@ export const WAIT_REPEAT_MS = 60_000;
 export const PROBE_TIMEOUT_MS = 1_000;
 
 /**
- * If at least this many instances, and more than this fraction of a service, expire within the window, they are kept as
- * suspects.
+ * If at least `MASS_LOSS_MIN` instances, and more than this fraction of a service, expire within the window, they are
+ * kept as suspects.
  */
-export const MASS_LOSS_MIN = 3;
 export const MASS_LOSS_PART = 0.5;
 export const MASS_LOSS_WINDOW_MS = 10_000;
 export const SUSPECT_MAX_MS = 60_000;

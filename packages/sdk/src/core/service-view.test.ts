@@ -240,6 +240,16 @@ test('when most of a service expires at once, it stays for a minute as suspect, 
   );
 });
 
+test('a suspect that registers again outside the filter leaves the view', () => {
+  const setupView = setup();
+  const { begin, event } = setupView;
+  begin(['a', 'b', 'c', 'd']);
+  event(gone('a'), gone('b'), gone('c'));
+  event((rev) => ({ ...gone('a')(rev), filtered: true }) as ServiceEvent, gone('b'));
+  event(gone('d'));
+  assert.deepEqual(setupView.ids, ['b?', 'c?', 'd?']);
+});
+
 test('the guard does not hold back what goes on purpose, slowly, or is filtered out', () => {
   const onPurpose = setup();
   onPurpose.begin(['a', 'b', 'c']);

@@ -1,9 +1,14 @@
 import { type Clock, type Deferred, deferred, type Timer } from '@muster/base';
-import type { InstanceStatus, ServiceEvent, Instance as WireInstance } from '@muster/contract';
+import {
+  type InstanceStatus,
+  MASS_LOSS_MIN,
+  type ServiceEvent,
+  type Instance as WireInstance,
+} from '@muster/contract';
 import type { Connection } from './connection.ts';
 import { abortedError, closedError, MusterError } from './errors.ts';
 import { instanceIdentity, SERVICE_SHAPE } from './kv-shape.ts';
-import { MASS_LOSS_MIN, MASS_LOSS_PART, MASS_LOSS_WINDOW_MS, SUSPECT_MAX_MS } from './limits.ts';
+import { MASS_LOSS_PART, MASS_LOSS_WINDOW_MS, SUSPECT_MAX_MS } from './limits.ts';
 import { checkEvent, checkOptions } from './options.ts';
 import { Listeners, type Logger, type Off } from './status.ts';
 import { Subscription } from './subscription.ts';
@@ -234,18 +239,23 @@ export class LiveServiceView implements ServiceView {
   /** Returns the previous version of the instance, if the view had one. */
   #put(instance: Instance): Instance | undefined {
     const identity = instanceIdentity(instance);
-    const before = this.#live.get(identity) ?? this.#suspects.get(identity)?.instance;
+    const before = this.#take(identity);
     this.#live.set(identity, instance);
-    this.#changed();
-    this.#suspects.delete(identity);
-    this.#expired.delete(identity);
     return before;
   }
 
+  /** Forgets an instance, and returns it if it was live or a suspect. */
+  #take(identity: string): Instance | undefined {
+    const instance = this.#live.get(identity) ?? this.#suspects.get(identity)?.instance;
+    for (const map of [this.#live, this.#suspects, this.#expired]) map.delete(identity);
+    this.#changed();
+    return instance;
+  }
+
   #remove(identity: string, filtered: boolean): { instance: Instance; reason: RemovalReason } | undefined {
-    const instance = this.#live.get(identity);
+    // A suspect that is back outside the filter goes too.
+    const instance = (filtered || this.#live.has(identity)) && this.#take(identity);
     if (!instance) return undefined;
-    this.#live.delete(identity);
     if (filtered) return { instance, reason: 'filtered' };
     const meant = instance.status === 'draining' || instance.status === 'down';
     if (!meant) this.#expired.set(identity, { instance, goneAtMs: this.#clock.nowMs() });
@@ -301,8 +311,7 @@ export class LiveServiceView implements ServiceView {
   }
 
   #changed(): void {
-    this.#all = undefined;
-    this.#toCall = undefined;
+    this.#all = this.#toCall = undefined;
   }
 
   #onStatus(status: SessionStatus, cause: string | undefined): void {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { ServiceEvent } from '@muster/contract';
 import { putJson, serveV1, Watcher } from '../../../test/v1-harness.ts';
 
 test('a filtered view that resumes at a compaction learns that an instance has left the filter', async (t) => {
@@ -17,4 +18,27 @@ test('a filtered view that resumes at a compaction learns that an instance has l
   assert.deepEqual(events, [
     { type: 'delete', service: 'orders', id: 'a', modRevision: revision, filtered: true },
   ]);
+});
+
+test('callers can tell a deletion from an expiry, and learn of an instance that is back outside their filter', async (t) => {
+  const server = await serveV1();
+  t.after(() => server.stop());
+  const at = (id: string) => `/v1/services/orders/instances/${id}`;
+  for (const id of ['a', 'b', 'c']) await server.ask(at(id), putJson({ zone: 'a' }));
+  const watcher = await Watcher.open(server.port);
+  t.after(() => watcher.ws.close());
+  watcher.send({ t: 'sub', id: 'x', sel: { service: { name: 'orders', zone: 'a', calls: true } } });
+  await watcher.find('subd');
+  const headers = { 'if-match': (await server.ask(at('a'))).headers.get('etag') as string };
+  assert.equal((await server.ask(at('a'), { method: 'DELETE', headers })).status, 204);
+  await server.ask(at('b'), { method: 'DELETE' });
+  await server.ask(at('a'), putJson({ zone: 'b' }));
+  const seen = [];
+  while (seen.length < 4) {
+    const [event] = (await watcher.find('ev')).events as readonly ServiceEvent[];
+    seen.push(
+      event?.type === 'put' ? event.instance.status : `${event?.id} ${event?.filtered ? 'filtered' : 'gone'}`,
+    );
+  }
+  assert.deepEqual(seen, ['draining', 'a gone', 'b gone', 'a filtered']);
 });

@@ -67,7 +67,7 @@ export function serviceSelection(from: ServiceSelection): Selection {
       const instance = instanceOf(kv, ns);
       return matches(instance) ? JSON.stringify(instance) : undefined;
     },
-    event: (event) => serviceEvent(event, ns, shown),
+    event: (event) => serviceEvent(event, ns, shown, from.calls === true),
   };
 }
 
@@ -87,6 +87,7 @@ function serviceEvent(
   { type, kv, prevKv }: Event,
   ns: string,
   shown: (kv: KeyValue | undefined) => string | undefined,
+  isForCaller: boolean,
 ): string | undefined {
   const before = shown(prevKv);
   const prev = before ? `,"prev":${before}` : '';
@@ -94,7 +95,8 @@ function serviceEvent(
   if (now) return `{"type":"put","instance":${now}${prev}}`;
   // If the previous value was compacted, the delete is sent anyway: a redundant one is harmless.
   const isNew = type === 'put' && kv.version === 1;
-  if (!before && (isNew || prevKv)) return undefined;
+  // A caller may still keep an earlier registration of a new instance as a suspect.
+  if (!before && (isNew ? !isForCaller : prevKv)) return undefined;
   const name = instanceName(kv.key, ns);
   if (!name) return undefined;
   const filtered = type === 'put' ? { filtered: true } : {};
