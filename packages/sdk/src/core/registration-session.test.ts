@@ -141,6 +141,11 @@ const RACES: Record<string, Row[]> = {
     [written(16, 'other'), TAKEN, 'put L1'],
   ],
   'the watch sees a wiped store first': [...REGISTERED, [epoch('e2')], [missing(1), KEY_LOST, 'put L1']],
+  'a restored store has the lease, but an old document': [
+    ...REGISTERED,
+    [epoch('e2')],
+    [written(4, 'L1'), 'put L1'],
+  ],
   'a put sees a wiped store first': [
     ...UPDATING,
     [missing(11)],

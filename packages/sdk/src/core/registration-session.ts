@@ -209,9 +209,13 @@ export class RegistrationSession {
     this.#republish();
   }
 
-  /** An operator who undoes a drain cannot bring back the key for Go's resolver: only the owner's put creates it. */
+  /**
+   * An operator who undoes a drain cannot bring back the key for Go's resolver: only the owner's put creates it. And a
+   * store that has had no put yet was restored, so it has the document of the backup.
+   */
   #republish(): void {
-    if (this.#document.etcdNaming && this.#undoesPut(this.#amendedRev)) this.#needsPut = true;
+    if ((this.#document.etcdNaming || !this.#putRev) && this.#undoesPut(this.#amendedRev))
+      this.#needsPut = true;
   }
 
   #onPutFailed(error: MusterError): void {
