@@ -146,6 +146,19 @@ const RACES: Record<string, Row[]> = {
     [epoch('e2')],
     [written(4, 'L1'), 'put L1'],
   ],
+  'an attempt that was overtaken arrives after a later change': [
+    ...STARTED,
+    [
+      { type: 'put-done', rev: 10, ttlMs: 15_000, repeated: true },
+      'keep L1 from 0',
+      'registered',
+      'resolve 1',
+    ],
+    [change({ weight: 2 }), 'put L1 weight=2'],
+    [done(11), 'keep L1 from 0', 'resolve 2'],
+    [written(11, 'L1')],
+    [written(12, 'L1'), 'put L1 weight=2'],
+  ],
   'a put sees a wiped store first': [
     ...UPDATING,
     [missing(11)],

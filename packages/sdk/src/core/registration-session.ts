@@ -29,7 +29,7 @@ export type RegistrationInput =
   | { readonly type: 'timer' }
   /** The inputs that follow come from the store with this epoch. */
   | { readonly type: 'epoch'; readonly epoch: string }
-  | { readonly type: 'put-done'; readonly rev: number; readonly ttlMs: number }
+  | { readonly type: 'put-done'; readonly rev: number; readonly ttlMs: number; readonly repeated?: boolean }
   | { readonly type: 'put-failed'; readonly error: MusterError }
   | { readonly type: 'delete-done'; readonly error?: MusterError }
   | { readonly type: 'lease-lost'; readonly reason: LossReason }
@@ -100,6 +100,8 @@ export class RegistrationSession {
   #amendedRev = 0;
   #put: Put | undefined;
   #needsPut = false;
+  /** Some attempt at a put went unanswered, and a member may still apply it. */
+  #mayComeLate = false;
   #isBackingOff = false;
   #failures = 0;
   #repairs = 0;
@@ -158,8 +160,10 @@ export class RegistrationSession {
         this.#epoch = input.epoch;
         return;
       case 'put-done':
+        if (input.repeated) this.#mayComeLate = true;
         return this.#onPutDone(input.rev, input.ttlMs);
       case 'put-failed':
+        this.#mayComeLate = true;
         return this.#onPutFailed(input.error);
       case 'lease-lost':
         this.#replaceLease();
@@ -210,12 +214,13 @@ export class RegistrationSession {
   }
 
   /**
-   * An operator who undoes a drain cannot bring back the key for Go's resolver: only the owner's put creates it. And a
-   * store that has had no put yet was restored, so it has the document of the backup.
+   * Answers a later write under the current lease with a put, if the write may have brought back an old document: it may
+   * be a delayed attempt, or come from a backup if the store has had no put yet. And an operator who undoes a drain cannot
+   * bring back the key for Go's resolver. A put that is not needed changes nothing.
    */
   #republish(): void {
-    if ((this.#document.etcdNaming || !this.#putRev) && this.#undoesPut(this.#amendedRev))
-      this.#needsPut = true;
+    const isInDoubt = this.#mayComeLate || !this.#putRev || this.#document.etcdNaming;
+    if (isInDoubt && this.#undoesPut(this.#amendedRev)) this.#needsPut = true;
   }
 
   #onPutFailed(error: MusterError): void {

@@ -179,7 +179,7 @@ export class Reconciler {
       const epoch = response.header('x-store-epoch');
       if (epoch) this.#handle({ type: 'epoch', epoch });
       this.lastError = undefined;
-      outcome = { type: 'put-done', rev: modRevision, ttlMs: ttl * 1000 };
+      outcome = { type: 'put-done', rev: modRevision, ttlMs: ttl * 1000, repeated: response.repeated };
     } catch (thrown) {
       const error = errorOf(thrown);
       if (!this.#left) {

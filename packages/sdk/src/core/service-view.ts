@@ -110,7 +110,7 @@ export async function discover(
 /** Throws on a missing name, which plain JavaScript would otherwise send as "undefined". */
 export function checkName(name: unknown): void {
   if (typeof name === 'string' && name !== '') return;
-  throw new MusterError('BAD_REQUEST', `name: expected the name of a service, such as orders; got ${name}`);
+  throw new MusterError('BAD_REQUEST', `name: expected a service such as orders; got ${name}`);
 }
 
 export class LiveServiceView implements ServiceView {

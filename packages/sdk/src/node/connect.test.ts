@@ -75,13 +75,10 @@ test('a login of the environment is for its members alone', async (t) => {
 test('a registration without a name, or that nobody could call, is refused', async () => {
   await using muster = connect({ endpoints: 'http://127.0.0.1:1' });
   const register = (what: object) => muster.services.register(what as never);
-  await assert.rejects(
-    register({ service: 'orders', url: 'http://a/' }),
-    /name: expected the name of a service/,
-  );
+  await assert.rejects(register({ service: 'orders', url: 'http://a/' }), /name: expected a service/);
   await assert.rejects(register({ name: 'orders' }), /orders: expected url, or address and port/);
   await assert.rejects(register({ name: 'orders', address: 'a' }), /expected url, or address and port/);
-  await assert.rejects(muster.services.discover(undefined as never), /name: expected the name of a service/);
+  await assert.rejects(muster.services.discover(undefined as never), /name: expected a service/);
 });
 
 test('a URL that nobody could call is refused by the registry, and its owner hears it', async (t) => {
