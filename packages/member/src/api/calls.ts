@@ -43,14 +43,14 @@ export class Calls {
   /** These count what waits by client address, so that one address cannot take every place. */
   readonly #reads: Shares;
   readonly #writes: Shares;
-  readonly #leaderCalls: Shares;
+  readonly #memberCalls: Shares;
 
   constructor(member: Member, ports: AuthPorts) {
     this.ports = ports;
     this.member = member;
     this.#reads = new Shares(member.limits.pendingReadsMax);
     this.#writes = new Shares(member.limits.pendingMax);
-    this.#leaderCalls = new Shares(member.limits.forwardedMax);
+    this.#memberCalls = new Shares(member.limits.forwardedMax);
     this.gate = new AuthGate(member, ports.signedTokens, (options) => this.barrier(options));
   }
 
@@ -362,7 +362,7 @@ export class Calls {
   ): Promise<Extract<MemberAnswer, { type: T }>> {
     this.admit(options);
     return new Promise((resolve, reject) => {
-      const leave = takePlace(this.#leaderCalls, options);
+      const leave = takePlace(this.#memberCalls, options);
       const stop = onAbort(options.signal, reject);
       this.member.memberCalls.callLeader(call, options.timeoutMs, (answer, error) => {
         leave();

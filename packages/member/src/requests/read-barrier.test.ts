@@ -12,7 +12,7 @@ function setUp(options: { countMax?: number } = {}) {
     return { accepted: true } as const;
   };
   const soft = { leader: 2n };
-  const limits = { pendingReadsMax: options.countMax ?? 100 };
+  const limits = { pendingReadsMax: options.countMax ?? 100, forwardedMax: 0 };
   const barrier = new ReadBarrier(standIn({ limits }, { soft, raft: { readIndex } }));
   const results: (string | undefined)[] = [];
   const add = (timeoutMs?: number) => barrier.wait(timeoutMs, (error) => results.push(error?.code));
