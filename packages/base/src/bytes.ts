@@ -4,8 +4,9 @@ export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
 // Marked as pure so that bundlers drop them from pages that do not use them.
 const encoder = /* @__PURE__ */ new TextEncoder();
-const decoder = /* @__PURE__ */ new TextDecoder();
-const strictDecoder = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true });
+// By default a decoder drops a leading U+FEFF, which would make two different names one.
+const decoder = /* @__PURE__ */ new TextDecoder('utf-8', { ignoreBOM: true });
+const strictDecoder = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 export function utf8(text: string): Uint8Array {
   return (text.length <= SHORT_CHARS ? asciiBytes(text) : undefined) ?? encoder.encode(text);
@@ -24,7 +25,7 @@ function asciiBytes(text: string): Uint8Array | undefined {
   return bytes;
 }
 
-/** Decodes leniently: bad sequences become U+FFFD. */
+/** Decodes leniently: bad sequences become U+FFFD. A byte order mark is kept. */
 export function utf8Text(bytes: Uint8Array): string {
   return decoder.decode(bytes);
 }
@@ -32,8 +33,7 @@ export function utf8Text(bytes: Uint8Array): string {
 /** The text when `bytes` are valid UTF-8, else `undefined`. A byte order mark is kept. */
 export function utf8TextOrUndefined(bytes: Uint8Array): string | undefined {
   try {
-    const text = strictDecoder.decode(bytes);
-    return bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? `\ufeff${text}` : text;
+    return strictDecoder.decode(bytes);
   } catch {
     return undefined;
   }

@@ -680,3 +680,15 @@ test('what a user wrote is what the user could write when it was applied', async
   const { kvs } = await cluster.wait(get(leader, 'a', INTERNAL));
   assert.equal(utf8Text(kvs[0]?.value as Uint8Array), 'before');
 });
+
+test('a name that begins with a byte order mark is another name', async () => {
+  const cluster = await cluster3(1);
+  const m = await cluster.elect();
+  const root = await login(cluster, m, 'root');
+  const granted = m.api.userGrantRole({ user: 'ann', role: '\ufeffroot' }, root);
+  assert.equal(await cluster.wait(codeOf(granted)), 'ROLE_NOT_FOUND');
+  for (const name of ['\ufeffroot', '\ufeff\ufeffroot']) {
+    await cluster.wait(m.api.userAdd({ name, password: name }, root));
+    assert.equal(await cluster.wait(codeOf(put(m, 'k', await login(cluster, m, name)))), 'PERMISSION_DENIED');
+  }
+});

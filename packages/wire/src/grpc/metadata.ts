@@ -66,4 +66,4 @@ function isUtf8(header: string): boolean {
   }
 }
 const ASCII = /^[\x20-\x7e]*$/;
-const strict = new TextDecoder('utf-8', { fatal: true });
+const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
