@@ -149,3 +149,23 @@ test("long lists of a lease's keys take turns", async () => {
   assert.deepEqual(new Set(lengths), new Set([2000]));
   assert.ok(served.indexOf('one') < 5, `it was served after ${served.indexOf('one')} others`);
 });
+
+test('a read of minutes gives way to a compaction', async () => {
+  const { cluster, m } = await filled();
+  let success: RequestOp[] = Array(30).fill({
+    type: 'range',
+    range: { ...ALL, sortTarget: 'value', limit: 1 },
+  });
+  for (let depth = 0; depth < 2; depth++)
+    success = Array(30).fill({ type: 'txn', txn: { compare: [], success, failure: [] } });
+  let outcome = 'running';
+  m.api.txn({ compare: [], success, failure: [] }).then(
+    () => (outcome = 'done'),
+    (error) => (outcome = KvError.from(error).code),
+  );
+  await cluster.run(31_000);
+  assert.equal(outcome, 'running', 'it is left alone while nothing waits for it');
+  const { header } = await cluster.wait(put(m, 'k10', 'after'));
+  await cluster.wait(m.api.compact({ revision: header.revision as number, physical: true }));
+  assert.equal(outcome, 'TIMEOUT');
+});

@@ -25,6 +25,9 @@ const OLD_REVISION_RETRIES = 3;
 /** The first version of the peer protocol whose members know `putTotalMax`. */
 const ROOM_SINCE = 4;
 
+/** A read keeps compaction from freeing its revision, so one that has taken this long gives way to it. */
+const PINNED_MS = 30_000;
+
 const tooMany = () => new KvError('TOO_MANY_REQUESTS');
 
 /** A read returns this if an image replaced the state under it, so that it has to start over. */
@@ -129,8 +132,9 @@ export class Calls {
     { caller, signal }: CallOptions,
     stepsOf: (machine: StateMachine) => Steps<T>,
   ): Steps<WithHeader<T> | typeof REPLACED> {
-    const { machine } = this.member;
+    const { machine, clock } = this.member;
     const steps = stepsOf(machine);
+    const beganMs = clock.nowMs();
     let heldBytes = 0;
     try {
       for (;;) {
@@ -140,6 +144,10 @@ export class Calls {
         yield;
         if (this.member.machine !== machine) return REPLACED;
         if (caller?.over || signal?.aborted) throw new KvError('CANCELED');
+        if (machine.compactionPending && clock.nowMs() - beganMs > PINNED_MS) {
+          const detail = `the read has taken over ${PINNED_MS / 1000} s and holds up a compaction: split it, or read in pages`;
+          throw new KvError('TIMEOUT', { detail });
+        }
       }
     } finally {
       steps.return(undefined as never);
