@@ -14,7 +14,7 @@ import type { Planted } from './planted.ts';
 const { values } = parseArgs({
   options: {
     only: { type: 'string' },
-    'seeds-max': { type: 'string', default: '400' },
+    'seeds-max': { type: 'string', default: '600' },
     jobs: { type: 'string', default: '2' },
     from: { type: 'string', default: '1' },
     /** Seconds after which a run that does not end is given up. */
