@@ -45,8 +45,9 @@ export type WatchStats = {
  * Hands the events of applied revisions to watchers (docs/etcd-behaviour.md#28-watch).
  *
  * Watchers of one range with equal options are a group. A synced group gets one batch object per revision, shared by
- * all its sinks. A watcher whose sink is full, or for which a turn has no time left, is a cursor and nothing else; when it has room it is refilled, in slices
- * and in turns with the others, from a bounded ring of recent revisions or from the store, until it is synced again.
+ * all its sinks. A watcher whose sink is full, or for which a turn has no time left, is a cursor and nothing else. When
+ * it has room it is refilled, in slices and in turn by client, from a bounded ring of recent revisions or from the
+ * store, until it is synced again.
  * When compaction overtakes a cursor it is canceled with the compact revision.
  *
  * Sinks are called from `publish`, from `closeAll` and from turns taken with `clock.defer`, never from inside a call
@@ -166,7 +167,8 @@ export class WatchHub implements WatcherOwner, Audience {
   }
 
   /**
-   * Starts a watch; see `EtcdApi.watch`. `revoke` checks the rights of `holder`, and the watch takes the turns of `client`.
+   * Starts a watch; see `EtcdApi.watch`. `revoke` checks the rights of `holder`. The watch counts against the share of
+   * `client`'s address, and catches up in that client's turns.
    */
   watch(request: WatchRequest, sink: WatchSink, holder: Origin = 'anonymous', client?: Owner): WatchHandle {
     const watcher = this.#makeWatcher(request, sink, holder, client);

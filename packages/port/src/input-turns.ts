@@ -94,6 +94,7 @@ export class InputTurns {
     reader(socket);
   }
 
+  /** Moves a socket that `serve` has taken to another queue, from its next input on. */
   setLane(socket: Socket, lane: Lane): void {
     const input = this.#known.get(socket);
     if (input !== undefined) input.lane = lane;
