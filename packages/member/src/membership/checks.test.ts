@@ -79,6 +79,11 @@ describe('strict reconfiguration checks', () => {
     assert.equal(remove(view('up', 'down', 'learner'), 3n), 'allowed', 'a learner goes whenever');
   });
 
+  it('lets go of a member that has only just connected, but does not rely on one that stays', () => {
+    assert.equal(remove(view('up', 'up', 'young'), 3n), 'allowed');
+    assert.equal(remove(view('up', 'up', 'young'), 2n), 'UNHEALTHY_CLUSTER');
+  });
+
   it('promotes where enough have started', () => {
     assert.equal(
       outcome(() => checkPromote(view('up', 'learner'))),

@@ -41,14 +41,14 @@ export function checkAdd(view: ClusterView, isLearner: boolean): void {
 
 export function checkRemove(view: ClusterView, leaving: MemberInfo): void {
   if (leaving.isLearner) return;
-  const voters = votersOf(view);
-  const staying = voters.filter((member) => member.id !== leaving.id);
+  const staying = votersOf(view).filter((member) => member.id !== leaving.id);
   const started = staying.filter(isStarted).length;
   if (staying.length === 0 || started < majority(staying.length))
     throw new KvError('MEMBER_NOT_ENOUGH_STARTED');
   // Removing a member that is down cannot shrink the running majority.
   if (leaving.id !== view.self && view.connectedForMs(leaving.id) === undefined) return;
-  if (healthy(view, voters) - 1 < majority(staying.length)) throw new KvError('UNHEALTHY_CLUSTER');
+  // etcd subtracts the leaving member from the healthy ones even if it was not among them.
+  if (healthy(view, staying) < majority(staying.length)) throw new KvError('UNHEALTHY_CLUSTER');
 }
 
 export function checkPromote(view: ClusterView): void {
