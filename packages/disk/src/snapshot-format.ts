@@ -12,7 +12,8 @@ import { Collector, crc32c, mark } from '@muster/base';
 import { readU64, writeU64 } from './wal/record.ts';
 
 const MAGIC = Buffer.from('MUSTSNAP', 'latin1');
-const VERSION = 1;
+/** An image holds the records of the data file, so it has the same versions (lmdb/schema.ts). */
+const VERSION = 2;
 const SNAPSHOT_HEADER_BYTES = 24;
 const BLOCK_HEADER_BYTES = 8;
 const SNAPSHOT_END_BYTES: number = BLOCK_HEADER_BYTES + 8;
@@ -157,7 +158,8 @@ export class SnapshotParser {
     if (b.length < SNAPSHOT_HEADER_BYTES) return false;
     if (b.compare(MAGIC, 0, 8, 0, 8) !== 0) throw this.#damaged('it does not begin like an image');
     const version = b.readUInt32LE(8);
-    if (version !== VERSION) throw this.#damaged(`its version is ${version}, this program reads ${VERSION}`);
+    if (version < 1 || version > VERSION)
+      throw this.#damaged(`its version is ${version}, this program reads ${VERSION}`);
     this.#tag = readU64(b, 16);
     this.#crc = crc32c(b, 0, 0, SNAPSHOT_HEADER_BYTES);
     this.#consume(SNAPSHOT_HEADER_BYTES);

@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { type TestContext, test } from 'node:test';
-import { binaryString, expectMarks, fromBinaryString, Prng, utf8 } from '@muster/base';
+import { binaryString, concatBytes, expectMarks, fromBinaryString, Prng, utf8 } from '@muster/base';
 import { type Bounds, type Command, checkLease, StateMachine } from '@muster/kv';
-import { type LmdbEngine, openEngine } from './engine.ts';
+import { DATA_FILE, type LmdbEngine, openEngine } from './engine.ts';
 import { CHUNK_BYTES } from './long-keys.ts';
+import { encodeNumber, openEnvironment, tableNumber } from './schema.ts';
 import { Store } from './store.ts';
 
 const flush = (engine: LmdbEngine): Promise<void> =>
@@ -13,11 +15,12 @@ const flush = (engine: LmdbEngine): Promise<void> =>
 
 /** Keys that share long prefixes and differ around every multiple of a chunk. */
 function randomKey(prng: Prng): Uint8Array {
-  const length = Math.max(1, prng.int(0, 3) * CHUNK_BYTES + prng.int(-2, 2));
+  const length = Math.max(1, prng.pick([0, 1, 2, 3, 4, 5, 33, 34, 36]) * CHUNK_BYTES + prng.int(-2, 2));
   const key = new Uint8Array(length).fill(prng.pick([0, 97, 255]));
+  const differs = prng.pick([0.02, 0.2, 0.6]);
   for (let at = CHUNK_BYTES - 1; at < length + CHUNK_BYTES; at += CHUNK_BYTES) {
     const i = Math.min(at + prng.int(-1, 2), length - 1);
-    if (prng.chance(0.6)) key[i] = prng.pick([0, 1, 97, 254, 255]);
+    if (prng.chance(differs)) key[i] = prng.pick([0, 1, 97, 254, 255]);
   }
   if (prng.chance(0.3)) key[length - 1] = prng.int(0, 255);
   return key;
@@ -39,7 +42,12 @@ function compare(engine: LmdbEngine, twin: Map<string, number>, bounds: Bounds, 
 }
 
 test('keys of any length keep their order, whatever is written, deleted and flushed', async (t) => {
-  expectMarks(t, 'disk: open-unit-split-off-a-layer', 'disk: room-of-long-keys-emptied');
+  expectMarks(
+    t,
+    'disk: open-unit-split-off-a-layer',
+    'disk: room-of-long-keys-emptied',
+    'disk: link-of-long-keys-split',
+  );
   for (let seed = 0; seed < 6; seed++) {
     const prng = new Prng(seed);
     const directory = mkdtempSync(`${tmpdir()}/muster-long-`);
@@ -125,6 +133,42 @@ function opened(t: TestContext): LmdbEngine {
   });
   return engine;
 }
+
+test('a scan that passes a key of a megabyte takes a few cursors, and none to resume behind it', (t) => {
+  const engine = opened(t);
+  const keys = [1, 2].map((last) => new Uint8Array(1_000_000).fill(120).fill(last, -1));
+  for (const key of keys) engine.put('keys', key, Uint8Array.of(1));
+  const scans = t.mock.method(Store.prototype, 'iterate');
+  assert.equal([...engine.iterate('keys')].length, 2);
+  assert.ok(scans.mock.callCount() < 20, `${scans.mock.callCount()} scans`);
+  scans.mock.resetCalls();
+  const [next] = engine.iterate('keys', { from: keys[1] as Uint8Array });
+  assert.equal(next?.[0].at(-1), 2);
+  assert.equal(scans.mock.callCount(), 2, 'one in the table and one in the last room');
+});
+
+test('long keys in a file of format version 1 are read, and new ones join them', async (t) => {
+  const directory = mkdtempSync(`${tmpdir()}/muster-long-`);
+  t.after(() => rmSync(directory, { recursive: true }));
+  const chunk = new Uint8Array(CHUNK_BYTES).fill(120);
+  const marker = concatBytes(chunk, Uint8Array.of(0));
+  const below = (room: Uint8Array) => createHash('sha256').update(room).update(chunk).digest();
+  const first = below(new Uint8Array(32).fill(tableNumber('keys')));
+  const { root, tables } = openEnvironment(`${directory}/${DATA_FILE}`);
+  tables[tableNumber('system')]?.putSync('format', encodeNumber(1));
+  tables[tableNumber('keys')]?.putSync(marker, new Uint8Array(0));
+  tables[tableNumber('overflow')]?.putSync(concatBytes(first, marker), new Uint8Array(0));
+  tables[tableNumber('overflow')]?.putSync(concatBytes(below(first), Uint8Array.of(120)), Uint8Array.of(1));
+  await root.close();
+
+  const engine = openEngine(directory);
+  const keyOf = (length: number) => new Uint8Array(length).fill(120);
+  engine.put('keys', keyOf(9000), Uint8Array.of(2));
+  assert.equal(engine.get('keys', keyOf(3801))?.[0], 1);
+  const found = [...engine.iterate('keys')].map(([key, value]) => `${key.length}: ${value[0]}`);
+  assert.deepEqual(found, ['3801: 1', '9000: 2']);
+  await engine.close();
+});
 
 test('deleting long keys in order does not pass the earlier deletions again and again', async (t) => {
   const engine = opened(t);

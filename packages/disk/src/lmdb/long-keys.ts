@@ -1,10 +1,10 @@
 /**
  * Stores keys of any length, although LMDB limits their size.
  *
- * A long key is cut into chunks. Its own table holds only a marker: the first chunk followed by a zero byte, which
- * sorts exactly where the long keys that start with this chunk belong. The rest of the key goes into the table
- * `overflow`, prefixed with a hash of the preceding chunks (called a "room"). A rest that is still too long is split
- * the same way. Order is kept on every level.
+ * Long keys form a radix tree over chunks. A key's own table holds only a marker: the first chunk followed by a zero
+ * byte, which sorts exactly where the long keys that start with this chunk belong. The marker's value is a `Link`: the
+ * further chunks that all those keys share, and the name of a "room". The rest of each key is stored in the table
+ * `overflow` behind that name, and a rest that is still too long is split the same way. Order is kept on every level.
  */
 import { createHash } from 'node:crypto';
 import { concatBytes, EMPTY_BYTES, mark } from '@muster/base';
@@ -16,7 +16,9 @@ import type { Store } from './store.ts';
 export const CHUNK_BYTES = 1900;
 const ROOM_BYTES = 32;
 const OVERFLOW = tableNumber('overflow');
-const MARKER_VALUE = EMPTY_BYTES;
+/** Each level costs a cursor, so links are long. But a much shorter key with the same first chunk reads them too. */
+const SHARED_CHUNKS_MAX = 32;
+const ZERO = new Uint8Array(1);
 
 /** Where keys are looked up: the store, or a view of it. */
 export type StoreReader = Pick<Store, 'get' | 'iterate'>;
@@ -25,18 +27,24 @@ export function isLong(key: Uint8Array): boolean {
   return key.length > CHUNK_BYTES;
 }
 
-/** The stored form of a long key, and the markers that lead to it. */
+/** Where a marker leads. `shared` is a whole number of chunks, and every key in the room goes on behind them. */
+type Link = { readonly room: Uint8Array; readonly shared: Uint8Array };
+
+/** A key of LMDB. */
+type Place = { readonly table: number; readonly key: Uint8Array };
+
+/** How far the tree leads towards a key: the markers passed, and the rest of the key in the last one's room. */
 type Path = {
-  readonly key: Uint8Array;
-  readonly markers: readonly {
-    readonly table: number;
-    readonly key: Uint8Array;
-    readonly room: Uint8Array;
-  }[];
+  readonly markers: readonly (Place & Link)[];
+  readonly room: Uint8Array;
+  readonly rest: Uint8Array;
+  /** If `rest` is long, the link of its marker, which only other keys share. */
+  readonly stray?: Link | undefined;
 };
 
-function roomOf(outer: Uint8Array, chunk: Uint8Array): Uint8Array {
-  return new Uint8Array(createHash('sha256').update(outer).update(chunk).digest());
+/** A room is named after the bytes that lead to it, so it keeps its name when a link above it is split. */
+function roomOf(outer: Uint8Array, bytes: Uint8Array): Uint8Array {
+  return new Uint8Array(createHash('sha256').update(outer).update(bytes).digest());
 }
 
 /** Each table has its own rooms, so that equal keys in two tables do not collide. */
@@ -44,44 +52,91 @@ function tableRoom(table: number): Uint8Array {
   return new Uint8Array(ROOM_BYTES).fill(table);
 }
 
-function markerOf(chunk: Uint8Array): Uint8Array {
-  const marker = new Uint8Array(chunk.length + 1);
-  marker.set(chunk);
-  return marker;
+/** The marker of a long key, or of a long rest. */
+function markerOf(key: Uint8Array): Uint8Array {
+  return concatBytes(key.subarray(0, CHUNK_BYTES), ZERO);
 }
 
-function pathOf(table: number, key: Uint8Array): Path {
+/** Decodes the value of the marker for `chunk` in the room `outer`. In format version 1 it was always empty. */
+function linkOf(value: Uint8Array, outer: Uint8Array, chunk: Uint8Array): Link {
+  if (value.length === 0) return { room: roomOf(outer, chunk), shared: EMPTY_BYTES };
+  return { room: value.subarray(0, ROOM_BYTES), shared: value.subarray(ROOM_BYTES) };
+}
+
+function putLink(store: Store, { table, key }: Place, { room, shared }: Link): void {
+  store.put(table, key, concatBytes(room, shared));
+}
+
+/** Where the marker of a long rest is: in the key's own table for a whole key, or else in `room`. */
+function markerPlace(table: number, key: Uint8Array, room: Uint8Array, rest: Uint8Array): Place {
+  if (rest.length === key.length) return { table, key: markerOf(rest) };
+  return { table: OVERFLOW, key: concatBytes(room, markerOf(rest)) };
+}
+
+function pathOf(store: StoreReader, table: number, key: Uint8Array): Path {
   const markers: Path['markers'][number][] = [];
   let room = tableRoom(table);
-  let prefix: Uint8Array = EMPTY_BYTES;
-  let at = 0;
-  for (; key.length - at > CHUNK_BYTES; at += CHUNK_BYTES) {
-    const chunk = key.subarray(at, at + CHUNK_BYTES);
-    const marker = { table: at === 0 ? table : OVERFLOW, key: concatBytes(prefix, markerOf(chunk)) };
-    room = roomOf(room, chunk);
-    prefix = room;
-    markers.push({ ...marker, room });
+  let rest = key;
+  while (isLong(rest)) {
+    const place = markerPlace(table, key, room, rest);
+    const value = store.get(place.table, place.key);
+    const link = value && linkOf(value, room, rest.subarray(0, CHUNK_BYTES));
+    const behind = rest.subarray(CHUNK_BYTES);
+    if (link === undefined || sideOf(behind, link.shared) !== 0) return { markers, room, rest, stray: link };
+    markers.push({ ...place, ...link });
+    room = link.room;
+    rest = behind.subarray(link.shared.length);
   }
-  return { key: concatBytes(room, key.subarray(at)), markers };
+  return { markers, room, rest };
+}
+
+/** Whether `key` sorts before (-1), among (0) or after (1) the keys that start with `prefix` and go on behind it. */
+function sideOf(key: Uint8Array, prefix: Uint8Array): number {
+  const order = Buffer.compare(key.subarray(0, prefix.length), prefix);
+  return order === 0 && key.length === prefix.length ? -1 : order;
 }
 
 export function getLong(store: StoreReader, table: number, key: Uint8Array): Uint8Array | undefined {
-  return store.get(OVERFLOW, pathOf(table, key).key);
+  const { room, rest } = pathOf(store, table, key);
+  return isLong(rest) ? undefined : store.get(OVERFLOW, concatBytes(room, rest));
 }
 
 export function putLong(store: Store, table: number, key: Uint8Array, value: Uint8Array): void {
-  const path = pathOf(table, key);
-  store.put(OVERFLOW, path.key, value);
-  for (const marker of path.markers) {
-    if (store.get(marker.table, marker.key) === undefined) store.put(marker.table, marker.key, MARKER_VALUE);
+  let { room, rest, stray } = pathOf(store, table, key);
+  while (isLong(rest)) {
+    const end = CHUNK_BYTES + shareable(rest.subarray(CHUNK_BYTES), stray?.shared);
+    const link = { room: roomOf(room, rest.subarray(0, end)), shared: rest.subarray(CHUNK_BYTES, end) };
+    putLink(store, markerPlace(table, key, room, rest), link);
+    if (stray) {
+      mark('disk: link-of-long-keys-split');
+      const left = stray.shared.subarray(link.shared.length);
+      const place = { table: OVERFLOW, key: concatBytes(link.room, markerOf(left)) };
+      putLink(store, place, { room: stray.room, shared: left.subarray(CHUNK_BYTES) });
+    }
+    room = link.room;
+    rest = rest.subarray(end);
+    stray = undefined;
   }
+  store.put(OVERFLOW, concatBytes(room, rest), value);
+}
+
+/** How many of the first bytes of `rest` a link can hold, in whole chunks, if it must also lead to `other`. */
+function shareable(rest: Uint8Array, other?: Uint8Array): number {
+  const chunks = Math.min(SHARED_CHUNKS_MAX, Math.ceil(rest.length / CHUNK_BYTES) - 1);
+  if (other === undefined) return chunks * CHUNK_BYTES;
+  const agree = (at: number): boolean =>
+    Buffer.compare(rest.subarray(at, at + CHUNK_BYTES), other.subarray(at, at + CHUNK_BYTES)) === 0;
+  let bytes = 0;
+  while (bytes < chunks * CHUNK_BYTES && agree(bytes)) bytes += CHUNK_BYTES;
+  return bytes;
 }
 
 /** Deletes the key, and every marker whose room that empties. */
 export function deleteLong(store: Store, table: number, key: Uint8Array): void {
-  const path = pathOf(table, key);
-  store.delete(OVERFLOW, path.key);
-  let removed = path.key;
+  const path = pathOf(store, table, key);
+  if (isLong(path.rest)) return;
+  let removed = concatBytes(path.room, path.rest);
+  store.delete(OVERFLOW, removed);
   for (const marker of [...path.markers].reverse()) {
     // Keys are mostly deleted in ascending order, and a scan from the room's start would pass all earlier deletions.
     const room = roomBounds(marker.room, {});
@@ -98,50 +153,76 @@ export function iterateWithLong(store: StoreReader, table: number, bounds: Bound
   return expand(store, table, bounds);
 }
 
-/** The iteration over one room. Its `bounds` are those of the remainders of keys. */
-type Level = { readonly entries: Iterator<Entry>; readonly room: Uint8Array; readonly bounds: Bounds };
+/** The iteration over one room. Its `bounds` are those of the rests of keys. */
+type Level = {
+  readonly entries: Iterator<Entry>;
+  readonly room: Uint8Array;
+  readonly bounds: Bounds;
+  /** The bytes that lead here from the level above, and the length of all that lead here from the top. */
+  readonly lead: readonly Uint8Array[];
+  readonly prefixBytes: number;
+};
 
-/** Replaces markers by their long keys. It keeps its own stack, because a key can have thousands of chunks. */
+/** Replaces markers by their long keys. It keeps its own stack, because a key can have thousands of levels. */
 function* expand(store: StoreReader, table: number, bounds: Bounds): Generator<Entry> {
   const top = store.iterate(table, outerBounds(bounds))[Symbol.iterator]();
-  const levels: Level[] = [{ entries: top, room: tableRoom(table), bounds }];
-  /** The common prefix, which the innermost room stands for in stored keys. */
-  const chunks: Uint8Array[] = [];
+  const levels: Level[] = [{ entries: top, room: tableRoom(table), bounds, lead: [], prefixBytes: 0 }];
   try {
     while (levels.length > 0) {
-      const level = levels[chunks.length] as Level;
+      const level = levels[levels.length - 1] as Level;
       const next = level.entries.next();
       if (next.done) {
         levels.pop();
-        chunks.pop();
         continue;
       }
       const [stored, value] = next.value;
-      const skip = chunks.length === 0 ? 0 : ROOM_BYTES;
+      const skip = levels.length === 1 ? 0 : ROOM_BYTES;
       if (stored.length - skip <= CHUNK_BYTES) {
-        yield skip === 0 ? next.value : [keyOf(chunks, stored.subarray(skip)), value];
+        yield skip === 0 ? next.value : [keyOf(levels, stored.subarray(skip)), value];
         continue;
       }
       const chunk = stored.subarray(skip, skip + CHUNK_BYTES);
-      if (bounds.keyBytes !== undefined && (chunks.length + 1) * CHUNK_BYTES >= bounds.keyBytes) {
-        yield [keyOf(chunks, chunk), EMPTY_BYTES];
+      const { room, shared } = linkOf(value, level.room, chunk);
+      const behindChunk = boundsBehind(chunk, level.bounds);
+      const rest = behindChunk && boundsBehind(shared, behindChunk);
+      if (rest === undefined) continue;
+      const prefixBytes = level.prefixBytes + CHUNK_BYTES + shared.length;
+      if (bounds.keyBytes !== undefined && prefixBytes >= bounds.keyBytes) {
+        yield [keyOf(levels, concatBytes(chunk, shared)), EMPTY_BYTES];
         continue;
       }
-      const room = roomOf(level.room, chunk);
-      const rest = boundsBehind(chunk, level.bounds);
-      const entries = store.iterate(OVERFLOW, roomBounds(room, outerBounds(rest)))[Symbol.iterator]();
-      levels.push({ entries, room, bounds: rest });
-      chunks.push(chunk);
+      levels.push({
+        entries: entriesIn(store, room, rest),
+        room,
+        bounds: rest,
+        lead: [chunk, shared],
+        prefixBytes,
+      });
     }
   } finally {
     for (const { entries } of levels.reverse()) entries.return?.();
   }
 }
 
-function keyOf(chunks: readonly Uint8Array[], rest: Uint8Array): Uint8Array {
-  const key = new Uint8Array(chunks.length * CHUNK_BYTES + rest.length);
-  for (const [i, chunk] of chunks.entries()) key.set(chunk, i * CHUNK_BYTES);
-  key.set(rest, chunks.length * CHUNK_BYTES);
+/** A scan that resumes behind a long key descends through all its levels, so it opens a cursor only on the way back. */
+function* entriesIn(store: StoreReader, room: Uint8Array, bounds: Bounds): Generator<Entry> {
+  const stored = roomBounds(room, outerBounds(bounds));
+  const startsAtMarker = !bounds.reverse && bounds.from !== undefined && isLong(bounds.from);
+  const link = startsAtMarker ? store.get(OVERFLOW, stored.from) : undefined;
+  if (link !== undefined) yield [stored.from, link];
+  yield* store.iterate(OVERFLOW, link ? { ...stored, from: concatBytes(stored.from, ZERO) } : stored);
+}
+
+function keyOf(levels: readonly Level[], rest: Uint8Array): Uint8Array {
+  const key = new Uint8Array((levels[levels.length - 1] as Level).prefixBytes + rest.length);
+  let at = 0;
+  for (const { lead } of levels) {
+    for (const bytes of lead) {
+      key.set(bytes, at);
+      at += bytes.length;
+    }
+  }
+  key.set(rest, at);
   return key;
 }
 
@@ -150,27 +231,25 @@ function outerBounds(bounds: Bounds): Bounds {
   const { from, to } = bounds;
   if ((from?.length ?? 0) <= CHUNK_BYTES && (to?.length ?? 0) <= CHUNK_BYTES) return bounds;
   const outer: { -readonly [K in keyof Bounds]: Bounds[K] } = { ...bounds };
-  if (from && isLong(from)) outer.from = markerOf(from.subarray(0, CHUNK_BYTES));
+  if (from && isLong(from)) outer.from = markerOf(from);
   // One past the marker.
-  if (to && isLong(to)) outer.to = concatBytes(markerOf(to.subarray(0, CHUNK_BYTES)), new Uint8Array(1));
+  if (to && isLong(to)) outer.to = concatBytes(markerOf(to), ZERO);
   return outer;
 }
 
-/** Translates the bounds for the remainders of keys that start with `chunk`, which must lie within them. */
-function boundsBehind(chunk: Uint8Array, bounds: Bounds): Bounds {
-  const behind: { -readonly [K in keyof Bounds]: Bounds[K] } = {};
-  if (bounds.reverse) behind.reverse = true;
-  if (bounds.from && beginsWith(bounds.from, chunk)) behind.from = bounds.from.subarray(chunk.length);
-  if (bounds.to && beginsWith(bounds.to, chunk)) behind.to = bounds.to.subarray(chunk.length);
-  return behind;
+/** Translates the bounds for the rests of keys behind `prefix`. Returns `undefined` if they exclude all those keys. */
+function boundsBehind(prefix: Uint8Array, { from, to, reverse }: Bounds): Bounds | undefined {
+  const fromSide = from ? sideOf(from, prefix) : -1;
+  const toSide = to ? sideOf(to, prefix) : 1;
+  if (fromSide > 0 || toSide < 0) return undefined;
+  return {
+    ...(reverse && { reverse }),
+    ...(from && fromSide === 0 && { from: from.subarray(prefix.length) }),
+    ...(to && toSide === 0 && { to: to.subarray(prefix.length) }),
+  };
 }
 
-function beginsWith(key: Uint8Array, chunk: Uint8Array): boolean {
-  if (key.length <= chunk.length) return false;
-  return Buffer.compare(key.subarray(0, chunk.length), chunk) === 0;
-}
-
-function roomBounds(room: Uint8Array, bounds: Bounds): Bounds {
+function roomBounds(room: Uint8Array, bounds: Bounds): Bounds & { readonly from: Uint8Array } {
   return {
     ...bounds,
     from: concatBytes(room, bounds.from ?? EMPTY_BYTES),

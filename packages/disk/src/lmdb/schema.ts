@@ -11,7 +11,8 @@ export const STORE_TABLES = [...TABLES, 'overflow', 'system'] as const;
 type StoreTable = (typeof STORE_TABLES)[number];
 export const TABLE_COUNT: number = STORE_TABLES.length;
 
-const FORMAT_VERSION = 1;
+/** Version 2 added links to the markers of long keys. A file of version 1 is valid as it is, and is only relabelled. */
+const FORMAT_VERSION = 2;
 const FORMAT_KEY = 'format';
 export const TAG_KEY = 'flushedTag';
 /** The maximum file size. It reserves address space, not memory or disk, so that the map never has to move. */
@@ -73,9 +74,10 @@ export function openEnvironment(path: string, mapBytes: number = MAP_BYTES_DEFAU
       tables.push(root.openDB<Uint8Array, StoreKey>({ name, ...options } as never) as StoreDatabase);
     }
     const system = tables[tableNumber('system')] as StoreDatabase;
-    const version = system.get(FORMAT_KEY);
-    if (version === undefined) system.putSync(FORMAT_KEY, encodeNumber(FORMAT_VERSION));
-    else checkVersion(path, decodeNumber(version));
+    const stored = system.get(FORMAT_KEY);
+    const version = stored && decodeNumber(stored);
+    if (version === undefined || version === 1) system.putSync(FORMAT_KEY, encodeNumber(FORMAT_VERSION));
+    else checkVersion(path, version);
   });
   return { root, tables, path };
 }

@@ -134,9 +134,9 @@ test('a file of another format version is refused', () =>
   withEngine({}, async (engine, directory) => {
     await engine.environment.tables
       .at(-1)
-      ?.put('format', Buffer.from(new Float64Array([2]).buffer).reverse());
+      ?.put('format', Buffer.from(new Float64Array([3]).buffer).reverse());
     await engine.close();
-    assert.throws(() => openEngine(directory), /format version 2, this program reads 1/);
+    assert.throws(() => openEngine(directory), /format version 3, this program reads 2/);
   }));
 
 test('LMDB is not let into a full disk: what waits is in the way of nothing, and durable once there is room', async (t) => {
