@@ -70,6 +70,18 @@ export class ImportedLeases {
     await this.#each([...leases], (id) => this.refresh(id));
   }
 
+  /** Completes `lost`. A stall or an outage can end in the middle of a round of renewals, which then finds only some. */
+  async findLost(): Promise<void> {
+    const now = performance.now();
+    const overdue = [...this.#known].filter(
+      ([, lease]) => lease.state === 'live' && lease.targetUntil <= now,
+    );
+    await this.#each(
+      overdue.map(([id]) => id),
+      (id) => this.refresh(id),
+    );
+  }
+
   /**
    * Whether the source's deletion of a leased key at `revision` may be the expiry of a lease that the destination still
    * has. Its holder may have switched, so only the destination can tell when that lease ends.

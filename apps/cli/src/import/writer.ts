@@ -79,6 +79,7 @@ export class ImportWriter {
   /** Creates the keys that a lease's expiry at the destination took or held up, in their order. */
   async restore(copiedKeys: () => AsyncIterable<KeyValue>): Promise<void> {
     if (!this.hasKeysToRestore) return;
+    await this.#leases.findLost();
     const lost = new Set(this.#leases.lost);
     const freed = new Set(this.#freedKeys());
     this.#leases.lost.clear();
