@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { utf8 } from '@muster/base';
+import { ERRORS } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { localApi } from '../src/index.ts';
 import type { Member } from '../src/member.ts';
-import { codeOf, login, withUsers } from './auth-harness.ts';
+import { codeOf, login, watched, withUsers } from './auth-harness.ts';
 import { SimCluster, type SimMember } from './sim-cluster.ts';
 
 const INTERNAL: CallOptions = { internal: true };
@@ -87,4 +88,14 @@ test('a member without a majority still gives root a backup, and nobody else', a
   assert.equal(await cluster.wait(backup(follower, root)), 'ok');
   assert.equal(await cluster.wait(backup(follower, root), 50), 'ok', 'the second does not wait');
   assert.equal(await cluster.wait(backup(follower, {})), 'USER_EMPTY');
+});
+
+test('a watch that finds no room to wait for the newest rights is sent to another member', async () => {
+  const cluster = new SimCluster(3, 7, { pendingReadsMax: 1 });
+  await withUsers(cluster);
+  const leader = await cluster.elect();
+  const unknown = { token: 'aaaaaaaaaaaaaaaa.999999' };
+  const seen = [1, 2, 3].map(() => watched(leader, 'a', undefined, unknown));
+  await cluster.run(2000);
+  assert.deepEqual(seen.at(-1), [`canceled: ${ERRORS.UNAVAILABLE.text}`]);
 });

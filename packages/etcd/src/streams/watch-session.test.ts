@@ -263,3 +263,11 @@ test('a watch that a member could not begin in time fails its stream, so that th
   } as const;
   assert.throws(() => sink(refusal), /request timed out/);
 });
+
+test('a watch at a member that stops, or is too busy to check rights, fails its stream with a code that is retried', () => {
+  for (const { text } of [ERRORS.STOPPED, ERRORS.UNAVAILABLE]) {
+    const { sink } = open(PROTOBUF_FRAMES as Encoding<unknown, Out>, false);
+    const refusal = { type: 'canceled', header: HEADER, compactRevision: 0, reason: text } as const;
+    assert.throws(() => sink(refusal), new RegExp(text));
+  }
+});

@@ -28,10 +28,10 @@ type CreateRequest = WatchStreamRequest & { readonly type: 'create' };
 /** The id in responses that belong to no watch: a refused creation, or the progress of the whole stream. */
 const NO_WATCH_ID = -1n;
 /**
- * A learner serves no watches, and a new member may not catch up in time. Clients take a refused watch as final, but try
- * another member when the whole stream fails.
+ * A learner serves no watches, and another member may be stopping, or unable to catch up with the rights. Clients take a
+ * refused watch as final, but try another member when the whole stream fails.
  */
-const TRY_ELSEWHERE = ['LEARNER_UNSUPPORTED', 'TIMEOUT'] as const;
+const TRY_ELSEWHERE = ['LEARNER_UNSUPPORTED', 'TIMEOUT', 'STOPPED', 'UNAVAILABLE'] as const;
 
 /**
  * Serves the watches of one stream. Requests create them, cancel them and ask for their progress

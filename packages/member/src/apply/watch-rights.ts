@@ -1,4 +1,4 @@
-import { GrpcCode, KvError } from '@muster/contract';
+import { ERRORS, GrpcCode, KvError } from '@muster/contract';
 import { type AuthStore, checkRead, type Origin } from '@muster/kv';
 import type { MemberState } from '../state.ts';
 
@@ -21,7 +21,9 @@ export function revokeWatches({ hub, machine }: MemberState): void {
  * another member might not have keeps its plain text, by which the handlers recognise it.
  */
 export function watchReason(thrown: unknown): string {
-  const { row, message } = KvError.from(thrown);
+  const { code, row, message } = KvError.from(thrown);
+  // There was no room to wait for the newest rights. The plain text would mean a limit on watches, which is final.
+  if (code === 'TOO_MANY_REQUESTS') return ERRORS.UNAVAILABLE.text;
   if (row.retryable && row.grpc !== GrpcCode.INVALID_ARGUMENT) return message;
   return `rpc error: code = ${CODE_NAMES[row.grpc] ?? 'Unknown'} desc = ${message}`;
 }
