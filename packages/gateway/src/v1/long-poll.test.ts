@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { ManualClock } from '@muster/base';
-import { testV1 } from '../../test/v1-harness.ts';
+import { json, testV1 } from '../../test/v1-harness.ts';
 
 const put = (ask: ReturnType<typeof testV1>['ask'], key: string, body = 'v') =>
   ask(`/v1/kv/${key}`, { method: 'PUT', body });
@@ -189,4 +189,17 @@ test('a server that stops answers what it holds', async () => {
   await settle(clock);
   await v1.drain();
   assert.equal((await waiting).status, 304);
+});
+
+test('a long poll at a member that is cut off gives its advice once', async () => {
+  const { clock, ask, api } = held();
+  await put(ask, 'k');
+  const waiting = ask('/v1/kv/k', { headers: { 'if-none-match': '"2"', prefer: 'wait=30' } });
+  await settle(clock);
+  api.hub.closeAll('NO_LEADER');
+  await settle(clock);
+  assert.equal(
+    (await json(waiting)).detail,
+    'this member is cut off from the cluster: try another member, or read local state with consistency=serializable',
+  );
 });

@@ -191,6 +191,6 @@ export function cancelReason(compactRevision: number, reason: string): KvError {
 export function withRemedy(error: KvError): KvError {
   if (error.code === 'PERMISSION_DENIED' && error.detail === undefined)
     return new KvError('PERMISSION_DENIED', { detail: DENIED });
-  if (error.code !== 'NO_LEADER') return error;
+  if (error.code !== 'NO_LEADER' || error.detail?.endsWith(REMEDY)) return error;
   return new KvError('NO_LEADER', { detail: `${error.detail ?? LOST_LEADER}: ${REMEDY}` });
 }
