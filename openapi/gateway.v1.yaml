@@ -396,6 +396,7 @@ paths:
         "409": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "507": { $ref: "#/components/responses/Problem" }
   /v1/leases/keepalive:
     post:
       operationId: keepAliveLeases
@@ -651,6 +652,7 @@ paths:
         "412": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "507": { $ref: "#/components/responses/Problem" }
     delete:
       operationId: deleteInstance
       tags: [services]
@@ -697,6 +699,7 @@ paths:
         "404": { $ref: "#/components/responses/Problem" }
         "409": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "507": { $ref: "#/components/responses/Problem" }
   /v1/overrides:
     get:
       operationId: listOverrides
@@ -754,6 +757,7 @@ paths:
         "409": { $ref: "#/components/responses/Problem" }
         "415": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "507": { $ref: "#/components/responses/Problem" }
   /v1/services/{name}/observers:
     parameters:
       - $ref: "#/components/parameters/serviceName"
@@ -1731,6 +1735,9 @@ components:
         requestId: { type: string }
         revision: { type: integer }
         compactRevision: { type: integer }
+        removed:
+          type: boolean
+          description: With `NO_SPACE`, the instance asked for no more calls and was removed instead of changed.
         current:
           oneOf:
             - type: object

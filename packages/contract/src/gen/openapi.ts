@@ -920,6 +920,8 @@ export interface components {
             requestId?: string;
             revision?: number;
             compactRevision?: number;
+            /** @description With `NO_SPACE`, the instance asked for no more calls and was removed instead of changed. */
+            removed?: boolean;
             current?: {
                 modRevision?: number;
                 version?: number;
@@ -1609,6 +1611,7 @@ export interface operations {
             409: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
+            507: components["responses"]["Problem"];
         };
     };
     keepAliveLeases: {
@@ -2033,6 +2036,7 @@ export interface operations {
             412: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
+            507: components["responses"]["Problem"];
         };
     };
     deleteOverride: {
@@ -2068,6 +2072,7 @@ export interface operations {
             404: components["responses"]["Problem"];
             409: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
+            507: components["responses"]["Problem"];
         };
     };
     listOverrides: {
@@ -2145,6 +2150,7 @@ export interface operations {
             409: components["responses"]["Problem"];
             415: components["responses"]["Problem"];
             503: components["responses"]["Problem"];
+            507: components["responses"]["Problem"];
         };
     };
     listObservers: {

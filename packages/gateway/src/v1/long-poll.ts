@@ -173,6 +173,8 @@ class NextChange {
 const LOST_LEADER = 'this member is cut off from the cluster';
 const DENIED =
   'the roles of this user do not cover all keys of the request: ask root to grant the permission';
+export const FULL =
+  'the store has reached --quota-backend-bytes (alarm NOSPACE): compact it, delete what is not needed, and run `musterctl alarm disarm`';
 const REMEDY = 'try another member, or read local state with consistency=serializable';
 
 /** Converts the cancellation of a watch into an error. */
@@ -187,10 +189,12 @@ export function cancelReason(compactRevision: number, reason: string): KvError {
   return known ? withRemedy(known) : new KvError('WATCH_CANCELED', { detail: reason });
 }
 
-/** Adds advice to NO_LEADER, and to a PERMISSION_DENIED that has no detail. */
+/** Adds advice to NO_LEADER, and to a PERMISSION_DENIED or NO_SPACE that has no detail. */
 export function withRemedy(error: KvError): KvError {
   if (error.code === 'PERMISSION_DENIED' && error.detail === undefined)
     return new KvError('PERMISSION_DENIED', { detail: DENIED });
+  if (error.code === 'NO_SPACE' && error.detail === undefined)
+    return new KvError('NO_SPACE', { detail: `${error.message}: ${FULL}` });
   if (error.code !== 'NO_LEADER' || error.detail?.endsWith(REMEDY)) return error;
   return new KvError('NO_LEADER', { detail: `${error.detail ?? LOST_LEADER}: ${REMEDY}` });
 }

@@ -33,6 +33,7 @@ import {
   serviceSpan,
   storedFromPut,
 } from './instances.ts';
+import { FULL } from './long-poll.ts';
 import {
   forgetOverride,
   keepOverride,
@@ -93,8 +94,10 @@ export class Registry {
         const stored = storedFromPut(name, put, ttlSeconds, before, this.#context.clock.wallMs());
         const value = encodeStored(stored);
         const kept = await this.#keptLease(current.kv, before, wanted, ttlSeconds, call);
-        const held =
-          kept ?? (granted ??= await this.#grant(name, wanted, ttlSeconds, put.ttl !== undefined, call));
+        const own = (wanted ?? current.kv?.lease) === current.kv?.lease ? current.kv : undefined;
+        const refused = (error: unknown) => this.#removeIfMisleading(error, name, own, stored, call);
+        const grant = () => this.#grant(name, wanted, ttlSeconds, put.ttl !== undefined, call);
+        const held = kept ?? (granted ??= await grant().catch(refused));
         const former = { kv: current.kv, stored: before };
         const mirror = await mirrored(this.#context, name, true, former, { lease: held.lease, stored }, call);
         if (kept && current.kv && equalBytes(current.kv.value, value) && mirror.with.length === 0) {
@@ -103,7 +106,7 @@ export class Registry {
         }
         const write = { value, lease: held.lease };
         const more = { ...mirror, also: [...mirror.also, ...lasting.unchanged] };
-        const header = await this.#putIf(name, current.kv, write, call, more);
+        const header = await this.#putIf(name, current.kv, write, call, more).catch(refused);
         if (header === 'conflict') continue;
         if (header === 'lease gone') {
           granted = undefined;
@@ -140,10 +143,36 @@ export class Registry {
         return { ...registered, header: current.header, modRevision: kv.modRevision };
       }
       const value = withMembers(kv.value, beat);
-      const header = await this.#putIf(name, kv, { value, ignoreLease: true }, call);
+      const header = await this.#putIf(name, kv, { value, ignoreLease: true }, call).catch((error) =>
+        this.#removeIfMisleading(error, name, kv, { ...before, ...beat }, call),
+      );
       if (typeof header !== 'string') return { ...registered, header, modRevision: revisionOf(header) };
     }
     throw conflict();
+  }
+
+  /**
+   * Rethrows the error of an owner's write. A full store cannot record that the instance wants no more calls, but it
+   * can still delete, so the instance is removed first.
+   */
+  async #removeIfMisleading(
+    error: unknown,
+    name: InstanceId,
+    kv: KeyValue | undefined,
+    wanted: StoredInstance,
+    call: CallOptions,
+  ): Promise<never> {
+    if (!kv || KvError.from(error).code !== 'NO_SPACE') throw error;
+    const listed = decodeStored(kv.value);
+    if (!listed || !wantsCalls(listed) || wantsCalls(wanted)) throw error;
+    // A write that crosses the quota is applied although it is refused, and then the revision differs.
+    if ((await this.#deleteIf(name, undefined, kv.modRevision, call)) === 'conflict') throw error;
+    const detail = `${name.service}/${name.id} asks for no more calls and was removed, since that cannot be stored. It can register again when there is room, but ${FULL}`;
+    this.#context.log.warn(
+      { ...name },
+      'removed an instance that asks for no more calls, because of NOSPACE',
+    );
+    throw new KvError('NO_SPACE', { detail, extra: { removed: true } });
   }
 
   /** Sets or clears fields of the override, and returns the updated key. */
@@ -398,6 +427,11 @@ function withOverride(
   { override }: LastingOverride,
 ): StoredInstance | undefined {
   return override ? { status: 'up', health: 'unknown', ...stored, override } : stored;
+}
+
+function wantsCalls(stored: StoredInstance): boolean {
+  const { status, health, weight } = { ...stored, ...applying(stored, stored.override) };
+  return status === 'up' && health !== 'critical' && weight !== 0;
 }
 
 export function noSuchInstance(name: InstanceId): KvError {

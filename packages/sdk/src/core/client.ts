@@ -100,6 +100,7 @@ export function createClient(options: ConnectOptions, platform: Platform): OwnCl
     clock,
     prng,
     logger,
+    warnings: options.logger,
     namespace,
     randomId,
     closers,

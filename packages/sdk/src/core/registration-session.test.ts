@@ -72,6 +72,24 @@ const RACES: Record<string, Row[]> = {
     [failed(400), 'reject 2 E400', 'timer 100'],
     [TIMER, 'put L1 zone=z'],
   ],
+  'an instance that a full store has removed for a change comes back with that change': [
+    ...REGISTERED,
+    [change({ status: 'draining' }), 'put L1 status=draining'],
+    [
+      {
+        type: 'put-failed',
+        error: MusterError.fromProblem({ code: 'E507', title: 'no', removed: true }, 507),
+      },
+      'drop L1',
+      'lost: no',
+      'reject 2 E507',
+      'timer 100',
+    ],
+    [TIMER, 'put L2 status=draining'],
+    [failed(507), 'reject 2 E507', 'timer 200'],
+    [TIMER, 'put L2 status=draining'],
+    [done(12), 'keep L2 from 0', 'draining', 'resolve 2'],
+  ],
   'an empty snapshot older than the first put means nothing, before or after the response': [
     ...STARTED,
     [missing(9)],

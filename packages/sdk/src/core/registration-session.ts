@@ -225,6 +225,12 @@ export class RegistrationSession {
 
   #onPutFailed(error: MusterError): void {
     const { version } = this.#takePut();
+    if (error.problem?.removed) {
+      // A full store has removed the instance because of these changes, so it must not come back without them.
+      this.#document = { ...this.#document, ...this.#sent };
+      this.#replaceLease();
+      this.#lose(error.message);
+    }
     if (error.status === 409 || error.status === 410) {
       this.#replaceLease();
       this.#lose(`its lease was refused: ${error.message}`);

@@ -332,3 +332,19 @@ test('in a store that began anew it is put back at once, however low the revisio
   assert.equal(registry.puts.length, puts + 1);
   assert.equal(reconciler.state, 'registered');
 });
+
+test('the owner hears that a full store has removed its instance, even without a logger', async (t) => {
+  const warn = t.mock.method(console, 'warn', () => {});
+  const { registry, pass, reconciler, setHealth } = setup();
+  await pass(100);
+  const full = { code: 'NO_SPACE', detail: 'disarm the alarm' };
+  const answers = [{ ...full, removed: true }];
+  registry.put = () => ({ status: 507, body: answers.shift() ?? full });
+  setHealth('critical');
+  await pass(12_000);
+  assert.deepEqual([reconciler.state, reconciler.lastError?.code], ['lost', 'NO_SPACE']);
+  assert.deepEqual(
+    warn.mock.calls.map((call) => call.arguments),
+    [['Muster: disarm the alarm']],
+  );
+});

@@ -25,6 +25,7 @@ import {
 } from './registration-session.ts';
 import { Listeners, type Logger, type Off } from './status.ts';
 import { Subscription } from './subscription.ts';
+import { CONSOLE } from './waits.ts';
 
 export type RegistrationEvent = {
   readonly state: RegistrationState;
@@ -41,6 +42,8 @@ export type RegistrarOptions = {
   readonly clock: Clock;
   readonly prng: Chance;
   readonly logger: Logger;
+  /** Gets the warnings that must be seen. Default: the console. */
+  readonly warnings?: Logger | undefined;
   readonly namespace: string | undefined;
   readonly randomId: () => bigint;
 };
@@ -183,7 +186,8 @@ export class Reconciler {
     } catch (thrown) {
       const error = errorOf(thrown);
       if (!this.#left) {
-        if (!this.lastError) this.#warn('registering failed; retrying', error);
+        if (error.problem?.removed) (this.#options.warnings ?? CONSOLE).warn(`Muster: ${error.message}`);
+        else if (!this.lastError) this.#warn('registering failed; retrying', error);
         this.lastError = error;
       }
       outcome = { type: 'put-failed', error };
