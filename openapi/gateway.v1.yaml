@@ -1638,7 +1638,9 @@ components:
         name: { type: string }
         instances: { type: integer }
         status:
-          { type: object, description: Instance counts by status, additionalProperties: { type: integer } }
+          type: object
+          description: Instance counts by status. Values that are not instance documents count as `malformed`.
+          additionalProperties: { type: integer }
         health:
           { type: object, description: Instance counts by health, additionalProperties: { type: integer } }
     ServiceList:

@@ -847,7 +847,7 @@ export interface components {
         ServiceSummary: {
             name: string;
             instances: number;
-            /** @description Instance counts by status */
+            /** @description Instance counts by status. Values that are not instance documents count as `malformed`. */
             status: {
                 [key: string]: number;
             };

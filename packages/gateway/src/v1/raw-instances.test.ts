@@ -69,3 +69,12 @@ test("an override that the owner made up does not become the operator's", async 
   await patch({ status: 'down' });
   assert.deepEqual(await overrides(), [[{ status: 'down' }, true]]);
 });
+
+test('the list of services does not count a malformed document as up', async () => {
+  const { ask, raw } = registry();
+  await raw('config/a', { url: 'http://a:1' });
+  await raw('config/b', ['no document']);
+  assert.deepEqual((await json(ask('/v1/services'))).services, [
+    { name: 'config', instances: 2, status: { up: 1, malformed: 1 }, health: { unknown: 2 } },
+  ]);
+});

@@ -177,7 +177,9 @@ export function listServices(context: V1Context, request: V1Request<'listService
   });
 }
 
-function count(services: Map<string, ServiceSummary>, { service: name, status, health }: Instance): void {
+function count(services: Map<string, ServiceSummary>, instance: Instance): void {
+  const { service: name, health } = instance;
+  const status = instance.malformed ? 'malformed' : instance.status;
   const summary = services.get(name) ?? { name, instances: 0, status: {}, health: {} };
   summary.instances++;
   summary.status[status] = (summary.status[status] ?? 0) + 1;
