@@ -1083,7 +1083,7 @@ components:
     filterVersion:
       name: version
       in: query
-      description: "An exact version, or a range such as `^2.1`: the same major version, and not older."
+      description: "An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`."
       schema: { type: string, minLength: 1, maxLength: 64 }
     filterTag:
       {

@@ -1031,7 +1031,7 @@ export interface components {
         filterStatus: components["schemas"]["InstanceStatus"][];
         filterHealth: components["schemas"]["InstanceHealth"][];
         filterZone: string;
-        /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. */
+        /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. */
         filterVersion: string;
         /** @description The instance must have all of these tags. */
         filterTag: string[];
@@ -1793,7 +1793,7 @@ export interface operations {
                 status?: components["parameters"]["filterStatus"];
                 health?: components["parameters"]["filterHealth"];
                 zone?: components["parameters"]["filterZone"];
-                /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. */
+                /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. */
                 version?: components["parameters"]["filterVersion"];
                 /** @description The instance must have all of these tags. */
                 tag?: components["parameters"]["filterTag"];
@@ -2200,7 +2200,7 @@ export interface operations {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
                 zone?: components["parameters"]["filterZone"];
-                /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. */
+                /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. */
                 version?: components["parameters"]["filterVersion"];
                 /** @description The instance must have all of these tags. */
                 tag?: components["parameters"]["filterTag"];
@@ -2262,7 +2262,7 @@ export interface operations {
                 ns?: components["parameters"]["ns"];
                 status?: components["parameters"]["filterStatus"];
                 zone?: components["parameters"]["filterZone"];
-                /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. */
+                /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. */
                 version?: components["parameters"]["filterVersion"];
                 /** @description The instance must have all of these tags. */
                 tag?: components["parameters"]["filterTag"];

@@ -101,22 +101,35 @@ export function matchesFilter(instance: Instance, filter: InstanceFilter): boole
   return !metadata || Object.entries(metadata).every(([name, value]) => instance.metadata[name] === value);
 }
 
-/** Matches exactly, except that `^2.1` matches every version with major 2 from 2.1 on. */
+/**
+ * Matches exactly, except that `^2.1` matches every release with major 2 from 2.1 on. As in npm, a prerelease matches
+ * only a range that names a prerelease of the same numbers.
+ */
 export function matchesVersion(version: string | undefined, wanted: string): boolean {
   if (version === undefined) return false;
   if (!wanted.startsWith('^')) return version === wanted;
-  const least = numbersOf(wanted.slice(1));
-  const actual = numbersOf(version);
-  if (!least || !actual || actual[0] !== least[0]) return false;
-  for (let i = 1; i < least.length; i++) {
-    const difference = (actual[i] ?? 0) - (least[i] as number);
-    if (difference !== 0) return difference > 0;
+  const least = partsOf(wanted.slice(1));
+  const actual = partsOf(version);
+  if (!least || !actual || actual.numbers[0] !== least.numbers[0]) return false;
+  for (let i = 1; i < Math.max(least.numbers.length, actual.numbers.length); i++) {
+    const difference = (actual.numbers[i] ?? 0) - (least.numbers[i] ?? 0);
+    if (difference !== 0) return difference > 0 && !actual.pre;
   }
-  return true;
+  return !actual.pre || (least.pre !== undefined && !isEarlier(actual.pre, least.pre));
 }
 
-/** Parses `v2.1.3-rc.1` as `[2, 1, 3]`. */
-function numbersOf(version: string): number[] | undefined {
-  const match = /^v?(\d{1,9}(?:\.\d{1,9}){0,3})/.exec(version);
-  return match?.[1]?.split('.').map(Number);
+/** Parses `v2.1.3-rc.1+build` as the numbers `[2, 1, 3]` and the prerelease `['rc', '1']`. */
+function partsOf(version: string): { numbers: number[]; pre: string[] | undefined } | undefined {
+  const [, numbers, pre] = /^v?(\d{1,9}(?:\.\d{1,9}){0,3})(?:-([^+]{1,64}))?/.exec(version) ?? [];
+  return numbers === undefined
+    ? undefined
+    : { numbers: numbers.split('.').map(Number), pre: pre?.split('.') };
+}
+
+/** Orders prereleases as semver does: part by part, with numbers by value and before words. */
+function isEarlier(a: readonly string[], b: readonly string[]): boolean {
+  const at = b.findIndex((part, i) => part !== a[i]);
+  if (at < 0) return false;
+  const ordered = (part = '') => (/^\d+$/.test(part) ? ` ${part.padStart(64, '0')}` : part);
+  return ordered(a[at]) < ordered(b[at]);
 }
