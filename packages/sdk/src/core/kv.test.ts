@@ -68,3 +68,10 @@ test('a change that others are always faster with ends when its time is over', a
   await assert.rejects(kv.update('k', change, { timeout: '2s' }), { code: 'PRECONDITION_FAILED' });
   assert.equal(clock.nowMs(), 2000);
 });
+
+test('ifRevision: null, which kv.get returns for a missing key, is refused with advice', async () => {
+  const kv = createKv({ call: () => assert.fail('nothing may be sent') } as never);
+  const refusal = { code: 'BAD_REQUEST', message: /ifRevision.*ifAbsent/ };
+  await assert.rejects(kv.put('key', 'value', { ifRevision: null as never }), refusal);
+  await assert.rejects(kv.delete('key', { ifRevision: null as never }), refusal);
+});

@@ -396,6 +396,8 @@ function repeatOf({ ifAbsent, ifRevision }: PutOptions): Repeat {
 function conditionHeaders({ ifAbsent, ifRevision }: PutOptions): Record<string, string> {
   if (ifAbsent === true) return { 'if-none-match': '*' };
   if (ifRevision === undefined) return {};
+  if (ifRevision === null)
+    throw new MusterError('BAD_REQUEST', 'ifRevision is null: put a new key with ifAbsent');
   if (typeof ifRevision === 'number') return { 'if-match': `"${ifRevision}"` };
   const { modRevision, epoch } = ifRevision;
   return { 'if-match': `"${modRevision}"`, ...(epoch !== undefined && { 'x-store-epoch': epoch }) };
