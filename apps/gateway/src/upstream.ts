@@ -1,8 +1,10 @@
 /** Connects to the cluster behind the gateway, and tracks its version and reachability. */
+
 import { readFileSync } from 'node:fs';
 import type { Clock, Timer } from '@muster/base';
 import type { Logger } from '@muster/daemon/logger';
 import { asksForRights, type VersionInfo } from '@muster/gateway';
+import { tlsReason } from '@muster/port';
 import { StartRefused } from '@muster/port/start-refused';
 import { type ClientTls, type ConnectOptions, connectEtcd, type RemoteEtcd } from '@muster/wire';
 import { type FlagValues, misused } from './flags.ts';
@@ -105,7 +107,7 @@ export class Upstream {
       this.#brokenPems = '';
       this.#log.info({}, 'renewed certificates are in use');
     } catch (error) {
-      const { message } = error as Error;
+      const message = tlsReason(error as Error);
       if (message !== this.#brokenPems)
         this.#log.warn({ error: message }, 'renewed certificates cannot be used');
       this.#brokenPems = message;

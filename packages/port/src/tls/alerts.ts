@@ -15,9 +15,19 @@ const ALERTS: Readonly<Record<string, string>> = {
   120: 'the other side speaks none of the protocols that were offered (ALPN)',
 };
 
-/** Returns the explanation of a TLS alert, or else the error's own message. */
+/** OpenSSL writes `thread:error:code:library:function:reason:file:line:`. Only the reason helps an operator. */
+const OPENSSL_REASON = /error:[0-9A-F]{8}:[^:]*:[^:]*:([^:\n]+)/;
+const REASONS: Readonly<Record<string, string>> = {
+  'wrong version number':
+    'the other side does not speak TLS: check whether its URL should begin with http://',
+  'key values mismatch': 'the key does not belong to the certificate',
+};
+
+/** Explains a TLS alert or an error of OpenSSL. Any other error keeps its message. */
 export function tlsReason({ message }: Error): string {
   const number = /SSL alert number (\d+)/.exec(message)?.[1];
-  if (number === undefined) return message;
-  return ALERTS[number] ?? `the other side ended the TLS connection with alert ${number}`;
+  if (number !== undefined)
+    return ALERTS[number] ?? `the other side ended the TLS connection with alert ${number}`;
+  const reason = OPENSSL_REASON.exec(message)?.[1];
+  return reason === undefined ? message : (REASONS[reason] ?? `TLS failed: ${reason}`);
 }

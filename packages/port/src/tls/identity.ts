@@ -265,7 +265,7 @@ export class TlsIdentity {
       };
     } catch (error) {
       const files = Object.values(this.#files).join(', ');
-      throw new StartRefused(`${files}: ${error instanceof Error ? error.message : String(error)}`);
+      throw new StartRefused(`${files}: ${tlsReason(error as Error)}`);
     }
   }
 }
