@@ -1,3 +1,4 @@
+import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { type Server, TLSSocket } from 'node:tls';
 import type { BudgetShare, ByteBudget } from '@muster/base';
@@ -56,12 +57,15 @@ export function guardTls(
 class GuardedConnection {
   readonly #socket: Socket;
   readonly #identity: TlsIdentity;
+  readonly #edition: number;
   readonly #share: BudgetShare | undefined;
   readonly #admitted: (socket: TLSSocket) => void;
   /** A closed socket no longer knows these. */
   readonly #addresses: Partial<Socket>;
   readonly #stream: Ciphertext;
   #screen: HandshakeScreen | undefined;
+  /** The client's certificates, until the handshake is over. */
+  #shown: readonly X509Certificate[] = [];
 
   constructor(
     socket: Socket,
@@ -71,11 +75,13 @@ class GuardedConnection {
   ) {
     this.#socket = socket;
     this.#identity = identity;
+    this.#edition = identity.edition;
     this.#share = share;
     this.#admitted = admitted;
     const { remoteAddress, remotePort, remoteFamily, localAddress, localPort } = socket;
     this.#addresses = { remoteAddress, remotePort, remoteFamily, localAddress, localPort } as Partial<Socket>;
-    this.#screen = new HandshakeScreen(identity.chainCheck);
+    const check = identity.chainCheck;
+    this.#screen = new HandshakeScreen(check && ((chain) => check((this.#shown = chain))));
     this.#stream = new Ciphertext(socket, (chunk) => this.#filter(chunk));
     socket.once('close', () => share?.hold(0));
   }
@@ -127,6 +133,9 @@ class GuardedConnection {
     // Node only reports a broken record. It would go on reading, and keep all further input in memory.
     secure.on('error', () => secure.destroy());
     if (!identity.admits(secure)) return void secure.destroy();
+    identity.follow(secure, this.#edition, this.#shown);
+    this.#shown = [];
+    if (secure.destroyed) return;
     const { requireCertificate, verifyAddress } = identity.policy;
     if (!requireCertificate || !verifyAddress) return this.#admitted(secure);
     identity.admitsAddress(secure).then(

@@ -19,6 +19,7 @@ import { tlsReason } from './alerts.ts';
 import { chainRefusal, VERIFY_REASONS } from './chain.ts';
 import { cipherList, opensslCipher } from './cipher-suites.ts';
 import { type ChainCheck, HandshakeRefused } from './handshake-screen.ts';
+import { chainOf, type Issued, Revocations, shownBy } from './revocations.ts';
 import { type CertificateFile, Validity } from './validity.ts';
 
 type TlsFiles = {
@@ -69,6 +70,7 @@ type Loaded = {
   readonly server: SecureContextOptions;
   readonly client: SecureContext;
   readonly authorities: readonly X509Certificate[];
+  readonly revocations: Revocations;
   readonly validity: Validity;
 };
 
@@ -76,6 +78,8 @@ const PEM_CERTIFICATE = /-----BEGIN [A-Z0-9 ]*CERTIFICATE-----[\s\S]*?-----END [
 
 /** New connections trigger a check for changed files, at most this often. */
 const LOOK_MS = 200;
+/** With a revocation list, open connections trigger that check too, this often. */
+const FOLLOW_MS = 1000;
 /** At most this many refused clients are logged per window. */
 const REFUSALS_LOGGED = 20;
 const REFUSALS_WINDOW_MS = 10_000;
@@ -92,6 +96,9 @@ export class TlsIdentity {
   #broken = '';
   readonly #refusals = new LogThrottle(REFUSALS_LOGGED, REFUSALS_WINDOW_MS);
   readonly #addresses = new AddressCheck();
+  /** The open connections that a new revocation list could end. The ports' limits on connections bound them. */
+  readonly #followed = new Map<TLSSocket, readonly Issued[]>();
+  #following: NodeJS.Timeout | undefined;
 
   /** Reads the files. Throws `StartRefused`. */
   constructor(options: TlsIdentityOptions) {
@@ -167,6 +174,36 @@ export class TlsIdentity {
     this.#broken = '';
     this.#edition++;
     this.#log.info({ at: this.#name, certificate: this.#files.cert }, 'renewed TLS files are in use');
+    for (const [socket, chain] of this.#followed) this.#closeIfRevoked(socket, chain);
+  }
+
+  /**
+   * Closes a verified connection, incoming or outgoing, as soon as the other side's certificate is revoked. `edition` is
+   * the one with which its handshake began.
+   */
+  follow(socket: TLSSocket, edition: number, shown?: readonly X509Certificate[]): void {
+    if (this.#files.crl === undefined || socket.destroyed) return;
+    const { authorities, revocations } = this.#loaded;
+    // An authority may have two certificates. If OpenSSL knew that one is revoked, it has relied on the other.
+    const counts = (each: Issued) => edition !== this.#edition || !revocations.has(each);
+    const chain = chainOf(shown ?? shownBy(socket), authorities).filter(counts);
+    if (chain.length === 0) return;
+    this.#followed.set(socket, chain);
+    this.#following ??= setInterval(() => this.refresh(), FOLLOW_MS).unref();
+    socket.once('close', () => {
+      this.#followed.delete(socket);
+      if (this.#followed.size > 0) return;
+      clearInterval(this.#following);
+      this.#following = undefined;
+    });
+    this.#closeIfRevoked(socket, chain);
+  }
+
+  #closeIfRevoked(socket: TLSSocket, chain: readonly Issued[]): void {
+    if (socket.destroyed || !chain.some((each) => this.#loaded.revocations.has(each))) return;
+    const reason = VERIFY_REASONS.CERT_REVOKED;
+    this.#refuse({ ...remoteOf(socket), ...subjectOf(socket.getPeerCertificate()), reason });
+    socket.destroy();
   }
 
   /** Increases with every successful reload. */
@@ -229,12 +266,13 @@ export class TlsIdentity {
       return bytes;
     };
     const trusted = ca === undefined ? undefined : checkedAuthorities(ca, readCertificates(ca, 'authority'));
+    const lists = crl === undefined ? [] : revocationLists(read(crl));
     const common: SecureContextOptions = {
       minVersion,
       ...(maxVersion === undefined ? {} : { maxVersion }),
       ...(cipherSuites.length === 0 ? {} : { ciphers: cipherList(cipherSuites), honorCipherOrder: true }),
       ...(trusted === undefined ? {} : { ca: trusted }),
-      ...(crl === undefined ? {} : { crl: revocationLists(read(crl)) }),
+      ...(crl === undefined ? {} : { crl: lists }),
     };
     const own =
       cert === undefined || key === undefined ? {} : { cert: readCertificates(cert, 'own'), key: read(key) };
@@ -261,6 +299,7 @@ export class TlsIdentity {
         server,
         client,
         authorities,
+        revocations: new Revocations(lists),
         validity: new Validity(certificates, this.#name, this.#log),
       };
     } catch (error) {

@@ -11,7 +11,10 @@ export function openSocket(address: PeerAddress | string, env: Pick<PeerEnv, 'tl
   if (env.tls === undefined)
     return failed(`${host}:${port} wants TLS, and this member has no peer certificate`);
   const servername = isIP(host) === 0 ? { servername: host } : {};
-  return connectTls({ host, port, ...servername, ...env.tls.clientOptions });
+  const identity = env.tls;
+  const socket = connectTls({ host, port, ...servername, ...identity.clientOptions });
+  const { edition } = identity;
+  return socket.once('secureConnect', () => identity.follow(socket, edition));
 }
 
 function failed(reason: string): Socket {

@@ -1,0 +1,87 @@
+/** Finds revoked certificates for connections that are already open. OpenSSL consults its lists only in a handshake. */
+import type { X509Certificate } from 'node:crypto';
+import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import { certificateOf } from './chain.ts';
+
+type Element = { readonly tag: number; readonly body: Buffer };
+
+/** A certificate as a revocation list names it. Both parts are DER in hexadecimal. */
+export type Issued = { readonly issuer: string; readonly serial: string };
+
+const INTEGER = 0x02;
+const SEQUENCE = 0x30;
+
+export class Revocations {
+  readonly #byIssuer = new Map<string, { readonly madeAt: string; readonly serials: Set<string> }>();
+
+  /** Takes the PEM lists that OpenSSL has accepted. Like OpenSSL, it uses the first of an authority's newest lists. */
+  constructor(lists: readonly string[]) {
+    for (const pem of lists) {
+      const fields = signedFields(Buffer.from(pem.replace(/-----[^-]+-----/g, ''), 'base64'));
+      // RFC 5280, section 5.1. The version before these, the next update and the entries are all optional.
+      const [, name, thisUpdate, ...rest] = fields.slice(fields[0]?.tag === INTEGER ? 1 : 0);
+      const issuer = hexOf(name);
+      // Both of DER's formats for a time end in YYMMDDHHMMSSZ.
+      const madeAt = thisUpdate?.body.toString('latin1').slice(-13) ?? '';
+      if (madeAt <= (this.#byIssuer.get(issuer)?.madeAt ?? '')) continue;
+      const entries = elementsOf(rest.find(({ tag }) => tag === SEQUENCE)?.body);
+      const serials = new Set(entries.map(({ body }) => hexOf(elementsOf(body)[0])));
+      this.#byIssuer.set(issuer, { madeAt, serials });
+    }
+  }
+
+  has({ issuer, serial }: Issued): boolean {
+    return this.#byIssuer.get(issuer)?.serials.has(serial) ?? false;
+  }
+}
+
+/** Returns the certificates of a server that was dialled. For a client, Node may leave out those of its authorities. */
+export function shownBy(socket: TLSSocket): X509Certificate[] {
+  const chain = new Set<DetailedPeerCertificate>();
+  // A root is its own issuer.
+  for (
+    let each = socket.getPeerCertificate(true);
+    each?.raw && !chain.has(each);
+    each = each.issuerCertificate
+  )
+    chain.add(each);
+  return [...chain].map(({ raw }) => certificateOf(raw));
+}
+
+/** Names the first certificate that was shown, and every shown or trusted authority above it. */
+export function chainOf(
+  shown: readonly X509Certificate[],
+  authorities: readonly X509Certificate[],
+): Issued[] {
+  const chain = new Set(shown.slice(0, 1));
+  const issuers = [...shown, ...authorities];
+  for (const each of chain) for (const issuer of issuers) if (each.checkIssued(issuer)) chain.add(issuer);
+  return [...chain].map(({ raw }) => {
+    const fields = signedFields(raw);
+    const [serial, , issuer] = fields.slice(fields[0]?.tag === INTEGER ? 0 : 1);
+    return { issuer: hexOf(issuer), serial: hexOf(serial) };
+  });
+}
+
+/** Certificates and lists both begin with the sequence that their signature covers. */
+function signedFields(der: Buffer): Element[] {
+  return elementsOf(elementsOf(elementsOf(der)[0]?.body)[0]?.body);
+}
+
+/** Splits DER into its elements. It never throws, whatever the bytes are. */
+function elementsOf(der: Buffer = Buffer.alloc(0)): Element[] {
+  const elements: Element[] = [];
+  for (let at = 0; at + 2 <= der.length; ) {
+    const first = der[at + 1] as number;
+    const start = at + 2 + (first < 0x80 ? 0 : first - 0x80);
+    const length =
+      first < 0x80 ? first : der.subarray(at + 2, start).reduce((sum, byte) => sum * 256 + byte, 0);
+    elements.push({ tag: der[at] as number, body: der.subarray(start, start + length) });
+    at = start + length;
+  }
+  return elements;
+}
+
+function hexOf(element: Element | undefined): string {
+  return element?.body.toString('hex') ?? '';
+}
