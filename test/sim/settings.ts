@@ -105,6 +105,5 @@ function limitsOf(prng: Prng): Partial<MemberLimits> {
     pendingMax: prng.pick([8, 10_000]),
     leaseCheckpointMs: prng.pick([1000, 10_000]),
     readIndexRetryMs: prng.pick([200, 500]),
-    imagesKept: prng.int(1, 5),
   };
 }

@@ -109,10 +109,10 @@ export class SimImages implements ImageStore {
     );
   }
 
-  prune(keep: number, last: string): void {
+  prune(last: string): void {
     this.#fs.list(IMAGES, (_error, names = []) => {
       const images = names.filter((name) => name <= last).sort();
-      for (const name of images.slice(0, -keep)) this.#fs.remove(`${IMAGES}/${name}`, () => {});
+      for (const name of images) this.#fs.remove(`${IMAGES}/${name}`, () => {});
     });
   }
 

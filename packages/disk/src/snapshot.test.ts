@@ -148,7 +148,7 @@ test('a damaged image is refused wherever it is damaged, and the state stays', a
   await b.close();
 });
 
-test('prune keeps the newest and what is being sent', async (t) => {
+test('prune keeps later images and what is being sent', async (t) => {
   expectMarks(t, 'disk: image-being-read-is-kept');
   const { engine, store, root, close } = await site();
   for (let tag = 1; tag <= 8; tag++) {
@@ -158,22 +158,28 @@ test('prune keeps the newest and what is being sent', async (t) => {
   }
   const first = readdirSync(`${root}/snap`).sort()[0] as string;
   const reader = await store.openRead(first);
-  store.prune(100, '~');
+  const tags = () =>
+    readdirSync(`${root}/snap`)
+      .map((name) => Number.parseInt(name, 10))
+      .sort();
+  store.prune(first.replace('1', '6'));
   await create(store);
-  const kept = readdirSync(`${root}/snap`).sort();
-  assert.deepEqual(
-    kept.map((n) => Number.parseInt(n, 10)),
-    [1, 4, 5, 6, 7, 8],
-  );
+  assert.deepEqual(tags(), [1, 7, 8]);
   assert.ok((await reader.read(100)).length > 0);
   await reader.close();
-  // What is newer than the one that is named came in and may yet be wanted.
-  store.prune(1, kept[2] as string);
-  await create(store);
-  assert.equal(Number.parseInt(readdirSync(`${root}/snap`).sort()[0] as string, 10), 5);
-  store.prune(2, '~');
-  await create(store);
-  assert.equal(readdirSync(`${root}/snap`).length, 2);
+  await store.clear();
+  assert.deepEqual(tags(), []);
+  await close();
+});
+
+test('an image that would fill the disk is refused before a byte of it is written', async (t) => {
+  const { engine, store, root, close } = await site();
+  const bytes = 2 ** 52;
+  const refusal = { code: 'ENOSPC', message: /^make room for an image in .*snap: the disk is full/ };
+  await assert.rejects(store.receive('1.snap', bytes), refusal);
+  t.mock.method(engine, 'size', () => ({ total: bytes, inUse: bytes }));
+  await assert.rejects(create(store), refusal);
+  assert.deepEqual(readdirSync(`${root}/snap`), []);
   await close();
 });
 

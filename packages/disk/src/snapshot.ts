@@ -1,6 +1,6 @@
 import { assert, mark, utf8 } from '@muster/base';
 import type { ImageStore } from '@muster/member';
-import { called, type Fs, type FsFile } from './fs.ts';
+import { called, type Fs, type FsFile, isFull } from './fs.ts';
 import { inTransaction } from './lmdb/commit.ts';
 import { DATA_FILE, INSTALL_FILE, type LmdbEngine, LOCK_SUFFIX } from './lmdb/engine.ts';
 import {
@@ -26,7 +26,8 @@ import {
 
 /** Opening a data file takes three descriptors (data, lock, synchronous writes). The fourth is a reserve. */
 const DATA_FILE_DESCRIPTORS = 4;
-const SNAPSHOTS_KEPT_MAX = 5;
+/** While a large image is on the disk, there must still be room for this much of new writes. */
+const WRITES_BYTES = 32 * 1024 * 1024;
 const READ_CHUNK_BYTES = 1024 * 1024;
 /** The longest time for which writing an image blocks the event loop. */
 const SLICE_MS = 2;
@@ -99,10 +100,15 @@ export class DiskImageStore implements ImageStore {
     return this.#inTurn(() => this.#defragment());
   }
 
-  prune(keep: number, last: string): void {
-    void this.#inTurn(() => this.#prune(Math.min(keep, SNAPSHOTS_KEPT_MAX), last)).catch(() => {
+  prune(last: string): void {
+    void this.#inTurn(() => this.#prune(last)).catch(() => {
       // What cannot be removed now is removed next time.
     });
+  }
+
+  /** Removes all images. A member that starts has no use for those of its last run. */
+  clear(): Promise<void> {
+    return this.#inTurn(() => this.#prune(undefined));
   }
 
   path(name: string): string {
@@ -139,7 +145,7 @@ export class DiskImageStore implements ImageStore {
   async receive(name: string, size: number): Promise<SnapshotWriter> {
     const target = this.path(name);
     const parser = new SnapshotParser(name);
-    const draft = await this.#draft(target);
+    const draft = await this.#draft(target, size);
     return {
       write: async (chunk) => {
         parser.push(chunk);
@@ -172,7 +178,7 @@ export class DiskImageStore implements ImageStore {
       const number = tag ? decodeNumber(tag) : 0;
       const name = `${String(number).padStart(16, '0')}${SUFFIX}`;
       const raftMeta = (tables[tableNumber('meta')] as StoreDatabase).get(RAFT_META_KEY, at);
-      const draft = await this.#draft(this.path(name));
+      const draft = await this.#draft(this.path(name), this.#engine.size().inUse);
       try {
         await writeImage(draft, number, tables, transaction);
       } catch (error) {
@@ -296,10 +302,10 @@ export class DiskImageStore implements ImageStore {
     }
   }
 
-  async #prune(keep: number, last: string): Promise<void> {
+  async #prune(last: string | undefined): Promise<void> {
     const names = await called<readonly string[]>((done) => this.#fs.list(this.#directory, done));
-    const images = names.filter((name) => name.endsWith(SUFFIX) && name <= last).sort();
-    for (const name of images.slice(0, Math.max(0, images.length - keep))) {
+    for (const name of names) {
+      if (!name.endsWith(SUFFIX) || (last !== undefined && name > last)) continue;
       if (!this.#reading.has(name)) await this.#removeFiles(this.path(name));
       else mark('disk: image-being-read-is-kept');
     }
@@ -315,7 +321,12 @@ export class DiskImageStore implements ImageStore {
     return result;
   }
 
-  async #draft(target: string): Promise<Draft> {
+  /** Rejects at once if an image of `bytes` would fill the disk. */
+  async #draft(target: string, bytes: number): Promise<Draft> {
+    await ensureRoom(this.#directory, bytes + Math.min(bytes, WRITES_BYTES)).catch((error: Error) => {
+      if (isFull(error)) error.message = `make room for an image in ${this.#directory}: ${error.message}`;
+      throw error;
+    });
     const path = `${target}.${++this.#temporaries}${TEMPORARY}`;
     const file = await called<FsFile>((done) => this.#fs.open(path, 'create', done));
     return new Draft(this.#fs, this.#directory, file, path, target, this.#onSync);

@@ -46,7 +46,6 @@ export type MemberLimits = {
   readonly leaseCheckpointBatchMax: number;
   /** An unanswered read-index round is asked again after this long (etcd: 500). */
   readonly readIndexRetryMs: number;
-  readonly imagesKept: number;
   /** One step of a long read visits this many records. A slice can end only between steps. */
   readonly readStepWeight: number;
 };
@@ -76,7 +75,6 @@ export const DEFAULT_LIMITS: MemberLimits = {
   leaseCheckpointMs: 10_000,
   leaseCheckpointBatchMax: 1000,
   readIndexRetryMs: 500,
-  imagesKept: 5,
   readStepWeight: 128,
 };
 

@@ -183,7 +183,7 @@ export class Member extends MemberState {
     this.membership.tick();
     if (this.isLeader && this.diskFull !== undefined) this.leadership.giveUp();
     this.persister.retry();
-    this.installer.retry(now);
+    this.installer.onTick(now);
     this.epoch.tick();
     if (!this.installer.busy) this.publisher.run();
     this.wake();

@@ -118,10 +118,10 @@ export interface ImageStore {
    */
   install(name: string, done: (error?: Error & { readonly retryable?: boolean }) => void): void;
   /**
-   * Removes the images with names up to `last`, except the newest `keep` and those being sent. Later ones stay, because
+   * Removes the images with names up to `last`, except those being sent. Later ones stay, because
    * raft may still ask for them to be installed.
    */
-  prune(keep: number, last: string): void;
+  prune(last: string): void;
 }
 
 /** Logs a message for the operator. Fields are plain values, and ids are hexadecimal text. */

@@ -143,10 +143,10 @@ export class SimSnapshots implements ImageStore {
     });
   }
 
-  prune(keep: number, last: string): void {
+  prune(last: string): void {
     const all = [...this.#disk.images.keys()];
     const names = all.slice(0, all.indexOf(last) + 1);
-    for (const name of names.slice(0, -keep)) this.#disk.images.delete(name);
+    for (const name of names) this.#disk.images.delete(name);
   }
 }
 

@@ -88,6 +88,7 @@ export const openStorage: OpenStorage = async (places, logger, timings) => {
     const snapshots = await openImageStore(directory.snapPath, engine, {
       onSync: timings.onImageSync,
     });
+    await snapshots.clear();
     const backups = await openBackups({
       engine,
       directory: directory.snapPath,

@@ -13,7 +13,7 @@ import { ImageInstaller } from './image-installer.ts';
 function installing(snapshots: Partial<ImageStore>) {
   const resets: (() => void)[] = [];
   const member: Member = standIn(
-    { snapshots, limits: { imagesKept: 1 } },
+    { snapshots },
     {
       persister: {
         whenIdle: (run) => run(),
@@ -39,9 +39,9 @@ test('images that came in while one was installed stay until raft has said which
       installed.push(name);
       done(images.has(name) ? undefined : new Error(`${name} is gone`));
     },
-    prune(keep, last) {
+    prune(last) {
       const old = [...images].filter((name) => name <= last).sort();
-      for (const name of old.slice(0, -keep)) images.delete(name);
+      for (const name of old) images.delete(name);
     },
   };
   const { installer, finish } = installing(store);
@@ -62,7 +62,11 @@ test('images that came in while one was installed stay until raft has said which
   finish();
   install(30);
   finish();
-  assert.deepEqual([...images], ['30.snap']);
+  assert.deepEqual([...images], [], 'an installed image stays on the disk');
+  receive(25);
+  receive(40);
+  installer.onTick(0);
+  assert.deepEqual([...images], ['40.snap'], 'an image that came too late stays on the disk');
 });
 
 test('an image for which the disk has no room is installed once there is room, and nothing waits for it to stop', (t) => {
@@ -81,7 +85,7 @@ test('an image for which the disk has no room is installed once there is room, a
   });
   assert.ok(isIdle);
   isFull = false;
-  installer.retry(60_000);
+  installer.onTick(60_000);
   assert.notEqual(member.machine, before);
   assert.equal(member.imageFailure, undefined);
 });

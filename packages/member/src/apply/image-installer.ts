@@ -92,8 +92,9 @@ export class ImageInstaller {
     });
   }
 
-  /** Retries an installation that failed on a full disk. */
-  retry(nowMs: number): void {
+  /** Retries an installation that failed on a full disk, and removes images that raft has not needed. */
+  onTick(nowMs: number): void {
+    this.#dropApplied();
     const again = this.#again;
     if (!again || nowMs - this.#triedMs < RETRY_MS) return;
     this.#triedMs = nowMs;
@@ -101,13 +102,19 @@ export class ImageInstaller {
     again();
   }
 
+  #dropApplied(): void {
+    for (const [index, name] of this.#received) {
+      if (index > this.#member.applied) continue;
+      this.#received.delete(index);
+      this.#member.options.snapshots.prune(name);
+    }
+  }
+
   #finish(ready: Ready, meta: SnapshotMeta): void {
     const member = this.#member;
     assert(member.applied === meta.index, 'entries were applied while an image was being installed');
     this.#installing = false;
-    const name = this.#received.get(meta.index);
-    for (const index of [...this.#received.keys()]) if (index <= meta.index) this.#received.delete(index);
-    if (name !== undefined) member.options.snapshots.prune(member.limits.imagesKept, name);
+    this.#dropApplied();
     const waiting = this.#onIdle;
     this.#onIdle = [];
     for (const run of waiting) run();

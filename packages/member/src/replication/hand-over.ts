@@ -59,7 +59,7 @@ export class HandOver {
     this.#member.raft.transferLeadership(target);
   }
 
-  /** Hands over because the disk is full: a leader that cannot write its log applies nothing and renews no lease. */
+  /** Hands over because the disk is too full to write the log, or an image for a member that lags. */
   giveUp(): void {
     if (this.#givingUp) return;
     mark('member: leader-with-a-full-disk-gives-up');

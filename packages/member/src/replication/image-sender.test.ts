@@ -48,3 +48,48 @@ test('peers that ask while an image is made share it; one that fails is told of 
   ]);
   assert.deepEqual([member.counters.imagesSent, member.counters.imagesFailed], [1, 1]);
 });
+
+test('an image is removed when its last transfer ends, also if that fails', () => {
+  const pruned: string[] = [];
+  const ends = new Map<NodeId, (error?: Error) => void>();
+  let made = 0;
+  const member = standIn(
+    {
+      snapshots: {
+        create: (done) => done(undefined, { name: `${++made}.snap`, raftMeta: encodeRaftMeta(meta) }),
+        prune: (last) => void pruned.push(last),
+      },
+      transport: { sendImage: (to, _message, _name, done) => void ends.set(to, done) },
+      clock: new ManualClock(),
+    },
+    { raft: { reportSnapshot() {} } },
+  );
+  const sender = new ImageSender(member);
+  const send = (to: NodeId) => sender.send({ type: 'snapshot', from: 1n, to, term: 3, snapshot: meta });
+  send(2n);
+  send(3n);
+  ends.get(3n)?.(new Error('its disk is full'));
+  assert.deepEqual([made, pruned, sender.holdIndex()], [1, [], 50]);
+  ends.get(2n)?.();
+  send(3n);
+  ends.get(3n)?.(new Error('its disk is full'));
+  assert.deepEqual(pruned, ['1.snap', '2.snap']);
+  assert.equal(sender.holdIndex(), Number.POSITIVE_INFINITY);
+});
+
+test('a leader without room for an image lets another member lead, but only once', () => {
+  let handOvers = 0;
+  const member = standIn(
+    {
+      snapshots: { create: (done) => done(new Error('the disk is full'), undefined as never) },
+      clock: new ManualClock(),
+    },
+    { leadership: { giveUp: () => void handOvers++ } },
+  );
+  const sender = new ImageSender(member);
+  const afterEach = Array.from({ length: 7 }, () => {
+    sender.send({ type: 'snapshot', from: 1n, to: 2n, term: 3, snapshot: meta });
+    return handOvers;
+  });
+  assert.deepEqual(afterEach, [0, 0, 1, 1, 1, 1, 1]);
+});

@@ -1,42 +1,49 @@
 import { backoffDelayMs, mark } from '@muster/base';
 import type { Message, NodeId, SnapshotMeta } from '@muster/raft';
 import type { MemberState } from '../state.ts';
+import type { HandOver } from './hand-over.ts';
 import { decodeRaftMeta } from './raft-meta.ts';
 
 type SnapshotMessage = Message & { readonly type: 'snapshot' };
+type Parts = MemberState & { readonly leadership: HandOver };
+type Image = { readonly name: string; readonly meta: SnapshotMeta };
+type ImageDone = (outcome: Image | Error) => void;
 
 /** The backoff between attempts to send to one peer. */
 const RETRY = { firstMs: 100, maxMs: 10_000 } as const;
+/** A leader that fails this often to create an image hands over. It does so only once, since its peers may fail too. */
+const NOT_CREATED_MAX = 3;
 
 /**
  * Sends an image to a peer whose next entries are no longer in the log. The image may be newer than raft asked for, so
  * the message carries the image's own index.
  */
 export class ImageSender {
-  readonly #member: MemberState;
-  readonly #sending = new Set<NodeId>();
+  readonly #member: Parts;
+  /** The image of each transfer, or `undefined` while it is being created. */
+  readonly #sending = new Map<NodeId, Image | undefined>();
   /** Counts consecutive failures per peer. */
   readonly #failures = new Map<NodeId, number>();
-  #image: { readonly name: string; readonly meta: SnapshotMeta } | undefined;
-  #waiters: ((error: Error | undefined) => void)[] = [];
+  #waiters: ImageDone[] = [];
+  /** The attempts to create an image that have failed since the last success. */
+  #notCreated = 0;
 
-  constructor(member: MemberState) {
+  constructor(member: Parts) {
     this.#member = member;
   }
 
   /** Returns the index of the image being sent. Its receiver will need the log entries after it. */
   holdIndex(): number {
-    if (this.#sending.size === 0) return Number.POSITIVE_INFINITY;
-    return this.#image ? this.#image.meta.index : 0;
+    return Math.min(...[...this.#sending.values()].map((image) => image?.meta.index ?? 0));
   }
 
   send(message: SnapshotMessage): void {
     const to = message.to;
     if (this.#sending.has(to)) return;
-    this.#sending.add(to);
-    this.#withImage(message.snapshot.index, (error) => {
-      const image = this.#image;
-      if (error || !image) return this.#finish(to, error ?? new Error('no image was made'));
+    this.#sending.set(to, undefined);
+    this.#withImage(message.snapshot.index, (image) => {
+      if (image instanceof Error) return this.#finish(to, image);
+      this.#sending.set(to, image);
       this.#member.options.log('info', 'sending an image', {
         to: to.toString(16),
         index: image.meta.index,
@@ -52,16 +59,17 @@ export class ImageSender {
   /** Raft retries as soon as it learns of a failure, so the backoff works by delaying the report. */
   #finish(to: NodeId, error: Error | undefined): void {
     const { snapshots, log, clock, prng } = this.#member.options;
+    const image = this.#sending.get(to);
     this.#sending.delete(to);
+    // An image is as large as the data. Whether it arrived or not, the next transfer makes a new one.
+    if (image && ![...this.#sending.values()].includes(image)) snapshots.prune(image.name);
     if (!error) {
       this.#member.counters.imagesSent++;
       this.#failures.delete(to);
-      if (this.#image) snapshots.prune(this.#member.limits.imagesKept, this.#image.name);
       return this.#report(to, true);
     }
     mark('member: image-not-sent');
     this.#member.counters.imagesFailed++;
-    this.#image = undefined;
     const failures = this.#failures.get(to) ?? 0;
     this.#failures.set(to, failures + 1);
     log('warn', 'sending an image failed', { to: to.toString(16), error: error.message });
@@ -73,19 +81,21 @@ export class ImageSender {
     this.#member.wake();
   }
 
-  /** Provides an image at `index` or later. Peers that need one while it is being created share it. */
-  #withImage(index: number, done: (error: Error | undefined) => void): void {
-    if (this.#image && this.#image.meta.index >= index) return done(undefined);
+  /** Provides an image at `index` or later. Peers share one that is being created or sent. */
+  #withImage(index: number, done: ImageDone): void {
+    for (const image of this.#sending.values()) if (image && image.meta.index >= index) return done(image);
     this.#waiters.push(done);
     if (this.#waiters.length > 1) {
       mark('member: peers-share-an-image');
       return;
     }
     this.#member.options.snapshots.create((error, image) => {
-      if (!error) this.#image = { name: image.name, meta: decodeRaftMeta(image.raftMeta) };
+      const outcome = error ?? { name: image.name, meta: decodeRaftMeta(image.raftMeta) };
+      this.#notCreated = error ? this.#notCreated + 1 : 0;
+      if (this.#notCreated === NOT_CREATED_MAX) this.#member.leadership.giveUp();
       const waiters = this.#waiters;
       this.#waiters = [];
-      for (const waiter of waiters) waiter(error);
+      for (const waiter of waiters) waiter(outcome);
     });
   }
 }
