@@ -9,12 +9,19 @@
  */
 const PASSED_TURNS = 16;
 const PASSED_MS = 10;
+/**
+ * A turn this long did more than accept. It usually read the responses to earlier work, which can take all of
+ * `PASSED_MS`, so its time does not count. In case all turns are long, `PASSED_TURNS` long ones are enough too.
+ */
+const LONG_TURN_MS = 1;
 
 const waiting: (() => void)[] = [];
 /** The number of turns still to skip. */
 let passing = 0;
 let passed = 0;
-let sinceMs = 0;
+let longTurns = 0;
+let shortTurnsMs = 0;
+let turnBeganMs = 0;
 /** The next turn is reserved for deferred work. */
 let isWorkDue = false;
 
@@ -22,14 +29,18 @@ let isWorkDue = false;
 export function connectionCame(): void {
   if (isWorkDue) return;
   if (passing === 0) {
-    sinceMs = performance.now();
+    turnBeganMs = performance.now();
     setImmediate(endTurn);
   }
   passing = 2;
 }
 
 function endTurn(): void {
-  if (++passed >= PASSED_TURNS && performance.now() - sinceMs >= PASSED_MS) {
+  const turnMs = performance.now() - turnBeganMs;
+  turnBeganMs += turnMs;
+  if (turnMs < LONG_TURN_MS) shortTurnsMs += turnMs;
+  else longTurns++;
+  if (++passed >= PASSED_TURNS && (shortTurnsMs >= PASSED_MS || longTurns >= PASSED_TURNS)) {
     passing = 0;
     isWorkDue = true;
     setImmediate(() => setImmediate(goOn));
@@ -39,6 +50,8 @@ function endTurn(): void {
 
 function goOn(): void {
   passed = 0;
+  longTurns = 0;
+  shortTurnsMs = 0;
   isWorkDue = false;
 }
 
