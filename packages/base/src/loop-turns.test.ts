@@ -67,3 +67,20 @@ test('where other work makes the turns of the event loop long, more requests are
   }
   assert.deepEqual(begun, [1, 6, 22, 26, 27, 27]);
 });
+
+test('a withdrawn task does not run, and withdrawing one that has started disturbs no other', () => {
+  const clock = new BusyClock();
+  const turns = new LoopTurns(clock);
+  const ran: number[] = [];
+  const withdraw = [0, 1, 2].map((i) =>
+    turns.later({ address: 'a', connection: 'c' }, () => {
+      ran.push(i);
+      withdraw[i]?.();
+    }),
+  );
+  withdraw[1]?.();
+  withdraw[1]?.();
+  for (let turn = 0; turn < 3; turn++) clock.runTurn();
+  assert.deepEqual(ran, [0, 2]);
+  assert.equal(turns.isFree(), true);
+});

@@ -12,7 +12,10 @@ const LONG_TURN_MS = 20;
 /** The most queued tasks that start in one event-loop turn. */
 const BATCH = 64;
 
-type Begun = { readonly owner: Owner; readonly work: () => void };
+type Begun = { readonly owner: Owner; readonly work: () => void; isWaiting: boolean };
+
+/** Takes a task out of the queue, and with it all that the task refers to. It does nothing once the task has started. */
+type Withdraw = () => void;
 
 /**
  * Spreads a burst of requests over several turns of the event loop. Tasks start at once while the current turn has
@@ -37,9 +40,9 @@ export class LoopTurns {
     this.#clock = clock;
   }
 
-  begin(owner: Owner, work: () => void): void {
-    if (this.isFree()) return work();
-    this.later(owner, work);
+  /** Returns `undefined` if the task has run at once. */
+  begin(owner: Owner, work: () => void): Withdraw | undefined {
+    return this.isFree() ? void work() : this.later(owner, work);
   }
 
   /** Whether a task may start at once: the queue is empty and this turn has time left. */
@@ -48,9 +51,13 @@ export class LoopTurns {
   }
 
   /** Queues a task even if this turn has time left. */
-  later(owner: Owner, work: () => void): void {
-    this.#waiting.push(owner, { owner, work });
+  later(owner: Owner, work: () => void): Withdraw {
+    const task = { owner, work, isWaiting: true };
+    this.#waiting.push(owner, task);
     this.#schedule();
+    return () => {
+      if (task.isWaiting) this.#waiting.remove(owner, task);
+    };
   }
 
   #hasTime(): boolean {
@@ -97,6 +104,7 @@ export class LoopTurns {
     if (!this.#hasTime()) return;
     const next = this.#waiting.shift();
     if (next === undefined) return;
+    next.isWaiting = false;
     this.#begun = next;
     this.#begunMs = this.#busyMs();
     next.work();

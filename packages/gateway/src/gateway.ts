@@ -328,7 +328,11 @@ function makeListener(
     req.once('close', () => bodyDeadline.settle(req));
     const { address, connection } = holderOf(req);
     const queue = URGENT.test(req.url as string) ? `${address} health` : address;
-    turns.begin({ address: queue, connection }, () => (req.destroyed ? undefined : void rest(req, res)));
+    const withdraw = turns.begin({ address: queue, connection }, () =>
+      req.destroyed ? undefined : void rest(req, res),
+    );
+    // A closed request counts against no limit, and clients can abandon them faster than their turns come.
+    if (withdraw !== undefined) req.once('close', withdraw);
   }, budget);
 }
 

@@ -68,9 +68,12 @@ export class InputTurns {
     });
   }
 
-  /** Queues work on input that has been read already. It takes turns with long input. */
-  later(socket: Socket, work: () => void): void {
-    this.#pacing.turns.later({ address: `${socket.remoteAddress ?? ''} long`, connection: socket }, work);
+  /** Queues work on input that has been read already. It takes turns with long input. Returns what withdraws it. */
+  later(socket: Socket, work: () => void): () => void {
+    return this.#pacing.turns.later(
+      { address: `${socket.remoteAddress ?? ''} long`, connection: socket },
+      work,
+    );
   }
 
   /** Makes a socket that its client has reset wait for its turn to be closed. Node has stopped reading it by then. */

@@ -54,7 +54,10 @@ export class RawClient {
       onStream: (stream) => this.#serve(stream),
       concurrentStreams: 100_000,
       prefaceTimeoutMs: 60_000,
-      later: setImmediate,
+      later(work) {
+        const immediate = setImmediate(work);
+        return () => clearImmediate(immediate);
+      },
       ...options,
       budget: this.budget,
     });

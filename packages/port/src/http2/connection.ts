@@ -48,7 +48,7 @@ export type ConnectionOptions = {
   /** Is charged for partial frames, unread request bodies and output that the kernel has not taken. */
   readonly budget: ByteBudget;
   /** Schedules the delivery of buffered input. Thousands of streams can resume at one moment. */
-  readonly later: (work: () => void) => void;
+  readonly later: StreamHost['later'];
 };
 
 type Events = {
@@ -70,7 +70,7 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
   /** @internal */
   readonly sender: Sender;
   /** @internal */
-  readonly later: (work: () => void) => void;
+  readonly later: StreamHost['later'];
   readonly #options: ConnectionOptions;
   readonly #writer: FrameWriter;
   readonly #reader = new FrameReader();

@@ -3,10 +3,11 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { deferred } from '@muster/base';
+import { ByteBudget, deferred } from '@muster/base';
 import { ClientPort } from '../client-port.ts';
 import { Places } from '../places.ts';
 import type { ServerStream } from './connection.ts';
+import { Http2Stream, type StreamHost } from './stream.ts';
 
 const STREAMS = 200;
 
@@ -43,4 +44,25 @@ test('streams that resume together do not get their buffered input in one turn o
   await nextTurn();
   assert.ok(delivered < STREAMS / 2, `${delivered} streams in one turn`);
   while (delivered < STREAMS) await nextTurn(undefined, { signal: t.signal });
+});
+
+test('a stream that closes does not stay in the queue for its turn', () => {
+  const queue = new Set<() => void>();
+  const host: Partial<StreamHost> = {
+    holder: { address: '', connection: {} },
+    budget: new ByteBudget(),
+    forgetStream() {},
+    later(work) {
+      queue.add(work);
+      return () => void queue.delete(work);
+    },
+  };
+  const head = { headers: {}, rawHeaders: [], contentLength: undefined };
+  const stream = new Http2Stream(host as StreamHost, 1, head, false);
+  stream.pause();
+  stream.receive(Buffer.from('a'), 1, false);
+  stream.resume();
+  assert.equal(queue.size, 1);
+  stream.close();
+  assert.equal(queue.size, 0);
 });

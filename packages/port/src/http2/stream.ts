@@ -35,8 +35,8 @@ export type StreamHost = {
   /** Does the same because of a client's mistake, of which it may make only so many. */
   failStream(id: number, code: number): void;
   forgetStream(id: number): void;
-  /** Runs `work` when it is this connection's turn. */
-  later(work: () => void): void;
+  /** Runs `work` when it is this connection's turn. Returns the function that withdraws it. */
+  later(work: () => void): () => void;
 };
 
 /** One request and its response. Calls on a closed stream do nothing. */
@@ -59,7 +59,8 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
   #request: 'open' | 'received' | 'delivered';
   #paused = false;
   #unread: UnreadInput | undefined;
-  #isDeliveryDue = false;
+  /** Set while a delivery of unread input waits for its turn. */
+  #withdrawDelivery: (() => void) | undefined;
 
   /** The send window, relative to the client's initial window, which its settings may change at any time. */
   #sendCredit = 0;
@@ -158,10 +159,9 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
   /** Buffered input follows in later turns, never from inside this call. */
   resume(): void {
     this.#paused = false;
-    if (this.#isDeliveryDue || this.#unread?.isEmpty !== false) return;
-    this.#isDeliveryDue = true;
-    this.connection.later(() => {
-      this.#isDeliveryDue = false;
+    if (this.#withdrawDelivery !== undefined || this.#unread?.isEmpty !== false) return;
+    this.#withdrawDelivery = this.connection.later(() => {
+      this.#withdrawDelivery = undefined;
       for (let blocks = 0; blocks < BLOCKS_PER_TURN && !this.#paused; blocks++) {
         const chunk = this.#unread?.shift();
         if (chunk !== undefined) this.#deliver(chunk);
@@ -221,6 +221,7 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
     this.#unsent = undefined;
     this.#unsentBytes = 0;
     this.#unread?.clear();
+    this.#withdrawDelivery?.();
     this.#charge?.hold(0);
     this.connection.forgetStream(this.#id);
     this.listener?.onClose();
