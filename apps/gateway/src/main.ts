@@ -1,4 +1,5 @@
 /** Runs the standalone gateway: `muster-gateway [flags]`. */
+import { limitHeapGrowth } from '@muster/daemon/heap-growth';
 import { failStart, Lifecycle } from '@muster/daemon/lifecycle';
 import { createLogger } from '@muster/daemon/logger';
 import manifest from '../package.json' with { type: 'json' };
@@ -14,6 +15,7 @@ async function main(): Promise<void> {
   const lifecycle = new Lifecycle(log);
   const server = await startGateway(values, log);
   lifecycle.server = server;
+  limitHeapGrowth();
   log.info({ addresses: server.addresses, endpoints: values.endpoints }, 'ready to serve client requests');
 }
 
