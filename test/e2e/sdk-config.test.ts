@@ -1,7 +1,14 @@
 /** Live configuration, checked by the schemas that people use, and written by whatever writes. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { type Client, type ConfigChange, connect, type InvalidConfig, type LiveConfig } from '@muster/sdk';
+import {
+  bytesCodec,
+  type Client,
+  type ConfigChange,
+  connect,
+  type InvalidConfig,
+  type LiveConfig,
+} from '@muster/sdk';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { type } from 'arktype';
 import * as v from 'valibot';
@@ -74,6 +81,18 @@ describe('live configuration', { timeout: 60_000 }, () => {
     assert.throws(() => hosts.push({ name: 'b' }), TypeError);
     assert.throws(() => Object.assign(hosts[0] ?? {}, { name: 'b' }), TypeError);
     assert.deepEqual(config.value, { hosts: [{ name: 'a' }] });
+  });
+
+  test('refuses bytes that are not UTF-8', async () => {
+    await write('bytes', '255');
+    await using config = await muster.config('bytes', z.unknown());
+    // The second value reads as the valid one when it is converted to a string.
+    for (const bytes of [Uint8Array.of(0x22, 0xff, 0x22), Uint8Array.of(255)]) {
+      const heard = Promise.race([refused(config), changed(config)]);
+      await muster.kv.put('config/bytes', bytes, { codec: bytesCodec });
+      await heard;
+      assert.deepEqual([config.value, config.invalid?.message], [255, 'it is not UTF-8 text']);
+    }
   });
 
   test('keeps the last value through a deletion and through what is not JSON', async () => {

@@ -186,7 +186,7 @@ class FollowedConfig<T> implements LiveConfig<T> {
 
   async #take(written: Written): Promise<void> {
     const used = this.#used as { readonly value: T; readonly raw: RawValue | undefined };
-    if (String(written.raw) === String(used.raw)) {
+    if (written.raw === used.raw) {
       this.#invalid = undefined;
       return;
     }
@@ -211,10 +211,10 @@ class FollowedConfig<T> implements LiveConfig<T> {
 
   /** A missing key is validated as `undefined`, so that the schema can supply a default. */
   async #check(raw: RawValue | undefined): Promise<Checked<T>> {
+    if (raw instanceof Uint8Array) return { message: 'it is not UTF-8 text' };
     let parsed: unknown;
     try {
-      if (raw !== undefined)
-        parsed = JSON.parse(typeof raw === 'string' ? raw : new TextDecoder().decode(raw));
+      if (raw !== undefined) parsed = JSON.parse(raw);
     } catch (error) {
       return { message: `it is not JSON: ${(error as Error).message}` };
     }
