@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
+import { servicesPrefix } from '@muster/contract';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { buildDashboard } from '../support/dashboard.ts';
 import { debianProgram } from '../support/debian.ts';
@@ -138,6 +139,15 @@ describe('the dashboard', { skip: CHROMIUM === undefined }, () => {
     await fetch(`${cluster.endpoints[0]}/v1/kv/hello`, { method: 'DELETE' });
     await line('deleted').waitFor();
     assert.ok(Number(await page.locator('.revision output').textContent()) >= before + 2);
+  });
+
+  test('a value that is not an instance document is not counted as up', async () => {
+    await put('/v1/services/torn/instances/t1', { ttl: '300s', address: '10.0.0.1', port: 80 });
+    const key = btoa(`${servicesPrefix('default', 'torn')}t1`);
+    await put('/v3/kv/put', { key, value: btoa('null') }, 'POST');
+    await row('t1', 'malformed').waitFor();
+    await page.getByRole('article', { name: 'Service torn' }).getByText('0 of 1 up').waitFor();
+    await put('/v3/kv/deleterange', { key }, 'POST');
   });
 
   test('the page is used by keyboard alone', async () => {

@@ -17,6 +17,7 @@ export type FeedDraft = Omit<FeedLine, 'id' | 'at'>;
 
 /** Characters of a value that are shown. */
 const PREVIEW_MAX = 80;
+const MALFORMED = 'has a value that is not an instance document';
 
 /** Describes changes of instances as feed lines. */
 export function linesOfDiff(diff: Diff): FeedDraft[] {
@@ -26,7 +27,7 @@ export function linesOfDiff(diff: Diff): FeedDraft[] {
     lines.push({
       kind: 'arrived',
       subject: subjectOf(instance),
-      text: `registered${placeOf(instance)}`,
+      text: instance.malformed ? MALFORMED : `registered${placeOf(instance)}`,
       revision,
     });
   }
@@ -82,6 +83,7 @@ function placeOf(instance: Instance): string {
 const COMPARED = ['status', 'health', 'url', 'address', 'port', 'version', 'zone', 'weight'] as const;
 
 function differenceOf(before: Instance, after: Instance): string {
+  if (after.malformed) return MALFORMED;
   if (after.suspect && !before.suspect) return 'suspect: its whole service went silent';
   const parts = COMPARED.filter((name) => before[name] !== after[name]).map((name) =>
     name === 'status' || name === 'health'

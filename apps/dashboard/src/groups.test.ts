@@ -57,6 +57,13 @@ test('a filter finds health, version, addresses and tags, and each of its words 
   assert.deepEqual(shown(rows, 'critical blue'), []);
 });
 
+test('a malformed document is trouble, and is not up', () => {
+  const rows = [row('api', 'a1'), row('api', 'a2', { malformed: true })];
+  assert.deepEqual(shown(rows), [['api', 'a2', 'a1']]);
+  assert.deepEqual(shown(rows, 'up'), [['api', 'a1']]);
+  assert.deepEqual(shown(rows, 'malformed'), [['api', 'a2']]);
+});
+
 test('a group that did not change is the same object, and one that did is another', () => {
   const [api, web] = [row('api', 'a1'), row('web', 'w1')];
   const before = groupsOf([api, web], '');

@@ -19,10 +19,16 @@ export type Group = {
   readonly trouble: number;
 };
 
+/** The word in the status column. A malformed document has no status, although the API gives it the default, `up`. */
+export function stateOf({ instance, gone }: Row): string {
+  return gone ?? (instance.malformed ? 'malformed' : instance.suspect ? 'suspect' : instance.status);
+}
+
 /** Ranks a row: 0 is fine, 1 is out of service on purpose or has a warning, 2 needs attention. */
 function troubleOf({ instance, gone }: Row): number {
   if (gone !== undefined) return gone === 'expired' ? 2 : 0;
-  if (instance.suspect || instance.status === 'down' || instance.health === 'critical') return 2;
+  if (instance.malformed || instance.suspect || instance.status === 'down' || instance.health === 'critical')
+    return 2;
   return instance.status === 'up' && instance.health !== 'warning' ? 0 : 1;
 }
 
@@ -55,10 +61,10 @@ function hasAll(text: string, words: readonly string[]): boolean {
   return words.every((word) => text.includes(word));
 }
 
-function textOf({ instance, gone }: Row): string {
+function textOf(row: Row): string {
+  const { instance } = row;
   const { service, id, zone, version, address, port, url, tags } = instance;
-  const state = gone ?? (instance.suspect ? 'suspect' : instance.status);
-  return [service, id, state, instance.health, zone, version, `${address}:${port}`, url, ...tags]
+  return [service, id, stateOf(row), instance.health, zone, version, `${address}:${port}`, url, ...tags]
     .join(' ')
     .toLowerCase();
 }

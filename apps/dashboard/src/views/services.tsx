@@ -1,6 +1,6 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { addressOf } from '../feed.ts';
-import type { Group, Row } from '../groups.ts';
+import { type Group, type Row, stateOf } from '../groups.ts';
 import { home } from '../home.ts';
 import { filter, loaded, now, rows, services } from '../store.ts';
 import { spanText } from '../time.ts';
@@ -91,7 +91,7 @@ function Service({ group, isLong }: { readonly group: Group; readonly isLong: bo
 function drawService({ name, rows: list }: Group, most: number, setMost: (most: number) => void) {
   const hidden = list.length - most;
   const shown = hidden > 0 ? list.slice(0, most) : list;
-  const up = list.filter((row) => !row.gone && row.instance.status === 'up').length;
+  const up = list.filter((row) => stateOf(row) === 'up').length;
   const present = list.filter((row) => !row.gone).length;
   return (
     <article class="card service" aria-label={`Service ${name}`} style={guessedHeight(shown.length)}>
@@ -138,8 +138,9 @@ function InstanceRow({ row }: { readonly row: Row }) {
   return useMemo(() => drawRow(row), [row]);
 }
 
-function drawRow({ instance, gone, flash, sinceMs }: Row) {
-  const state = gone ?? (instance.suspect ? 'suspect' : instance.status);
+function drawRow(row: Row) {
+  const { instance, gone, flash, sinceMs } = row;
+  const state = stateOf(row);
   const set = Object.keys(instance.override ?? {}).join(', ');
   const title = [
     set && `${set} set by an operator`,
