@@ -82,6 +82,19 @@ test('a balancer gives a slow instance less', () => {
   assert.equal(choose(two).instance.id, 'i-1');
 });
 
+test('an instance that turns to quick refusals does not attract calls', () => {
+  const view = many(2);
+  const { choose, hear, spread, targetOf } = balancerWith();
+  const refusing = targetOf(view, 'i-0');
+  for (const target of [refusing, targetOf(view, 'i-1')]) hear(target, 'answered', 50);
+  for (let i = 0; i < 2_000; i++) {
+    const target = choose(view);
+    if (target === refusing) hear(target, 'refused', 1);
+    else hear(target, 'answered', 50);
+  }
+  near(spread(view)['i-0'], 1_000);
+});
+
 test('a balancer tries one that was slow again after a while', () => {
   const view = many(2);
   const { clock, choose, hear, targetOf } = balancerWith();

@@ -30,7 +30,7 @@ export type Explanation = {
     readonly why: string;
     /** The number of unfinished requests from this client to the instance. */
     readonly inFlight: number;
-    /** The moving average of the time until response headers arrive, as measured by this client. */
+    /** The moving average of the time until the headers of successful responses, as measured by this client. */
     readonly latencyMs: number | undefined;
   }[];
   /** The instance that was chosen last, and why. */
@@ -67,9 +67,10 @@ export class Balancer {
     return undefined;
   }
 
-  /** Records the outcome of a request that began at `sinceMs`. */
-  heard(target: Target, outcome: Outcome, sinceMs: number): void {
-    if (target.heard(outcome, sinceMs, this.#options.clock.nowMs())) this.#plan = undefined;
+  /** Records the outcome of a request that began at `sinceMs`. `latencyMs` is the time until its headers, if they came earlier. */
+  heard(target: Target, outcome: Outcome, sinceMs: number, latencyMs?: number): void {
+    const nowMs = this.#options.clock.nowMs();
+    if (target.heard(outcome, sinceMs, nowMs, latencyMs ?? nowMs - sinceMs)) this.#plan = undefined;
   }
 
   explain(instances: readonly Instance[]): Explanation {

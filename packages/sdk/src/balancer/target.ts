@@ -3,15 +3,23 @@ import { FAILURES_IN_ROW, LATENCY_MEMORY_MS, LEFT_OUT } from '../core/limits.ts'
 import type { Instance } from '../core/service-view.ts';
 import { hashOf } from './rendezvous.ts';
 
-/** The result of one request to an instance. */
+/** What a request has shown about an instance. */
 export type Outcome =
-  /** A response arrived with a status below 500. */
+  /** Headers arrived with a status below 500. Another outcome follows when the response ends. */
+  | 'began'
+  /** A response with a status below 400 was complete, or went on for as long as the application wanted it. */
   | 'answered'
-  /** A response arrived with status 500 or above, or the connection broke. */
+  /** The same with a status from 400 to 499. */
+  | 'refused'
+  /** The instance cut or stalled a response that had begun. */
+  | 'broken'
+  /** A response that had begun did not complete, and the instance may or may not be at fault. */
+  | 'unclear'
+  /** A response arrived with status 500 or above, or the connection broke before a response. */
   | 'failed'
   /** No connection could be made. */
   | 'unreachable'
-  /** The application aborted the request before a response arrived. */
+  /** The application aborted the request while it was waiting for the instance. */
   | 'aborted';
 
 /** An instance, with the load, latency and failures that this client has observed. */
@@ -27,6 +35,8 @@ export class Target {
   #leftOutUntilMs = 0;
   #timesLeftOut = 0;
   #failures = 0;
+  /** Broken responses are counted apart, because the good headers of the next one must not excuse them. */
+  #broken = 0;
   #latencyMs: number | undefined;
   #latencyAtMs = 0;
 
@@ -56,20 +66,47 @@ export class Target {
   }
 
   /** Records the outcome of a request that began at `sinceMs`. Returns whether that started or ended an ejection. */
-  heard(outcome: Outcome, sinceMs: number, nowMs: number): boolean {
-    // An aborted request gives a lower bound for the latency.
-    if (outcome === 'answered' || outcome === 'aborted') this.#measured(nowMs - sinceMs, nowMs);
-    if (outcome === 'aborted') return false;
-    if (outcome === 'answered') {
-      const wasFailing = this.isFailing(nowMs);
-      // A request sent before the ejection does not prove that the instance has recovered.
-      if (wasFailing && sinceMs < this.#leftOutAtMs) return false;
-      this.#forgive();
-      return wasFailing;
+  heard(outcome: Outcome, sinceMs: number, nowMs: number, latencyMs: number): boolean {
+    switch (outcome) {
+      case 'began':
+        if (!this.isFailing(nowMs)) this.#failures = 0;
+        return false;
+      case 'answered':
+        this.#measured(latencyMs, nowMs);
+        return this.#recovered(sinceMs, nowMs);
+      case 'refused':
+        this.#measuredNoFaster(latencyMs, nowMs);
+        return this.#recovered(sinceMs, nowMs);
+      case 'unclear':
+        this.#measuredNoFaster(latencyMs, nowMs);
+        return false;
+      case 'aborted':
+        // An aborted request gives a lower bound for the latency.
+        this.#measured(nowMs - sinceMs, nowMs);
+        return false;
+      case 'broken':
+        if (++this.#broken < FAILURES_IN_ROW) return false;
+        return this.#leaveOut(`${this.#broken} broken responses in a row`, nowMs);
+      case 'failed':
+        if (++this.#failures < FAILURES_IN_ROW) return false;
+        return this.#leaveOut(`${this.#failures} failures in a row`, nowMs);
+      case 'unreachable':
+        this.#failures++;
+        return this.#leaveOut('no connection', nowMs);
     }
-    this.#failures++;
-    if (this.isFailing(nowMs) || (outcome === 'failed' && this.#failures < FAILURES_IN_ROW)) return false;
-    this.trouble = outcome === 'unreachable' ? 'no connection' : `${this.#failures} failures in a row`;
+  }
+
+  #recovered(sinceMs: number, nowMs: number): boolean {
+    const wasFailing = this.isFailing(nowMs);
+    // A request sent before the ejection does not prove that the instance has recovered.
+    if (wasFailing && sinceMs < this.#leftOutAtMs) return false;
+    this.#forgive();
+    return wasFailing;
+  }
+
+  #leaveOut(trouble: string, nowMs: number): boolean {
+    if (this.isFailing(nowMs)) return false;
+    this.trouble = trouble;
     this.#leftOutAtMs = nowMs;
     this.#leftOutUntilMs = nowMs + Math.min(LEFT_OUT.firstMs * 2 ** this.#timesLeftOut++, LEFT_OUT.maxMs);
     return true;
@@ -77,6 +114,7 @@ export class Target {
 
   #forgive(): void {
     this.#failures = 0;
+    this.#broken = 0;
     this.#timesLeftOut = 0;
     this.#leftOutUntilMs = 0;
   }
@@ -85,6 +123,11 @@ export class Target {
     const kept = this.#latencyMs === undefined ? 0 : this.#kept(nowMs);
     this.#latencyMs = (this.#latencyMs ?? 0) * kept + tookMs * (1 - kept);
     this.#latencyAtMs = nowMs;
+  }
+
+  /** Doing no work is quick, and must not attract requests. Skipping the sample would let the average decay to zero. */
+  #measuredNoFaster(tookMs: number, nowMs: number): void {
+    if (this.#latencyMs !== undefined) this.#measured(Math.max(tookMs, this.#latencyMs), nowMs);
   }
 
   #kept(nowMs: number): number {

@@ -120,6 +120,8 @@ export const LATENCY_MEMORY_MS = 10_000;
 export const LATENCY_TOLERANCE = 2;
 /** An instance is ejected after this many consecutive failures, or after one failure to connect. */
 export const FAILURES_IN_ROW = 5;
+/** A streamed response or a WebSocket that has lasted this long is a success, however it ends. */
+export const STREAM_SOUND_MS = 5_000;
 /**
  * The duration of an ejection. It outlasts the default ttl of a dead instance, and doubles until the instance responds
  * again.

@@ -1,6 +1,8 @@
+import type { Socket } from 'node:net';
 import type { Balancer } from '../../balancer/balancer.ts';
-import type { Target } from '../../balancer/target.ts';
+import type { Outcome, Target } from '../../balancer/target.ts';
 import { nodeClock } from '../node-clock.ts';
+import { type Ending, type ResponseHeaders, ResponseProgress } from './response-progress.ts';
 
 /** These errors mean that the request is invalid, so a retry on another instance would fail too. */
 const OWN_MISTAKES: ReadonlySet<unknown> = new Set([
@@ -10,6 +12,8 @@ const OWN_MISTAKES: ReadonlySet<unknown> = new Set([
 ]);
 /** These errors mean that this machine is out of descriptors or ports, so they do not count against the instance. */
 const OWN_TROUBLE: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 'EADDRNOTAVAIL', 'ENOBUFS']);
+/** The codes of undici's `bodyTimeout`, and of the timeouts of libraries such as axios. */
+const TIMEOUTS: ReadonlySet<unknown> = new Set(['UND_ERR_BODY_TIMEOUT', 'ETIMEDOUT']);
 
 /** The call that an attempt belongs to. */
 type Owner = {
@@ -29,7 +33,7 @@ export class Attempt {
   readonly #owner: Owner;
   readonly #sinceMs = nodeClock.nowMs();
   #wasSent = false;
-  #hasAnswer = false;
+  #response: ResponseProgress | undefined;
 
   constructor(balancer: Balancer, target: Target, owner: Owner) {
     this.#balancer = balancer;
@@ -43,30 +47,70 @@ export class Attempt {
     this.#wasSent = true;
   }
 
-  answered(status: number): void {
+  answered(status: number, headers: ResponseHeaders): void {
     // An informational response is followed by the final one.
-    if (this.#hasAnswer || (status < 200 && status !== 101)) return;
-    this.#hasAnswer = true;
-    this.#balancer.heard(this.#target, status < 500 ? 'answered' : 'failed', this.#sinceMs);
+    if (this.#response || (status < 200 && status !== 101)) return;
+    this.#response = new ResponseProgress(status, headers, this.#sinceMs, nodeClock.nowMs());
+    this.#balancer.heard(this.#target, status < 500 ? 'began' : 'failed', this.#sinceMs);
     this.#owner.settled();
+  }
+
+  /** Records that a part of the body has arrived. */
+  received(): void {
+    this.#response?.received(nodeClock.nowMs());
   }
 
   /** Records that the response is complete. */
   finished(): void {
     this.#target.inFlight--;
+    this.#ended(this.#response?.complete);
   }
 
-  /** Called instead of `finished`. Returns whether the request was retried on another instance. */
-  failed(error: unknown, isAborted: boolean): boolean {
+  /** An upgraded connection counts as a request in flight until it closes. */
+  upgraded(status: number, headers: ResponseHeaders, socket: Socket): void {
+    this.answered(status, headers);
+    const read = socket.bytesRead - socket.readableLength;
+    const written = socket.bytesWritten;
+    let isEndedByInstance = false;
+    socket.prependOnceListener('end', () => {
+      isEndedByInstance = !socket.writableEnded;
+    });
+    socket.once('close', () => {
+      const isReset = (socket.errored as { code?: unknown } | null)?.code === 'ECONNRESET';
+      // A WebSocket that closes in order carries a frame in each direction.
+      const isOneWay = socket.bytesRead === read || socket.bytesWritten === written;
+      if (this.#response?.isWebSocket && isOneWay && (isEndedByInstance || isReset))
+        this.failed(null, false, false);
+      else this.finished();
+    });
+  }
+
+  /**
+   * Called instead of `finished`. `isPaused` means that the caller was not reading the body. Returns whether the request
+   * was retried on another instance.
+   */
+  failed(error: unknown, isAborted: boolean, isPaused: boolean): boolean {
     this.#target.inFlight--;
-    const code = (error as { code?: unknown } | undefined)?.code;
+    const { code, name } = (error ?? {}) as { code?: unknown; name?: unknown };
     const isOwn = isAborted || OWN_MISTAKES.has(code);
-    if (isAborted && !this.#hasAnswer) this.#balancer.heard(this.#target, 'aborted', this.#sinceMs);
+    if (this.#response) {
+      const isTimeout = name === 'TimeoutError' || TIMEOUTS.has(code);
+      const ending: Ending = isTimeout ? 'timeout' : isOwn || OWN_TROUBLE.has(code) ? 'cancelled' : 'cut';
+      this.#ended(this.#response.incomplete(ending, isPaused, nodeClock.nowMs()));
+      return false;
+    }
+    if (isAborted) this.#balancer.heard(this.#target, 'aborted', this.#sinceMs);
     if (!isOwn && !OWN_TROUBLE.has(code)) {
       this.#balancer.heard(this.#target, this.#wasSent ? 'failed' : 'unreachable', this.#sinceMs);
     }
-    if (!isOwn && !this.#hasAnswer && this.#owner.sendAgain(this.#target, this.#wasSent)) return true;
+    if (!isOwn && this.#owner.sendAgain(this.#target, this.#wasSent)) return true;
     this.#owner.settled();
     return false;
+  }
+
+  #ended(outcome: Outcome | undefined): void {
+    // A status of 500 or above has been counted already.
+    if (!outcome || !this.#response || this.#response.status >= 500) return;
+    this.#balancer.heard(this.#target, outcome, this.#sinceMs, this.#response.latencyMs);
   }
 }

@@ -3,6 +3,7 @@
  * from undici 8 (Node 26). The pools of undici 7 accept both. Each kind has its own relay, because translating would
  * lose the raw headers.
  */
+import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Dispatcher } from 'undici';
 import type { Attempt } from './attempt.ts';
@@ -58,7 +59,7 @@ class Relay implements Handler {
     headers: HeadersOf<'onResponseStart'>,
     socket: Duplex,
   ): void {
-    upgraded(this.#attempt, status, socket);
+    this.#attempt.upgraded(status, headers, socket as Socket);
     this.#to.onRequestUpgrade?.(controller, status, headers, socket);
   }
 
@@ -73,7 +74,7 @@ class Relay implements Handler {
     headers: HeadersOf<'onResponseStart'>,
     text?: string,
   ): void {
-    this.#attempt.answered(status);
+    this.#attempt.answered(status, headers);
     if (this.#prefix && isRedirect(status) && typeof headers.location === 'string') {
       headers.location = withoutPrefix(headers.location, this.#prefix);
       removePrefix((controller as { rawHeaders?: unknown }).rawHeaders, this.#prefix);
@@ -82,6 +83,7 @@ class Relay implements Handler {
   }
 
   onResponseData(controller: Controller, chunk: Buffer): void {
+    this.#attempt.received();
     this.#to.onResponseData?.(controller, chunk);
   }
 
@@ -91,7 +93,7 @@ class Relay implements Handler {
   }
 
   onResponseError(controller: Controller, error: Error): void {
-    if (this.#attempt.failed(error, controller?.aborted === true)) return;
+    if (this.#attempt.failed(error, controller?.aborted === true, controller?.paused === true)) return;
     this.#to.onResponseError?.(controller ?? NOTHING_TO_CONTROL, error);
   }
 }
@@ -114,6 +116,7 @@ class OldRelay implements OldHandler {
   readonly #attempt: Attempt;
   readonly #prefix: string;
   #isAborted = false;
+  #isPaused = false;
 
   constructor(to: OldHandler, attempt: Attempt, prefix: string) {
     this.#to = to;
@@ -135,18 +138,25 @@ class OldRelay implements OldHandler {
   }
 
   onHeaders(status: number, headers: Buffer[], resume: () => void, text: string): boolean {
-    this.#attempt.answered(status);
+    this.#attempt.answered(status, headers);
     if (this.#prefix && isRedirect(status)) removePrefix(headers, this.#prefix);
-    return this.#to.onHeaders(status, headers, resume, text);
+    const own = () => {
+      this.#isPaused = false;
+      resume();
+    };
+    this.#isPaused = this.#to.onHeaders(status, headers, own, text) === false;
+    return !this.#isPaused;
   }
 
   onUpgrade(status: number, headers: Buffer[] | string[] | null, socket: Duplex): void {
-    upgraded(this.#attempt, status, socket);
+    this.#attempt.upgraded(status, headers, socket as Socket);
     this.#to.onUpgrade(status, headers, socket);
   }
 
   onData(chunk: Buffer): boolean {
-    return this.#to.onData(chunk);
+    this.#attempt.received();
+    this.#isPaused = this.#to.onData(chunk) === false;
+    return !this.#isPaused;
   }
 
   onComplete(trailers: string[] | null): void {
@@ -155,7 +165,7 @@ class OldRelay implements OldHandler {
   }
 
   onError(error: Error): void {
-    if (!this.#attempt.failed(error, this.#isAborted)) this.#to.onError(error);
+    if (!this.#attempt.failed(error, this.#isAborted, this.#isPaused)) this.#to.onError(error);
   }
 
   onBodySent(chunk: unknown, total?: unknown): void {
@@ -165,10 +175,4 @@ class OldRelay implements OldHandler {
   onRequestSent(): void {
     this.#to.onRequestSent?.();
   }
-}
-
-/** A WebSocket counts as a request in flight until it closes. */
-function upgraded(attempt: Attempt, status: number, socket: Duplex): void {
-  attempt.answered(status);
-  socket.once('close', () => attempt.finished());
 }

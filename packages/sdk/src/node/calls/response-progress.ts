@@ -1,0 +1,65 @@
+import type { Outcome } from '../../balancer/target.ts';
+import { STREAM_SOUND_MS } from '../../core/limits.ts';
+
+/** Headers as either kind of handler gets them: by lowercase name, or as a list of alternating names and values. */
+export type ResponseHeaders = Readonly<Record<string, unknown>> | readonly unknown[] | null;
+
+/** What ended a response before it was complete: the caller on purpose, a timeout, or the connection. */
+export type Ending = 'cancelled' | 'timeout' | 'cut';
+
+/** Responses of these types may be silent for any length of time. */
+const STREAM_TYPES = /event-stream|ndjson|jsonl|json-seq|stream\+json|stream=|x-mixed-replace/i;
+
+/** Follows a response from its headers on, to tell whose fault it is if the response does not complete. */
+export class ResponseProgress {
+  readonly status: number;
+  /** The time from the request to the headers. */
+  readonly latencyMs: number;
+  readonly #headers: ResponseHeaders;
+  readonly #beganMs: number;
+  #heardMs: number;
+
+  constructor(status: number, headers: ResponseHeaders, sinceMs: number, nowMs: number) {
+    this.status = status;
+    this.latencyMs = nowMs - sinceMs;
+    this.#headers = headers;
+    this.#beganMs = this.#heardMs = nowMs;
+  }
+
+  received(nowMs: number): void {
+    this.#heardMs = nowMs;
+  }
+
+  get complete(): Outcome {
+    return this.status < 400 ? 'answered' : 'refused';
+  }
+
+  get isWebSocket(): boolean {
+    return this.#header('upgrade')?.toLowerCase() === 'websocket';
+  }
+
+  /** `isPaused` means that the caller was not reading, so that the instance could not send more. */
+  incomplete(ending: Ending, isPaused: boolean, nowMs: number): Outcome {
+    const hasLength = this.#header('content-length') !== undefined;
+    const flowedMs = this.#heardMs - this.#beganMs;
+    const silentMs = nowMs - this.#heardMs;
+    const isLabelled = this.isWebSocket || STREAM_TYPES.test(this.#header('content-type') ?? '');
+    const isStream = !hasLength && (isLabelled || flowedMs >= STREAM_SOUND_MS);
+    // Every stream ends somehow, and proxies often cut those that have lasted.
+    if (isStream && (ending !== 'cut' || nowMs - this.#beganMs >= STREAM_SOUND_MS)) return this.complete;
+    if (ending === 'cancelled') {
+      if (isPaused || silentMs <= this.latencyMs + flowedMs) return this.complete;
+      // The caller had been waiting. Without a length, it may have been following a quiet stream.
+      return hasLength ? 'aborted' : 'unclear';
+    }
+    if (isPaused) return 'unclear';
+    return ending === 'cut' || silentMs > flowedMs ? 'broken' : 'unclear';
+  }
+
+  #header(name: string): string | undefined {
+    const headers = this.#headers;
+    if (!Array.isArray(headers)) return (headers as Record<string, unknown> | null)?.[name]?.toString();
+    const at = headers.findIndex((each, i) => i % 2 === 0 && String(each).toLowerCase() === name);
+    return at < 0 ? undefined : String(headers[at + 1]);
+  }
+}

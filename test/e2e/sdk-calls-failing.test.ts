@@ -1,0 +1,127 @@
+/** What calls by name hold against an instance once its response has begun, and what they do not. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer, type RequestListener, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { after, before, describe, test } from 'node:test';
+import { type Client, connect, type ServiceView } from '@muster/sdk';
+import { type WebSocket as Peer, WebSocketServer } from 'ws';
+import { FAILURES_IN_ROW } from '../../packages/sdk/src/core/limits.ts';
+import { type MusterCluster, startMuster } from '../support/muster.ts';
+
+let cluster: MusterCluster;
+let muster: Client;
+const servers: Server[] = [];
+
+before(async () => {
+  cluster = await startMuster(1);
+  muster = connect({ endpoints: cluster.endpoints });
+});
+after(async () => {
+  for (const server of servers) server.close().closeAllConnections();
+  await muster?.close();
+  await cluster?.close();
+});
+
+/** Starts a service of one instance. */
+async function service(answer: RequestListener, path = '') {
+  const server = createServer(answer).listen(0, '127.0.0.1');
+  const name = `s${servers.push(server)}`;
+  await once(server, 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`;
+  await muster.services.register({ name, url, shutdown: false });
+  return { server, origin: `http://${name}.muster`, view: await muster.services.discover(name) };
+}
+
+async function standingAfter(view: ServiceView, call: () => Promise<unknown>): Promise<string> {
+  for (let i = 0; i < FAILURES_IN_ROW; i++) await call();
+  while (view.explain().instances[0]?.inFlight !== 0) await new Promise(setImmediate);
+  return view.explain().instances[0]?.why ?? '';
+}
+
+/** Does what `AbortSignal.timeout` does, but only once the response has begun. */
+async function timeOut(view: ServiceView): Promise<void> {
+  const controller = new AbortController();
+  const response = await view.fetch('/', { signal: controller.signal });
+  controller.abort(new DOMException('too late', 'TimeoutError'));
+  await assert.rejects(response.text());
+}
+
+/** A view has no dispatcher of its own, so the socket's upgrade is made through the view's `fetch`. */
+async function socketTo(view: ServiceView, origin: string): Promise<WebSocket> {
+  const { fetch } = globalThis;
+  let dispatcher: unknown;
+  globalThis.fetch = async (_, init) => {
+    dispatcher = (init as { dispatcher: unknown }).dispatcher;
+    return new Response();
+  };
+  const asked = view.fetch('/');
+  globalThis.fetch = fetch;
+  await asked;
+  return new WebSocket(origin.replace('http', 'ws'), { dispatcher } as never);
+}
+
+const BLAMED = /after 5 broken responses in a row/;
+
+describe('an instance is blamed', { timeout: 30_000 }, () => {
+  for (const type of ['application/json', 'text/event-stream']) {
+    test(`if it cuts ${type} right after the headers`, async () => {
+      const { view } = await service((_, response) => {
+        response.writeHead(200, { 'content-type': type }).write('[', () => response.destroy());
+      });
+      const call = () => assert.rejects(view.fetch('/').then((response) => response.text()));
+      assert.match(await standingAfter(view, call), BLAMED);
+      assert.equal(view.explain().instances[0]?.latencyMs, undefined);
+    });
+  }
+
+  test("if it stalls a body until the caller's timeout", async () => {
+    const { view } = await service((_, response) => response.flushHeaders());
+    assert.match(await standingAfter(view, () => timeOut(view)), BLAMED);
+  });
+
+  test('if it drops WebSockets as soon as it has accepted them', async () => {
+    const { view, server, origin } = await service(() => {});
+    new WebSocketServer({ server }).on('connection', (peer) => peer.on('message', () => peer.terminate()));
+    const call = async () => {
+      const socket = await socketTo(view, origin);
+      socket.onopen = () => socket.send('hello');
+      await once(socket, 'close');
+    };
+    assert.match(await standingAfter(view, call), BLAMED);
+  });
+});
+
+describe('an instance is not blamed', { timeout: 30_000 }, () => {
+  test('for a body that the caller cancels', async () => {
+    const { view } = await service((_, response) => response.write('['));
+    assert.equal(await standingAfter(view, async () => (await view.fetch('/')).body?.cancel()), 'serving');
+  });
+
+  test('for an event stream that the caller follows until a timeout', async () => {
+    const { view } = await service((_, response) => {
+      response.writeHead(200, { 'Content-Type': 'text/event-stream' }).flushHeaders();
+    });
+    assert.equal(await standingAfter(view, () => timeOut(view)), 'serving');
+  });
+
+  test('for short WebSockets that either side closes in order', async () => {
+    const { view, server, origin } = await service(() => {});
+    const peers = new WebSocketServer({ server });
+    for (const closer of ['caller', 'instance']) {
+      const call = async () => {
+        if (closer === 'instance') peers.once('connection', (peer: Peer) => peer.close());
+        const socket = await socketTo(view, origin);
+        if (closer === 'caller') socket.onopen = () => socket.close();
+        await once(socket, 'close');
+      };
+      assert.equal(await standingAfter(view, call), 'serving');
+    }
+  });
+});
+
+test('a quick refusal does not make an instance look fast', async () => {
+  const { view } = await service((_, response) => response.writeHead(429).end());
+  assert.equal(await standingAfter(view, async () => (await view.fetch('/')).text()), 'serving');
+  assert.equal(view.explain().instances[0]?.latencyMs, undefined);
+});
