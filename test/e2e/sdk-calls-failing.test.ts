@@ -5,6 +5,7 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { type Client, connect, type ServiceView } from '@muster/sdk';
+import { request } from 'undici';
 import { type WebSocket as Peer, WebSocketServer } from 'ws';
 import { FAILURES_IN_ROW } from '../../packages/sdk/src/core/limits.ts';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
@@ -124,4 +125,26 @@ test('a quick refusal does not make an instance look fast', async () => {
   const { view } = await service((_, response) => response.writeHead(429).end());
   assert.equal(await standingAfter(view, async () => (await view.fetch('/')).text()), 'serving');
   assert.equal(view.explain().instances[0]?.latencyMs, undefined);
+});
+
+test("a path does not escape an instance's base path", async () => {
+  const { origin } = await service((asked, response) => response.end(asked.url), '/api');
+  const seen = async (path: string) =>
+    (await muster.dispatcher.request({ origin, path, method: 'GET' })).body.text();
+  for (const [path, expected] of Object.entries({
+    '/../admin': '/api/admin',
+    '/%2e%2E/admin': '/api/admin',
+    '/a/.%2e/../admin?to=/../x': '/api/admin?to=/../x',
+    '/..\\admin': '/api/admin',
+    '/a#/../../admin': '/api/admin',
+    '/..': '/api/',
+    '/a/..%2Fb': '/api/a/..%2Fb',
+    '//a..b/{c}': '/api//a..b/{c}',
+  }))
+    assert.equal(await seen(path), expected, path);
+  const refusal = { code: 'BAD_REQUEST', message: /base path/ };
+  for (const path of ['-admin', '/..%2fadmin', '/%2e%2e%5Cadmin', '/..;/admin', '//.%2f..%2fadmin'])
+    await assert.rejects(seen(path), refusal, path);
+  await assert.rejects(muster.fetch(`${origin}/..%2fadmin`), refusal);
+  await assert.rejects(request(`${origin}/..%2fadmin`, { dispatcher: muster.dispatcher }), refusal);
 });

@@ -2,6 +2,7 @@ import type { Dispatcher } from 'undici';
 import type { Target } from '../../balancer/target.ts';
 import { errorOf, MusterError } from '../../core/errors.ts';
 import { Attempt } from './attempt.ts';
+import { underBasePath } from './base-path.ts';
 import { fail, relay } from './relay.ts';
 import { RepeatableBody } from './repeatable-body.ts';
 import type { CallOptions, ServiceCalls } from './service-calls.ts';
@@ -45,12 +46,18 @@ export class Call {
 
   #send(target: Target): void {
     const { origin, prefix, pool } = this.#service.connectionsTo(target);
-    const { path } = this.#options;
+    const path = underBasePath(prefix, this.#options.path);
+    // The request itself is wrong, so it is not retried.
+    if (path instanceof MusterError) {
+      this.settled();
+      fail(this.#handler, path);
+      return;
+    }
     if (String(this.#options.origin).startsWith('https:') && !origin.startsWith('https:')) {
       throw notEncrypted(this.#options, target);
     }
     // The copy keeps the shape of the original, because adding a property to a spread object is slow in V8.
-    const options = { ...this.#options, origin, path: prefix + path };
+    const options = { ...this.#options, origin, path };
     if (options.body) options.body = this.#body.forAttempt() ?? null;
     const attempt = new Attempt(this.#service.balancer, target, this);
     pool.dispatch(options as Dispatcher.DispatchOptions, relay(this.#handler, attempt, prefix));
