@@ -303,6 +303,68 @@ paths:
         "412": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
 
+  /v1/put:
+    post:
+      operationId: putKeyByPost
+      tags: [kv]
+      summary: Set a key, in a form that proxies do not repeat
+      description: |
+        The same as `PUT /v1/kv`. When a member fails, a proxy may send a PUT or DELETE to another one, although the
+        first has applied it. The client then gets 412 for a write that succeeded. A POST is not repeated.
+      parameters:
+        - $ref: "#/components/parameters/key"
+        - $ref: "#/components/parameters/keyB64"
+        - $ref: "#/components/parameters/lease"
+        - $ref: "#/components/parameters/ttl"
+        - $ref: "#/components/parameters/prev"
+        - $ref: "#/components/parameters/encoding"
+        - $ref: "#/components/parameters/ifMatch"
+        - $ref: "#/components/parameters/ifNoneMatch"
+        - $ref: "#/components/parameters/prefer"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/storeEpoch"
+      requestBody: { $ref: "#/components/requestBodies/Value" }
+      responses:
+        "200": { $ref: "#/components/responses/PutDone" }
+        "201": { $ref: "#/components/responses/PutDone" }
+        "204": { description: "Done, with `Prefer: return=minimal`." }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "412": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "507": { $ref: "#/components/responses/Problem" }
+
+  /v1/delete:
+    post:
+      operationId: deleteKeyByPost
+      tags: [kv]
+      summary: Delete one key, in a form that proxies do not repeat
+      description: The same as `DELETE /v1/kv/{key}`, with the key in the query. See `POST /v1/put`.
+      parameters:
+        - $ref: "#/components/parameters/key"
+        - $ref: "#/components/parameters/keyB64"
+        - $ref: "#/components/parameters/prev"
+        - $ref: "#/components/parameters/encoding"
+        - $ref: "#/components/parameters/ifMatch"
+        - $ref: "#/components/parameters/ifNoneMatch"
+        - $ref: "#/components/parameters/prefer"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/storeEpoch"
+      responses:
+        "200": { $ref: "#/components/responses/DeleteDone" }
+        "204": { description: "Done, with `Prefer: return=minimal`." }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "404": { $ref: "#/components/responses/Problem" }
+        "410": { $ref: "#/components/responses/Problem" }
+        "412": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+
   /v1/txn:
     post:
       operationId: txn
@@ -585,6 +647,43 @@ paths:
 
         `If-None-Match: *` registers only if the id is free, and `If-Match` writes only if the instance is unchanged.
         A request whose precondition fails does not renew the lease.
+      parameters:
+        - $ref: "#/components/parameters/ns"
+        - $ref: "#/components/parameters/ifMatch"
+        - $ref: "#/components/parameters/ifNoneMatch"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/InstancePut" } }
+      responses:
+        "200":
+          description: Renewed
+          headers:
+            ETag: { $ref: "#/components/headers/ETag" }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/RegistrationResult" } }
+        "201":
+          description: Registered
+          headers:
+            ETag: { $ref: "#/components/headers/ETag" }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/RegistrationResult" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "409": { $ref: "#/components/responses/Problem" }
+        "412": { $ref: "#/components/responses/Problem" }
+        "413": { $ref: "#/components/responses/Problem" }
+        "415": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "507": { $ref: "#/components/responses/Problem" }
+    post:
+      operationId: putInstanceByPost
+      tags: [services]
+      summary: Register an instance, in a form that proxies do not repeat
+      description: The same as PUT. See `POST /v1/put`.
       parameters:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/ifMatch"

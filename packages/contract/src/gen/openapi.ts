@@ -81,6 +81,47 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/put": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Set a key, in a form that proxies do not repeat
+         * @description The same as `PUT /v1/kv`. When a member fails, a proxy may send a PUT or DELETE to another one, although the
+         *     first has applied it. The client then gets 412 for a write that succeeded. A POST is not repeated.
+         */
+        post: operations["putKeyByPost"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/delete": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Delete one key, in a form that proxies do not repeat
+         * @description The same as `DELETE /v1/kv/{key}`, with the key in the query. See `POST /v1/put`.
+         */
+        post: operations["deleteKeyByPost"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/txn": {
         parameters: {
             query?: never;
@@ -255,7 +296,11 @@ export interface paths {
          *     A request whose precondition fails does not renew the lease.
          */
         put: operations["putInstance"];
-        post?: never;
+        /**
+         * Register an instance, in a form that proxies do not repeat
+         * @description The same as PUT. See `POST /v1/put`.
+         */
+        post: operations["putInstanceByPost"];
         /**
          * Deregister an instance
          * @description Deletes the instance's key, and revokes its lease unless other keys are attached. In a service of three or more,
@@ -1464,6 +1509,111 @@ export interface operations {
             503: components["responses"]["Problem"];
         };
     };
+    putKeyByPost: {
+        parameters: {
+            query?: {
+                /** @description One key. */
+                key?: components["parameters"]["key"];
+                /** @description One key, in base64 (either alphabet). */
+                keyB64?: components["parameters"]["keyB64"];
+                /** @description Attach the key to this lease. */
+                lease?: components["parameters"]["lease"];
+                /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
+                ttl?: components["parameters"]["ttl"];
+                /** @description Return the previous entries. */
+                prev?: components["parameters"]["prev"];
+                /**
+                 * @description `auto` returns text if possible, otherwise base64. `base64` always returns base64. `json` returns valid JSON
+                 *     in the field `json`, and other values like `auto`.
+                 */
+                encoding?: components["parameters"]["encoding"];
+            };
+            header?: {
+                /** @description ETags, or `*`. */
+                "If-Match"?: components["parameters"]["ifMatch"];
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
+                /** @description `wait=30` (seconds), `return=minimal`. */
+                Prefer?: components["parameters"]["prefer"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+                /** @description The epoch from an earlier response. A store with another epoch responds with 410. */
+                "X-Store-Epoch"?: components["parameters"]["storeEpoch"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: components["requestBodies"]["Value"];
+        responses: {
+            200: components["responses"]["PutDone"];
+            201: components["responses"]["PutDone"];
+            /** @description Done, with `Prefer: return=minimal`. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            412: components["responses"]["Problem"];
+            413: components["responses"]["Problem"];
+            415: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            507: components["responses"]["Problem"];
+        };
+    };
+    deleteKeyByPost: {
+        parameters: {
+            query?: {
+                /** @description One key. */
+                key?: components["parameters"]["key"];
+                /** @description One key, in base64 (either alphabet). */
+                keyB64?: components["parameters"]["keyB64"];
+                /** @description Return the previous entries. */
+                prev?: components["parameters"]["prev"];
+                /**
+                 * @description `auto` returns text if possible, otherwise base64. `base64` always returns base64. `json` returns valid JSON
+                 *     in the field `json`, and other values like `auto`.
+                 */
+                encoding?: components["parameters"]["encoding"];
+            };
+            header?: {
+                /** @description ETags, or `*`. */
+                "If-Match"?: components["parameters"]["ifMatch"];
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
+                /** @description `wait=30` (seconds), `return=minimal`. */
+                Prefer?: components["parameters"]["prefer"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+                /** @description The epoch from an earlier response. A store with another epoch responds with 410. */
+                "X-Store-Epoch"?: components["parameters"]["storeEpoch"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            200: components["responses"]["DeleteDone"];
+            /** @description Done, with `Prefer: return=minimal`. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            404: components["responses"]["Problem"];
+            410: components["responses"]["Problem"];
+            412: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+        };
+    };
     txn: {
         parameters: {
             query?: {
@@ -1889,6 +2039,65 @@ export interface operations {
         };
     };
     putInstance: {
+        parameters: {
+            query?: {
+                /** @description Namespace of services. */
+                ns?: components["parameters"]["ns"];
+            };
+            header?: {
+                /** @description ETags, or `*`. */
+                "If-Match"?: components["parameters"]["ifMatch"];
+                /** @description ETags, or `*`. */
+                "If-None-Match"?: components["parameters"]["ifNoneMatch"];
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path: {
+                name: components["parameters"]["serviceName"];
+                id: components["parameters"]["instanceId"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["InstancePut"];
+            };
+        };
+        responses: {
+            /** @description Renewed */
+            200: {
+                headers: {
+                    ETag: components["headers"]["ETag"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RegistrationResult"];
+                };
+            };
+            /** @description Registered */
+            201: {
+                headers: {
+                    ETag: components["headers"]["ETag"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RegistrationResult"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            409: components["responses"]["Problem"];
+            412: components["responses"]["Problem"];
+            413: components["responses"]["Problem"];
+            415: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            507: components["responses"]["Problem"];
+        };
+    };
+    putInstanceByPost: {
         parameters: {
             query?: {
                 /** @description Namespace of services. */

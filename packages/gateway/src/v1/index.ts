@@ -128,6 +128,8 @@ function addKv(router: V1Router, context: V1Context): void {
     .on('getKey', (request) => getKey(context, request, request.keyInPath()))
     .on('putKey', (request) => putKey(context, request, request.keyInPath()))
     .on('deleteKey', (request) => deleteKey(context, request, request.keyInPath()))
+    .on('putKeyByPost', (request) => putKey(context, request, requireQueryKey(request.query)))
+    .on('deleteKeyByPost', (request) => deleteKey(context, request, requireQueryKey(request.query)))
     .on('txn', (request) => txn(context, request))
     .on('batch', (request) => batch(context, request));
 }
@@ -148,6 +150,7 @@ function addServices(router: V1Router, context: V1Context, registry: Registry): 
     .on('listInstances', (request) => listInstances(context, request))
     .on('getInstance', (request) => getInstance(context, request))
     .on('putInstance', (request) => putInstance(context, registry, request))
+    .on('putInstanceByPost', (request) => putInstance(context, registry, request))
     .on('patchInstance', (request) => patchInstance(context, registry, request))
     .on('deleteInstance', (request) => deleteInstance(context, registry, request))
     .on('deleteOverride', (request) => deleteOverride(context, registry, request))

@@ -29,7 +29,7 @@ test('every write evaluates the preconditions that it declares, and refuses the 
   for (const { id, method, path, parameters } of v1.document.operations.values()) {
     if (method === 'get') continue;
     const url = path
-      .replace(/kv$/, 'kv?key=k')
+      .replace(/(kv|put|delete)$/, '$1?key=k')
       .replace('{key}', 'k')
       .replace('{name}', 'a')
       .replace('{id}', '1');

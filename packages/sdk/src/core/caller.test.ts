@@ -37,7 +37,7 @@ async function call(
     return typeof answer === 'function' ? answer(clock) : answer;
   };
   let outcome: CallResult | MusterError | undefined;
-  caller.call({ method: 'PUT', path: '/v1/x', repeat }, options).then(
+  caller.call({ method: 'POST', path: '/v1/x', repeat }, options).then(
     (result) => {
       outcome = result;
     },

@@ -31,7 +31,11 @@ export type CallOptions = {
 export const CALL_OPTIONS = { timeout: 1, signal: 1, idempotent: 1 } as const;
 
 type CallSpec = {
-  readonly method: HttpRequest['method'];
+  /**
+   * Proxies repeat PUT and DELETE when a member fails, and do not say so. A write must be a POST if a second copy could
+   * do harm, or if its caller relies on `repeated`.
+   */
+  readonly method: Exclude<HttpRequest['method'], 'PUT'>;
   /** The path and query, starting with `/v1`. */
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;

@@ -75,3 +75,23 @@ test('ifRevision: null, which kv.get returns for a missing key, is refused with 
   await assert.rejects(kv.put('key', 'value', { ifRevision: null as never }), refusal);
   await assert.rejects(kv.delete('key', { ifRevision: null as never }), refusal);
 });
+
+test('a proxy that repeats PUT and DELETE applies no write twice', async () => {
+  const clock = new ManualClock();
+  const prng = new Prng(3);
+  const transport = new FakeTransport();
+  let applied = 0;
+  transport.respond = ({ method }) => {
+    if (method === 'GET') return { status: 404 };
+    applied += method === 'POST' ? 1 : 2;
+    return { status: 200, body: { modRevision: 9 } };
+  };
+  const endpoints = new Endpoints(['proxy:1'], clock, prng);
+  const kv = createKv(new RestCaller({ endpoints, transport, clock, prng, headers: {} }));
+  for (const options of [{}, { ifAbsent: true }, { ifRevision: 1 }, { ttl: '5s' }] as const)
+    await kv.put('key', 'value', options);
+  await kv.update('key', () => 'value');
+  await kv.delete('key');
+  await kv.delete('key', { ifRevision: 1 });
+  assert.equal(applied, 7);
+});

@@ -191,8 +191,8 @@ async function put<T>(caller: RestCaller, key: Key, value: T, options: PutOption
   if (options.ttl !== undefined) query.set('ttl', `${Math.ceil(durationMs(options.ttl, 'ttl') / 1000)}s`);
   const response = await caller.call(
     {
-      method: 'PUT',
-      path: `/v1/kv?${query}`,
+      method: 'POST',
+      path: `/v1/put?${query}`,
       headers: {
         ...JSON_HEADERS,
         'content-type': 'application/octet-stream',
@@ -221,8 +221,8 @@ async function remove(caller: RestCaller, key: Key, options: ConditionOptions): 
   checkOptions('kv.delete', options, { ...CALL_OPTIONS, ifRevision: 1 });
   const response = await caller.call(
     {
-      method: 'DELETE',
-      path: `/v1/kv?${keyQuery(key)}`,
+      method: 'POST',
+      path: `/v1/delete?${keyQuery(key)}`,
       headers: { ...JSON_HEADERS, ...conditionHeaders(options) },
       repeat: repeatOf(options),
       accept: [404],

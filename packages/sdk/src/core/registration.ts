@@ -166,7 +166,7 @@ export class Reconciler {
     try {
       const response = await this.#options.caller.call(
         {
-          method: 'PUT',
+          method: 'POST',
           path: this.#path(),
           headers: {
             accept: 'application/json',

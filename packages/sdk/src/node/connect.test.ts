@@ -158,7 +158,7 @@ test('a call whose `await` was forgotten says which, and the line that made it',
   const checks = Promise.all([
     assert.rejects(register, saidOf('register.*')),
     assert.rejects(discover, saidOf('discover.*')),
-    assert.rejects(put, said('PUT /v1/kv.*lamp.*')),
+    assert.rejects(put, said('POST /v1/put.*lamp.*')),
   ]);
   await muster.close();
   await checks;

@@ -32,8 +32,8 @@ import { mediaType } from '../validate.ts';
 import { longPollOf } from './waits.ts';
 
 type KeyRequest = V1Request<'getKey'> | V1Request<'listKeys'>;
-type PutKeyRequest = V1Request<'putKey'> | V1Request<'putKeyByQuery'>;
-type DeleteKeyRequest = V1Request<'deleteKey'> | V1Request<'deleteKeys'>;
+type PutKeyRequest = V1Request<'putKey'> | V1Request<'putKeyByQuery'> | V1Request<'putKeyByPost'>;
+type DeleteKeyRequest = V1Request<'deleteKey'> | V1Request<'deleteKeys'> | V1Request<'deleteKeyByPost'>;
 
 /** The parameter that makes a write return values. */
 export const PREV = 'prev=true';

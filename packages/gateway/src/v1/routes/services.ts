@@ -230,7 +230,7 @@ export async function getInstance(context: V1Context, request: V1Request<'getIns
 export async function putInstance(
   context: V1Context,
   registry: Registry,
-  request: V1Request<'putInstance'>,
+  request: V1Request<'putInstance'> | V1Request<'putInstanceByPost'>,
 ): Promise<Response> {
   const name = instanceId(request);
   const put = await request.json();
