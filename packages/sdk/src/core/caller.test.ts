@@ -25,11 +25,12 @@ async function call(
   repeat: Repeat,
   answers: (Answer | ((clock: ManualClock) => Promise<Answer>))[],
   options: CallOptions = {},
+  urls = ['a:1', 'b:1', 'c:1'],
 ) {
   const clock = new ManualClock();
   const prng = new Prng(3);
   const transport = new FakeTransport();
-  const endpoints = new Endpoints(['a:1', 'b:1', 'c:1'], clock, prng);
+  const endpoints = new Endpoints(urls, clock, prng);
   const caller = new RestCaller({ endpoints, transport, clock, prng, headers: {} });
   let n = 0;
   transport.respond = () => {
@@ -112,6 +113,21 @@ test('a member that does not answer costs a part of the deadline, not all of it'
   assert.equal(once.failed?.ambiguous, true);
 });
 
+test('a single endpoint may be a load balancer, so it is asked again while a frozen member has the call', async () => {
+  const through = (repeat: Repeat, answers: Parameters<typeof call>[1], options = {}) =>
+    call(repeat, answers, options, ['proxy:1']);
+  for (const repeat of ['safe', 'conditional'] as const) {
+    const { result } = await through(repeat, [silence, NO_LEADER, silence, FINE]);
+    assert.deepEqual([result?.status, result?.repeated], [200, true]);
+  }
+  assert.equal((await through('conditional', [silence, CONFLICT])).failed?.ambiguous, true);
+  assert.equal((await through('conditional', [after(4_000, FINE), CONFLICT])).result?.status, 200);
+  assert.equal((await through('once', [silence, FINE])).requests.length, 1);
+  const { failed, requests } = await through('safe', [silence], { timeout: '19s' });
+  assert.equal(failed?.message, 'no answer from http://proxy:1 within 19000 ms');
+  assert.equal(requests.length, 4);
+});
+
 test('a cluster that is slow as a whole still answers: no attempt is given up for another one', async () => {
   for (const repeat of ['safe', 'conditional', 'once'] as const) {
     const { result, tookMs, requests } = await call(repeat, [after(8_000, FINE)]);
@@ -161,11 +177,11 @@ test('a call goes on where the registry has moved to', async () => {
     for (let i = 0; i < 60; i++) await settle().then(() => clock.advance(100));
     return (await answer).endpoint;
   };
-  // The only remaining member is slow, and already has the request when a hedged attempt is due.
+  // The only remaining member is slow, and gets the hedged attempt too.
   transport.respond = () => after(5_000, FINE)(clock);
   urls = ['a:1'];
   assert.equal(await answerTo('safe'), 'http://a:1');
-  assert.equal(transport.requests.length, 1);
+  assert.equal(transport.requests.length, 2);
   urls = ['c:1'];
   transport.respond = ({ url }) => (url.startsWith('http://c:1') ? FINE : refused());
   assert.equal(await answerTo('once'), 'http://c:1');

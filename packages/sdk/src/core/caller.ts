@@ -9,7 +9,13 @@ import {
   type ProblemLike,
   REQUEST_TIMEOUT,
 } from './errors.ts';
-import { CALL_BACKOFF, CALL_TIMEOUT_MS, PATIENCE_MS, SERVER_TIMEOUT_MAX_MS } from './limits.ts';
+import {
+  ATTEMPTS_AT_ONE_MAX,
+  CALL_BACKOFF,
+  CALL_TIMEOUT_MS,
+  PATIENCE_MS,
+  SERVER_TIMEOUT_MAX_MS,
+} from './limits.ts';
 import type { Login } from './login.ts';
 import { pause } from './pause.ts';
 import { afterFailure, mayHaveActed, type Repeat, retryAfterMs } from './retry.ts';
@@ -41,7 +47,10 @@ type CallSpec = {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | Uint8Array;
   readonly repeat: Repeat;
-  /** After this long without a response, the request also goes to another member. Default: `PATIENCE_MS`. */
+  /**
+   * After this long without a response, the request also goes to another member. Default: `PATIENCE_MS`. A call that
+   * sets it is in a hurry, so its further attempts do not queue behind other calls.
+   */
   readonly patienceMs?: number;
   /** Statuses besides 2xx that are returned instead of thrown. */
   readonly accept?: readonly number[];
@@ -72,6 +81,9 @@ type Attempt =
       readonly maybeSent: boolean;
       readonly pauseMs: number;
     };
+
+/** An attempt in flight. Its outcome names it, because an endpoint can have several. */
+type Flight = Promise<Attempt & { readonly flight: Flight }>;
 
 /** The state that all attempts of one call share. */
 type Course = {
@@ -146,7 +158,7 @@ export class RestCaller {
     const { spec, repeat, deadlineMs, over } = course;
     const { length: members } = endpoints.urls;
     const patienceMs = repeat === 'once' ? Number.POSITIVE_INFINITY : (spec.patienceMs ?? PATIENCE_MS);
-    const asked = new Map<string, Promise<Attempt>>();
+    const asked = new Map<Flight, string>();
     const tried = new Set<string>();
     let failures = 0;
     let ambiguous = false;
@@ -159,7 +171,7 @@ export class RestCaller {
     /** The time until the next attempt. */
     let waitMs = 0;
     for (;;) {
-      const attempt = await first(clock, asked.values(), waitMs, over);
+      const attempt = await first(clock, asked.keys(), waitMs, over);
       this.#throwIfEnded(spec, course.signal);
       if (attempt?.ok) return answer(attempt, ambiguous || asked.size > 1);
       if (attempt === undefined) {
@@ -167,22 +179,19 @@ export class RestCaller {
         if (refusal) throw inDoubtAfter(refusal);
         if (over.aborted) {
           // If no attempt is in flight, the deadline passed during a backoff, and the last error says more.
-          if (asked.size > 0 || !failed) throw overdue(course, [...asked.keys()]);
+          if (asked.size > 0 || !failed) throw overdue(course, [...new Set(asked.values())]);
           throw ambiguous && repeat !== 'safe' ? inDoubtAfter(failed) : failed;
         }
-        const next = endpoints.pick(tried);
-        if (asked.has(next)) {
-          // The endpoint list has changed, and no other member is left to try.
-          waitMs = Number.POSITIVE_INFINITY;
-          continue;
-        }
-        latest = next;
+        latest = endpoints.pick(tried);
         tried.add(latest);
-        asked.set(latest, this.#attempt(course, latest));
-        waitMs = asked.size < members ? patienceMs : Number.POSITIVE_INFINITY;
+        const urgent = asked.size > 0 && spec.patienceMs !== undefined;
+        const flight: Flight = this.#attempt(course, latest, urgent).then((ended) => ({ ...ended, flight }));
+        asked.set(flight, latest);
+        waitMs =
+          asked.size < (members > 1 ? members : ATTEMPTS_AT_ONE_MAX) ? patienceMs : Number.POSITIVE_INFINITY;
         continue;
       }
-      asked.delete(attempt.endpoint);
+      asked.delete(attempt.flight);
       latest = undefined;
       const { error, maybeSent } = attempt;
       const failure = { maybeSent, retryable: error.retryable, code: error.code };
@@ -215,14 +224,14 @@ export class RestCaller {
   }
 
   /** Never rejects. */
-  async #attempt(course: Course, endpoint: string): Promise<Attempt> {
+  async #attempt(course: Course, endpoint: string, urgent: boolean): Promise<Attempt> {
     const { login } = this.#options;
     try {
       const token = await login?.token();
-      const outcome = await this.#send(course, endpoint, token);
+      const outcome = await this.#send(course, endpoint, token, urgent);
       // A request with a rejected token had no effect, so it is safe to resend with a new token.
       if (outcome.ok || outcome.error.status !== 401 || !login?.refused(token)) return outcome;
-      return await this.#send(course, endpoint, await login.token());
+      return await this.#send(course, endpoint, await login.token(), urgent);
     } catch (thrown) {
       // The login failed, so the request had no effect.
       return { ok: false, endpoint, error: errorOf(thrown), maybeSent: false, pauseMs: 0 };
@@ -233,6 +242,7 @@ export class RestCaller {
     { spec, deadlineMs, over }: Course,
     endpoint: string,
     token: string | undefined,
+    urgent: boolean,
   ): Promise<Attempt> {
     const { clock, transport, endpoints, headers } = this.#options;
     const leftMs = Math.max(1, Math.ceil(deadlineMs - clock.nowMs()));
@@ -248,6 +258,7 @@ export class RestCaller {
         },
         ...(spec.body !== undefined && { body: spec.body }),
         signal: over,
+        urgent,
       });
       return this.#judge(spec, endpoint, response);
     } catch (thrown) {
@@ -292,10 +303,10 @@ export class RestCaller {
 /** Resolves with the first attempt to finish, or with `undefined` after `waitMs` or when the call ends. */
 async function first(
   clock: Clock,
-  attempts: Iterable<Promise<Attempt>>,
+  attempts: Iterable<Flight>,
   waitMs: number,
   over: AbortSignal,
-): Promise<Attempt | undefined> {
+): Promise<Awaited<Flight> | undefined> {
   const known = new AbortController();
   const patience = pause(clock, waitMs, AbortSignal.any([known.signal, over]));
   try {
@@ -328,9 +339,9 @@ function overdue({ repeat, timeoutMs }: Course, asked: readonly string[]): Muste
 }
 
 /** Starts another round over the members, skipping those that still have an attempt in flight. */
-function forget(tried: Set<string>, asked: ReadonlyMap<string, unknown>): void {
+function forget(tried: Set<string>, asked: ReadonlyMap<Flight, string>): void {
   tried.clear();
-  for (const endpoint of asked.keys()) tried.add(endpoint);
+  for (const endpoint of asked.values()) tried.add(endpoint);
 }
 
 /** Parses the body as JSON. Its shape is checked by the contract's tests, not at run time. */

@@ -251,6 +251,22 @@ test('a socket that never greets is given up', () => {
   assert.equal(connection.status.state, 'backoff');
 });
 
+test('a member that cannot serve is also left behind a single endpoint, which may be a load balancer', () => {
+  const { clock, transport, connection } = setup(['http://proxy:1']);
+  const recorder = new Recorder();
+  connection.attach(recorder);
+  transport.socket.welcome();
+  const alone = transport.socket;
+  clock.advance(5000);
+  recorder.verdict = 'again';
+  const problem = { type: 'x', title: 'x', status: 503, code: 'NO_LEADER', grpcCode: 14, retryable: true };
+  alone.say({ t: 'end', id: alone.subs[0]?.id ?? '', problem });
+  clock.advance(1);
+  assert.equal(transport.sockets.length, 2);
+  transport.socket.welcome();
+  assert.deepEqual([alone.closed, transport.socket.subs.length], [1000, 1]);
+});
+
 test('a member that cannot serve is left for another at once, with everything that is watched', () => {
   const { clock, transport, connection, states } = setup();
   const [one, two] = [new Recorder(), new Recorder()];

@@ -315,11 +315,11 @@ export class Connection {
     });
   }
 
-  /** Moves to another member, if there is one, because this member cannot serve. */
+  /** Leaves a member that cannot serve. A single endpoint is dialled again, because it may be a load balancer. */
   #moveOn(link: SocketLink): void {
     const { endpoints, prng } = this.#options;
     const state = this.#state;
-    if (state.kind !== 'open' || endpoints.urls.length < 2) return;
+    if (state.kind !== 'open') return;
     endpoints.failed(link.endpoint);
     this.#countLoss(state.sinceMs);
     const delayMs = this.#attempt === 0 ? 0 : backoffDelayMs(SUBSCRIBE_BACKOFF, this.#attempt - 1, prng);

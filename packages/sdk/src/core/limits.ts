@@ -7,6 +7,8 @@ import { CALLER_RETURN_MS } from '@muster/contract';
 export const CALL_TIMEOUT_MS = 10_000;
 /** A retryable call without a response after this long also goes to another member. */
 export const PATIENCE_MS = 3_000;
+/** A single endpoint may be a load balancer, so a call can have this many attempts in flight there. */
+export const ATTEMPTS_AT_ONE_MAX = 4;
 /** The longest request timeout that a server accepts. */
 export const SERVER_TIMEOUT_MAX_MS = 60_000;
 /** The backoff between attempts of one call. */

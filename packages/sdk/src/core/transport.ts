@@ -6,6 +6,8 @@ export type HttpRequest = {
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string | Uint8Array;
   readonly signal: AbortSignal;
+  /** The request must not wait for a connection that others occupy. */
+  readonly urgent?: boolean;
 };
 
 export type HttpResponse = {

@@ -6,8 +6,11 @@ import { createServer as createHttpsServer } from 'node:https';
 import type { AddressInfo, Server } from 'node:net';
 import { test } from 'node:test';
 import { createServer as createTlsServer } from 'node:tls';
+import { Prng } from '@muster/base';
 import { CertificateAuthority } from '../../../../test/support/certificates.ts';
+import { RestCaller } from '../core/caller.ts';
 import { diagnose } from '../core/diagnosis.ts';
+import { Endpoints } from '../core/endpoints.ts';
 import type { Tls } from './environment.ts';
 import { explainFailure } from './failures.ts';
 import { nodeClock } from './node-clock.ts';
@@ -51,4 +54,23 @@ test('a wrong scheme and a dead port are told apart', async (t) => {
   assert.match(await ask(`https://127.0.0.1:${plain}`), /^does not speak TLS/);
   assert.match(await ask(`http://127.0.0.1:${encrypted}`), /^hangs up on plain HTTP/);
   assert.match(await ask('http://127.0.0.1:1'), /^refuses connections.*ECONNREFUSED/);
+});
+
+test('a renewal gets through a load balancer although a frozen member holds every connection of the pool', async (t) => {
+  const server = createServer((request, answer) => request.url === '/renew' && answer.end());
+  server.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const transport = createUndiciTransport();
+  const prng = new Prng(1);
+  const endpoints = new Endpoints([`127.0.0.1:${(server.address() as AddressInfo).port}`], nodeClock, prng);
+  const caller = new RestCaller({ endpoints, transport, clock: nodeClock, prng, headers: {} });
+  t.after(async () => {
+    caller.close();
+    await transport.close();
+    server.close().closeAllConnections();
+  });
+  for (let i = 0; i < 40; i++)
+    caller.call({ method: 'POST', path: '/frozen', repeat: 'once' }, { timeout: '1m' }).catch(() => {});
+  const { status } = await caller.call({ method: 'POST', path: '/renew', repeat: 'safe', patienceMs: 10 });
+  assert.equal(status, 200);
 });

@@ -43,24 +43,27 @@ export function createUndiciTransport(tls: Tls = {}, refusal: Refusal = () => un
     if (text === undefined) dial(to, callback);
     else queueMicrotask(() => callback(Object.assign(new Error(text), { code: OTHER_PROJECT }), null));
   };
-  const agent = new Agent({
+  const pooled = {
     connect,
     connections: CONNECTIONS_PER_ENDPOINT,
     maxResponseSize: RESPONSE_BYTES_MAX,
     // `RestCaller` enforces the deadlines.
     headersTimeout: 0,
     bodyTimeout: 0,
-  });
+  };
+  const agent = new Agent(pooled);
+  /** Behind a load balancer, one frozen member can hold every connection of the first pool. */
+  const urgent = new Agent(pooled);
   /** Event streams stay open indefinitely, so they must not occupy the pool. */
   let streams: Agent | undefined;
   return {
-    request: (what) => send(agent, what),
+    request: (what) => send(what.urgent ? urgent : agent, what),
     stream: (what) => {
       streams ??= new Agent({ connect, headersTimeout: 0, bodyTimeout: 0 });
       return stream(streams, what);
     },
     openSocket: (url, protocols, headers, handlers) => openSocket(agent, url, protocols, headers, handlers),
-    close: async () => void (await Promise.all([agent.destroy(), streams?.destroy()])),
+    close: async () => void (await Promise.all([agent.destroy(), urgent.destroy(), streams?.destroy()])),
   };
 }
 
