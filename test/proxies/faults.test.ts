@@ -1,0 +1,90 @@
+/** The configurations of docs/operating/proxies.md in front of stand-ins for members, which fail at a chosen request. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { describe, type TestContext, test } from 'node:test';
+import { debianProgram } from '../support/debian.ts';
+import { startHaproxy, startNginx } from '../support/proxies.ts';
+
+const NGINX = debianProgram('nginx', 'nginx-light');
+const HAPROXY = debianProgram('haproxy', 'haproxy');
+
+async function startMembers(t: TestContext, serve: RequestListener) {
+  const servers = [0, 1, 2].map(() =>
+    createServer((request, answer) =>
+      request.url?.startsWith('/v') ? serve(request, answer) : answer.end(),
+    ).listen(0, '127.0.0.1'),
+  );
+  await Promise.all(servers.map((server) => once(server, 'listening')));
+  t.after(() => {
+    for (const server of servers) server.close().closeAllConnections();
+  });
+  const endpoints = servers.map((server) => `http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  return { servers, endpoints };
+}
+
+async function nginxBefore(t: TestContext, endpoints: readonly string[]): Promise<string> {
+  const nginx = await startNginx(NGINX as string, endpoints);
+  t.after(() => nginx.stop());
+  return nginx.url;
+}
+
+describe('a member fails behind a proxy', { skip: !NGINX || !HAPROXY }, () => {
+  test('a write that the member had received is not sent to another', async (t) => {
+    let received = 0;
+    const { endpoints } = await startMembers(t, (request) => {
+      received++;
+      request.resume().on('end', () => request.socket.destroy());
+    });
+    const nginx = await nginxBefore(t, endpoints);
+    const haproxy = await startHaproxy(HAPROXY as string, endpoints);
+    t.after(() => haproxy.stop());
+    for (const url of [nginx, `${nginx}/muster`, haproxy.url]) {
+      for (const method of ['PUT', 'DELETE', 'POST', 'PATCH']) {
+        received = 0;
+        const answer = await fetch(`${url}/v1/kv/k`, { method, body: 'v' }).catch(() => undefined);
+        assert.deepEqual([answer?.status ?? 502, received], [502, 1], `${method} ${url}`);
+      }
+    }
+  });
+
+  test('nginx passes a write that reached no member to the next, as it was', async (t) => {
+    const { servers, endpoints } = await startMembers(t, async (request, answer) =>
+      answer.end(`${request.method} ${request.url} ${await text(request)}`),
+    );
+    for (const base of ['', '/muster']) {
+      const url = await nginxBefore(t, endpoints);
+      for (const server of servers.slice(0, 2)) server.close().closeAllConnections();
+      const path = base ? '/v1/kv/a%20b?ttl=5s' : '/v1/kv/a%2F//b?ttl=5s';
+      for (const method of ['PUT', 'DELETE', 'PUT']) {
+        const answer = await fetch(`${url}${base}${path}`, { method, body: 'v' });
+        assert.equal(await answer.text(), `${method} ${path} v`);
+      }
+    }
+  });
+
+  test('nginx takes reads and renewals from a frozen member, and leaves it what may wait', async (t) => {
+    const held = new Map<string, () => void>();
+    const { endpoints } = await startMembers(t, ({ url = '' }, answer) => {
+      if (held.has(url)) answer.end('second');
+      else held.set(url, () => answer.end('first'));
+    });
+    const url = await nginxBefore(t, endpoints);
+    const ask = async (line: string, headers = {}) => {
+      const [method, path] = line.split(' ') as [string, string];
+      return (await fetch(url + path, { method, headers, signal: AbortSignal.timeout(20_000) })).text();
+    };
+    const patient = [
+      ...['GET /v1/kv/a?wait=1m', 'GET /v1/watch', 'POST /v3/lock/lock', 'PUT /v1/kv/b'].map((line) =>
+        ask(line),
+      ),
+      ask('GET /v1/kv/c', { prefer: 'wait=60' }),
+    ];
+    const quick = ['GET /v1/kv/d', 'GET /muster/v1/services', 'POST /v1/leases/keepalive'];
+    for (const answer of await Promise.all(quick.map((line) => ask(line)))) assert.equal(answer, 'second');
+    for (const release of held.values()) release();
+    for (const answer of await Promise.all(patient)) assert.equal(answer, 'first');
+  });
+});
