@@ -104,6 +104,15 @@ describe('tokens', () => {
     }
   });
 
+  test('are not issued after a change to the empty password, as in etcd', async () => {
+    const cluster = await cluster3(3);
+    const [a] = cluster.members as [SimMember];
+    const root = await login(cluster, a, 'root');
+    await cluster.wait(a.api.userChangePassword({ name: 'ann', password: '' }, root));
+    for (const password of ['', 'ann'])
+      assert.equal(await cluster.wait(codeOf(a.api.authenticate({ name: 'ann', password }))), 'AUTH_FAILED');
+  });
+
   test('outlast an image that changes no rights, but those issued meanwhile need a new login', async () => {
     const cluster = await cluster3(7);
     const leader = await cluster.elect();

@@ -98,7 +98,9 @@ function userCalls(calls: Calls, logins: Logins) {
       const endMs = logins.deadlineMs(options);
       await calls.permit(options, checkRoot);
       const { name } = request;
-      const hashedPassword = await logins.hashOf(request, endMs);
+      // As in etcd, an empty password locks the account: an unset variable in a script must not open it.
+      const isLocked = request.password === '' && !request.hashedPassword;
+      const hashedPassword = isLocked ? '' : await logins.hashOf(request, endMs);
       const command = { type: 'userChangePassword', name, hashedPassword } as const;
       return change(calls, command, logins.until(endMs, options), 'a password was changed', { user: name });
     },
