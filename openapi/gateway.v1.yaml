@@ -1188,7 +1188,7 @@ components:
       {
         name: tag,
         in: query,
-        description: "The instance must have all of these tags.",
+        description: "The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one.",
         schema: { type: array, items: { type: string, minLength: 1, maxLength: 128 }, maxItems: 16 },
       }
     filterMeta:

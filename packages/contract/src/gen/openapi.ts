@@ -1078,7 +1078,7 @@ export interface components {
         filterZone: string;
         /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. */
         filterVersion: string;
-        /** @description The instance must have all of these tags. */
+        /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
         filterTag: string[];
         /** @description `meta.team=red` requires the metadata `team` to be `red`. Several such filters can be combined. */
         filterMeta: string;
@@ -1945,7 +1945,7 @@ export interface operations {
                 zone?: components["parameters"]["filterZone"];
                 /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. */
                 version?: components["parameters"]["filterVersion"];
-                /** @description The instance must have all of these tags. */
+                /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
                 tag?: components["parameters"]["filterTag"];
                 /** @description `meta.team=red` requires the metadata `team` to be `red`. Several such filters can be combined. */
                 "meta.*"?: components["parameters"]["filterMeta"];
@@ -2411,7 +2411,7 @@ export interface operations {
                 zone?: components["parameters"]["filterZone"];
                 /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. */
                 version?: components["parameters"]["filterVersion"];
-                /** @description The instance must have all of these tags. */
+                /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
                 tag?: components["parameters"]["filterTag"];
                 /** @description `meta.team=red` requires the metadata `team` to be `red`. Several such filters can be combined. */
                 "meta.*"?: components["parameters"]["filterMeta"];
@@ -2473,7 +2473,7 @@ export interface operations {
                 zone?: components["parameters"]["filterZone"];
                 /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. */
                 version?: components["parameters"]["filterVersion"];
-                /** @description The instance must have all of these tags. */
+                /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
                 tag?: components["parameters"]["filterTag"];
                 /**
                  * @description With `service`, declares that the client calls these instances. An HTTP stream cannot acknowledge changes,

@@ -434,6 +434,18 @@ test("what a document says of Go's resolver takes nobody else's key away", async
   assert.equal((await api.range({ key })).kvs.length, 1);
 });
 
+test('filters find a tag with a comma, and do not ignore the name __proto__', async () => {
+  const { put, list } = registry();
+  await put('a', { tags: ['x,y'], metadata: JSON.parse('{"__proto__":"p"}') });
+  await put('b', { tags: ['x', 'y'] });
+  const ids = async (query: string) => (await list(query)).map((i) => i.id).join('');
+  assert.equal(await ids('?tag=x%2Cy'), 'a');
+  assert.equal(await ids('?tag=x,y'), 'b');
+  assert.equal(await ids('?status=up%2Cdraining'), 'ab');
+  assert.equal(await ids('?meta.__proto__=p'), 'a');
+  assert.equal(await ids('?meta.__proto__=q'), '');
+});
+
 test('filters, their ETag, and an unknown service', async () => {
   const { put, ask, list } = registry();
   await put('a', { zone: 'x', version: '2.1.0', tags: ['blue', 'new'], metadata: { team: 'red' } });

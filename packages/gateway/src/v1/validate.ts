@@ -10,7 +10,8 @@ import { parseQuery } from './query-string.ts';
 
 /** Returns an empty list for a valid value. */
 type Check = (value: unknown) => readonly ErrorObject[];
-type Coerce = 'integer' | 'number' | 'boolean' | 'array' | 'string';
+/** `array` is a list of fixed words, and `texts` a list whose items may contain escaped commas. */
+type Coerce = 'integer' | 'number' | 'boolean' | 'array' | 'texts' | 'string';
 type CheckedParameter = { readonly name: string; readonly coerce: Coerce; readonly check: Check };
 
 type QueryValues = Readonly<Record<string, unknown>>;
@@ -49,13 +50,14 @@ export class OperationValidator {
     const values: Record<string, unknown> = Object.create(null);
     if (raw === '') return values;
     const wrong: Violation[] = [];
-    for (const [name, text] of parseQuery(raw)) {
+    for (const [name, parts] of parseQuery(raw)) {
+      const text = parts.join(',');
       const parameter = this.#query.get(name) ?? this.#patternFor(name);
       if (!parameter) {
         wrong.push({ in: 'query', pointer: `/${name}`, expected: `one of ${this.#knownNames()}` });
-      } else if (parameter.coerce === 'array') {
+      } else if (parameter.coerce === 'array' || parameter.coerce === 'texts') {
         const list = (values[name] ??= []) as string[];
-        list.push(...text.split(',').filter((part) => part !== ''));
+        list.push(...(parameter.coerce === 'texts' ? parts : text.split(',')).filter((part) => part !== ''));
       } else if (name in values) {
         wrong.push({ in: 'query', pointer: `/${name}`, expected: 'it once' });
       } else {
@@ -152,6 +154,8 @@ export function mediaType(contentType: string | undefined): string {
 
 function coercion(schema: { readonly [name: string]: unknown }): Coerce {
   const { type } = schema;
+  const items = schema.items as { readonly type?: unknown; readonly enum?: unknown } | undefined;
+  if (items?.type === 'string' && !items.enum) return 'texts';
   return type === 'integer' || type === 'number' || type === 'boolean' || type === 'array' ? type : 'string';
 }
 

@@ -54,7 +54,7 @@ function instanceId(request: Namespaced & { path(name: string): string }): Insta
 
 /** `meta.<name>` parameters become `metadata`. */
 function filterOf(query: Readonly<Record<string, unknown>>): InstanceFilter {
-  const metadata: Record<string, string> = {};
+  const metadata: Record<string, string> = Object.create(null);
   for (const [name, value] of Object.entries(query)) {
     if (name.startsWith('meta.')) metadata[name.slice('meta.'.length)] = value as string;
   }
