@@ -263,7 +263,8 @@ function passSignals(program: Program, name: string, before: () => Promise<void>
       setTimeout(() => program.signalAll('SIGKILL'), KILL_MS);
     },
   );
-  for (const signal of ['SIGUSR1', 'SIGUSR2'] as const) process.on(signal, () => program.signal(signal));
+  for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGALRM'] as const)
+    process.on(signal, () => program.signal(signal));
   for (const signal of ['SIGQUIT', 'SIGWINCH', 'SIGCONT'] as const) {
     process.on(signal, () => program.signalAll(signal));
   }

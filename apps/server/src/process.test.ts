@@ -166,6 +166,18 @@ describe('the server process', () => {
     assert.deepEqual(await foreign.end('SIGTERM'), { code: 0, signal: null });
   });
 
+  it('neither opens a debugger nor ends at a signal that etcd ignores', async () => {
+    const [client, peer] = await freePorts(2);
+    const run = start(flagsOf(join(directory, 'signalled'), [client as number], [peer as number], 0));
+    await run.ready();
+    for (const signal of ['SIGALRM', 'SIGUSR2', 'SIGUSR1'] as const) {
+      run.child.kill(signal);
+      await run.says(`"signal":"${signal}"`);
+    }
+    assert.deepEqual(await run.end('SIGTERM'), { code: 0, signal: null });
+    assert.doesNotMatch(run.stderr, /Debugger|inspector/i);
+  });
+
   it('defragments before it serves when enough of the file is free', async () => {
     const [client, peer] = await freePorts(2);
     const home = join(directory, 'defragmented');

@@ -5,6 +5,12 @@ import type { Logger } from './logger.ts';
 
 type Stoppable = { stop(): Promise<void> };
 
+/**
+ * etcd ignores these, so hooks such as log rotation may send them. Without a listener, SIGUSR1 opens Node's debugger to
+ * every local user, and the others end the process.
+ */
+const IGNORED = ['SIGUSR1', 'SIGUSR2', 'SIGALRM'] as const;
+
 /** Ends the process: gracefully on the first signal, at once on a second signal or an unexpected error. */
 export class Lifecycle {
   /** Set this when the start is complete. Until then a signal ends the process at once. */
@@ -19,6 +25,7 @@ export class Lifecycle {
     process.on('uncaughtException', this.fatal);
     process.on('unhandledRejection', this.fatal);
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => this.#onSignal(signal));
+    for (const signal of IGNORED) process.on(signal, () => log.info({ signal }, 'ignored a signal'));
   }
 
   /** Exits without cleaning up. That loses nothing, because every acknowledged write is on disk. */
