@@ -64,10 +64,7 @@ function createMember(
     membership: {
       strictReconfigCheck: config.membership.strictReconfig,
       learnersMax: config.membership.maxLearners,
-      // A member that also listens without TLS is on its way to or from TLS, and needs both schemes.
-      onlyTls:
-        config.peerTls?.policy.requireCertificate === true &&
-        config.listenPeerUrls.every((url) => url.startsWith('https:')),
+      onlyTls: transport.onlyTls,
       // etcd leaves the cluster's token out of ids that are given at run time.
       memberIdOf: (peerUrls, unixSeconds) => memberIdOf(peerUrls, String(unixSeconds)),
       unixSeconds: () => Math.floor(Date.now() / 1000),
@@ -114,6 +111,8 @@ async function openTransport(
       serverVersion: MUSTER_VERSION,
       epochs,
       listen,
+      // A copy of a member's data must not draw that member's traffic to another address.
+      advertised: parts.place.isCopy ? [] : config.advertisePeerUrls,
       clock: runtime.clock,
       prng: runtime.prng,
       snapshots: parts.imageFiles,

@@ -29,6 +29,8 @@ export type PeerEnv = {
   readonly emit: (event: PeerEvent) => void;
   /** Returns this member's own peer URLs, if they are known yet. */
   readonly urls: () => readonly string[];
+  /** Whether a URL may be dialled although the table of members does not have it. */
+  readonly mayDial: (url: string) => boolean;
   readonly counters: PeerCounters;
   /** Called when a peer has been connected to another process with this id for longer than a restart explains. */
   readonly onTwin: (reason: string) => void;

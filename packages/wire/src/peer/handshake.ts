@@ -29,7 +29,7 @@ export type Hello = {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly serverVersion: string;
-  /** The sender's peer URLs, for a receiver that does not know them yet. */
+  /** The sender's peer URLs, for a receiver that does not know them yet or has wrong ones. */
   readonly urls: readonly string[];
   /** Identifies the sender's store (`StateMachine.epochs`). */
   readonly epochs: readonly bigint[];

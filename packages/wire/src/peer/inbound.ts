@@ -28,7 +28,9 @@ type InboundHost = {
   standing(sender: NodeId): 'member' | 'removed' | 'unknown';
   /** Registers an unknown sender from the same cluster. Returns false to refuse it. */
   acquaint(stranger: NodeId, urls: readonly string[]): boolean;
-  /** Called when a sender's message connection has ended. */
+  /** Called when a sender's message connection has been accepted. */
+  onSender(hello: Hello): void;
+  /** Called when a sender's message connection has ended, and no other has replaced it. */
   onSenderGone(sender: NodeId): void;
   /** Encodes the response to a membership query. */
   clusterInfo(): Uint8Array;
@@ -168,7 +170,7 @@ export class Inbound {
     link.trust();
     this.#hellos.set(link, hello);
     if (hello.kind === 'snapshot') this.#receiveImage(link, hello.from);
-    else this.#receiveMessages(link, hello.from);
+    else this.#receiveMessages(link, hello);
   }
 
   #onQuery(link: FramedSocket, frame: Frame): void {
@@ -184,7 +186,7 @@ export class Inbound {
   /** Accepts unknown senders, because a lagging member may have to catch up from one that was added since. */
   #standing({ from, urls }: Hello): 'member' | 'removed' | 'unknown' {
     const standing = this.#host.standing(from);
-    if (standing !== 'unknown' || urls.length === 0) return standing;
+    if (standing !== 'unknown') return standing;
     return this.#host.acquaint(from, urls) ? 'member' : 'unknown';
   }
 
@@ -220,10 +222,13 @@ export class Inbound {
   }
 
   /** A newer connection from the same sender replaces the older one: the sender has given that up. */
-  #receiveMessages(link: FramedSocket, from: NodeId): void {
+  #receiveMessages(link: FramedSocket, hello: Hello): void {
+    const { from } = hello;
     const before = this.#bySender.get(from);
-    if (before) this.#drop(from, before, 'replaced');
+    this.#received += before?.bytesRead ?? 0;
+    before?.goodbye('replaced');
     this.#bySender.set(from, link);
+    this.#host.onSender(hello);
     link.handleWith({
       onFrame: (frame) => this.#onFrame(link, from, frame),
       onEnd: (end) => this.#onEnd(link, from, end),

@@ -3,7 +3,7 @@ import type { PeerMessage } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import { encodePeerMessage, peerMessageBytes } from './codec.ts';
 import type { PeerEnv } from './env.ts';
-import { FramedSocket, type SocketEnd } from './framed-socket.ts';
+import { FramedSocket, type FramedSocketHandlers, type SocketEnd } from './framed-socket.ts';
 import { beginFrame, endFrame, FRAME, type Frame, frameOf, readerOf } from './frames.ts';
 import {
   type ConnectionKind,
@@ -12,8 +12,10 @@ import {
   type Goodbye,
   PROTOCOL_VERSION,
   PROTOCOL_VERSION_MIN,
+  type Welcome,
 } from './handshake.ts';
 import { openSocket } from './open-socket.ts';
+import { PeerRoutes } from './peer-routes.ts';
 import { type PeerAddress, peerAddressOf } from './peer-url.ts';
 
 /** Statistics of the outgoing connection to one peer. */
@@ -29,12 +31,16 @@ export type PeerStats = {
   readonly roundTripMs: number | undefined;
 };
 
+/** A connection whose hello has not been answered yet. */
+type Dial = { readonly url: string; readonly link: FramedSocket; readonly timer: Timer };
+
 /** The connection cycles through `waiting`, `dialing` and `up`. `closed` is final. */
 type State =
   | { readonly at: 'waiting'; readonly timer: Timer }
-  | { readonly at: 'dialing'; readonly link: FramedSocket; readonly timer: Timer }
+  | ({ readonly at: 'dialing' } & Dial)
   | {
       readonly at: 'up';
+      readonly url: string;
       readonly link: FramedSocket;
       readonly sinceMs: number;
       readonly queue: Queue;
@@ -59,13 +65,14 @@ type Reported = 'nothing' | 'connected' | 'silent' | 'gone';
 export class Outbound {
   readonly peer: NodeId;
   readonly #env: PeerEnv;
-  #addresses: readonly (PeerAddress | string)[];
-  #urls: readonly string[];
-  #dialledUrl = '';
+  readonly #routes: PeerRoutes;
+  /** Tries a listed URL while the connection is at one that is not listed. */
+  #probe: Dial | undefined;
+  /** The listed URLs that were last reported not to answer. */
+  #unanswered = '';
   #state: State;
   #reported: Reported = 'nothing';
   #attempt = 0;
-  #dials = 0;
   #problem = '';
   /** When the peer began to refuse this process because another one has the same id. */
   #twinSinceMs: number | undefined;
@@ -76,17 +83,21 @@ export class Outbound {
   constructor(peer: NodeId, urls: readonly string[], env: PeerEnv) {
     this.peer = peer;
     this.#env = env;
-    this.#addresses = addressesOf(urls);
-    this.#urls = urls;
+    this.#routes = new PeerRoutes(urls, env.mayDial);
     this.#state = { at: 'waiting', timer: env.clock.schedule(0, () => this.#dial()) };
   }
 
-  /** Reconnects if the connected URL is no longer among the peer's. */
+  /** A working connection stays until one of these URLs answers, so that a mistyped one cannot cost the majority. */
   setUrls(urls: readonly string[]): void {
-    if (urls.join() === this.#urls.join()) return;
-    this.#addresses = addressesOf(urls);
-    this.#urls = urls;
-    if (!urls.includes(this.#dialledUrl)) this.reconnect('its peer URLs changed');
+    if (urls.join() === this.#routes.listed.join()) return;
+    this.#routes.listed = urls;
+    this.#endProbe();
+    this.#seekListed();
+  }
+
+  /** Takes the URLs from the peer's hello, or none when that connection has ended. */
+  claim(urls: readonly string[]): void {
+    this.#routes.claim(urls);
   }
 
   /** Closes the connection and dials again, which repeats the handshake. */
@@ -97,7 +108,7 @@ export class Outbound {
   }
 
   get address(): PeerAddress | string {
-    return this.#addresses[this.#dials % this.#addresses.length] as PeerAddress | string;
+    return addressOf(this.#routes.usable[0]);
   }
 
   get connectedForMs(): number | undefined {
@@ -164,6 +175,7 @@ export class Outbound {
     const number = this.#ping.number + 1;
     this.#ping = { number, sentMs: nowMs };
     link.write(frameOf(FRAME.ping, (writer) => writer.varint(number)));
+    this.#seekListed();
   }
 
   /** Restarts the silence timeout after this process itself has stalled. */
@@ -184,6 +196,7 @@ export class Outbound {
   close(why: Goodbye, closed: () => void): void {
     const state = this.#state;
     this.#flush();
+    this.#endProbe();
     this.#state = { at: 'closed' };
     if (state.at === 'waiting' || state.at === 'dialing') this.#env.clock.cancel(state.timer);
     if (state.at === 'dialing') state.link.destroy();
@@ -220,19 +233,65 @@ export class Outbound {
   }
 
   #dial(): void {
-    const { clock, limits } = this.#env;
-    this.#dialledUrl = this.#urls[this.#dials % this.#urls.length] ?? '';
-    const socket = openSocket(this.address, this.#env);
-    const link = new FramedSocket(socket, clock, limits, {
+    const dial = this.#open(this.#routes.next(), {
       onFrame: (frame) => this.#onFrame(frame),
       onEnd: (end) => this.#down(end),
     });
+    this.#state = { at: 'dialing', ...dial };
+  }
+
+  #open(url: string | undefined, handlers: FramedSocketHandlers): Dial {
+    const { clock, limits } = this.#env;
+    const socket = openSocket(addressOf(url), this.#env);
+    const link = new FramedSocket(socket, clock, limits, handlers);
     const timer = clock.schedule(limits.dialMs + limits.handshakeMs, () => {
       link.destroy();
-      this.#down({ kind: 'lost', detail: 'no answer to the dial' });
+      handlers.onEnd({ kind: 'lost', detail: 'no answer to the dial' });
     });
-    this.#state = { at: 'dialing', link, timer };
     link.write(helloTo(this.peer, 'messages', this.#env));
+    return { url: url ?? '', link, timer };
+  }
+
+  /** If the connection is at a URL that is not listed, dials a listed one beside it. */
+  #seekListed(): void {
+    const routes = this.#routes;
+    if (this.#state.at !== 'up' || routes.listed.includes(this.#state.url)) return;
+    if (!this.#env.mayDial(this.#state.url)) return this.reconnect('its peer URLs changed');
+    this.#probe ??= this.#open(routes.next(routes.listed), {
+      onFrame: (frame) => this.#onProbeAnswer(frame),
+      onEnd: (end) => this.#onProbeFailed(detailOf(end)),
+    });
+  }
+
+  #onProbeAnswer(frame: Frame): void {
+    const answer = decodeAnswer(frame);
+    if (answer.type === 'refused') return this.#onProbeFailed(`refused: ${answer.refusal.reason}`);
+    const probe = this.#probe;
+    assert(probe !== undefined, 'a probe that has ended hears nothing');
+    this.#probe = undefined;
+    // The peer closes the former connection, and that may have been noticed first.
+    this.reconnect('its peer URLs changed');
+    const state = this.#state;
+    assert(state.at === 'waiting' || state.at === 'dialing', 'closing ends the probe');
+    this.#env.clock.cancel(state.timer);
+    if (state.at === 'dialing') state.link.goodbye('reconnect');
+    probe.link.handleWith({ onFrame: (each) => this.#onFrame(each), onEnd: (end) => this.#down(end) });
+    this.#up(probe, answer.welcome);
+  }
+
+  #onProbeFailed(reason: string): void {
+    this.#endProbe();
+    const { listed } = this.#routes;
+    if (this.#state.at !== 'up' || this.#unanswered === listed.join()) return;
+    this.#unanswered = listed.join();
+    this.#env.log.warn({ peer: idText(this.peer), listed, using: this.#state.url, reason }, UNLISTED_TEXT);
+  }
+
+  #endProbe(): void {
+    if (this.#probe === undefined) return;
+    this.#env.clock.cancel(this.#probe.timer);
+    this.#probe.link.goodbye('reconnect');
+    this.#probe = undefined;
   }
 
   #onFrame(frame: Frame): void {
@@ -246,7 +305,6 @@ export class Outbound {
   }
 
   #onAnswer(frame: Frame, state: State & { at: 'dialing' }): void {
-    const { clock, log } = this.#env;
     const answer = decodeAnswer(frame);
     if (answer.type === 'refused') {
       const { code, reason } = answer.refusal;
@@ -258,14 +316,20 @@ export class Outbound {
       this.#down({ kind: 'lost', detail: `refused: ${reason}` }, delayMs);
       return;
     }
-    clock.cancel(state.timer);
+    this.#up(state, answer.welcome);
+  }
+
+  #up({ url, link, timer }: Dial, welcome: Welcome): void {
+    const { clock, log } = this.#env;
+    clock.cancel(timer);
+    this.#routes.answeredAt(url);
+    if (this.#routes.listed.includes(url)) this.#unanswered = '';
     this.#twinSinceMs = undefined;
-    state.link.trust();
+    link.trust();
     const queue: Queue = { bytes: 0, messages: 0, batch: undefined, batchMessages: 0, flushing: false };
-    const { version: protocol } = answer.welcome;
-    this.#state = { at: 'up', link: state.link, sinceMs: clock.nowMs(), queue, protocol };
+    this.#state = { at: 'up', url, link, sinceMs: clock.nowMs(), queue, protocol: welcome.version };
     this.#problem = '';
-    log.info({ peer: idText(this.peer), version: answer.welcome.serverVersion }, 'connected to peer');
+    log.info({ peer: idText(this.peer), version: welcome.serverVersion }, 'connected to peer');
     this.#report('connected');
   }
 
@@ -283,7 +347,6 @@ export class Outbound {
     const { clock, limits, log, prng } = this.#env;
     if (state.at === 'dialing') {
       clock.cancel(state.timer);
-      this.#dials++;
     } else if (clock.nowMs() - state.sinceMs >= limits.redialMaxMs) {
       this.#attempt = 0;
     }
@@ -291,7 +354,7 @@ export class Outbound {
     const wait = delayMs ?? (this.#attempt === 0 ? 0 : backoffDelayMs(backoff, this.#attempt - 1, prng));
     this.#attempt++;
     this.#state = { at: 'waiting', timer: clock.schedule(wait, () => this.#dial()) };
-    const detail = end.kind === 'goodbye' ? `goodbye: ${end.why}` : end.detail;
+    const detail = detailOf(end);
     // Log the first failure and each new refusal, but not every failed dial.
     const isNews = this.#problem === '' || (detail.startsWith('refused: ') && detail !== this.#problem);
     if (isNews) log.warn({ peer: idText(this.peer), reason: detail }, 'no connection to peer');
@@ -314,6 +377,10 @@ export class Outbound {
   }
 }
 
+const UNLISTED_TEXT =
+  'a peer does not answer at its listed URL, so another stays in use: unless the peer is being moved or this member ' +
+  'is catching up, correct the URL with `member update`';
+
 const BATCH_OVERHEAD = beginFrame(FRAME.batch).length;
 
 export function helloTo(to: NodeId, kind: ConnectionKind, env: PeerEnv): Uint8Array {
@@ -324,6 +391,10 @@ export function helloTo(to: NodeId, kind: ConnectionKind, env: PeerEnv): Uint8Ar
 }
 
 /** An invalid URL becomes an error message, which is reported when it is dialled. */
-function addressesOf(urls: readonly string[]): (PeerAddress | string)[] {
-  return urls.length > 0 ? urls.map(peerAddressOf) : ['the peer has no URL'];
+function addressOf(url: string | undefined): PeerAddress | string {
+  return url === undefined ? 'the peer has no URL' : peerAddressOf(url);
+}
+
+function detailOf(end: SocketEnd): string {
+  return end.kind === 'goodbye' ? `goodbye: ${end.why}` : end.detail;
 }

@@ -92,16 +92,21 @@ export class Station {
     this.logged = logged;
     transport.onEvent((event) => {
       this.events.push(event);
-      const ready = this.#waiting.filter((waiting) => waiting.test());
-      this.#waiting = this.#waiting.filter((waiting) => !ready.includes(waiting));
-      for (const waiting of ready) waiting.resolve();
+      this.#wake();
     });
+  }
+
+  #wake(): void {
+    const ready = this.#waiting.filter((waiting) => waiting.test());
+    this.#waiting = this.#waiting.filter((waiting) => !ready.includes(waiting));
+    for (const waiting of ready) waiting.resolve();
   }
 
   static async open(
     id: bigint,
     options: {
       port?: number;
+      advertised?: readonly string[];
       clock?: Clock;
       clusterId?: bigint;
       epochs?: readonly bigint[];
@@ -113,10 +118,12 @@ export class Station {
   ): Promise<Station> {
     const snapshots = new MemorySnapshots();
     const logged: LogLine[] = [];
-    const log: Log = {
-      info: (fields, text) => void logged.push({ text, fields }),
-      warn: (fields, text) => void logged.push({ text, fields }),
+    let station: Station | undefined;
+    const write: Log['info'] = (fields, text) => {
+      logged.push({ text, fields });
+      if (station) station.#wake();
     };
+    const log: Log = { info: write, warn: write };
     const transport = await TcpPeerTransport.listen({
       clusterId: options.clusterId ?? 7n,
       id,
@@ -124,6 +131,7 @@ export class Station {
       epochs: () => options.epochs ?? [],
       listen: [{ host: '127.0.0.1', port: options.port ?? 0, tls: options.tls !== undefined }],
       ...(options.tls && { tls: new TlsIdentity({ ...options.tls, log }) }),
+      advertised: options.advertised ?? [],
       clock: options.clock ?? realClock,
       prng: new Prng(options.seed ?? `station ${id}`),
       snapshots,
@@ -131,7 +139,14 @@ export class Station {
       onTwin: (reason) => log.warn({ reason }, 'twin'),
       ...(options.limits === undefined ? {} : { limits: options.limits }),
     });
-    return new Station(id, transport, snapshots, logged);
+    station = new Station(id, transport, snapshots, logged);
+    return station;
+  }
+
+  /** Sets the table of members: this station's own URL, and one peer's. */
+  know(ownUrl: string, [peer, url]: readonly [bigint, string]): void {
+    const self = { id: this.id, name: '', peerUrls: [ownUrl], clientUrls: [], isLearner: false };
+    this.transport.setPeers(new Map([[peer, [url]]]), { members: [self], removed: new Set() });
   }
 
   get url(): string {
@@ -149,7 +164,7 @@ export class Station {
     return this.events.find(test) as PeerEvent;
   }
 
-  /** Resolves once the predicate, asked again after every event, holds. */
+  /** Resolves once the predicate, asked again after every event and line of the log, holds. */
   until(test: () => boolean): Promise<void> {
     if (test()) return Promise.resolve();
     return new Promise((resolve, reject) => {

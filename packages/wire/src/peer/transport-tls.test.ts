@@ -97,6 +97,27 @@ describe('the peer transport over TLS', () => {
     });
   });
 
+  it('dials no URL without TLS that a hello names, be the sender a member or not known yet', async () => {
+    const advertised: string[] = [];
+    const [a, b, c, plain] = [
+      await Station.open(1n, { tls: tls(member) }),
+      await Station.open(2n, { tls: tls(member), advertised }),
+      await Station.open(3n, { tls: tls(member) }),
+      await Station.open(2n),
+    ];
+    await withStations([a, b, c, plain], async () => {
+      advertised.push(b.url);
+      plain.transport.setPeers(new Map([[1n, []]]));
+      a.know(a.url, [2n, 'https://127.0.0.1:1']);
+      b.know(plain.url, [1n, a.url]);
+      c.know(plain.url, [1n, a.url]);
+      assert.match(await said(c, 'no connection to peer'), /not in this member's cluster/);
+      await a.event((event) => event.type === 'connected');
+      assert.ok(a.transport.send(2n, { type: 'request', id: 1, body: Uint8Array.of(1) }));
+      await b.event((event) => event.type === 'message');
+    });
+  });
+
   it('refuses callers without a certificate, plain ones, and those of another authority, and says why', async () => {
     const other = new CertificateAuthority('other');
     const a = await Station.open(1n, { tls: tls(member) });

@@ -382,21 +382,6 @@ describe('the peer transport', () => {
     await assert.rejects(fetchClusterInfo('nonsense', env), /cannot be parsed/);
   });
 
-  it('follows a peer to its new URL, and survives one that cannot be dialled', async () => {
-    const moved = await Station.open(2n);
-    await withStations([await Station.open(1n), await Station.open(2n), moved], async (a, b) => {
-      assert.ok(a && b);
-      await introduce(a, b);
-      moved.transport.setPeers(new Map([[1n, [a.url]]]));
-      a.transport.setPeers(new Map([[2n, ['http://999.999.999.999:1']]]));
-      await a.event(isDown);
-      a.transport.setPeers(new Map([[2n, [moved.url]]]));
-      await a.until(() => a.count('connected') === 2);
-      assert.ok(a.transport.send(2n, heartbeat(1n, 2n, 0)));
-      await moved.event((event) => event.type === 'message');
-    });
-  });
-
   it('keeps callers waiting that come before it knows its peers, instead of refusing them', async () => {
     await withStations([await Station.open(1n), await Station.open(2n)], async (a, b) => {
       b?.transport.setPeers(new Map([[1n, [a?.url ?? '']]]));

@@ -27,6 +27,8 @@ export type TcpPeerTransportOptions = {
   readonly epochs?: () => readonly bigint[];
   /** Port 0 takes any free one; see `addresses`. */
   readonly listen: readonly PeerAddress[];
+  /** Where this process says that it can be reached. Peers try that if its URLs in their table do not answer. */
+  readonly advertised?: readonly string[];
   readonly clock: Clock;
   readonly prng: Prng;
   readonly snapshots: ImageFiles;
@@ -49,6 +51,8 @@ const NO_CLUSTER: Cluster = { members: [], removed: new Set() };
  * process is gone (it closed without a goodbye, refused the dial or is stopping), but not if the peer only fell silent.
  */
 export class TcpPeerTransport implements PeerTransport {
+  /** Peers must show certificates. A member that also listens without TLS is on its way to or from TLS. */
+  readonly onlyTls: boolean;
   readonly #env: PeerEnv;
   readonly #inbound: Inbound;
   readonly #outbound = new Map<NodeId, Outbound>();
@@ -63,6 +67,7 @@ export class TcpPeerTransport implements PeerTransport {
 
   private constructor(options: TcpPeerTransportOptions) {
     const { clusterId, id, serverVersion, clock, prng, log, snapshots } = options;
+    this.onlyTls = options.tls?.policy.requireCertificate === true && options.listen.every(({ tls }) => tls);
     this.#env = {
       self: { clusterId, id, serverVersion, epochs: options.epochs ?? (() => []), processId: prng.uint64() },
       clock,
@@ -72,7 +77,8 @@ export class TcpPeerTransport implements PeerTransport {
       tls: options.tls,
       limits: { ...PEER_LIMITS, ...options.limits },
       emit: (event) => this.#emit(event),
-      urls: () => this.#cluster.members.find((member) => member.id === id)?.peerUrls ?? [],
+      urls: () => this.#ownUrls(options.advertised ?? []),
+      mayDial: (url) => !this.onlyTls || url.startsWith('https:'),
       counters: { disconnected: 0, malformed: 0, imagesLost: 0 },
       onRoundTrip: options.onRoundTrip ?? (() => {}),
       onTwin: options.onTwin ?? (() => {}),
@@ -84,8 +90,10 @@ export class TcpPeerTransport implements PeerTransport {
         return this.#outbound.has(sender) ? 'member' : 'unknown';
       },
       clusterInfo: () => this.#clusterInfo(),
-      acquaint: (stranger, urls) => this.#acquaint(stranger, urls),
+      acquaint: (stranger, urls) => this.#acquaint(stranger, urls.filter(this.#env.mayDial)),
+      onSender: ({ from, urls }) => this.#outbound.get(from)?.claim(urls),
       onSenderGone: (sender) => {
+        this.#outbound.get(sender)?.claim([]);
         if (this.#strangers.delete(sender)) this.#drop(sender);
       },
       onPeerGone: (peer, detail) => this.#outbound.get(peer)?.suspect(detail),
@@ -247,8 +255,15 @@ export class TcpPeerTransport implements PeerTransport {
     return server;
   }
 
+  /** A hello has room for two URLs, so an advertised one that the table lacks comes second. */
+  #ownUrls(advertised: readonly string[]): readonly string[] {
+    const listed = this.#cluster.members.find(({ id }) => id === this.#env.self.id)?.peerUrls ?? [];
+    if (listed.length === 0) return [];
+    return [...listed.slice(0, 1), ...advertised.filter((url) => !listed.includes(url)), ...listed.slice(1)];
+  }
+
   #acquaint(stranger: NodeId, urls: readonly string[]): boolean {
-    if (this.#closed || this.#strangers.size >= this.#env.limits.strangers) return false;
+    if (this.#closed || urls.length === 0 || this.#strangers.size >= this.#env.limits.strangers) return false;
     this.#env.log.info(
       { peer: idText(stranger), urls },
       'accepted a peer that is not in the applied membership yet',
