@@ -3,8 +3,9 @@ import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import fs, { copyFileSync, readFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect as connectTcp } from 'node:net';
 import { join } from 'node:path';
+import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { connect, createServer } from 'node:tls';
 import { promisify } from 'node:util';
@@ -36,6 +37,35 @@ test('every server of an identity shows the renewed certificate, whoever saw fir
   assert.ok(identity.clientOptions.secureContext);
   assert.deepEqual(await Promise.all(servers.map(shown)), ['renewed', 'renewed']);
   for (const server of servers) server.close();
+});
+
+test('an expected client does not wait behind the handshakes of many other addresses', {
+  skip: process.platform !== 'linux' && 'needs all of 127.0.0.0/8',
+}, async () => {
+  const { identity } = renewable();
+  const server = createServer(identity.serverOptions);
+  guardTls(server, identity, () => {}, { isExpected: ({ remoteAddress }) => remoteAddress === '127.0.0.1' });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  const hello = await new Promise<Buffer>((write) => connect({ socket: new Duplex({ read() {}, write }) }));
+  const addresses = [...Array.from({ length: 100 }, (_, i) => `127.0.9.${i + 1}`), '127.0.0.1'];
+  const sockets = [];
+  for (const localAddress of addresses) {
+    const socket = connectTcp({ port, host: '127.0.0.1', localAddress });
+    await Promise.all([once(socket, 'connect'), once(server, 'connection')]);
+    sockets.push(socket);
+  }
+  const answered: unknown[] = [];
+  await Promise.all(
+    sockets.map(async (socket) => {
+      socket.write(hello);
+      await once(socket, 'data');
+      answered.push(socket.localAddress);
+    }),
+  );
+  for (const socket of sockets) socket.destroy();
+  server.close();
+  assert.notEqual(answered.at(-1), '127.0.0.1');
 });
 
 test('renewed files that no descriptor was left to read are read later', async (t) => {

@@ -14,6 +14,8 @@ type GuardOptions = {
   readonly admit?: (socket: Socket) => boolean;
   /** Is charged for input that waits, and for large handshakes. */
   readonly budget?: ByteBudget;
+  /** Connections for which this holds take turns only with each other, however many others there are. */
+  readonly isExpected?: (socket: Socket) => boolean;
   /** Clients are trusted once admitted, so their input takes no turns from then on. */
   readonly trustsClients?: boolean;
 };
@@ -30,9 +32,10 @@ export function guardTls(
   server: Server,
   identity: TlsIdentity,
   admitted: (socket: TLSSocket) => void,
-  { admit = () => true, budget, trustsClients = false }: GuardOptions = {},
+  { admit = () => true, budget, isExpected, trustsClients = false }: GuardOptions = {},
 ): void {
-  const turns = new InputTurns(new NodeClock(), budget);
+  const commonTurns = new InputTurns(new NodeClock(), budget);
+  const keptTurns = new InputTurns(new NodeClock(), budget);
   const startTls = takeListener(server, 'connection');
   let edition = identity.edition;
   server.on('connection', (socket: Socket) => {
@@ -44,6 +47,7 @@ export function guardTls(
     const share = budget?.share({ address: socket.remoteAddress ?? '', connection: socket }, () =>
       socket.destroy(),
     );
+    const turns = isExpected?.(socket) ? keptTurns : commonTurns;
     turns.serve(socket, () => turns.setLane(socket, 'handshake'));
     const connection = new GuardedConnection(socket, identity, share, (secure) => {
       turns.setLane(socket, trustsClients ? 'unpaced' : 'usual');

@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import type { Clock, Log, Prng } from '@muster/base';
 import type { PeerEvent } from '@muster/member';
 import type { TlsIdentity } from '@muster/port';
@@ -31,6 +32,8 @@ export type PeerEnv = {
   readonly urls: () => readonly string[];
   /** Whether a URL may be dialled although the table of members does not have it. */
   readonly mayDial: (url: string) => boolean;
+  /** Whether a connection comes from an address of a peer. That earns it room for its handshake, and no trust. */
+  readonly isFromPeer: (socket: Socket) => boolean;
   readonly counters: PeerCounters;
   /** Called when a peer has been connected to another process with this id for longer than a restart explains. */
   readonly onTwin: (reason: string) => void;

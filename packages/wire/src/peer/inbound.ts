@@ -2,7 +2,6 @@ import type { Socket } from 'node:net';
 import type { Timer } from '@muster/base';
 import { idText, LogThrottle } from '@muster/base';
 import type { PeerMessage } from '@muster/member';
-import { Places } from '@muster/port';
 import type { NodeId } from '@muster/raft';
 import { checkQuery } from './cluster-info.ts';
 import { decodePeerMessage } from './codec.ts';
@@ -21,6 +20,7 @@ import {
   versionSpokenWith,
 } from './handshake.ts';
 import { ImageReceiver } from './image-receiver.ts';
+import { PeerPlaces } from './peer-places.ts';
 
 /** What the acceptor asks of the transport. */
 type InboundHost = {
@@ -29,7 +29,7 @@ type InboundHost = {
   /** Registers an unknown sender from the same cluster. Returns false to refuse it. */
   acquaint(stranger: NodeId, urls: readonly string[]): boolean;
   /** Called when a sender's message connection has been accepted. */
-  onSender(hello: Hello): void;
+  onSender(hello: Hello, address: string | undefined): void;
   /** Called when a sender's message connection has ended, and no other has replaced it. */
   onSenderGone(sender: NodeId): void;
   /** Encodes the response to a membership query. */
@@ -55,7 +55,7 @@ export class Inbound {
   readonly #host: InboundHost;
   readonly #pending = new Map<FramedSocket, { readonly timer: Timer; readonly settle: () => void }>();
   /** Limits the pending handshakes. */
-  readonly #places: Places;
+  readonly #places: PeerPlaces;
   readonly #bySender = new Map<NodeId, FramedSocket>();
   readonly #hellos = new WeakMap<FramedSocket, Hello>();
   readonly #receivers = new Map<NodeId, ImageReceiver>();
@@ -68,7 +68,7 @@ export class Inbound {
 
   constructor(host: InboundHost) {
     this.#host = host;
-    this.#places = new Places(host.env.limits.pendingHandshakes);
+    this.#places = new PeerPlaces(host.env);
   }
 
   /** Bytes of messages received since the start. */
@@ -228,7 +228,7 @@ export class Inbound {
     this.#received += before?.bytesRead ?? 0;
     before?.goodbye('replaced');
     this.#bySender.set(from, link);
-    this.#host.onSender(hello);
+    this.#host.onSender(hello, link.remoteAddress);
     link.handleWith({
       onFrame: (frame) => this.#onFrame(link, from, frame),
       onEnd: (end) => this.#onEnd(link, from, end),

@@ -11,7 +11,7 @@ export const PEER_LIMITS = {
   /** The size of one peer's send queue, including the socket's write buffer. */
   queueBytes: 32 * 1024 * 1024,
   queueMessages: 8192,
-  /** Beyond this, the oldest pending handshake is dropped. A real peer needs only one round trip. */
+  /** Beyond this, the oldest pending handshake is dropped. The peers' addresses have as many again to themselves. */
   pendingHandshakes: 64,
   handshakeMs: 2000,
   dialMs: 1000,

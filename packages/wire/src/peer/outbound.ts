@@ -15,6 +15,7 @@ import {
   type Welcome,
 } from './handshake.ts';
 import { openSocket } from './open-socket.ts';
+import { PeerHosts } from './peer-places.ts';
 import { PeerRoutes } from './peer-routes.ts';
 import { type PeerAddress, peerAddressOf } from './peer-url.ts';
 
@@ -64,6 +65,7 @@ type Reported = 'nothing' | 'connected' | 'silent' | 'gone';
 /** Carries all messages to one peer, and redials whenever the connection is lost. */
 export class Outbound {
   readonly peer: NodeId;
+  readonly hosts = new PeerHosts();
   readonly #env: PeerEnv;
   readonly #routes: PeerRoutes;
   /** Tries a listed URL while the connection is at one that is not listed. */
@@ -243,6 +245,8 @@ export class Outbound {
   #open(url: string | undefined, handlers: FramedSocketHandlers): Dial {
     const { clock, limits } = this.#env;
     const socket = openSocket(addressOf(url), this.#env);
+    // This learns what the URL's name stands for, even if the peer is too busy for a handshake.
+    socket.once('connect', () => this.hosts.add(socket.remoteAddress));
     const link = new FramedSocket(socket, clock, limits, handlers);
     const timer = clock.schedule(limits.dialMs + limits.handshakeMs, () => {
       link.destroy();

@@ -97,6 +97,30 @@ describe('the peer transport over TLS', () => {
     });
   });
 
+  for (const secure of [true, false]) {
+    const name = `keeps a peer's place while strangers come from many addresses, ${secure ? 'with' : 'without'} TLS`;
+    it(name, { skip: process.platform !== 'linux' && 'needs all of 127.0.0.0/8' }, async () => {
+      const options = {
+        ...(secure && { tls: tls(member) }),
+        limits: { handshakeMs: 60_000, pendingHandshakes: 4 },
+      };
+      const [a, b] = [await Station.open(1n, options), await Station.open(2n, options)];
+      const from = async (localAddress: string) => {
+        const socket = connect({ port: a.port, host: '127.0.0.1', localAddress });
+        await once(socket, 'connect');
+        return socket.on('error', () => {}).resume();
+      };
+      await withStations([a, b], async () => {
+        await introduce(a, b);
+        const sockets = [await from('127.0.0.1')];
+        for (let i = 1; i <= 5; i++) sockets.push(await from(`127.0.9.${i}`));
+        const displaced = await Promise.race(sockets.map((each, i) => once(each, 'close').then(() => i)));
+        for (const socket of sockets) socket.destroy();
+        assert.equal(displaced, 1);
+      });
+    });
+  }
+
   it('dials no URL without TLS that a hello names, be the sender a member or not known yet', async () => {
     const advertised: string[] = [];
     const [a, b, c, plain] = [

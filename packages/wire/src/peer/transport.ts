@@ -4,7 +4,7 @@ import type { Clock, Log, Prng, Timer } from '@muster/base';
 import { assert, idText } from '@muster/base';
 import type { PeerEvent, PeerMessage, PeerTransport } from '@muster/member';
 import type { TlsIdentity } from '@muster/port';
-import { guardTls, Places } from '@muster/port';
+import { guardTls } from '@muster/port';
 import type { NodeId } from '@muster/raft';
 import { encodeClusterInfo } from './cluster-info.ts';
 import type { PeerCounters, PeerEnv } from './env.ts';
@@ -15,6 +15,7 @@ import { ImageSender } from './image-sender.ts';
 import { Inbound } from './inbound.ts';
 import { PEER_LIMITS, type PeerLimits } from './limits.ts';
 import { Outbound, type PeerStats } from './outbound.ts';
+import { PeerPlaces } from './peer-places.ts';
 import type { PeerAddress } from './peer-url.ts';
 
 export type TcpPeerTransportOptions = {
@@ -79,6 +80,8 @@ export class TcpPeerTransport implements PeerTransport {
       emit: (event) => this.#emit(event),
       urls: () => this.#ownUrls(options.advertised ?? []),
       mayDial: (url) => !this.onlyTls || url.startsWith('https:'),
+      isFromPeer: ({ remoteAddress }) =>
+        [...this.#outbound.values()].some(({ hosts }) => hosts.has(remoteAddress)),
       counters: { disconnected: 0, malformed: 0, imagesLost: 0 },
       onRoundTrip: options.onRoundTrip ?? (() => {}),
       onTwin: options.onTwin ?? (() => {}),
@@ -91,7 +94,10 @@ export class TcpPeerTransport implements PeerTransport {
       },
       clusterInfo: () => this.#clusterInfo(),
       acquaint: (stranger, urls) => this.#acquaint(stranger, urls.filter(this.#env.mayDial)),
-      onSender: ({ from, urls }) => this.#outbound.get(from)?.claim(urls),
+      onSender: ({ from, urls }, address) => {
+        this.#outbound.get(from)?.claim(urls);
+        this.#outbound.get(from)?.hosts.add(address);
+      },
       onSenderGone: (sender) => {
         this.#outbound.get(sender)?.claim([]);
         if (this.#strangers.delete(sender)) this.#drop(sender);
@@ -241,7 +247,7 @@ export class TcpPeerTransport implements PeerTransport {
       handshakeTimeout: limits.handshakeMs,
     });
     // This limits pending TLS handshakes. `Inbound` has its own limit for the peer handshake.
-    const places = new Places(limits.pendingHandshakes);
+    const places = new PeerPlaces(this.#env);
     const admit = (socket: Socket): boolean => {
       socket.on('error', () => {});
       if (!places.admit(socket)) socket.destroy();
@@ -251,7 +257,7 @@ export class TcpPeerTransport implements PeerTransport {
       places.of(socket)?.leave();
       this.#inbound.accept(socket);
     };
-    guardTls(server, tls, accept, { admit, trustsClients: true });
+    guardTls(server, tls, accept, { admit, isExpected: this.#env.isFromPeer, trustsClients: true });
     return server;
   }
 

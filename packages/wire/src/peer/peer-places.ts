@@ -1,0 +1,53 @@
+import type { Socket } from 'node:net';
+import { Places } from '@muster/port';
+import type { PeerEnv } from './env.ts';
+
+/**
+ * Limits pending handshakes. Connections from the peers' addresses have places of their own. Otherwise a stranger with
+ * more addresses than there are places would displace each of them before its handshake is over.
+ */
+export class PeerPlaces {
+  readonly #isFromPeer: PeerEnv['isFromPeer'];
+  readonly #ofPeers: Places;
+  readonly #ofOthers: Places;
+
+  constructor({ isFromPeer, limits }: PeerEnv) {
+    this.#isFromPeer = isFromPeer;
+    this.#ofPeers = new Places(limits.pendingHandshakes);
+    this.#ofOthers = new Places(limits.pendingHandshakes);
+  }
+
+  admit(socket: Socket): boolean {
+    return (this.#isFromPeer(socket) ? this.#ofPeers : this.#ofOthers).admit(socket);
+  }
+
+  of(socket: Socket): ReturnType<Places['of']> {
+    return this.#ofPeers.of(socket) ?? this.#ofOthers.of(socket);
+  }
+}
+
+/** How many network addresses of one peer are remembered. */
+const HOSTS_MAX = 8;
+
+/** The network addresses at which one peer was seen last. */
+export class PeerHosts {
+  readonly #hosts = new Set<string>();
+
+  add(address: string | undefined): void {
+    if (address === undefined) return;
+    const host = hostOf(address);
+    this.#hosts.delete(host);
+    this.#hosts.add(host);
+    const [oldest] = this.#hosts;
+    if (this.#hosts.size > HOSTS_MAX) this.#hosts.delete(oldest as string);
+  }
+
+  has(address: string | undefined): boolean {
+    return address !== undefined && this.#hosts.has(hostOf(address));
+  }
+}
+
+/** A port that listens on both families reports IPv4 addresses in IPv6's notation. */
+function hostOf(address: string): string {
+  return address.replace(/^::ffff:(?=\d+\.)/, '');
+}
