@@ -50,6 +50,11 @@ async function isolate(url: string): Promise<void> {
   relays.cut(BigInt((await statusOf(url))?.header.member_id as string));
 }
 
+async function watchersAt(url: string): Promise<number> {
+  const metrics = await (await fetch(`${url}/metrics`)).text();
+  return Number(/^etcd_debugging_mvcc_watcher_total (\d+)/m.exec(metrics)?.[1]);
+}
+
 /** What a stream has said when the server ends it. */
 const wholeStream = async (url: string, accept: string): Promise<string> =>
   (await fetch(`${url}/v1/watch?prefix=k/`, { headers: { accept } })).text();
@@ -92,12 +97,15 @@ test('watches there end with a reason, and clients go on at another member with 
   clients = [...clients, writer];
   try {
     const cursor = (await fetch(`${alone}/v1/kv/none`)).headers.get('x-store-cursor');
+    const watchers = await watchersAt(alone);
     const told = Promise.all([
       wholeStream(alone, 'text/event-stream'),
       wholeStream(alone, '*/*'),
       fetch(`${alone}/v1/kv?prefix=none/&wait=60s&since=${cursor}`).then((response) => response.text()),
       firstEnd(alone).then((frame) => JSON.stringify(frame)),
     ]);
+    // A watch that is still opening when its member is cut off times out instead.
+    while ((await watchersAt(alone)) < watchers + 4);
     await writer.kv.put('k/0', '0');
     await isolate(alone);
     for (let i = 1; i < 20; i++) await writer.kv.put(`k/${i}`, String(i));
