@@ -355,7 +355,10 @@ export class Outbound {
       this.#attempt = 0;
     }
     const backoff = { firstMs: limits.redialFirstMs, maxMs: limits.redialMaxMs };
-    const wait = delayMs ?? (this.#attempt === 0 ? 0 : backoffDelayMs(backoff, this.#attempt - 1, prng));
+    // The peer has accepted the probe, whose answer is on its way. Another dial would replace that in turn.
+    const isProbed = this.#probe !== undefined && end.kind === 'goodbye' && end.why === 'replaced';
+    const usualMs = this.#attempt === 0 ? 0 : backoffDelayMs(backoff, this.#attempt - 1, prng);
+    const wait = delayMs ?? (isProbed ? limits.dialMs : usualMs);
     this.#attempt++;
     this.#state = { at: 'waiting', timer: clock.schedule(wait, () => this.#dial()) };
     const detail = detailOf(end);

@@ -25,9 +25,11 @@ async function open(t: TestContext, ...args: Parameters<typeof Station.open>): P
 /** Gives a station another URL, and counts the connections to that. */
 async function relayTo(t: TestContext, station: Station): Promise<{ url: string; sockets: Socket[] }> {
   const sockets: Socket[] = [];
+  // A dial can arrive after the station has closed.
+  const { port } = station;
   const server = createServer((socket) => {
     sockets.push(socket);
-    const onward = connect(station.port, '127.0.0.1');
+    const onward = connect(port, '127.0.0.1');
     for (const each of [socket, onward]) each.on('error', () => {});
     socket.pipe(onward).pipe(socket);
   });
