@@ -14,6 +14,7 @@ import { Publisher } from './membership/publisher.ts';
 import type { MemberOptions } from './options.ts';
 import { PeerAnswers } from './peer-answers.ts';
 import { onPeerEvent } from './peer-events.ts';
+import { DiskStalls } from './replication/disk-stalls.ts';
 import { HandOver } from './replication/hand-over.ts';
 import { ImageSender } from './replication/image-sender.ts';
 import { trimLog } from './replication/log-keeper.ts';
@@ -51,6 +52,7 @@ export class Member extends MemberState {
   readonly installer: ImageInstaller = new ImageInstaller(this);
   readonly compactions: Compactions = new Compactions(this);
   readonly tokens: SimpleTokens = new SimpleTokens(this.clock, this.options.tokenTtlSeconds);
+  readonly #diskStalls = new DiskStalls(this);
   readonly #mustResetLog: boolean;
   #tickTimer: Timer | undefined;
   #lastTickMs = 0;
@@ -182,6 +184,7 @@ export class Member extends MemberState {
     this.watchdog.tick(now);
     this.membership.tick();
     if (this.isLeader && this.diskFull !== undefined) this.leadership.giveUp();
+    this.#diskStalls.tick();
     this.persister.retry();
     this.installer.onTick(now);
     this.epoch.tick();

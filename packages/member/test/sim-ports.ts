@@ -27,6 +27,8 @@ export class SimDisk {
   readonly images = new Map<string, MemoryEngine>();
   engine = new MemoryEngine({ durable: 'onFlush' });
   full = false;
+  /** While this is true, no sync of the log ends. */
+  hangs = false;
   /** The longest that a sync takes. */
   syncMs = 3;
   /** How long an image takes to be installed. */
@@ -89,7 +91,8 @@ export class SimWal implements Wal {
     this.#syncing = true;
     const round = this.#waiting;
     this.#waiting = [];
-    this.#clock.schedule(this.#prng.int(0, this.#disk.syncMs), () => {
+    const end = (): void => {
+      if (this.#disk.hangs) return void this.#clock.schedule(10, end);
       this.#syncing = false;
       if (this.#disk.full) {
         const failed = [...round, ...this.#waiting];
@@ -100,7 +103,8 @@ export class SimWal implements Wal {
       for (const { batch } of round) this.#write(batch);
       for (const { done } of round) done();
       this.#next();
-    });
+    };
+    this.#clock.schedule(this.#prng.int(0, this.#disk.syncMs), end);
   }
 
   #write(batch: WalBatch): void {

@@ -32,6 +32,7 @@ function open(calls: Calls, request: WatchRequest, sink: WatchSink, options: Cal
     calls.admit(options);
     // A member with a full disk knows its leader, but learns of no new events.
     calls.requireLeader(options, member.isFollowing);
+    if (options.requireLeader && member.watchdog.isBehind) throw new KvError('NO_LEADER');
   } catch (error) {
     return member.hub.refuse(sink, KvError.from(error).message);
   }

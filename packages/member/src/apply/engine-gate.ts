@@ -14,12 +14,17 @@ export class EngineGate {
     this.#member = member;
   }
 
+  /** Whether applying pauses for the engine. */
+  get isClosed(): boolean {
+    return this.#member.engine.pendingBytes > this.#member.limits.engineBacklogBytesMax;
+  }
+
   /** Returns whether another batch may be applied. The pump calls it in every turn, so at least once per tick. */
   open(): boolean {
     const member = this.#member;
     const bytes = member.engine.pendingBytes;
     if (bytes > member.limits.engineBacklogBytesMax / 2 || member.engineFailure) this.#ask();
-    if (bytes <= member.limits.engineBacklogBytesMax) return true;
+    if (!this.isClosed) return true;
     mark('member: applying-pauses-for-the-engine');
     return false;
   }

@@ -1,30 +1,45 @@
 import { mark } from '@muster/base';
+import type { ReadBarrier } from '../requests/read-barrier.ts';
 import type { MemberState } from '../state.ts';
+
+type Parts = MemberState & { readonly reads: ReadBarrier; readonly applyLoop: { readonly busy: boolean } };
 
 /** The leader counts as lost after this many checks in a row without one (etcd: 3). */
 const MISSED_MAX = 3;
+/** The member counts as behind after this many linearizable reads in a row that took a share of the request timeout each. */
+const LATE_READS_MAX = 2;
 /** One tick cancels at most this many watches. */
 const ENDS_MAX = 500;
 
 /**
  * Notices when the member is cut off from the cluster, and then cancels the watches that require a leader (etcd's
  * metadata `hasleader`). It checks once per election timeout. A follower with a full disk counts as cut off.
+ *
+ * So does a member that hears its leader but cannot keep up, because of a slow disk or link. Only a linearizable read
+ * reveals that, so the member makes one at each check while it has such watches.
  */
 export class LeaderWatchdog {
-  readonly #member: MemberState;
+  readonly #member: Parts;
   /** Each function cancels one watch that requires a leader. */
   readonly watches = new Set<() => void>();
   #missed = 0;
   #hasFollowed = false;
   #nextMs = 0;
+  #lateReads = 0;
+  #isReading = false;
 
-  constructor(member: MemberState) {
+  constructor(member: Parts) {
     this.#member = member;
   }
 
   /** The member has been without a leader for longer than an election takes. */
   get lost(): boolean {
     return this.#missed >= MISSED_MAX;
+  }
+
+  /** The member has not caught up with the cluster for as long as a request may take. */
+  get isBehind(): boolean {
+    return this.#lateReads >= LATE_READS_MAX;
   }
 
   /** The member has been in touch with a majority since it started, and has not lost it. */
@@ -40,12 +55,33 @@ export class LeaderWatchdog {
       this.#nextMs = nowMs + this.#member.options.electionMs;
       this.#missed = this.#member.isFollowing ? 0 : this.#missed + 1;
       if (this.#missed === 0) this.#hasFollowed = true;
+      this.#read();
     }
-    if (!this.lost || this.watches.size === 0 || this.#member.isFollowing) return;
+    const isCutOff = this.isBehind || (this.lost && !this.#member.isFollowing);
+    if (!isCutOff || this.watches.size === 0) return;
     mark('member: watches-end-without-a-leader');
     for (const end of [...this.watches].slice(0, ENDS_MAX)) {
       this.watches.delete(end);
       end();
     }
+  }
+
+  #read(): void {
+    const member = this.#member;
+    if (this.#isReading || (this.watches.size === 0 && this.#lateReads === 0)) return;
+    this.#isReading = true;
+    member.reads.wait(member.timeoutMs() / LATE_READS_MAX, (error) => {
+      this.#isReading = false;
+      if (error === undefined) this.#lateReads = 0;
+      // A long command holds up every member alike, and a missing leader is counted by `#missed`.
+      else if (error.code === 'TIMEOUT' && !member.applyLoop.busy && member.isFollowing) this.#onLate();
+    });
+  }
+
+  #onLate(): void {
+    if (++this.#lateReads !== LATE_READS_MAX) return;
+    mark('member: falls-behind-its-leader');
+    const text = 'this member cannot keep up, so it sends watches that require a leader elsewhere';
+    this.#member.options.log('warn', `${text}: check its disk and its link to the leader`);
   }
 }

@@ -1,0 +1,71 @@
+import { mark } from '@muster/base';
+import type { EngineGate } from '../apply/engine-gate.ts';
+import type { ImageInstaller } from '../apply/image-installer.ts';
+import type { MemberState } from '../state.ts';
+import type { HandOver } from './hand-over.ts';
+
+type Parts = MemberState & {
+  readonly engineGate: EngineGate;
+  readonly installer: ImageInstaller;
+  readonly leadership: HandOver;
+};
+
+/** The log stalls if it lacks a committed entry for this long, or for two election timeouts if that is longer. */
+const LOG_STALL_MS = 2000;
+/** The engine gets this many times as long, because heavy writes make it pause on healthy members too. */
+const ENGINE_PATIENCE = 5;
+
+/**
+ * Notices a disk that hangs without reporting an error. Heartbeats do not wait for the disk, so a leader with such a
+ * disk would keep its place, although it applies nothing and renews no lease. It hands leadership over instead.
+ *
+ * The log is judged against the majority, so disks that are all equally slow cause no elections. Time is counted in
+ * ticks, so a pause of the process is not blamed on the disk.
+ */
+export class DiskStalls {
+  readonly #member: Parts;
+  readonly #log = new Wait();
+  readonly #engine = new Wait();
+  #isReported = false;
+
+  constructor(member: Parts) {
+    this.#member = member;
+  }
+
+  tick(): void {
+    const { raft, memoryLog, engine, engineGate, installer, options, isLeader, diskFull } = this.#member;
+    if (installer.busy || diskFull !== undefined) return;
+    const patience = Math.ceil(Math.max(LOG_STALL_MS, 2 * options.electionMs) / options.heartbeatMs);
+    const { flushedTag } = engine;
+    const logIsLate = this.#log.tick(memoryLog.lastIndex, raft.status().commit, patience);
+    const wanted = engineGate.isClosed ? flushedTag + 1 : flushedTag;
+    const engineIsLate = this.#engine.tick(flushedTag, wanted, ENGINE_PATIENCE * patience);
+    if (logIsLate || engineIsLate) {
+      mark('member: disk-stalls');
+      const waitsFor = logIsLate ? 'the log' : 'the data file';
+      if (!this.#isReported)
+        options.log('warn', 'the disk is slow or hangs, so this member falls behind: check it', { waitsFor });
+      this.#isReported = true;
+      if (isLeader) this.#member.leadership.giveUp();
+    } else if (this.#isReported && !this.#log.isWaiting && !this.#engine.isWaiting) {
+      this.#isReported = false;
+      options.log('info', 'the disk has caught up');
+    }
+  }
+}
+
+/** Counts the ticks that an index takes to be reached. */
+class Wait {
+  #index = 0;
+  #ticks = 0;
+  isWaiting = false;
+
+  /** Takes `wanted` as the next index once the last one is reached. Returns true after every `patience` ticks in vain. */
+  tick(reached: number, wanted: number, patience: number): boolean {
+    this.isWaiting = reached < this.#index;
+    if (this.isWaiting) return ++this.#ticks % patience === 0;
+    this.#index = wanted;
+    this.#ticks = 0;
+    return false;
+  }
+}
