@@ -99,7 +99,11 @@ test('a wiped store is another one, for a member and for a gateway before it', {
     const gone = views.map((view) => new Promise((resolve) => view.on('change', resolve)));
     await wipe(member);
     await Promise.all(gone);
-    for (const view of views) assert.deepEqual([view.instances, view.stale], [[], false]);
+    for (const view of views) {
+      // The gateway closes its sockets when it notices the new store, which may be after a view has loaded it.
+      while (view.stale) await new Promise((resolve) => view.on('stale', resolve));
+      assert.deepEqual(view.instances, []);
+    }
     for (const url of [member.clientUrl, gateway.url]) {
       await assertForeignCursors(url, kept);
       // The same keys at the same revisions: the epoch alone tells the stores apart.
