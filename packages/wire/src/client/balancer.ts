@@ -7,18 +7,25 @@ type Waiter = { readonly wake: () => void };
 
 /**
  * Picks the endpoint for each call. It rotates over the healthy endpoints or, if sticky, keeps one while it is healthy.
- * An endpoint that failed recently is used only if no other is connected.
+ * An endpoint whose latest call failed is used only if no other is connected.
  */
 export class Balancer {
   readonly #clock: Clock;
   readonly #dialTimeoutMs: number;
   readonly #sticky: boolean;
+  readonly #allows: (channel: EndpointChannel) => boolean;
   readonly #waiters = new Set<Waiter>();
   #channels: readonly EndpointChannel[] = [];
   #turn = 0;
   #closed = false;
 
-  constructor(clock: Clock, dialTimeoutMs: number, sticky: boolean) {
+  constructor(
+    clock: Clock,
+    dialTimeoutMs: number,
+    sticky: boolean,
+    allows: (channel: EndpointChannel) => boolean,
+  ) {
+    this.#allows = allows;
     this.#clock = clock;
     this.#sticky = sticky;
     this.#dialTimeoutMs = dialTimeoutMs;
@@ -55,6 +62,7 @@ export class Balancer {
     let second: EndpointChannel | undefined;
     for (let i = 0; i < length; i++) {
       const channel = this.#channels[(this.#turn + i) % length] as EndpointChannel;
+      if (!this.#allows(channel)) continue;
       if (channel.healthy) {
         this.#turn = (this.#turn + i + (this.#sticky ? 0 : 1)) % length;
         return channel;
@@ -86,7 +94,11 @@ export class Balancer {
     if (timeoutMs !== undefined && timeoutMs < this.#dialTimeoutMs) {
       return new CallFailure(GrpcCode.DEADLINE_EXCEEDED, 'context deadline exceeded', true);
     }
-    const urls = this.#channels.map((channel) => channel.endpoint.url).join(', ');
+    const urls = this.#channels
+      .map(({ endpoint, ready }) =>
+        ready ? `${endpoint.url} (not known to serve this cluster)` : endpoint.url,
+      )
+      .join(', ');
     return new CallFailure(GrpcCode.UNAVAILABLE, `no connection to any of ${urls}`, true);
   }
 

@@ -109,7 +109,7 @@ export class CallSender {
 
 const deadline = () => new CallFailure(GrpcCode.DEADLINE_EXCEEDED, 'context deadline exceeded', true);
 
-/** Updates an endpoint's health. A member that cannot serve or misses the deadline is avoided for a while. */
+/** Updates an endpoint's health. A member that cannot serve or misses the deadline is avoided until it answers again. */
 export function judge(channel: EndpointChannel, failure: CallFailure, signal: AbortSignal | undefined): void {
   if (signal?.aborted || failure.isLoginRefusal) return;
   const late = failure.code === GrpcCode.DEADLINE_EXCEEDED && !failure.notSent;

@@ -59,8 +59,11 @@ export class EndpointChannel {
   readonly #onChange: () => void;
   #ready = false;
   #closed = false;
-  #failures = 0;
-  #coolUntilMs = Number.NEGATIVE_INFINITY;
+  #hasFailed = false;
+  #hasFailedToConnect = false;
+  #connection = 0;
+  /** The open streams that carry watches and renewals. */
+  readonly #streams = new Set<{ destroy(error: Error): void }>();
 
   constructor(endpoint: Endpoint, settings: ChannelSettings, onChange: () => void) {
     this.endpoint = endpoint;
@@ -81,22 +84,38 @@ export class EndpointChannel {
     return this.#ready;
   }
 
-  /** True while the connection is open and no call has failed on it recently. */
+  /** Counts the connections that have been opened. Each may lead to another server. */
+  get connection(): number {
+    return this.#connection;
+  }
+
+  /** True once an attempt to connect has failed. */
+  get hasFailedToConnect(): boolean {
+    return this.#hasFailedToConnect;
+  }
+
+  /** True while the connection is open and the latest call on it has not failed. */
   get healthy(): boolean {
-    return this.#ready && this.#clock.nowMs() >= this.#coolUntilMs;
+    return this.#ready && !this.#hasFailed;
   }
 
   /** Records that the member responded, even if with an error. */
   succeeded(): void {
-    this.#failures = 0;
-    this.#coolUntilMs = Number.NEGATIVE_INFINITY;
+    this.#hasFailed = false;
   }
 
   /** Records a failure that another member might not have. */
   failed(): void {
-    const { coolDownFirstMs, coolDownMaxMs } = CLIENT_LIMITS;
-    const coolMs = Math.min(coolDownMaxMs, coolDownFirstMs * 2 ** Math.min(this.#failures++, 16));
-    this.#coolUntilMs = this.#clock.nowMs() + coolMs;
+    if (this.#hasFailed) return;
+    this.#hasFailed = true;
+    this.#onChange();
+  }
+
+  /** Ends the open streams like a lost connection, so that their watches move to another endpoint. */
+  endStreams(): void {
+    const details = 'Connection dropped';
+    for (const stream of this.#streams)
+      stream.destroy(Object.assign(new Error(details), { code: GrpcCode.UNAVAILABLE, details }));
   }
 
   close(): void {
@@ -152,6 +171,8 @@ export class EndpointChannel {
       metadataOf(sending),
       optionsOf(sending),
     );
+    this.#streams.add(call);
+    call.once('status', () => this.#streams.delete(call));
     return answers.of(call);
   }
 
@@ -161,8 +182,13 @@ export class EndpointChannel {
     const channel = this.#client.getChannel();
     const state = channel.getConnectivityState(true);
     const ready = state === connectivityState.READY;
-    if (ready && !this.#ready) this.succeeded();
-    const changed = ready !== this.#ready;
+    if (ready && !this.#ready) {
+      this.#connection++;
+      this.succeeded();
+    }
+    const isRefused = state === connectivityState.TRANSIENT_FAILURE;
+    const changed = ready !== this.#ready || isRefused;
+    this.#hasFailedToConnect ||= isRefused;
     this.#ready = ready;
     if (changed) this.#onChange();
     channel.watchConnectivityState(state, Number.POSITIVE_INFINITY, () => this.#follow());

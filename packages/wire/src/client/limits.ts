@@ -7,9 +7,11 @@ export const CLIENT_LIMITS = {
   keepaliveTimeoutMs: 6_000,
   reconnectFirstMs: 100,
   reconnectMaxMs: 3_000,
-  /** After a failed call an endpoint is avoided for this long. The time doubles with each further failure. */
-  coolDownFirstMs: 200,
-  coolDownMaxMs: 5_000,
+  /** While one of several endpoints has failed or is foreign, it is checked this often. */
+  checkAgainMs: 1_000,
+  checkTimeoutMs: 2_000,
+  /** If no majority of the endpoints names one store, the first call waits this long for the others to answer. */
+  firstChoiceMs: 500,
   /** etcd's own client retries as often, and pauses as long. */
   triesMax: 100,
   retryPauseMs: 25,

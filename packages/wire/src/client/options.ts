@@ -44,6 +44,8 @@ export type ConnectOptions = {
   readonly keepaliveTimeoutMs?: number;
   /** How often the endpoints are refreshed from the cluster's member list. The default, 0, turns that off. */
   readonly autoSyncMs?: number;
+  /** Reports each endpoint that is left out because it serves another cluster. Default: a warning in `log`. */
+  readonly onForeignEndpoint?: (text: string) => void;
   readonly clock?: Clock;
   readonly prng?: Prng;
   readonly log?: ClientLog;

@@ -7,6 +7,7 @@ import { CallSender } from './call-sender.ts';
 import { Certificates } from './certificates.ts';
 import { type ChannelSettings, EndpointChannel } from './channel.ts';
 import { parseEndpoint } from './endpoint.ts';
+import { EndpointChecks } from './endpoint-checks.ts';
 import { KeepAlives } from './keep-alives.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { ClientTls, ConnectOptions } from './options.ts';
@@ -64,6 +65,7 @@ class RemoteCluster implements RemoteEtcd {
   readonly #settings: ChannelSettings;
   readonly #certificates: Certificates;
   readonly #channels = new Map<string, EndpointChannel>();
+  readonly #checks: EndpointChecks;
   readonly #main: Access;
   readonly #direct = new Map<string, Access>();
   #syncTimer: Timer | undefined;
@@ -82,7 +84,9 @@ class RemoteCluster implements RemoteEtcd {
       keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? CLIENT_LIMITS.keepaliveTimeoutMs,
     };
     if (options.endpoints.length === 0) throw new TypeError('endpoints: expected at least one');
-    this.#main = this.#access();
+    const { log, onForeignEndpoint = (text: string) => log?.warn({}, text) } = options;
+    this.#checks = new EndpointChecks(this.#clock, () => this.#wake(), onForeignEndpoint);
+    this.#main = this.#access((channel) => this.#checks.allows(channel));
     this.#use(options.endpoints);
     this.#syncLater();
   }
@@ -110,7 +114,7 @@ class RemoteCluster implements RemoteEtcd {
   direct(endpoint: string): EtcdApi {
     let access = this.#direct.get(endpoint);
     if (!access) {
-      access = this.#access();
+      access = this.#access(() => true);
       access.balancer.use([this.#channel(endpoint)]);
       this.#direct.set(endpoint, access);
     }
@@ -132,13 +136,14 @@ class RemoteCluster implements RemoteEtcd {
     if (this.#closed) return;
     this.#closed = true;
     if (this.#syncTimer) this.#clock.cancel(this.#syncTimer);
+    this.#checks.close();
     for (const access of [this.#main, ...this.#direct.values()]) access.close();
     for (const channel of this.#channels.values()) channel.close();
   }
 
-  #access(): Access {
+  #access(allows: (channel: EndpointChannel) => boolean): Access {
     const { log, balance, dialTimeoutMs = CLIENT_LIMITS.dialTimeoutMs } = this.#options;
-    const balancer = new Balancer(this.#clock, dialTimeoutMs, balance === 'sticky');
+    const balancer = new Balancer(this.#clock, dialTimeoutMs, balance === 'sticky', allows);
     const sender = new CallSender(
       balancer,
       new Tokens(balancer, this.#options, this.#clock),
@@ -163,6 +168,7 @@ class RemoteCluster implements RemoteEtcd {
   /** Replaces the endpoints; connections to those that stay are kept. */
   #use(urls: readonly string[]): void {
     const channels = urls.map((url) => this.#channel(url));
+    this.#checks.use(channels);
     this.#main.balancer.use(channels, this.#prng.int(0, channels.length - 1));
     for (const [url, channel] of this.#channels) {
       if (urls.includes(url) || this.#direct.has(url)) continue;
@@ -174,13 +180,13 @@ class RemoteCluster implements RemoteEtcd {
   #channel(url: string): EndpointChannel {
     let channel = this.#channels.get(url);
     if (!channel) {
-      channel = new EndpointChannel(parseEndpoint(url), this.#settings, () => this.#changed());
+      channel = new EndpointChannel(parseEndpoint(url), this.#settings, () => this.#checks.review());
       this.#channels.set(url, channel);
     }
     return channel;
   }
 
-  #changed(): void {
+  #wake(): void {
     this.#main.balancer.wake();
     for (const { balancer } of this.#direct.values()) balancer.wake();
   }

@@ -1,0 +1,118 @@
+import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
+import { createServer, type Http2Session } from 'node:http2';
+import type { AddressInfo } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { encode, METHODS, NO_HEADER } from '@muster/etcd';
+import { connectEtcd } from './remote-etcd.ts';
+
+const framed = (message: Uint8Array) => Buffer.concat([Buffer.of(0, 0, 0, 0, message.length), message]);
+
+/** Stands in for a member. Without a cluster id it answers 502, like a proxy whose member is gone. */
+async function member(t: TestContext, clusterId: bigint | undefined, epoch = 'e') {
+  const sessions = new Set<Http2Session>();
+  const self = {
+    clusterId,
+    epoch,
+    puts: 0,
+    url: '',
+    calls: new EventEmitter(),
+    stop() {
+      server.close();
+      for (const session of sessions) session.destroy();
+    },
+  };
+  const server = createServer().on('session', (session) => sessions.add(session));
+  server.on('stream', (stream, { ':path': path }) => {
+    stream.on('error', () => {}).resume();
+    if (path === METHODS.put.path) self.puts++;
+    self.calls.emit(String(path));
+    if (self.clusterId === undefined) return stream.respond({ ':status': 502 }, { endStream: true });
+    const header = { ...NO_HEADER, clusterId: self.clusterId };
+    stream.respond(
+      { 'content-type': 'application/grpc', 'muster-epoch': self.epoch },
+      { waitForTrailers: true },
+    );
+    stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
+    // Every response begins with its header, so this one serves for all methods.
+    stream.end(framed(encode(METHODS.leaseRevoke.response, { header })));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  self.url = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  t.after(self.stop);
+  return Object.assign(self, {
+    become(id: bigint) {
+      self.clusterId = id;
+      for (const session of sessions) session.destroy();
+    },
+  });
+}
+
+function clientOf(t: TestContext, members: readonly { readonly url: string }[]) {
+  const reports = new EventEmitter();
+  const reported = once(reports, 'text').then(String);
+  const remote = connectEtcd({
+    endpoints: members.map(({ url }) => url),
+    onForeignEndpoint: (text) => reports.emit('text', text),
+  });
+  t.after(() => remote.close());
+  const key = Uint8Array.of(1);
+  const put = (timeoutMs = 10_000) => remote.api.put({ key }, { timeoutMs });
+  const read = async () => (await remote.api.range({ key })).header.clusterId;
+  return { put, read, reported };
+}
+
+const LIMIT = { timeout: 20_000 };
+
+test('an endpoint of another cluster gets no call, even while it is the only one', LIMIT, async (t) => {
+  const [foreign, a, b] = await Promise.all([member(t, 2n), member(t, 1n), member(t, 1n)]);
+  const { put, reported } = clientOf(t, [foreign, a, b]);
+  for (let i = 0; i < 6; i++) await put();
+  assert.equal(foreign.puts, 0);
+  assert.match(await reported, new RegExp(`${foreign.url} is not used, because it serves cluster 2 `));
+  a.stop();
+  b.stop();
+  for (let i = 0; i < 3; i++) await assert.rejects(put(100));
+  assert.equal(foreign.puts, 0);
+});
+
+test('of two stores with one cluster id, the first listed is used', LIMIT, async (t) => {
+  const [first, second] = await Promise.all([member(t, 1n, 'x'), member(t, 1n, 'y')]);
+  const { put, reported } = clientOf(t, [first, second]);
+  for (let i = 0; i < 4; i++) await put();
+  assert.deepEqual([first.puts, second.puts], [4, 0]);
+  assert.match(await reported, /epoch y.* and not .*epoch x/);
+});
+
+test('a cluster that is founded anew is followed, also behind fewer endpoints', LIMIT, async (t) => {
+  const [a, b, c] = await Promise.all([member(t, 1n), member(t, 1n), member(t, 1n)]);
+  const { put, read } = clientOf(t, [a, b, c]);
+  while (a.puts === 0 || b.puts === 0 || c.puts === 0) await put();
+  for (const each of [a, b, c]) each.become(3n);
+  assert.equal(await read(), 3n);
+  const { puts } = c;
+  while (c.puts === puts) await put().catch(() => {});
+  a.stop();
+  b.stop();
+  c.become(4n);
+  assert.equal(await read(), 4n);
+});
+
+test('a half-dead endpoint gets no write until it answers again', LIMIT, async (t) => {
+  const [good, failing, dead] = await Promise.all([member(t, 1n), member(t, 1n), member(t, undefined)]);
+  const { put } = clientOf(t, [good, failing, dead]);
+  while (failing.puts === 0) await put();
+  failing.clusterId = undefined;
+  await assert.rejects(async () => {
+    for (;;) await put();
+  });
+  const { puts } = failing;
+  let isChecked = false;
+  failing.calls.once(METHODS.range.path, () => {
+    isChecked = true;
+  });
+  while (!isChecked) await put();
+  assert.deepEqual([failing.puts, dead.puts], [puts, 0]);
+  failing.clusterId = 1n;
+  while (failing.puts === puts) await put();
+});

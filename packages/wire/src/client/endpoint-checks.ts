@@ -1,0 +1,222 @@
+import type { Clock, Timer } from '@muster/base';
+import { METHODS, type WatchMessage } from '@muster/etcd';
+import type { ResponseHeader } from '@muster/kv';
+import { asFailure, judge } from './call-sender.ts';
+import type { EndpointChannel } from './channel.ts';
+import { CLIENT_LIMITS } from './limits.ts';
+
+/** Clusters that were founded with equal flags have equal ids, and only their epochs differ. */
+type Store = Pick<ResponseHeader, 'clusterId' | 'epoch'>;
+
+type Known = {
+  /** The connection that `state` is about, by `EndpointChannel.connection`. */
+  connection: number | undefined;
+  state: 'asked' | 'answered' | 'silent';
+  /** The latest answer, which may be from an earlier connection. */
+  store: Store | undefined;
+  /** True if the endpoint has served the client's cluster, and no other one beside it since. */
+  belongs: boolean;
+  /** How many answers in a row have named a store other than the client's. */
+  foreignAnswers: number;
+  isReported: boolean;
+  isBusy: boolean;
+};
+
+const SENDING = { token: undefined, requireLeader: false, timeoutMs: CLIENT_LIMITS.checkTimeoutMs };
+
+/**
+ * Decides which of several endpoints get calls, with requests of its own, so that no caller's write has to find out.
+ * Each new connection is asked which store it serves, and only the endpoints of one store are used. An endpoint that
+ * has failed a call is healthy again when it answers a read. docs/operating/gateway.md has the rules.
+ */
+export class EndpointChecks {
+  readonly #clock: Clock;
+  readonly #onChange: () => void;
+  readonly #report: (text: string) => void;
+  #known = new Map<EndpointChannel, Known>();
+  #home: Store | undefined;
+  /** Until this fires, the first choice waits for endpoints that could change it. */
+  #patience: Timer | undefined;
+  #again: Timer | undefined;
+
+  constructor(clock: Clock, onChange: () => void, report: (text: string) => void) {
+    this.#clock = clock;
+    this.#onChange = onChange;
+    this.#report = report;
+  }
+
+  /** A single endpoint is not checked, because there is no other to prefer. */
+  use(channels: readonly EndpointChannel[]): void {
+    const several = new Set(channels).size > 1 ? channels : [];
+    this.#known = new Map(several.map((channel) => [channel, this.#known.get(channel) ?? unknown()]));
+    if (several.length === 0) this.#home = undefined;
+    else if (this.#home === undefined) {
+      this.#patience ??= this.#clock.schedule(CLIENT_LIMITS.firstChoiceMs, () => {
+        this.#endPatience();
+        this.review();
+      });
+    }
+    this.review();
+  }
+
+  close(): void {
+    this.#known.clear();
+    this.#endPatience();
+    if (this.#again) this.#clock.cancel(this.#again);
+  }
+
+  /** An endpoint that does not say what it serves is used only while no other could be. */
+  allows(channel: EndpointChannel): boolean {
+    const known = this.#known.get(channel);
+    if (known === undefined || this.#servesHome(channel)) return true;
+    if (known.state !== 'silent' || this.#patience) return false;
+    if (known.store !== undefined && !isSame(known.store, this.#home)) return false;
+    return ![...this.#known].some(
+      ([other, { state }]) => other.ready && (state === 'asked' || this.#servesHome(other)),
+    );
+  }
+
+  /** Call this whenever a connection or an endpoint's health has changed. */
+  review(): void {
+    for (const [channel, known] of this.#known) {
+      if (!channel.ready || known.connection === channel.connection) continue;
+      known.connection = channel.connection;
+      known.state = 'asked';
+      void this.#identify(channel, known);
+    }
+    this.#choose();
+    for (const [channel, known] of this.#known) this.#compare(channel, known);
+    const isAmiss = (channel: EndpointChannel) =>
+      channel.ready && !(channel.healthy && this.#servesHome(channel));
+    if ([...this.#known.keys()].some(isAmiss))
+      this.#again ??= this.#clock.schedule(CLIENT_LIMITS.checkAgainMs, () => this.#checkAgain());
+    this.#onChange();
+  }
+
+  #storeOf(channel: EndpointChannel): Store | undefined {
+    const known = this.#known.get(channel);
+    return channel.ready && known?.state === 'answered' ? known.store : undefined;
+  }
+
+  #servesHome(channel: EndpointChannel): boolean {
+    return isSame(this.#storeOf(channel), this.#home);
+  }
+
+  #choose(): void {
+    const channels = [...this.#known.keys()];
+    const stores = channels.flatMap((channel) => this.#storeOf(channel) ?? []);
+    const votes = (store: Store | undefined) => stores.filter((other) => isSame(other, store)).length;
+    const [first] = stores.toSorted((a, b) => votes(b) - votes(a));
+    const isOpen = ([channel, { state }]: [EndpointChannel, Known]) =>
+      channel.ready ? state === 'asked' : !channel.hasFailedToConnect;
+    const hasMajority = votes(first) > channels.length / 2;
+    if (hasMajority || ![...this.#known].some(isOpen)) this.#endPatience();
+    if (this.#patience) return;
+    if (hasMajority || this.#home === undefined) this.#home = first;
+    else if (votes(this.#home) === 0) {
+      // The cluster has a new epoch, or has been restored or founded anew, perhaps with fewer members.
+      const isHeir = ([channel, { belongs, isReported, store }]: [EndpointChannel, Known]) =>
+        this.#storeOf(channel) && (belongs || (!isReported && store?.clusterId === this.#home?.clusterId));
+      this.#home = [...this.#known].find(isHeir)?.[1].store ?? this.#home;
+    }
+  }
+
+  #compare(channel: EndpointChannel, known: Known): void {
+    const [store, home] = [this.#storeOf(channel), this.#home];
+    if (store === undefined || home === undefined) return;
+    if (isSame(store, home)) {
+      Object.assign(known, { belongs: true, foreignAnswers: 0, isReported: false });
+      return;
+    }
+    const isOtherCluster = store.clusterId !== home.clusterId;
+    if (isOtherCluster) known.belongs = false;
+    // The members of one cluster learn of a new epoch at slightly different times.
+    if (known.isReported || (!isOtherCluster && known.foreignAnswers < 3)) return;
+    known.isReported = true;
+    channel.endStreams();
+    this.#report(
+      `the endpoint ${channel.endpoint.url} is not used, because it serves ${nameOf(store)} and not ` +
+        `${nameOf(home)}: list only the members of one cluster in --endpoints`,
+    );
+  }
+
+  #endPatience(): void {
+    if (this.#patience) this.#clock.cancel(this.#patience);
+    this.#patience = undefined;
+  }
+
+  /** If stores differ, all endpoints are asked, because any of the answers may be out of date. */
+  #checkAgain(): void {
+    this.#again = undefined;
+    const channels = [...this.#known.keys()];
+    const differ = channels.some((channel) => this.#storeOf(channel) && !this.#servesHome(channel));
+    for (const [channel, known] of this.#known) {
+      if (!channel.ready || known.isBusy) continue;
+      known.isBusy = true;
+      void Promise.all([
+        (differ || known.state === 'silent') && this.#identify(channel, known),
+        !channel.healthy && tryRead(channel),
+      ]).then(() => {
+        known.isBusy = false;
+        this.review();
+      });
+    }
+  }
+
+  async #identify(channel: EndpointChannel, known: Known): Promise<void> {
+    const { connection } = channel;
+    const store = await askForStore(channel);
+    if (connection !== channel.connection) return;
+    if (store !== undefined) {
+      known.store = store;
+      known.state = 'answered';
+      if (!isSame(store, this.#home)) known.foreignAnswers++;
+    } else if (known.state === 'asked') known.state = 'silent';
+    this.review();
+  }
+}
+
+const unknown = (): Known => ({
+  connection: undefined,
+  state: 'asked',
+  store: undefined,
+  belongs: false,
+  foreignAnswers: 0,
+  isReported: false,
+  isBusy: false,
+});
+
+const isSame = (a: Store | undefined, b: Store | undefined): boolean =>
+  a !== undefined && a.clusterId === b?.clusterId && a.epoch === b.epoch;
+
+const nameOf = ({ clusterId, epoch }: Store): string =>
+  `cluster ${clusterId.toString(16)}${epoch === undefined ? '' : ` (epoch ${epoch})`}`;
+
+/** Asks for a watch of an empty range. Its refusal has a header, and unlike a status it needs no login. */
+function askForStore(channel: EndpointChannel): Promise<Store | undefined> {
+  return new Promise((resolve) => {
+    const call = channel.duplex(METHODS.watch, SENDING);
+    call.on('data', ({ header }: WatchMessage) => {
+      resolve(header.clusterId === 0n ? undefined : header);
+      call.cancel();
+    });
+    call.on('error', () => resolve(undefined));
+    call.on('end', () => resolve(undefined));
+    const watch = { key: Uint8Array.of(2), rangeEnd: Uint8Array.of(1) };
+    call.write({ type: 'create', watch, watchId: 0n, fragment: false });
+  });
+}
+
+/** A refusal for lack of rights counts as an answer. */
+async function tryRead(channel: EndpointChannel): Promise<void> {
+  try {
+    await channel.unary(
+      METHODS.range,
+      { key: Uint8Array.of(0), countOnly: true },
+      { ...SENDING, requireLeader: true },
+    );
+    channel.succeeded();
+  } catch (thrown) {
+    judge(channel, asFailure(thrown), undefined);
+  }
+}
