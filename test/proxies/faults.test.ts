@@ -1,7 +1,7 @@
 /** The configurations of docs/operating/proxies.md in front of stand-ins for members, which fail at a chosen request. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { createServer, type RequestListener } from 'node:http';
+import { EventEmitter, once } from 'node:events';
+import { createServer, type RequestListener, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { describe, type TestContext, test } from 'node:test';
@@ -11,10 +11,14 @@ import { startHaproxy, startNginx } from '../support/proxies.ts';
 const NGINX = debianProgram('nginx', 'nginx-light');
 const HAPROXY = debianProgram('haproxy', 'haproxy');
 
-async function startMembers(t: TestContext, serve: RequestListener) {
+async function startMembers(
+  t: TestContext,
+  serve: RequestListener,
+  check: RequestListener = (_, answer) => answer.end(),
+) {
   const servers = [0, 1, 2].map(() =>
     createServer((request, answer) =>
-      request.url?.startsWith('/v') ? serve(request, answer) : answer.end(),
+      request.url?.startsWith('/v') ? serve(request, answer) : check(request, answer),
     ).listen(0, '127.0.0.1'),
   );
   await Promise.all(servers.map((server) => once(server, 'listening')));
@@ -48,6 +52,40 @@ describe('a member fails behind a proxy', { skip: !NGINX || !HAPROXY }, () => {
         assert.deepEqual([answer?.status ?? 502, received], [502, 1], `${method} ${url}`);
       }
     }
+  });
+
+  test('HAProxy ends the streams of a frozen member, but not those of one that is stopping', {
+    timeout: 30_000,
+  }, async (t) => {
+    const streams = new Map<string, ServerResponse>();
+    const portOf = (name: string) => streams.get(name)?.socket?.localPort;
+    const refusals = new EventEmitter();
+    let isFailing = false;
+    const { endpoints } = await startMembers(
+      t,
+      ({ url = '' }, answer) => void streams.set(url, answer).get(url)?.write('begun'),
+      ({ socket }, answer) => {
+        if (isFailing && socket.localPort === portOf('/v1/frozen')) return;
+        if (isFailing && socket.localPort === portOf('/v1/stopping')) answer.statusCode = 503;
+        answer.end(() => answer.statusCode === 503 && refusals.emit('sent'));
+      },
+    );
+    const haproxy = await startHaproxy(HAPROXY as string, endpoints);
+    t.after(() => haproxy.stop());
+    const frozen = await fetch(`${haproxy.url}/v1/frozen`);
+    const stopping = await fetch(`${haproxy.url}/v1/stopping`);
+    const stoppingPort = portOf('/v1/stopping');
+    assert.notEqual(portOf('/v1/frozen'), stoppingPort);
+    isFailing = true;
+    await assert.rejects(frozen.text());
+    await once(refusals, 'sent');
+    for (const path of ['/v1/a', '/v1/b']) {
+      const later = await fetch(haproxy.url + path);
+      assert.notEqual(portOf(path), stoppingPort);
+      await later.body?.cancel();
+    }
+    streams.get('/v1/stopping')?.end(' and ended');
+    assert.equal(await stopping.text(), 'begun and ended');
   });
 
   test('nginx passes a write that reached no member to the next, as it was', async (t) => {
