@@ -97,21 +97,24 @@ export class Upstream {
     this.#reachable = true;
   }
 
-  /** Uses renewed certificates for new connections. Unusable files are logged once. */
+  /** Uses renewed certificates for new connections. Unusable files are logged once, and hold back no others. */
   #renewTls(): void {
-    try {
-      const pems = pemsOf(this.#values);
-      if (printOf(pems) === printOf(this.#pems)) return;
-      this.remote.renewTls(pems);
-      this.#pems = pems;
-      this.#brokenPems = '';
-      this.#log.info({}, 'renewed certificates are in use');
-    } catch (error) {
-      const message = tlsReason(error as Error);
-      if (message !== this.#brokenPems)
-        this.#log.warn({ error: message }, 'renewed certificates cannot be used');
-      this.#brokenPems = message;
+    const former = this.#pems;
+    let broken = '';
+    for (const others of [{ cert: '', key: '' }, { cacert: '' }]) {
+      try {
+        const pems = { ...this.#pems, ...pemsOf({ ...this.#values, ...others }) };
+        if (printOf(pems) === printOf(this.#pems)) continue;
+        this.remote.renewTls(pems);
+        this.#pems = pems;
+      } catch (error) {
+        broken = tlsReason(error as Error);
+      }
     }
+    if (this.#pems !== former) this.#log.info({}, 'renewed certificates are in use');
+    if (broken !== '' && broken !== this.#brokenPems)
+      this.#log.warn({ error: broken }, 'renewed certificates cannot be used');
+    this.#brokenPems = broken;
   }
 }
 

@@ -11,6 +11,7 @@ import {
   type SecureVersion,
   type TLSSocket,
 } from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
 import type { Log } from '@muster/base';
 import { LogThrottle } from '@muster/base';
 import { StartRefused } from '../start-refused.ts';
@@ -64,9 +65,14 @@ export type TlsIdentityOptions = {
 
 type Remote = Partial<Pick<TLSSocket, 'remoteAddress' | 'remotePort'>>;
 
-/** The server and client contexts, built from the same version of the files. */
+type Contents = { readonly [Role in keyof TlsFiles]?: Buffer };
+
+/** The files of one group are renewed together. A group that is unusable must not hold back another, such as a revocation. */
+const GROUPS = [['crl'], ['ca'], ['cert', 'key'], ['clientCert', 'clientKey']] as const;
+
+/** The server and client contexts, built from the same contents. */
 type Loaded = {
-  readonly print: string;
+  readonly contents: Contents;
   readonly server: SecureContextOptions;
   readonly client: SecureContext;
   readonly authorities: readonly X509Certificate[];
@@ -92,8 +98,8 @@ export class TlsIdentity {
   #loaded: Loaded;
   #edition = 0;
   #lookedMs = -Infinity;
-  /** The fingerprint of files that failed to load, so that the failure is logged once. */
-  #broken = '';
+  /** The fingerprint of the files that were tried last, so that a failure is logged once. */
+  #tried: string;
   readonly #refusals = new LogThrottle(REFUSALS_LOGGED, REFUSALS_WINDOW_MS);
   readonly #addresses = new AddressCheck();
   /** The open connections that a new revocation list could end. The ports' limits on connections bound them. */
@@ -106,7 +112,8 @@ export class TlsIdentity {
     this.#files = options.files;
     this.policy = options.policy;
     this.#log = options.log;
-    this.#loaded = this.#load(fingerprint(options.files));
+    this.#tried = fingerprint(options.files);
+    this.#loaded = this.#load(this.#read(GROUPS.flat()));
     this.#loaded.validity.look(Date.now());
   }
 
@@ -160,21 +167,33 @@ export class TlsIdentity {
 
   #reload(): void {
     const print = fingerprint(this.#files);
-    if (print === this.#loaded.print || print === this.#broken) return;
-    try {
-      this.#loaded = this.#load(print);
-    } catch (error) {
-      // The files may be valid, so try again at the next check.
-      if (lacksDescriptors((error as Error).cause)) return;
-      this.#broken = print;
-      const reason = error instanceof Error ? error.message : String(error);
-      this.#log.warn({ at: this.#name, reason }, 'renewed TLS files cannot be used, the former ones stay');
-      return;
-    }
-    this.#broken = '';
+    if (print === this.#tried) return;
+    const former = this.#loaded;
+    const error = this.#renew(GROUPS.flat(), true);
+    // Without a descriptor the files may be valid, so they are tried again at the next check.
+    if (lacksDescriptors(error?.cause)) return;
+    if (error) {
+      if (!GROUPS.map((group) => this.#renew(group)).some((each) => lacksDescriptors(each?.cause)))
+        this.#tried = print;
+      const fields = { at: this.#name, reason: error.message };
+      this.#log.warn(fields, 'renewed TLS files cannot be used, the former ones stay');
+    } else this.#tried = print;
+    if (this.#loaded === former) return;
     this.#edition++;
     this.#log.info({ at: this.#name, certificate: this.#files.cert }, 'renewed TLS files are in use');
     for (const [socket, chain] of this.#followed) this.#closeIfRevoked(socket, chain);
+  }
+
+  /** Loads these files beside the others' former contents, if they differ or `always`. Returns why they are unusable. */
+  #renew(roles: readonly (keyof TlsFiles)[], always = false): Error | undefined {
+    try {
+      const { contents } = this.#loaded;
+      const next = { ...contents, ...this.#read(roles) };
+      if (always || !isDeepStrictEqual(next, contents)) this.#loaded = this.#load(next);
+      return undefined;
+    } catch (error) {
+      return error as Error;
+    }
   }
 
   /**
@@ -254,19 +273,22 @@ export class TlsIdentity {
     this.#log.warn({ at: this.#name, ...fields }, 'rejected connection');
   }
 
-  #load(print: string): Loaded {
+  #read(roles: readonly (keyof TlsFiles)[]): Contents {
+    const named = roles.filter((role) => this.#files[role] !== undefined);
+    return Object.fromEntries(named.map((role) => [role, read(this.#files[role] as string)]));
+  }
+
+  #load(contents: Contents): Loaded {
     const unknown = this.policy.cipherSuites.find((name) => opensslCipher(name) === undefined);
     if (unknown !== undefined) throw new StartRefused(`unexpected TLS cipher suite "${unknown}"`);
-    const { cert, key, clientCert, clientKey, ca, crl } = this.#files;
+    const { cert, key, clientCert, clientKey, ca, crl } = contents;
     const { requireCertificate, cipherSuites, minVersion, maxVersion } = this.policy;
-    const certificates: CertificateFile[] = [];
-    const readCertificates = (file: string, kind: CertificateFile['kind']): Buffer => {
-      const bytes = read(file);
-      certificates.push({ file, kind, bytes });
-      return bytes;
-    };
-    const trusted = ca === undefined ? undefined : checkedAuthorities(ca, readCertificates(ca, 'authority'));
-    const lists = crl === undefined ? [] : revocationLists(read(crl));
+    const certificates = (['ca', 'cert', 'clientCert'] as const).flatMap((role): CertificateFile[] => {
+      const [file, bytes] = [this.#files[role], contents[role]];
+      return file && bytes ? [{ file, kind: role === 'ca' ? 'authority' : 'own', bytes }] : [];
+    });
+    const trusted = ca && checkedAuthorities(this.#files.ca ?? '', ca);
+    const lists = crl === undefined ? [] : revocationLists(crl);
     const common: SecureContextOptions = {
       minVersion,
       ...(maxVersion === undefined ? {} : { maxVersion }),
@@ -274,12 +296,8 @@ export class TlsIdentity {
       ...(trusted === undefined ? {} : { ca: trusted }),
       ...(crl === undefined ? {} : { crl: lists }),
     };
-    const own =
-      cert === undefined || key === undefined ? {} : { cert: readCertificates(cert, 'own'), key: read(key) };
-    const shown =
-      clientCert === undefined || clientKey === undefined
-        ? own
-        : { cert: readCertificates(clientCert, 'own'), key: read(clientKey) };
+    const own = cert && key ? { cert, key } : {};
+    const shown = clientCert && clientKey ? { cert: clientCert, key: clientKey } : own;
     const server: SecureContextOptions = {
       ...common,
       ...own,
@@ -294,13 +312,19 @@ export class TlsIdentity {
       const authorities = (trusted?.toString('latin1').match(PEM_CERTIFICATE) ?? []).map(
         (pem) => new X509Certificate(`${pem}\n`),
       );
+      const revocations = new Revocations(lists);
+      const dated = revocations.lists.map((list) => ({
+        ...list,
+        file: this.#files.crl ?? '',
+        kind: 'list' as const,
+      }));
       return {
-        print,
+        contents,
         server,
         client,
         authorities,
-        revocations: new Revocations(lists),
-        validity: new Validity(certificates, this.#name, this.#log),
+        revocations,
+        validity: new Validity(certificates, dated, this.#name, this.#log),
       };
     } catch (error) {
       const files = Object.values(this.#files).join(', ');

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
@@ -34,9 +35,10 @@ async function serve(t: TestContext) {
   const lists = [readFileSync(root.revoke()), readFileSync(middle.revoke())];
   writeFileSync(crl, Buffer.concat(lists));
   const closed: unknown[] = [];
+  const files = { ...root.issue({ name: 'server' }), ca: root.cert, crl };
   const identity = new TlsIdentity({
     name: 'test',
-    files: { ...root.issue({ name: 'server' }), ca: root.cert, crl },
+    files,
     policy: POLICY,
     log: { info() {}, warn: ({ subject }) => void closed.push(subject) },
   });
@@ -60,7 +62,7 @@ async function serve(t: TestContext) {
     writeFileSync(crl, Buffer.concat(lists));
     return new Promise((resolve) => socket.once('close', resolve));
   };
-  return { root, middle, open, revoke, closed };
+  return { root, middle, open, revoke, closed, files };
 }
 
 test('a connection stays open only until its certificate or an authority above it is revoked', {
@@ -77,4 +79,41 @@ test('a connection stays open only until its certificate or an authority above i
   await revoke(root, middle.cert, below);
   await echoes(honest);
   assert.deepEqual(closed, ['stolen', 'below']);
+});
+
+test('a new list is used while the key file is unusable', { timeout: 10_000 }, async (t) => {
+  const { root, open, revoke, files } = await serve(t);
+  const stolen = root.issue({ name: 'stolen' });
+  const thief = await open(stolen);
+  writeFileSync(files.key, readFileSync(stolen.key));
+  await revoke(root, stolen.cert, thief);
+  await open(root.issue({ name: 'honest' }));
+});
+
+test('a list is reported before and after it expires, once for each authority', (t) => {
+  const root = new CertificateAuthority('root');
+  const crl = root.revoke();
+  const old = readFileSync(crl);
+  const printed = execFileSync('openssl', ['crl', '-in', crl, '-noout', '-nextupdate'], { encoding: 'utf8' });
+  const endMs = Date.parse(printed.replace('nextUpdate=', ''));
+  const warningsAt = (nowMs: number) => {
+    const said: string[] = [];
+    const warn = ({ file, subject, validTo }: Record<string, unknown>, text: string) => {
+      if (file === crl) said.push(`${subject} ${Date.parse(String(validTo)) - endMs} ${text.split(':')[0]}`);
+    };
+    const now = t.mock.method(Date, 'now', () => nowMs);
+    new TlsIdentity({
+      name: 'test',
+      files: { ca: root.cert, crl },
+      policy: POLICY,
+      log: { info() {}, warn },
+    });
+    now.mock.restore();
+    return said;
+  };
+  assert.deepEqual(warningsAt(Date.now()), []);
+  assert.deepEqual(warningsAt(endMs - 1000), ['root 0 a revocation list expires soon']);
+  assert.deepEqual(warningsAt(endMs + 1000), ['root 0 a revocation list has expired']);
+  writeFileSync(crl, Buffer.concat([old, old]));
+  assert.equal(warningsAt(endMs + 1000).length, 1);
 });

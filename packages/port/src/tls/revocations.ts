@@ -8,11 +8,17 @@ type Element = { readonly tag: number; readonly body: Buffer };
 /** A certificate as a revocation list names it. Both parts are DER in hexadecimal. */
 export type Issued = { readonly issuer: string; readonly serial: string };
 
+/** The issuer's common name and the dates of a list. A list that names no next update never expires. */
+export type ListDates = { readonly subject: string; readonly fromMs: number; readonly toMs: number };
+
 const INTEGER = 0x02;
 const SEQUENCE = 0x30;
+const UTC_TIME = 0x17;
+const GENERALIZED_TIME = 0x18;
+const COMMON_NAME = '550403';
 
 export class Revocations {
-  readonly #byIssuer = new Map<string, { readonly madeAt: string; readonly serials: Set<string> }>();
+  readonly #byIssuer = new Map<string, ListDates & { readonly serials: Set<string> }>();
 
   /** Takes the PEM lists that OpenSSL has accepted. Like OpenSSL, it uses the first of an authority's newest lists. */
   constructor(lists: readonly string[]) {
@@ -21,13 +27,22 @@ export class Revocations {
       // RFC 5280, section 5.1. The version before these, the next update and the entries are all optional.
       const [, name, thisUpdate, ...rest] = fields.slice(fields[0]?.tag === INTEGER ? 1 : 0);
       const issuer = hexOf(name);
-      // Both of DER's formats for a time end in YYMMDDHHMMSSZ.
-      const madeAt = thisUpdate?.body.toString('latin1').slice(-13) ?? '';
-      if (madeAt <= (this.#byIssuer.get(issuer)?.madeAt ?? '')) continue;
+      const fromMs = timeOf(thisUpdate) ?? 0;
+      if (fromMs <= (this.#byIssuer.get(issuer)?.fromMs ?? -Infinity)) continue;
       const entries = elementsOf(rest.find(({ tag }) => tag === SEQUENCE)?.body);
       const serials = new Set(entries.map(({ body }) => hexOf(elementsOf(body)[0])));
-      this.#byIssuer.set(issuer, { madeAt, serials });
+      this.#byIssuer.set(issuer, {
+        subject: commonNameOf(name),
+        fromMs,
+        toMs: timeOf(rest[0]) ?? Infinity,
+        serials,
+      });
     }
+  }
+
+  /** The lists that count, one for each authority. */
+  get lists(): readonly ListDates[] {
+    return [...this.#byIssuer.values()];
   }
 
   has({ issuer, serial }: Issued): boolean {
@@ -80,6 +95,20 @@ function elementsOf(der: Buffer = Buffer.alloc(0)): Element[] {
     at = start + length;
   }
   return elements;
+}
+
+/** Returns `undefined` for anything but a time. RFC 5280 lets years of two digits begin with 1950. */
+function timeOf(element: Element | undefined): number | undefined {
+  if (element?.tag !== UTC_TIME && element?.tag !== GENERALIZED_TIME) return undefined;
+  const text = element.body.toString('latin1');
+  const century = element.tag === GENERALIZED_TIME ? '' : text < '50' ? '20' : '19';
+  const ms = Date.parse(`${century}${text}`.replace(/^(.{4})(..)(..)(..)(..)(..)Z$/, '$1-$2-$3T$4:$5:$6Z'));
+  return Number.isNaN(ms) ? undefined : ms;
+}
+
+function commonNameOf(name: Element | undefined): string {
+  const pairs = elementsOf(name?.body).map(({ body }) => elementsOf(elementsOf(body)[0]?.body));
+  return pairs.findLast(([type]) => hexOf(type) === COMMON_NAME)?.[1]?.body.toString() ?? '';
 }
 
 function hexOf(element: Element | undefined): string {

@@ -1,7 +1,8 @@
-/** Warns when this server's certificates have expired, will expire soon, or are not valid yet. */
+/** Warns when this server's certificates or revocation lists have expired, will expire soon, or are not valid yet. */
 
 import { X509Certificate } from 'node:crypto';
 import type { Log } from '@muster/base';
+import type { ListDates } from './revocations.ts';
 
 const DAY_MS = 86_400_000;
 /** Warn four weeks ahead. Short-lived certificates are renewed automatically, so warn only in their last tenth. */
@@ -17,15 +18,20 @@ export type CertificateFile = {
   readonly bytes: Buffer;
 };
 
-type Watched = {
-  readonly file: string;
-  readonly kind: CertificateFile['kind'];
-  readonly certificate: X509Certificate;
+type Found = Omit<CertificateFile, 'bytes'> & { readonly certificate: X509Certificate };
+
+type Dated = ListDates & { readonly file: string; readonly kind: keyof typeof WHAT };
+
+type Watched = Dated & {
   said: State;
   saidMs: number;
 };
 
-const WHAT = { own: 'our certificate', authority: 'the certificate of an authority' } as const;
+const WHAT = {
+  own: 'our certificate',
+  authority: 'the certificate of an authority',
+  list: 'a revocation list',
+} as const;
 const REMEDY = {
   'expires soon': 'renew it, the new file is loaded without a restart',
   'has expired': 'connections are refused until it is renewed, the new file is loaded without a restart',
@@ -38,48 +44,61 @@ export class Validity {
   readonly #name: string;
   readonly #log: Log;
 
-  constructor(files: readonly CertificateFile[], name: string, log: Log) {
+  constructor(files: readonly CertificateFile[], lists: readonly Dated[], name: string, log: Log) {
     this.#name = name;
     this.#log = log;
     const all = files.flatMap(certificatesOf);
     const own = all.filter(({ kind }) => kind === 'own');
     const authorities = all.filter(({ kind }) => kind === 'authority');
-    this.#watched = [...own, ...thatMatter(authorities, own)];
+    this.#watched = [...[...own, ...thatMatter(authorities, own)].map(datesOf), ...lists].map((dated) => ({
+      ...dated,
+      said: 'valid',
+      saidMs: -Infinity,
+    }));
   }
 
   /** Logs new problems at once and repeats lasting ones daily. It is cheap enough to call on new connections. */
   look(nowMs: number): void {
     for (const watched of this.#watched) {
-      const state = stateOf(watched.certificate, nowMs);
+      const state = stateOf(watched, nowMs);
       if (state === watched.said && nowMs - watched.saidMs < DAY_MS) continue;
       watched.said = state;
       watched.saidMs = nowMs;
       if (state === 'valid') continue;
-      const { file, kind, certificate } = watched;
+      const { file, kind, subject, fromMs, toMs } = watched;
       const fields = {
         at: this.#name,
         file,
-        subject: certificate.subject.replaceAll('\n', ', '),
-        validFrom: new Date(certificate.validFrom).toISOString(),
-        validTo: new Date(certificate.validTo).toISOString(),
+        subject,
+        validFrom: new Date(fromMs).toISOString(),
+        ...(Number.isFinite(toMs) && { validTo: new Date(toMs).toISOString() }),
       };
       this.#log.warn(fields, `${WHAT[kind]} ${state}: ${REMEDY[state]}`);
     }
   }
 }
 
-function stateOf({ validFrom, validTo }: X509Certificate, nowMs: number): State {
-  const [from, to] = [Date.parse(validFrom), Date.parse(validTo)];
+function datesOf({ file, kind, certificate: { subject, validFrom, validTo } }: Found): Dated {
+  return {
+    file,
+    kind,
+    subject: subject.replaceAll('\n', ', '),
+    fromMs: Date.parse(validFrom),
+    toMs: Date.parse(validTo),
+  };
+}
+
+function stateOf({ fromMs: from, toMs: to }: Dated, nowMs: number): State {
   if (nowMs < from) return 'is not valid yet';
   if (nowMs > to) return 'has expired';
   return to - nowMs < Math.min(SOON_MS, SOON_SHARE * (to - from)) ? 'expires soon' : 'valid';
 }
 
-function certificatesOf({ file, kind, bytes }: CertificateFile): Watched[] {
+function certificatesOf({ file, kind, bytes }: CertificateFile): Found[] {
   const found = bytes.toString('latin1').match(PEM) ?? [];
   return found.flatMap((pem) => {
     const certificate = parsed(pem);
-    return certificate === undefined ? [] : [{ file, kind, certificate, said: 'valid', saidMs: -Infinity }];
+    return certificate === undefined ? [] : [{ file, kind, certificate }];
   });
 }
 
@@ -98,8 +117,8 @@ const PEM = /-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g;
  * A bundle may contain old or unrelated authorities. This selects those that signed our certificates, or else the one
  * that expires last.
  */
-function thatMatter(authorities: readonly Watched[], own: readonly Watched[]): readonly Watched[] {
+function thatMatter(authorities: readonly Found[], own: readonly Found[]): readonly Found[] {
   const signers = authorities.filter((a) => own.some((o) => o.certificate.checkIssued(a.certificate)));
-  const end = ({ certificate }: Watched): number => Date.parse(certificate.validTo);
+  const end = ({ certificate }: Found): number => Date.parse(certificate.validTo);
   return signers.length > 0 ? signers : authorities.toSorted((a, b) => end(b) - end(a)).slice(0, 1);
 }

@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict';
+import { copyFileSync, readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import type { Logger } from '@muster/daemon/logger';
+import { NodeClock } from '@muster/port/clock';
+import { CertificateAuthority } from '../../../test/support/certificates.ts';
+import { readCommandLine } from './flags.ts';
+import { Upstream } from './upstream.ts';
+
+test('renewed authorities are used while the key file is unusable', async (t) => {
+  const [old, next] = [new CertificateAuthority(), new CertificateAuthority()];
+  const { cert, key } = old.issue({ name: 'gateway' });
+  const formerKey = readFileSync(key);
+  const flags = [`--cacert=${old.cert}`, `--cert=${cert}`, `--key=${key}`, '--dial-timeout=1ms'];
+  const line = readCommandLine(['--endpoints=https://127.0.0.1:1', ...flags], {});
+  assert.ok(line.action === 'run');
+  const log = { debug() {}, info() {}, warn() {} } as unknown as Logger;
+  const upstream = new Upstream(line.values, new NodeClock(), log);
+  t.after(() => upstream.close());
+  const renewals = t.mock.method(upstream.remote, 'renewTls').mock;
+  copyFileSync(next.issue({ name: 'other' }).key, key);
+  copyFileSync(next.cert, old.cert);
+  await upstream.start();
+  const used = renewals.calls.findLast(({ error }) => error === undefined)?.arguments[0];
+  assert.deepEqual([used?.ca, used?.key], [readFileSync(next.cert), formerKey]);
+});
