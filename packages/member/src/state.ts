@@ -117,8 +117,11 @@ export abstract class MemberState {
     return this.soft.role === 'leader';
   }
 
+  /** Until a joining member has received the state, it is what its peers have said. */
   get isLearner(): boolean {
-    return this.raft.confState.learners.includes(this.id);
+    const { voters, learners } = this.raft.confState;
+    if (voters.length > 0) return learners.includes(this.id);
+    return this.options.joining?.some(({ id, isLearner }) => id === this.id && isLearner) ?? false;
   }
 
   /** The member leads, or stores what the leader sends. With a full disk it still hears the leader but falls behind. */

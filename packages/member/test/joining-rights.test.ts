@@ -81,3 +81,19 @@ test('a member that crashed before it stored `auth enable` serves nobody until i
   for (const m of cluster.members) if (m !== leader) cluster.start(m);
   assert.equal(await cluster.wait(codeOf(get(leader, 'a', {}, true))), 'USER_EMPTY');
 });
+
+test('a joining learner does not act as a voter before it has the state', async () => {
+  const cluster = new SimCluster(3, 4);
+  const leader = await cluster.elect();
+  const { member } = await cluster.wait(leader.api.memberAdd({ peerUrls, isLearner: true }, INTERNAL));
+  const m = cluster.join(member.id, leader);
+  const calls = [put(m, 'a', {}), get(m, 'a', {})];
+  assert.deepEqual(
+    await cluster.wait(Promise.all(calls.map(codeOf))),
+    calls.map(() => 'LEARNER_UNSUPPORTED'),
+  );
+  await cluster.run(6000);
+  await cluster.wait(leader.api.memberPromote({ id: member.id }, INTERNAL));
+  await cluster.run(1000);
+  await cluster.wait(put(m, 'a', {}));
+});

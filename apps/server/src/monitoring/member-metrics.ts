@@ -47,7 +47,6 @@ function sample(
   { member, transport }: OpenMember,
 ): ReturnType<MetricsSource['sample']> {
   const { counters } = member;
-  const { confState } = member.raft.status();
   const size = member.engine.size();
   const peers = transport.peerStats();
   const sum = (pick: (peer: (typeof peers)[number]) => number): number =>
@@ -58,7 +57,7 @@ function sample(
   return {
     etcd_server_has_leader: member.soft.leader === 0n ? 0 : 1,
     etcd_server_is_leader: member.isLeader ? 1 : 0,
-    etcd_server_is_learner: confState.learners.includes(member.id) ? 1 : 0,
+    etcd_server_is_learner: member.isLearner ? 1 : 0,
     etcd_server_leader_changes_seen_total: counters.leaderChanges,
     etcd_server_proposals_committed_total: counters.proposalsCommitted,
     etcd_server_proposals_applied_total: counters.proposalsApplied,
