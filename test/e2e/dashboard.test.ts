@@ -340,5 +340,25 @@ describe('the dashboard', { skip: CHROMIUM === undefined }, () => {
     await fresh.locator('[data-instance="own-1"]').waitFor();
     await fresh.getByText('1 service, 1 instance').waitFor();
     await fresh.close();
+
+    // With rights on all services the page also asks for the keys. It tells of the refusal once.
+    const all = { permType: 0, key: base64(`${services}/`), range_end: base64(`${services}0`) };
+    await call('/v3/auth/role/grant', { name: 'reader', perm: all }, asRoot);
+    const wider = await browser.newPage();
+    let refusals = 0;
+    const refusedThrice = new Promise<void>((resolve) =>
+      wider.on('websocket', (socket) =>
+        socket.on('framereceived', ({ payload }) => {
+          if (payload.includes('PERMISSION_DENIED') && ++refusals === 3) resolve();
+        }),
+      ),
+    );
+    await wider.goto(`${origin}/ui/`);
+    await wider.getByLabel('User').fill('one');
+    await wider.getByLabel('Password').fill('pw');
+    await wider.getByRole('button', { name: 'Log in' }).click();
+    await refusedThrice;
+    assert.equal(await wider.getByText(/shows no keys|Permission denied/).count(), 1);
+    await wider.close();
   });
 });

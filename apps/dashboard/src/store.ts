@@ -194,15 +194,21 @@ async function followServices(muster: Client, name: string): Promise<void> {
 }
 
 async function followKeys(muster: Client): Promise<void> {
+  // A lasting failure is told once. The page keeps trying, because rights can be granted while it is open.
+  let told = '';
   for (;;) {
     try {
       const watch = muster.watch('', { repair: false, codec: rawCodec });
       for await (const { revision: at, changes } of watch.batches()) {
+        told = '';
         seeRevision(at);
         addLines(changes.flatMap((change) => lineOfChange(change, at) ?? []));
       }
     } catch (error) {
-      addLines([{ kind: 'cluster', subject: 'feed', text: String(error), revision: undefined }]);
+      const isDenied = (error as { readonly code?: unknown }).code === 'PERMISSION_DENIED';
+      const text = isDenied ? 'shows no keys, because this user may not read all of them' : String(error);
+      if (text !== told) addLines([{ kind: 'cluster', subject: 'feed', text, revision: undefined }]);
+      told = text;
     }
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
   }
