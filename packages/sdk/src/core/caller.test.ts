@@ -98,6 +98,23 @@ test('a refused condition after an attempt of unknown fate is ambiguous, otherwi
   assert.equal((await call('conditional', [CONFLICT])).failed?.ambiguous, false);
 });
 
+test("a proxy's 502 or 504 is not a certain failure, because the member may have applied the write", async () => {
+  for (const status of [502, 504]) {
+    const { failed, requests } = await call('once', [{ status }, FINE]);
+    assert.deepEqual([failed?.ambiguous, requests.length], [true, 1]);
+    assert.equal((await call('conditional', [{ status }, CONFLICT])).failed?.ambiguous, true);
+    assert.equal((await call('safe', [{ status }, FINE])).result?.status, 200);
+  }
+});
+
+test('no refusal of a later attempt is certain while an earlier one may have been applied', async () => {
+  const full: Answer = { status: 507, body: { code: 'NO_SPACE', retryable: false } };
+  for (const earlier of [broken, silence])
+    assert.equal((await call('conditional', [earlier, full])).failed?.ambiguous, true);
+  assert.equal((await call('conditional', [after(4_000, FINE), full], {}, ['proxy:1'])).result?.status, 200);
+  assert.equal((await call('conditional', [refused, full])).failed?.ambiguous, false);
+});
+
 test('the deadline bounds all attempts and pauses together', async () => {
   const { failed, tookMs, requests } = await call('safe', [NO_LEADER], { timeout: '2s' });
   assert.equal(failed?.code, 'NO_LEADER');

@@ -84,10 +84,11 @@ export class MusterError extends Error {
     otherwise: MusterErrorCode = 'INTERNAL',
   ): MusterError {
     const code = typeof problem.code === 'string' ? problem.code : otherwise;
+    // A proxy answers 502 or 504 if it has lost the member, which is like a broken connection.
     const retryable =
       typeof problem.retryable === 'boolean'
         ? problem.retryable
-        : status === 503 || status === REQUEST_TIMEOUT;
+        : [REQUEST_TIMEOUT, 502, 503, 504].includes(status);
     const message = [problem.title, problem.detail].filter(Boolean).join(': ') || `HTTP status ${status}`;
     return new MusterError(code, message, { status, retryable, problem, endpoint });
   }

@@ -43,8 +43,7 @@ export function afterFailure(
 ): RetryVerdict {
   const touched = failure.maybeSent && !REFUSED_UNTOUCHED.has(failure.code);
   if (failure.retryable && (!touched || repeat !== 'once')) return 'again';
-  const inDoubt =
-    (touched && failure.retryable) || (ambiguousBefore && failure.code === 'PRECONDITION_FAILED');
+  const inDoubt = (touched && failure.retryable) || ambiguousBefore;
   return repeat !== 'safe' && inDoubt ? 'fail-ambiguous' : 'fail';
 }
 
