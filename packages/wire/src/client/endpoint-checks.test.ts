@@ -4,6 +4,8 @@ import { createServer, type Http2Session } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { encode, METHODS, NO_HEADER } from '@muster/etcd';
+import { NodeClock } from '@muster/port/clock';
+import { CLIENT_LIMITS } from './limits.ts';
 import { connectEtcd } from './remote-etcd.ts';
 
 const framed = (message: Uint8Array) => Buffer.concat([Buffer.of(0, 0, 0, 0, message.length), message]);
@@ -30,7 +32,7 @@ async function member(t: TestContext, clusterId: bigint | undefined, epoch = 'e'
     if (self.clusterId === undefined) return stream.respond({ ':status': 502 }, { endStream: true });
     const header = { ...NO_HEADER, clusterId: self.clusterId };
     stream.respond(
-      { 'content-type': 'application/grpc', 'muster-epoch': self.epoch },
+      { 'content-type': 'application/grpc', ...(self.epoch !== '' && { 'muster-epoch': self.epoch }) },
       { waitForTrailers: true },
     );
     stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
@@ -48,11 +50,19 @@ async function member(t: TestContext, clusterId: bigint | undefined, epoch = 'e'
   });
 }
 
+/** The first choice waits for every endpoint, so that it does not depend on the speed of the machine. */
+class PatientClock extends NodeClock {
+  override schedule(delayMs: number, run: () => void) {
+    return super.schedule(delayMs === CLIENT_LIMITS.firstChoiceMs ? LIMIT.timeout : delayMs, run);
+  }
+}
+
 function clientOf(t: TestContext, members: readonly { readonly url: string }[]) {
   const reports = new EventEmitter();
   const reported = once(reports, 'text').then(String);
   const remote = connectEtcd({
     endpoints: members.map(({ url }) => url),
+    clock: new PatientClock(),
     onForeignEndpoint: (text) => reports.emit('text', text),
   });
   t.after(() => remote.close());
@@ -116,3 +126,24 @@ test('a half-dead endpoint gets no write until it answers again', LIMIT, async (
   failing.clusterId = 1n;
   while (failing.puts === puts) await put();
 });
+
+test('a joining member that has no epoch yet does not shut out the member beside it', LIMIT, async (t) => {
+  const [joining, voter] = await Promise.all([member(t, 1n, ''), member(t, 1n)]);
+  await clientOf(t, [joining, voter]).put();
+  assert.deepEqual([joining.puts, voter.puts], [0, 1]);
+});
+
+test(
+  'a proxy that names no cluster takes over from a member that is connected but fails',
+  LIMIT,
+  async (t) => {
+    // etcd's grpc-proxy refuses a watch with an empty header.
+    const [direct, dead, proxy] = await Promise.all([member(t, 1n), member(t, undefined), member(t, 0n)]);
+    const { put } = clientOf(t, [direct, dead, proxy]);
+    await put();
+    direct.clusterId = undefined;
+    await assert.rejects(put());
+    for (let i = 0; i < 3; i++) await put();
+    assert.deepEqual([direct.puts, dead.puts, proxy.puts], [2, 0, 3]);
+  },
+);

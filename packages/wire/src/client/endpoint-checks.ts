@@ -1,8 +1,10 @@
+import type { ServiceError } from '@grpc/grpc-js';
 import type { Clock, Timer } from '@muster/base';
 import { METHODS, type WatchMessage } from '@muster/etcd';
 import type { ResponseHeader } from '@muster/kv';
 import { asFailure, judge } from './call-sender.ts';
 import type { EndpointChannel } from './channel.ts';
+import { failureOf } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 
 /** Clusters that were founded with equal flags have equal ids, and only their epochs differ. */
@@ -65,14 +67,15 @@ export class EndpointChecks {
     if (this.#again) this.#clock.cancel(this.#again);
   }
 
-  /** An endpoint that does not say what it serves is used only while no other could be. */
+  /** An endpoint that does not say what it serves is used only while no other is healthy or about to say. */
   allows(channel: EndpointChannel): boolean {
     const known = this.#known.get(channel);
     if (known === undefined || this.#servesHome(channel)) return true;
     if (known.state !== 'silent' || this.#patience) return false;
     if (known.store !== undefined && !isSame(known.store, this.#home)) return false;
     return ![...this.#known].some(
-      ([other, { state }]) => other.ready && (state === 'asked' || this.#servesHome(other)),
+      ([other, { state }]) =>
+        other.ready && (state === 'asked' || (other.healthy && this.#servesHome(other))),
     );
   }
 
@@ -106,7 +109,10 @@ export class EndpointChecks {
     const channels = [...this.#known.keys()];
     const stores = channels.flatMap((channel) => this.#storeOf(channel) ?? []);
     const votes = (store: Store | undefined) => stores.filter((other) => isSame(other, store)).length;
-    const [first] = stores.toSorted((a, b) => votes(b) - votes(a));
+    const most = Math.max(...stores.map(votes));
+    const best = stores.filter((store) => votes(store) === most);
+    // A joining member has no epoch until it has received the state.
+    const first = best.find(({ clusterId, epoch }) => clusterId === best[0]?.clusterId && epoch) ?? best[0];
     const isOpen = ([channel, { state }]: [EndpointChannel, Known]) =>
       channel.ready ? state === 'asked' : !channel.hasFailedToConnect;
     const hasMajority = votes(first) > channels.length / 2;
@@ -200,7 +206,10 @@ function askForStore(channel: EndpointChannel): Promise<Store | undefined> {
       resolve(header.clusterId === 0n ? undefined : header);
       call.cancel();
     });
-    call.on('error', () => resolve(undefined));
+    call.on('error', (error: ServiceError) => {
+      judge(channel, failureOf(error), undefined);
+      resolve(undefined);
+    });
     call.on('end', () => resolve(undefined));
     const watch = { key: Uint8Array.of(2), rangeEnd: Uint8Array.of(1) };
     call.write({ type: 'create', watch, watchId: 0n, fragment: false });
