@@ -76,3 +76,16 @@ test('a follower that cannot keep up sends its watches elsewhere, and takes them
     },
   );
 });
+
+test('a single member keeps its watches while its data file pauses, since they have nowhere to go', async (t) => {
+  const cluster = new SimCluster(1, 85);
+  const only = await cluster.elect();
+  await cluster.wait(put(only, 'a', '0'));
+  const told = watchAt(only);
+  const backlog = t.mock.getter(only.disk.engine, 'pendingBytes', () => Number.POSITIVE_INFINITY);
+  put(only, 'a', '1').catch(() => {});
+  await cluster.run(20_000);
+  backlog.mock.restore();
+  await cluster.run(1000);
+  assert.deepEqual(told, ['created', 'events']);
+});

@@ -79,6 +79,8 @@ export class LeaderWatchdog {
   }
 
   #onLate(): void {
+    // Nobody is ahead of the only voter, so its watches have no better place.
+    if (this.#member.isLeader && this.#member.raft.confState.voters.length === 1) return;
     if (++this.#lateReads !== LATE_READS_MAX) return;
     mark('member: falls-behind-its-leader');
     const text = 'this member cannot keep up, so it sends watches that require a leader elsewhere';
