@@ -413,8 +413,13 @@ function remoteOf(socket: Remote): Readonly<Record<string, unknown>> {
 function fingerprint(files: TlsFiles): string {
   return Object.values(files)
     .map((file) => {
-      const stat = statSync(file, { throwIfNoEntry: false, bigint: true });
-      return stat === undefined ? 'none' : `${stat.ino}/${stat.mtimeNs}/${stat.size}`;
+      try {
+        const stat = statSync(file, { bigint: true });
+        return `${stat.ino}/${stat.mtimeNs}/${stat.size}`;
+      } catch {
+        // Reading the file reports the reason.
+        return 'none';
+      }
     })
     .join(' ');
 }

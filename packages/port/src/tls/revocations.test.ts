@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -88,6 +88,16 @@ test('a new list is used while the key file is unusable', { timeout: 10_000 }, a
   writeFileSync(files.key, readFileSync(stolen.key));
   await revoke(root, stolen.cert, thief);
   await open(root.issue({ name: 'honest' }));
+});
+
+test('a file that cannot even be looked up does not end the process', { timeout: 10_000 }, async (t) => {
+  const { root, open, revoke, files } = await serve(t);
+  const stolen = root.issue({ name: 'stolen' });
+  const thief = await open(stolen);
+  // A loop of links fails like a directory without permission, and does so for root too.
+  rmSync(files.key);
+  symlinkSync(files.key, files.key);
+  await revoke(root, stolen.cert, thief);
 });
 
 test('a list is reported before and after it expires, once for each authority', (t) => {
