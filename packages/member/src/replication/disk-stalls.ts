@@ -1,12 +1,10 @@
 import { mark } from '@muster/base';
-import type { EngineGate } from '../apply/engine-gate.ts';
-import type { ImageInstaller } from '../apply/image-installer.ts';
 import type { MemberState } from '../state.ts';
 import type { HandOver } from './hand-over.ts';
 
 type Parts = MemberState & {
-  readonly engineGate: EngineGate;
-  readonly installer: ImageInstaller;
+  readonly engineGate: { readonly isClosed: boolean };
+  readonly installer: { readonly busy: boolean };
   readonly leadership: HandOver;
 };
 
