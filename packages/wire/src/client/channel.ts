@@ -9,7 +9,7 @@ import {
   type CallOptions as GrpcCallOptions,
   Metadata,
 } from '@grpc/grpc-js';
-import { type Clock, type Steps, slicesOf, whileWanted } from '@muster/base';
+import { type Clock, type Steps, slicesOf, type Timer, whileWanted } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { type Codec, encode, type Method } from '@muster/etcd';
 import type { Caller, ResponseHeader } from '@muster/kv';
@@ -21,6 +21,8 @@ import { CLIENT_LIMITS } from './limits.ts';
 
 /** grpc-js always sends a server name in its TLS hello, and Node 26 refuses to send an IP address as one. */
 const NO_SERVER_NAME = 'unnamed.muster.invalid';
+/** Other calls that may be repeated, such as a defragmentation, can take long and belong to one member. */
+const KV_PATH = '/etcdserverpb.KV/';
 
 /** The metadata, deadline and signal of one attempt at a call. */
 export type Sending = {
@@ -64,6 +66,11 @@ export class EndpointChannel {
   #connection = 0;
   /** The open streams that carry watches and renewals. */
   readonly #streams = new Set<{ destroy(error: Error): void }>();
+  /** The unary calls under way. A read of keys has a function that makes it fail. */
+  readonly #calls = new Map<object, (() => void) | undefined>();
+  #silence: Timer | undefined;
+  #hasAnswered = false;
+  #isSilent = false;
 
   constructor(endpoint: Endpoint, settings: ChannelSettings, onChange: () => void) {
     this.endpoint = endpoint;
@@ -118,7 +125,32 @@ export class EndpointChannel {
       stream.destroy(Object.assign(new Error(details), { code: GrpcCode.UNAVAILABLE, details }));
   }
 
+  /** Whether calls have waited in silence since this was last asked. */
+  takeSilence(): boolean {
+    const isSilent = this.#isSilent;
+    this.#isSilent = false;
+    return isSilent;
+  }
+
+  /** Fails the reads of keys, so that they move to another endpoint. */
+  abandonReads(): void {
+    for (const abandon of this.#calls.values()) abandon?.();
+  }
+
+  #listen(): void {
+    if (this.#silence || this.#closed) return;
+    this.#hasAnswered = false;
+    this.#silence = this.#clock.schedule(CLIENT_LIMITS.silenceMs, () => {
+      this.#silence = undefined;
+      if (this.#calls.size === 0) return;
+      this.#isSilent = !this.#hasAnswered;
+      this.#listen();
+      if (this.#isSilent) this.#onChange();
+    });
+  }
+
   close(): void {
+    if (this.#silence) this.#clock.cancel(this.#silence);
     this.#closed = true;
     this.#ready = false;
     this.#client.close();
@@ -139,6 +171,10 @@ export class EndpointChannel {
         optionsOf(sending),
         (error, bytes) => {
           signal?.removeEventListener('abort', abort);
+          this.#calls.delete(abort);
+          // A call that was given up here says nothing about the member.
+          this.#hasAnswered ||=
+            error?.code !== GrpcCode.CANCELLED && error?.code !== GrpcCode.DEADLINE_EXCEEDED;
           if (error) reject(signal?.aborted ? canceled() : failureOf(error));
           else resolve(answers.decodeInSlices(bytes as Buffer, this.#clock, sending.caller));
         },
@@ -146,6 +182,15 @@ export class EndpointChannel {
       answers.of(call);
       const abort = () => call.cancel();
       signal?.addEventListener('abort', abort, { once: true });
+      const abandon = () => {
+        reject(new CallFailure(GrpcCode.UNAVAILABLE, `${this.endpoint.url} does not answer`, false));
+        abort();
+      };
+      this.#calls.set(
+        abort,
+        method.path.startsWith(KV_PATH) && method.repeatable(request) ? abandon : undefined,
+      );
+      this.#listen();
     });
   }
 

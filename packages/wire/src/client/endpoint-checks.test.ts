@@ -17,6 +17,7 @@ async function member(t: TestContext, clusterId: bigint | undefined, epoch = 'e'
     clusterId,
     epoch,
     puts: 0,
+    isFrozen: false,
     url: '',
     calls: new EventEmitter(),
     stop() {
@@ -29,6 +30,7 @@ async function member(t: TestContext, clusterId: bigint | undefined, epoch = 'e'
     stream.on('error', () => {}).resume();
     if (path === METHODS.put.path) self.puts++;
     self.calls.emit(String(path));
+    if (self.isFrozen) return;
     if (self.clusterId === undefined) return stream.respond({ ':status': 502 }, { endStream: true });
     const header = { ...NO_HEADER, clusterId: self.clusterId };
     stream.respond(
@@ -147,3 +149,21 @@ test(
     assert.deepEqual([direct.puts, dead.puts, proxy.puts], [2, 0, 3]);
   },
 );
+
+test('reads leave a frozen member before their deadline, and a write stays with it', LIMIT, async (t) => {
+  const [a, b] = await Promise.all([member(t, 1n), member(t, 1n)]);
+  const { put, read } = clientOf(t, [a, b]);
+  while (a.puts === 0 || b.puts === 0) await put();
+  a.isFrozen = true;
+  const before = a.puts + b.puts;
+  let ended = 0;
+  for (let i = 0; i < 2; i++)
+    put(LIMIT.timeout).then(
+      () => ended++,
+      () => {},
+    );
+  // These have no deadline, and the stand-in answers pings.
+  await Promise.all([read(), read()]);
+  assert.deepEqual([a.puts + b.puts - before, ended], [2, 1]);
+  for (let i = 0; i < 4; i++) await put();
+});

@@ -82,6 +82,7 @@ export class EndpointChecks {
   /** Call this whenever a connection or an endpoint's health has changed. */
   review(): void {
     for (const [channel, known] of this.#known) {
+      if (channel.takeSilence()) void this.#checkSilent(channel, known);
       if (!channel.ready || known.connection === channel.connection) continue;
       known.connection = channel.connection;
       known.state = 'asked';
@@ -167,6 +168,18 @@ export class EndpointChecks {
         this.review();
       });
     }
+  }
+
+  /** A frozen member keeps its connection open, and pings may be sent only every few seconds. */
+  async #checkSilent(channel: EndpointChannel, known: Known): Promise<void> {
+    if (channel.healthy) {
+      if (known.isBusy) return;
+      known.isBusy = true;
+      await askForStore(channel);
+      known.isBusy = false;
+    }
+    const hasOther = [...this.#known.keys()].some((other) => other.healthy && this.allows(other));
+    if (!channel.healthy && hasOther) channel.abandonReads();
   }
 
   async #identify(channel: EndpointChannel, known: Known): Promise<void> {

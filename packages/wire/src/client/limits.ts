@@ -10,6 +10,8 @@ export const CLIENT_LIMITS = {
   /** While one of several endpoints has failed or is foreign, it is checked this often. */
   checkAgainMs: 1_000,
   checkTimeoutMs: 2_000,
+  /** One of several endpoints is checked if calls wait there and none has been answered for this long. */
+  silenceMs: 1_000,
   /** If no majority of the endpoints names one store, the first call waits this long for the others to answer. */
   firstChoiceMs: 500,
   /** etcd's own client retries as often, and pauses as long. */
