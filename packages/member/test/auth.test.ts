@@ -26,6 +26,7 @@ async function signing(size: number, seed: number): Promise<SimCluster> {
     ...simAuth(cluster.prng),
     signedTokens: {
       sign: async (claims) => JSON.stringify(claims),
+      recall: () => undefined,
       verify: async (token) => (token.startsWith('{') ? JSON.parse(token) : undefined),
     },
   };

@@ -87,8 +87,9 @@ describe('signed tokens', () => {
       assert.deepEqual([payload.username, payload.revision], ['ann', 7]);
       const livesSeconds = (payload.exp as number) - Date.now() / 1000;
       assert.ok(livesSeconds > 590 && livesSeconds < 602, String(livesSeconds));
-      for (let i = 0; i < 2; i++)
-        assert.deepEqual(await reader.verify(token), { username: 'ann', revision: 7 });
+      assert.equal(reader.recall(token), undefined);
+      assert.deepEqual(await reader.verify(token), { username: 'ann', revision: 7 });
+      assert.deepEqual(reader.recall(token), { username: 'ann', revision: 7 });
       await assert.rejects(reader.sign({ username: 'ann', revision: 7 }));
       const [head, body, signature] = token.split('.') as [string, string, string];
       const forged = Buffer.from(JSON.stringify({ ...payload, username: 'root' })).toString('base64url');
@@ -101,7 +102,7 @@ describe('signed tokens', () => {
         'abc',
         '',
       ]) {
-        assert.equal(await reader.verify(bad), undefined, bad);
+        assert.equal((await reader.verify(bad)) ?? reader.recall(bad), undefined, bad);
       }
     });
   }
@@ -122,7 +123,9 @@ describe('signed tokens', () => {
     const claims = { username: 'ann', revision: 1, epoch: '00000000000000ab' };
     const token = await tokens.sign(claims);
     assert.equal(decodeJwt(token).muster_epoch, claims.epoch);
-    for (let i = 0; i < 2; i++) assert.deepEqual(await tokens.verify(token), claims);
+    assert.deepEqual(tokens.recall(token), claims);
+    assert.deepEqual(await tokens.verify(token), claims);
+    assert.deepEqual(tokens.recall(token), claims);
   });
 
   test('past their end, without a user or without a revision they are none', async () => {

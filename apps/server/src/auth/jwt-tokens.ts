@@ -7,7 +7,7 @@ import { errors, jwtVerify, SignJWT } from 'jose';
 import type { SignMethod, TokenOptions } from './token-options.ts';
 
 /** The size of the cache that saves verifying a token's signature on every call. */
-const VERIFIED_MAX = 1024;
+const VERIFIED_MAX = 8192;
 
 type Verified = { readonly claims: TokenClaims; readonly endMs: number };
 type Keys = { readonly verifying: KeyObject; readonly signing: KeyObject | undefined };
@@ -34,7 +34,7 @@ export class JwtTokens implements SignedTokens {
     const tokens = new JwtTokens(options.method, keys, options.ttlMs);
     try {
       const tried = keys.signing && (await tokens.sign({ username: 'root', revision: 1 }));
-      if (tried !== undefined && (await tokens.#verify(tried)) === undefined) {
+      if (tried !== undefined && (await tokens.verify(tried)) === undefined) {
         throw new Error('pub-key does not belong to priv-key');
       }
     } catch (error) {
@@ -43,27 +43,31 @@ export class JwtTokens implements SignedTokens {
     return tokens;
   }
 
-  sign({ username, revision, epoch }: TokenClaims): Promise<string> {
+  async sign({ username, revision, epoch }: TokenClaims): Promise<string> {
     const { signing } = this.#keys;
     if (!signing) {
       const detail = 'this member has no private key to sign tokens with';
-      return Promise.reject(new KvError('AUTH_FAILED', { detail }));
+      throw new KvError('AUTH_FAILED', { detail });
     }
-    return new SignJWT({ username, revision, muster_epoch: epoch })
+    const exp = Math.ceil((Date.now() + this.#ttlMs) / 1000);
+    const token = await new SignJWT({ username, revision, muster_epoch: epoch })
       .setProtectedHeader({ alg: this.#method, typ: 'JWT' })
-      .setExpirationTime(Math.ceil((Date.now() + this.#ttlMs) / 1000))
+      .setExpirationTime(exp)
       .sign(signing);
+    const claims = { username, revision, ...(epoch !== undefined && { epoch }) };
+    this.#remember(token, { claims, endMs: exp * 1000 });
+    return token;
   }
 
-  verify(token: string): TokenClaims | undefined | Promise<TokenClaims | undefined> {
+  recall(token: string): TokenClaims | undefined {
     const known = this.#verified.get(token);
-    if (known === undefined) return this.#verify(token);
+    if (known === undefined) return undefined;
     if (known.endMs > Date.now()) return known.claims;
     this.#verified.delete(token);
     return undefined;
   }
 
-  async #verify(token: string): Promise<TokenClaims | undefined> {
+  async verify(token: string): Promise<TokenClaims | undefined> {
     try {
       const { payload } = await jwtVerify(token, this.#keys.verifying, { algorithms: [this.#method] });
       const { username, revision, exp, muster_epoch: epoch } = payload;

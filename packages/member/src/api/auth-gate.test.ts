@@ -15,7 +15,8 @@ test('a signed token of a revision that is not applied here yet waits until it i
   } as unknown as Member;
   const signed = {
     sign: () => Promise.reject(new Error('not asked')),
-    verify: (token: string) => ({ username: 'ann', revision: Number(token) }),
+    verify: () => Promise.reject(new Error('not asked')),
+    recall: (token: string) => ({ username: 'ann', revision: Number(token) }),
   };
   let barriers = 0;
   const gate = new AuthGate(member, signed, async () => {

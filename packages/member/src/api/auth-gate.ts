@@ -2,14 +2,16 @@ import { mark } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
 import { type CallOptions, changesRights, type Origin } from '@muster/kv';
 import type { Member } from '../member.ts';
-import type { SignedTokens } from './auth-ports.ts';
+import type { SignedTokens, TokenClaims } from './auth-ports.ts';
+import { TokenGuard } from './token-guard.ts';
 
 const SIMPLE_TOKEN = /^[A-Za-z]{16}\.(\d{1,15})$/;
 
 /** Identifies the client of a request by its token or certificate. */
 export class AuthGate {
+  /** Absent if tokens are simple ones. */
+  readonly signed: TokenGuard | undefined;
   readonly #member: Member;
-  readonly #signed: SignedTokens | undefined;
   readonly #barrier: (options: CallOptions) => Promise<void>;
   /** The last entry about rights that was in the log at the start. A client may have had a response for it. */
   readonly #rightsIndex: number;
@@ -21,7 +23,7 @@ export class AuthGate {
     barrier: (options: CallOptions) => Promise<void>,
   ) {
     this.#member = member;
-    this.#signed = signed;
+    this.signed = signed && new TokenGuard(member, signed);
     this.#barrier = barrier;
     this.#rightsIndex = lastChangeOfRights(member);
   }
@@ -65,13 +67,13 @@ export class AuthGate {
     if (!this.enabled) return 'anonymous';
     if (typeof origin === 'object') {
       if (origin.authRevision === this.#member.machine.auth.revision) return origin;
-      if (this.#signed !== undefined && options.token !== undefined) throw new KvError('AUTH_OLD_REVISION');
+      if (this.signed !== undefined && options.token !== undefined) throw new KvError('AUTH_OLD_REVISION');
     }
     return this.identify(options);
   }
 
   #ofToken(token: string, options: CallOptions): Origin | Promise<Origin> {
-    if (this.#signed !== undefined) return this.#ofSigned(this.#signed, token, options);
+    if (this.signed !== undefined) return this.#ofSigned(this.signed, token, options);
     const known = this.#ofKnownToken(token);
     if (known !== undefined) return known;
     // A token ends in the index of the entry that issued it, which this member may not have applied yet.
@@ -90,8 +92,8 @@ export class AuthGate {
    * As in etcd, a signed token is valid only for the auth revision at which it was issued. A wiped or restored store
    * reaches the same revisions with other users and passwords, so the epoch must match too, if the token names one.
    */
-  #ofSigned(signed: SignedTokens, token: string, options: CallOptions): Origin | Promise<Origin> {
-    const finish = (claims: Awaited<ReturnType<SignedTokens['verify']>>): Origin | Promise<Origin> => {
+  #ofSigned(signed: TokenGuard, token: string, options: CallOptions): Origin | Promise<Origin> {
+    const finish = (claims: TokenClaims | undefined): Origin | Promise<Origin> => {
       if (claims === undefined) return invalidToken();
       const isOfThisStore = () =>
         claims.epoch === undefined || claims.epoch === epochOf(this.#member.header(undefined));
@@ -104,7 +106,7 @@ export class AuthGate {
       mark('member: signed-token-of-a-revision-not-applied-yet');
       return this.#barrier(options).then(settle);
     };
-    const claims = signed.verify(token);
+    const claims = signed.verify(token, options);
     return claims instanceof Promise ? claims.then(finish) : finish(claims);
   }
 

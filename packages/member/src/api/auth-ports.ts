@@ -13,8 +13,10 @@ export type TokenClaims = {
 /** Signed tokens, which every member can check by itself. */
 export interface SignedTokens {
   sign(claims: TokenClaims): Promise<string>;
-  /** Returns `undefined` if the token was altered, is signed with another key, or has expired. */
-  verify(token: string): TokenClaims | undefined | Promise<TokenClaims | undefined>;
+  /** Returns the claims if the token was signed or verified here lately and has not expired. It checks no signature. */
+  recall(token: string): TokenClaims | undefined;
+  /** Resolves with `undefined` if the token was altered, is signed with another key, or has expired. */
+  verify(token: string): Promise<TokenClaims | undefined>;
 }
 
 /** Computes and verifies bcrypt hashes off the main thread. */

@@ -41,7 +41,7 @@ test('a right that goes while a watch is judged is gone for the watch, whenever 
   for (let turns = 0; turns < 20; turns++) {
     const { member, machine, clock, revoke } = withReader();
     const claims = { username: 'ann', revision: machine.auth.revision };
-    const signedTokens = { verify: async () => claims, sign: async () => '' };
+    const signedTokens = { recall: () => undefined, verify: async () => claims, sign: async () => '' };
     const told: WatchResponse[] = [];
     const sink = (response: WatchResponse): boolean => void told.push(response) === undefined;
     watchService(new Calls(member, { signedTokens } as unknown as AuthPorts)).watch({ key }, sink, {
@@ -61,7 +61,7 @@ test('a read shows nothing that was written after its right had gone, whenever t
   for (let turns = 0; turns < 20; turns++) {
     const { member, machine, revoke } = withReader();
     const claims = { username: 'ann', revision: machine.auth.revision };
-    const signedTokens = { verify: async () => claims, sign: async () => '' };
+    const signedTokens = { recall: () => undefined, verify: async () => claims, sign: async () => '' };
     const api = kvService(new Calls(member, { signedTokens } as unknown as AuthPorts));
     const read = api.range({ key }, { token: 't' }).then(
       ({ kvs }) => kvs.length,

@@ -131,12 +131,12 @@ export class Logins {
 
   /** Resolves with `undefined` if users or roles have changed since `revision`. */
   async #issue(name: string, revision: number): Promise<string | undefined> {
-    const { signedTokens, randomText } = this.#calls.ports;
-    if (signedTokens) {
+    const { signed } = this.#calls.gate;
+    if (signed) {
       const epoch = epochOf(this.#calls.member.header(undefined));
-      return signedTokens.sign({ username: name, revision, epoch });
+      return signed.sign({ username: name, revision, epoch });
     }
-    const token = randomText(TOKEN_LETTERS);
+    const token = this.#calls.ports.randomText(TOKEN_LETTERS);
     try {
       const command = { type: 'authenticate', name, token, authRevision: revision } as const;
       return (await this.#calls.replicate(command, { internal: true }, 'authenticate')).token;
