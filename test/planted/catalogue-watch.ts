@@ -105,7 +105,7 @@ export const WATCH: readonly Planted[] = [
     edits: [
       {
         file: 'packages/kv/src/history.ts',
-        find: 'const prevKv = withPrev ? store.stateBefore(main, prev) : undefined;',
+        find: 'const prevKv = withPrev && kv.version !== 1 ? store.stateBefore(main, prev) : undefined;',
         replace:
           'const head = store.liveHead(kv.key);\n  const prevKv = withPrev && prev && head ? store.stateAt(head, main) : undefined;',
       },

@@ -22,7 +22,7 @@ export function* tellAudience(store: MvccStore, writer: RevisionWriter): Steps<v
   for (let sub = 0; sub < changes; sub++) {
     const { deleted, kv, prev } = store.changeAt({ main, sub }) as Change;
     const cost = audience.preview({ type: deleted ? 'delete' : 'put', kv }, () =>
-      store.stateBefore(main, prev),
+      kv.version === 1 ? undefined : store.stateBefore(main, prev),
     );
     if (meter.spend(cost)) yield* writer.pause();
   }

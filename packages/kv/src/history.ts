@@ -87,6 +87,6 @@ function cut(events: Event[], whole: number, revision: number): HistorySlice {
 
 function toEvent(store: MvccStore, main: number, { deleted, kv, prev }: Change, withPrev: boolean): Event {
   const type = deleted ? 'delete' : 'put';
-  const prevKv = withPrev ? store.stateBefore(main, prev) : undefined;
+  const prevKv = withPrev && kv.version !== 1 ? store.stateBefore(main, prev) : undefined;
   return prevKv === undefined ? { type, kv } : { type, kv, prevKv };
 }

@@ -319,12 +319,14 @@ export class RevisionWriter {
       return wantBefore ? before : undefined;
     }
     // An event's previous value comes from an earlier revision, while `before` may come from this one.
+    // As in etcd, a creation has none, even if this revision has deleted the key.
     const isFirst = parent?.main !== this.main;
-    const prevKv = !wantPrevValues
-      ? undefined
-      : isFirst
-        ? before
-        : this.#store.stateBefore(this.main, parent);
+    const prevKv =
+      !wantPrevValues || next.version === 1
+        ? undefined
+        : isFirst
+          ? before
+          : this.#store.stateBefore(this.main, parent);
     // Views into the new record: the request's own buffer may be large and must not be kept alive by an event.
     const valueAt = record.length - value.length;
     const kv: KeyValue = {

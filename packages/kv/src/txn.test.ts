@@ -353,6 +353,18 @@ test('a key put and deleted in one revision: prev_kv is of the operation, an eve
   assert.equal(h.get('k', 3), 'nothing');
 });
 
+test('the event of a key that one revision deletes and creates anew has no previous value', () => {
+  const h = new Harness();
+  h.put('k', 'old');
+  const outcome = h.apply({
+    type: 'txn',
+    txn: txnRequest({ success: [op.delete('k', '\0'), op.put('k', 'new')] }),
+  });
+  const expected = ['k deleted@3 (was k=old@2)', 'k=new@3'];
+  assert.deepEqual(outcome.events.map(eventText), expected);
+  assert.deepEqual(h.events(3), expected);
+});
+
 test('read-only and serializable are told by what a transaction holds, in both branches and inside', () => {
   const reads = txnRequest({ success: [op.range('a')], failure: [op.txn({ success: [op.range('b')] })] });
   assert.ok(isReadOnlyTxn(reads) && !isSerializableTxn(reads));

@@ -134,7 +134,7 @@ export class StoreModel {
 
   #eventText(before: State, revision: number, { key, kv }: ModelEvent): string {
     const what = kv === undefined ? `${key} deleted@${revision}` : modelText(kv);
-    const old = before.get(key);
+    const old = kv?.version === 1 ? undefined : before.get(key);
     return old === undefined ? what : `${what} (was ${modelText(old)})`;
   }
 
