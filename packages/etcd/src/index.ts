@@ -1,5 +1,6 @@
 export { chargedRoute } from './charged-route.ts';
 export { JSON_LINES, PROTOBUF_FRAMES } from './encoding.ts';
+export { chained } from './event-chain.ts';
 export { errorBody, streamErrorBody } from './json/errors.ts';
 export { type TextParts, wholeText } from './json/long-responses.ts';
 export { type JsonValue, parseFirst, parseFirstInSteps, parseMessage } from './json/requests.ts';

@@ -1,4 +1,5 @@
 import { decodeStored, etcdEndpoint, ifLease, ifModRevision, servicesPrefix } from '@muster/contract';
+import { chained } from '@muster/etcd';
 import type { RequestOp } from '@muster/kv';
 import { watchMessages } from '../events.ts';
 import { badArgs, Failure } from '../failure.ts';
@@ -118,7 +119,7 @@ export const serviceWatch: Run<typeof SERVICE_FLAGS> = async (call) => {
   for await (const message of watchMessages(api, request, call.signal, { requireLeader: true })) {
     if (message.type === 'canceled') throw new Failure(`watch was canceled (${message.reason})`);
     if (message.type !== 'events') continue;
-    for (const event of message.batch.events) {
+    for (const event of chained(message.batch.events)) {
       const change = changeOf(event, namespace);
       if (change) await print(call, change);
     }

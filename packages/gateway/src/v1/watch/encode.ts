@@ -1,5 +1,6 @@
 /** Serializes each batch of events once for all sockets and streams that receive it. */
 import { binaryString, runSteps, type Steps, TextMap } from '@muster/base';
+import { chained } from '@muster/etcd';
 import type { Event, WatchBatch } from '@muster/kv';
 import type { Selection } from './selection.ts';
 
@@ -80,14 +81,20 @@ export function encodingOf(
   return encoding;
 }
 
+function eventsFor({ prevKv }: Selection, events: readonly Event[]): Iterable<Event> {
+  return prevKv ? chained(events) : events;
+}
+
 function* each({ events }: WatchBatch, selection: Selection, partBytes: number): Steps<EncodedRevision[]> {
   const out: EncodedRevision[] = [];
   let texts: string[] = [];
-  for (const [at, event] of events.entries()) {
+  let next = 0;
+  for (const event of eventsFor(selection, events)) {
+    next++;
     const text = selection.event(event);
     if (text !== undefined) texts.push(text);
     const rev = event.kv.modRevision;
-    if (texts.length > 0 && events[at + 1]?.kv.modRevision !== rev) {
+    if (texts.length > 0 && events[next]?.kv.modRevision !== rev) {
       out.push(new EncodedRevision(rev, yield* packed(texts, partBytes)));
       texts = [];
     }
@@ -98,7 +105,7 @@ function* each({ events }: WatchBatch, selection: Selection, partBytes: number):
 
 function* merged(batch: WatchBatch, selection: Selection, partBytes: number): Steps<EncodedRevision[]> {
   const last = new TextMap<string>();
-  for (const event of batch.events) {
+  for (const event of eventsFor(selection, batch.events)) {
     const text = selection.event(event);
     yield text?.length;
     if (text === undefined) continue;

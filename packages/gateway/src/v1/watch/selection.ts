@@ -27,7 +27,7 @@ export function kvSelection(from: KvSelection): Selection {
     filters: filtersOf(from.only),
     prevKv,
     keysOnly,
-    shape: keysOnly ? 'keys' : 'kv',
+    shape: `${keysOnly ? 'keys' : 'kv'} ${prevKv}`,
     item: (kv) => JSON.stringify(entryOf(kv, 'auto', keysOnly)),
     event: (event) => kvEvent(event, keysOnly),
   };
