@@ -111,9 +111,9 @@ function setup() {
       registry.rev = 1;
       socket().lose();
     },
-    see: (make: (rev: number) => KvEvent) => {
+    see: (...makers: ((rev: number) => KvEvent)[]) => {
       const rev = ++registry.rev;
-      socket().say({ t: 'ev', id: sub(), rev, events: [make(rev)] });
+      socket().say({ t: 'ev', id: sub(), rev, events: makers.map((make) => make(rev)) });
     },
   };
 }
@@ -225,6 +225,16 @@ test('a deleted key is put back, and so is one that was overwritten under a leas
   await pass(1_000);
   assert.equal(registry.puts.length, puts + 2);
   assert.deepEqual(states, ['registered', 'lost', 'registered', 'lost', 'registered']);
+});
+
+test('a key that one revision writes and deletes is put back', async () => {
+  const { registry, pass, watch, see, reconciler } = setup();
+  await pass(1_000);
+  watch();
+  const puts = registry.puts.length;
+  see(written(reconciler.leaseId as string), deleted);
+  await pass(1_000);
+  assert.equal(registry.puts.length, puts + 1);
 });
 
 test('two that fight for one id do so with growing pauses', async () => {

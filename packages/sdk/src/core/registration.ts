@@ -253,7 +253,7 @@ export class Reconciler {
       {
         onBatch: (batch) => {
           const { epoch, rev } = batch.at;
-          const [change] = batch.changes;
+          const change = batch.changes.at(-1);
           this.#handle({ type: 'epoch', epoch });
           if (change?.type === 'put') {
             this.#handle({ type: 'key-written', rev: change.item.modRevision, leaseId: change.item.lease });
