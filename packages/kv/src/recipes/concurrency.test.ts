@@ -296,6 +296,27 @@ describe('elections', () => {
     await leaders.return?.();
   });
 
+  test('an observer is not stuck on a key that one revision has put and deleted', async () => {
+    const { api, recipes } = made();
+    await api.leaseGrant({ id: 1n, ttlSeconds: 60 });
+    const leaders = recipes.observe({ name })[Symbol.asyncIterator]();
+    const next = leaders.next();
+    await turns(api);
+    const key = utf8('my/ghost');
+    await api.txn({
+      compare: [],
+      success: [
+        { type: 'put', put: { key, value: name } },
+        { type: 'deleteRange', deleteRange: { key, rangeEnd: Uint8Array.of(0) } },
+      ],
+      failure: [],
+    });
+    await turns(api);
+    await recipes.campaign({ name, lease: 1n, value: utf8('a') });
+    assert.equal(utf8Text((await next).value?.kv.key ?? name), 'my/1');
+    await leaders.return?.();
+  });
+
   test('an observer that stops while it waits', async () => {
     const { api, recipes } = made();
     const leaders = recipes.observe({ name })[Symbol.asyncIterator]();

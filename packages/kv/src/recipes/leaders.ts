@@ -59,10 +59,10 @@ export class Leaders {
     return isSame ? undefined : now;
   }
 
-  /** The next put under an empty prefix; `undefined` when the history of it is gone. */
+  /** The next put under an empty prefix; `undefined` when its history is gone, or its own revision deleted the key. */
   async #firstPut(revision: number): Promise<Leader | undefined> {
     const request = { key: this.#prefix, rangeEnd: prefixEnd(this.#prefix), startRevision: revision + 1 };
-    const events = new KeyEvents(this.#api, { ...request, filters: ['nodelete'] }, this.#options);
+    const events = new KeyEvents(this.#api, request, this.#options);
     try {
       const next = await events.next();
       if (next === 'compacted') {
@@ -70,6 +70,9 @@ export class Leaders {
         return undefined;
       }
       const { kv } = next.batch.events[0] as { readonly kv: KeyValue };
+      const undoes = ({ type, kv: other }: Event) =>
+        type === 'delete' && other.modRevision === kv.modRevision && equalBytes(other.key, kv.key);
+      if (next.batch.events.some(undoes)) return undefined;
       return { header: { ...next.header, revision: kv.modRevision }, kv };
     } finally {
       events.close();
