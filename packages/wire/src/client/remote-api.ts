@@ -1,5 +1,6 @@
 /** `EtcdApi` and `ConcurrencyApi` on a remote cluster: the table of methods, plus the few calls that need more. */
 
+import { equalBytes } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { METHOD_ROWS, type Method } from '@muster/etcd';
 import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
@@ -47,10 +48,13 @@ export function remoteConcurrency(sender: CallSender): ConcurrencyApi {
     /** Reconnects when the member is lost, and skips the leaders that it has already yielded. */
     async *observe(request, options) {
       let yielded = 0;
+      let key = new Uint8Array();
       for (;;) {
         try {
           for await (const response of calls.observe(request, options)) {
-            if (response.kv.modRevision <= yielded) continue;
+            // A successor's key can be older than the last value of its predecessor.
+            if (response.kv.modRevision <= yielded && equalBytes(response.kv.key, key)) continue;
+            key = new Uint8Array(response.kv.key);
             yielded = response.kv.modRevision;
             yield response;
           }
