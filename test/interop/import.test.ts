@@ -1,7 +1,7 @@
 /** `musterctl import` beside clients that switch, leases that end, and interruptions. Each test has its own prefix. */
 import assert from 'node:assert/strict';
 import { after, before, describe, type TestContext, test } from 'node:test';
-import type { EtcdApi } from '@muster/kv';
+import type { EtcdApi, RequestOp } from '@muster/kv';
 import { connectEtcd, type RemoteEtcd } from '@muster/wire';
 import { Child } from '../support/child.ts';
 import { MUSTERCTL } from '../support/programs.ts';
@@ -194,4 +194,51 @@ test('make-mirror, unlike the import, copies no leases and writes over the desti
   await put(old, 'h/k', 'late', await grant(old, 300));
   await arrives(child, 'h/', 'k=late');
   assert.equal((await fresh.range(under('h/'))).kvs[0]?.lease, 0n);
+});
+
+describe('revisions that change a key twice', { timeout: 60_000 }, () => {
+  const txn = (...success: RequestOp[]) => ({ compare: [], success, failure: [] });
+  const putOp = (key: string, lease = 0n): RequestOp => ({
+    type: 'put',
+    put: { key: bytes(key), value: bytes('new'), lease },
+  });
+  /** etcd's check for duplicate keys overlooks a range without an end. These tests have the last prefixes. */
+  const deleteFrom = (key: string): RequestOp => ({
+    type: 'deleteRange',
+    deleteRange: { key: bytes(key), rangeEnd: bytes('\0') },
+  });
+
+  async function changeTwice(prefix: string): Promise<void> {
+    const lease = await grant(old, 300);
+    for (const key of ['x', 'a']) await put(old, prefix + key, 'old', lease);
+    for (const key of ['y', 'z']) await put(old, prefix + key, 'old');
+    await old.txn(txn(putOp(`${prefix}z`), putOp(`${prefix}zz`), deleteFrom(`${prefix}z`)));
+    await old.txn(txn(deleteFrom(`${prefix}y`), putOp(`${prefix}y`)));
+    await old.txn(txn(deleteFrom(`${prefix}x`), putOp(`${prefix}x`, lease), putOp(`${prefix}y`)));
+  }
+
+  test('are imported without a conflict, and a leased key that is created anew loses its place', async (t) => {
+    await changeTwice('y/');
+    const child = start(t, 'y/', '--follow=false');
+    await said(child, /imported|rror/);
+    assert.match(child.output, /, verified/);
+    assert.doesNotMatch(child.output, /warning/);
+    assert.equal(await listed(fresh, 'y/'), 'a=old y=new x=new');
+  });
+
+  test('do not end make-mirror', async (t) => {
+    const revision = (await put(old, 'other', '')).header.revision;
+    await changeTwice('z/');
+    await put(old, 'z/end', '');
+    const [from, to] = servers.map(({ addresses }) => addresses[0]) as [string, string];
+    const child = new Child(MUSTERCTL, [
+      `--endpoints=${from}`,
+      'make-mirror',
+      '--prefix=z/',
+      `--rev=${revision}`,
+      to,
+    ]);
+    t.after(() => child.stop('SIGKILL'));
+    await arrives(child, 'z/', 'x=new a=old y=new end=');
+  });
 });

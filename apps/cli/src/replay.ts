@@ -1,3 +1,4 @@
+import { binaryString, TextMap } from '@muster/base';
 import type { Event, RequestOp } from '@muster/kv';
 
 type Revision = { readonly revision: number; readonly events: readonly Event[] };
@@ -11,6 +12,18 @@ export function* byRevision(events: readonly Event[]): Generator<Revision> {
     yield { revision, events: events.slice(from, to) };
     from = to;
   }
+}
+
+type KeyEvents = { readonly first: Event; readonly last: Event };
+
+/** The first and the last event of each key. One revision can put and delete a key, but a plain transaction cannot. */
+export function byKey(events: readonly Event[]): KeyEvents[] {
+  const keys = new TextMap<KeyEvents>();
+  for (const event of events) {
+    const key = binaryString(event.kv.key);
+    keys.set(key, { first: keys.get(key)?.first ?? event, last: event });
+  }
+  return [...keys.values()];
 }
 
 /** The request that does to `key` what the event did, without its lease. */

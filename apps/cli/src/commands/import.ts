@@ -22,7 +22,7 @@ import { idText } from '../print/cluster-views.ts';
 import { canceledWatchText } from '../print/kv-views.ts';
 import { bar, type Progress, progressLine } from '../progress.ts';
 import { prefixRange } from '../range.ts';
-import { byRevision } from '../replay.ts';
+import { byKey, byRevision } from '../replay.ts';
 import type { IMPORT_FLAGS } from '../tree/other.ts';
 
 type ImportCall = Call<typeof IMPORT_FLAGS>;
@@ -234,13 +234,34 @@ class Importer {
       const passed = message.type === 'progress' ? (message.header.revision ?? 0) : 0;
       if (passed > writer.marker.revision) await writer.apply([], passed);
       for (const { revision, events } of byRevision(message.type === 'events' ? message.batch.events : [])) {
-        await writer.add(events.map(changeOf), revision);
+        await this.#copyRevision(events, revision);
         if (isBounded)
           this.#progress.update(`${bar(revision - from, until - from)} revision ${revision} of ${until}`);
       }
       await writer.drain();
       if (writer.marker.revision >= until) return;
     }
+  }
+
+  /** Copies what a revision did to each key in the end. */
+  async #copyRevision(events: readonly Event[], revision: number): Promise<void> {
+    const writer = this.#writer;
+    const changes: Change[] = [];
+    const removals: Change[] = [];
+    for (const { first, last } of byKey(events)) {
+      const { key } = first.kv;
+      const before = stateBefore(first);
+      const after = last.type === 'put' ? last.kv : undefined;
+      // A leased key that is created anew goes to the end of its queue. A put alone would leave it in its place.
+      const losesPlace = before && after?.version === 1 && after.lease !== 0n;
+      if (losesPlace) removals.push({ key, before, after: undefined });
+      if (before || after) changes.push({ key, before: losesPlace ? undefined : before, after });
+    }
+    if (removals.length > 0) {
+      await writer.drain();
+      await writer.apply(removals, writer.marker.revision);
+    }
+    await writer.add(changes, revision);
   }
 
   /** The source's keys as of the marker. */
@@ -285,10 +306,10 @@ class Importer {
   }
 }
 
-function changeOf({ type, kv, prevKv }: Event): Change {
+function stateBefore({ type, kv, prevKv }: Event): KeyValue | undefined {
   if (!prevKv && (type === 'delete' || kv.version > 1))
     throw stoppedFollowing(`the former value of ${keyText(kv.key)} is compacted`);
-  return { key: kv.key, before: prevKv, after: type === 'put' ? kv : undefined };
+  return prevKv;
 }
 
 function stoppedFollowing(reason: string): Failure {

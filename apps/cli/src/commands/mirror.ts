@@ -5,7 +5,7 @@ import { badArgs, Failure, onlyArg } from '../failure.ts';
 import type { Call, Run } from '../line/command.ts';
 import { canceledWatchText } from '../print/kv-views.ts';
 import { bytesOf, prefixRange } from '../range.ts';
-import { byRevision, operationOf } from '../replay.ts';
+import { byKey, byRevision, operationOf } from '../replay.ts';
 import type { MIRROR_FLAGS } from '../tree/other.ts';
 
 const PAGE_KEYS = 1_000;
@@ -81,7 +81,8 @@ async function follow(mirror: Mirror, prefix: string, startRevision: number): Pr
   for await (const message of watchMessages(source.api, { ...prefixRange(prefix), startRevision }, signal)) {
     if (message.type === 'canceled') throw new Failure(`watch was canceled (${canceledWatchText(message)})`);
     if (message.type !== 'events') continue;
-    for (const { events } of byRevision(message.batch.events)) {
+    for (const revision of byRevision(message.batch.events)) {
+      const events = byKey(revision.events).map(({ last }) => last);
       for (let i = 0; i < events.length; i += mirror.opsMax) {
         const part = events.slice(i, i + mirror.opsMax);
         const success = part.map((event) => operationOf(event, mirror.rename(event.kv.key)));
