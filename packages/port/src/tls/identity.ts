@@ -112,6 +112,8 @@ export class TlsIdentity {
     this.#files = options.files;
     this.policy = options.policy;
     this.#log = options.log;
+    const unknown = this.policy.cipherSuites.find((name) => opensslCipher(name) === undefined);
+    if (unknown !== undefined) throw new StartRefused(`unexpected TLS cipher suite "${unknown}"`);
     this.#tried = fingerprint(options.files);
     this.#loaded = this.#load(this.#read(GROUPS.flat()));
     this.#loaded.validity.look(Date.now());
@@ -279,8 +281,6 @@ export class TlsIdentity {
   }
 
   #load(contents: Contents): Loaded {
-    const unknown = this.policy.cipherSuites.find((name) => opensslCipher(name) === undefined);
-    if (unknown !== undefined) throw new StartRefused(`unexpected TLS cipher suite "${unknown}"`);
     const { cert, key, clientCert, clientKey, ca, crl } = contents;
     const { requireCertificate, cipherSuites, minVersion, maxVersion } = this.policy;
     const certificates = (['ca', 'cert', 'clientCert'] as const).flatMap((role): CertificateFile[] => {
