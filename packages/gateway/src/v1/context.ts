@@ -120,6 +120,12 @@ export class V1Context {
     return kv && kv.value.length >= LARGE_BYTES ? slicesOf(this.clock).turn(caller) : undefined;
   }
 
+  /** Await this before a short piece of work. It waits only if this turn of the event loop has no time left. */
+  turn({ caller }: CallOptions): Promise<void> | undefined {
+    const slices = slicesOf(this.clock);
+    return slices.spent ? slices.turn(caller) : undefined;
+  }
+
   /** Runs long work for a client in slices. It ends with CANCELED if the client leaves. */
   inSlices<T>({ caller }: CallOptions, steps: Steps<T>): T | Promise<T> {
     const wanted = whileWanted(steps, caller, () => new KvError('CANCELED'));

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock } from '@muster/base';
+import { KvError } from '@muster/contract';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
 
 test('grant, look, renew, revoke; a dead lease is 410 everywhere', async () => {
@@ -55,4 +57,27 @@ test('negative ids, absurd times to live and bad ids', async () => {
   const ids = Array.from({ length: 1001 }, () => '1');
   assert.equal((await ask('/v1/leases/keepalive', putJson({ ids }, 'POST'))).status, 400);
   assert.equal((await ask('/v1/leases/keepalive', putJson({ ids: [] }, 'POST'))).status, 400);
+});
+
+test('batches of renewals that are refused at once are not all answered in one turn', async () => {
+  const { ask, api } = testV1();
+  let calls = 0;
+  const refusal = new KvError('PERMISSION_DENIED');
+  api.leaseKeepAlive = () => {
+    calls++;
+    return Promise.reject(refusal);
+  };
+  const batch = { ids: Array.from({ length: 1000 }, (_, i) => (i + 1).toString(16)) };
+  const answers = Array.from({ length: 60 }, () =>
+    json<{ results: { problem?: unknown }[] }>(ask('/v1/leases/keepalive', putJson(batch, 'POST'))),
+  );
+  let isOver = false;
+  const all = Promise.all(answers).finally(() => (isOver = true));
+  let most = 0;
+  for (let before = 0; !isOver; before = calls) {
+    await nextTurn();
+    most = Math.max(most, calls - before);
+  }
+  for (const { results } of await all) assert.equal(results.filter(({ problem }) => problem).length, 1000);
+  assert.ok(most < 20_000, `${most} renewals in one turn`);
 });

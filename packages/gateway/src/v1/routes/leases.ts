@@ -13,6 +13,9 @@ import type { V1Request } from '../router.ts';
 /** A batch renews this many leases in one turn of `V1Context.renewals`. */
 const RENEWED_AT_ONCE = 50;
 
+type Problem = ReturnType<typeof problemOf>;
+type Renewal = { readonly id: bigint; readonly ttl: number; readonly problem?: Problem | undefined };
+
 export async function grantLease(context: V1Context, request: V1Request<'grantLease'>): Promise<Response> {
   const body = await request.json();
   const ttlSeconds = parseSeconds(body.ttl) as number;
@@ -77,37 +80,43 @@ export async function keepAliveLeases(
     throw badRequest(`body /ids: at most ${context.limits.keepaliveIds} expected`);
   }
   const deadlineMs = context.clock.nowMs() + (request.call.timeoutMs ?? context.limits.deadlineMs);
-  const one = async (text: string) => {
+  const results: Renewal[] = [];
+  const { caller } = request.call;
+  const leftMs = () => Math.ceil(deadlineMs - context.clock.nowMs());
+  let latest: Problem | undefined;
+  const one = async (text: string, timeoutMs: number): Promise<Renewal> => {
     const id = leaseId(text);
     try {
-      const timeoutMs = Math.ceil(deadlineMs - context.clock.nowMs());
-      if (timeoutMs <= 0) throw new KvError('TIMEOUT');
       const { ttlSeconds } = await context.api.leaseKeepAlive({ id }, { ...request.call, timeoutMs });
-      return { id: idToHex(id), ttl: Math.max(0, ttlSeconds) };
+      return { id, ttl: Math.max(0, ttlSeconds) };
     } catch (error) {
       const problem = problemOf(error);
       // A refused token concerns the whole request, and clients log in again only after a 401.
       if (problem.status === 401) throw error;
-      return { id: idToHex(id), ttl: 0, problem };
+      // Leases mostly fail alike, and then one copy of the problem is enough.
+      if (latest?.code !== problem.code || latest.detail !== problem.detail) latest = problem;
+      return { id, ttl: 0, problem: latest };
     }
   };
-  const results: Awaited<ReturnType<typeof one>>[] = [];
-  const { caller } = request.call;
-  const renew = (some: readonly string[]) => {
-    if (caller?.over) throw new KvError('CANCELED');
-    return Promise.all(some.map(one));
+  const renew = async () => {
+    // A store that refuses at once never makes this wait, so all queued batches would run in one turn of the event loop.
+    await context.turn(request.call);
+    if (caller?.over || leftMs() <= 0) return [];
+    const [some, timeoutMs] = [ids.slice(results.length, results.length + RENEWED_AT_ONCE), leftMs()];
+    return Promise.all(some.map((text) => one(text, timeoutMs)));
   };
-  for (let at = 0; at < ids.length; at += RENEWED_AT_ONCE) {
-    const some = ids.slice(at, at + RENEWED_AT_ONCE);
-    // Past the deadline, `renew` reports a timeout for each lease without calling the store.
-    const patience = {
-      clock: context.clock,
-      timeoutMs: deadlineMs - context.clock.nowMs(),
-      giveUp: () => renew(some),
-    };
-    results.push(...(await context.renewals.run(caller, () => renew(some), patience)));
+  while (results.length < ids.length && !caller?.over && leftMs() > 0) {
+    const patience = { clock: context.clock, timeoutMs: leftMs(), giveUp: () => [] };
+    results.push(...(await context.renewals.run(caller, renew, patience)));
   }
-  return json({ results }, 200, new Headers({ 'cache-control': 'no-store' }));
+  // Batches that arrive together also run out of time together.
+  if (results.length < ids.length) await context.turn(request.call);
+  if (caller?.over) throw new KvError('CANCELED');
+  const late = results.length < ids.length ? problemOf(new KvError('TIMEOUT')) : undefined;
+  for (const text of ids.slice(results.length)) results.push({ id: leaseId(text), ttl: 0, problem: late });
+  const body = { results: laterEach(results, (each) => ({ ...each, id: idToHex(each.id) })) };
+  const headers = new Headers({ 'cache-control': 'no-store' });
+  return jsonOfParts(context, request.hono, jsonParts(body), results.length * ITEM_BYTES, headers);
 }
 
 function leaseId(text: string): bigint {
