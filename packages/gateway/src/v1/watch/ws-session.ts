@@ -260,7 +260,7 @@ export class WsSession {
         const detail = `the socket has ${subscriptionsPerSocket} subscriptions, which is the limit`;
         throw new KvError('RATE_LIMITED', { detail });
       }
-      const subscription = makeSubscription(frame, this.#hooks);
+      const subscription = makeSubscription(frame, this.#hooks, this.#subscriptions.values());
       this.#subscriptions.set(id, subscription);
       if ('service' in frame.sel && frame.sel.service.calls) {
         const { name, ns = DEFAULT_NAMESPACE } = frame.sel.service;

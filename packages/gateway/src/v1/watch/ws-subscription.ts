@@ -1,7 +1,13 @@
 /** The subscriptions of a WebSocket, with their credit-based flow control. */
 import type { FairTurns, Holder } from '@muster/base';
-import type { ClusterState, GapReason, KvError, ServerFrame, SubFrame } from '@muster/contract';
-import { encodeFrame } from '@muster/contract';
+import {
+  type ClusterState,
+  encodeFrame,
+  type GapReason,
+  KvError,
+  type ServerFrame,
+  type SubFrame,
+} from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { textFrame } from '../../outbox/framing.ts';
 import type { Outbox } from '../../outbox/outbox.ts';
@@ -45,8 +51,21 @@ export type SessionHooks = {
   onReplaced(): void;
 };
 
-export function makeSubscription(frame: SubFrame, hooks: SessionHooks): SocketSubscription {
-  if ('cluster' in frame.sel) return new ClusterSubscription(frame.id, hooks);
+/** These are no watches of the store, so its limit does not count them. They are all alike, and one is enough. */
+const CLUSTER_SUBSCRIPTIONS_MAX = 16;
+
+/** `others` are the socket's open subscriptions. Throws `RATE_LIMITED` if too many of them follow the cluster's state. */
+export function makeSubscription(
+  frame: SubFrame,
+  hooks: SessionHooks,
+  others: Iterable<SocketSubscription>,
+): SocketSubscription {
+  if ('cluster' in frame.sel) {
+    const count = [...others].filter((other) => other instanceof ClusterSubscription).length;
+    if (count < CLUSTER_SUBSCRIPTIONS_MAX) return new ClusterSubscription(frame.id, hooks);
+    const detail = `the socket has ${count} subscriptions to the cluster's state, which is the limit: share one`;
+    throw new KvError('RATE_LIMITED', { detail });
+  }
   const selection = 'kv' in frame.sel ? kvSelection(frame.sel.kv) : serviceSelection(frame.sel.service);
   return new KeySubscription(frame, selection, hooks);
 }

@@ -440,6 +440,21 @@ test('a subscription that cannot be is ended with its reason; the socket goes on
   assert.deepEqual([ended.id, ended.problem?.code], ['3', 'RATE_LIMITED']);
 });
 
+test("a socket has only a few subscriptions to the cluster's state, which no limit on watches counts", async () => {
+  const server = await serve();
+  const watcher = await Watcher.open(server.port);
+  for (let id = 1; id <= 17; id++) watcher.send({ t: 'sub', id: `${id}`, sel: { cluster: {} } });
+  watcher.send({ t: 'unsub', id: '1' });
+  watcher.send({ t: 'sub', id: 'next', sel: { cluster: {} } });
+  watcher.send({ t: 'sub', id: 'last', sel: { cluster: {} } });
+  const refused: unknown[] = [];
+  while (refused.length < 2) {
+    const { id, problem } = await watcher.find('end');
+    if (problem) refused.push(`${id} ${problem.code}`);
+  }
+  assert.deepEqual(refused, ['17 RATE_LIMITED', 'last RATE_LIMITED']);
+});
+
 test('a stopping store ends subscriptions with a retryable problem', async () => {
   const server = await serve();
   const watcher = await Watcher.open(server.port);
