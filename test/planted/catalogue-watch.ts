@@ -95,6 +95,11 @@ export const WATCH: readonly Planted[] = [
         find: 'const readBefore = (wantBefore || wantPrevValues) && parent !== undefined && !parent.deleted;',
         replace: 'const readBefore = (wantBefore || wantPrevValues) && parent !== undefined;',
       },
+      {
+        file: 'packages/kv/src/mvcc-store.ts',
+        find: '!wantPrevValues || next.version === 1',
+        replace: '!wantPrevValues',
+      },
     ],
     oracle: ['watch'],
   },
