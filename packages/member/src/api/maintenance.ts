@@ -65,7 +65,7 @@ export function maintenanceService(calls: Calls, settings: MaintenanceOptions) {
       return calls.withHeader({});
     },
 
-    /** There is only one storage format so far, so every target gets etcd's error for an unsupported version. */
+    /** Only the newest storage format can be written, so every target gets etcd's error for an unsupported version. */
     async downgrade({ action, version }, options = {}) {
       await calls.permit(options, checkRoot);
       calls.admit(options);
