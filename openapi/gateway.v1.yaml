@@ -1148,7 +1148,7 @@ components:
       {
         name: lease,
         in: query,
-        description: Attach the key to this lease.,
+        description: Attach the key to this lease. The id 0 is refused.,
         schema: { $ref: "#/components/schemas/LeaseId" },
       }
     ttl:
@@ -1182,7 +1182,7 @@ components:
     filterVersion:
       name: version
       in: query
-      description: "An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`."
+      description: "An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused."
       schema: { type: string, minLength: 1, maxLength: 64 }
     filterTag:
       {

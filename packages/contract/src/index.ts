@@ -94,6 +94,7 @@ export {
   OVERRIDE_SUFFIX,
   servicesPrefix,
 } from './service-keys.ts';
+export { isVersionFilter, VERSION_FILTER_EXPECTED } from './version-filter.ts';
 export {
   CALLER_RETURN_MS,
   type ChangeKind,

@@ -1,4 +1,5 @@
 /** Parses clients' watch frames strictly. Anything outside the protocol is refused, saying what was expected. */
+import { isVersionFilter, VERSION_FILTER_EXPECTED } from './version-filter.ts';
 import type { ClientFrame, SubFrame, WatchSelection } from './ws-frames.ts';
 
 export type FrameResult<T> =
@@ -100,13 +101,17 @@ const kvSelection: Check = (value, pointer) => {
   if (Object.hasOwn(value as object, 'end') && names[0] !== 'start')
     throw new FrameError(`${pointer}/end`, 'start with it');
 };
+const versionFilter: Check = (value, pointer) => {
+  token(64)(value, pointer);
+  if (!isVersionFilter(value as string)) throw new FrameError(pointer, VERSION_FILTER_EXPECTED);
+};
 const serviceSelection = object({
   name: required(matching(/^(\*|[A-Za-z0-9][A-Za-z0-9._-]{0,127})$/, "a service name or '*'")),
   ns: optional(matching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, 'a namespace')),
   status: optional(listOf(oneOf('starting', 'up', 'draining', 'down', 'maintenance'), 8)),
   zone: optional(token(128)),
   tag: optional(listOf(token(128), 16)),
-  version: optional(token(64)),
+  version: optional(versionFilter),
   calls: optional(flag),
 });
 const selectionFields = object({

@@ -1065,7 +1065,7 @@ export interface components {
         storeEpoch: string;
         /** @description Report changes after this cursor. */
         since: components["schemas"]["Cursor"];
-        /** @description Attach the key to this lease. */
+        /** @description Attach the key to this lease. The id 0 is refused. */
         lease: components["schemas"]["LeaseId"];
         /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
         ttl: components["schemas"]["SecondsText"];
@@ -1076,7 +1076,7 @@ export interface components {
         filterStatus: components["schemas"]["InstanceStatus"][];
         filterHealth: components["schemas"]["InstanceHealth"][];
         filterZone: string;
-        /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. */
+        /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
         filterVersion: string;
         /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
         filterTag: string[];
@@ -1224,7 +1224,7 @@ export interface operations {
                 key?: components["parameters"]["key"];
                 /** @description One key, in base64 (either alphabet). */
                 keyB64?: components["parameters"]["keyB64"];
-                /** @description Attach the key to this lease. */
+                /** @description Attach the key to this lease. The id 0 is refused. */
                 lease?: components["parameters"]["lease"];
                 /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
                 ttl?: components["parameters"]["ttl"];
@@ -1403,7 +1403,7 @@ export interface operations {
     putKey: {
         parameters: {
             query?: {
-                /** @description Attach the key to this lease. */
+                /** @description Attach the key to this lease. The id 0 is refused. */
                 lease?: components["parameters"]["lease"];
                 /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
                 ttl?: components["parameters"]["ttl"];
@@ -1516,7 +1516,7 @@ export interface operations {
                 key?: components["parameters"]["key"];
                 /** @description One key, in base64 (either alphabet). */
                 keyB64?: components["parameters"]["keyB64"];
-                /** @description Attach the key to this lease. */
+                /** @description Attach the key to this lease. The id 0 is refused. */
                 lease?: components["parameters"]["lease"];
                 /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
                 ttl?: components["parameters"]["ttl"];
@@ -1943,7 +1943,7 @@ export interface operations {
                 status?: components["parameters"]["filterStatus"];
                 health?: components["parameters"]["filterHealth"];
                 zone?: components["parameters"]["filterZone"];
-                /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. */
+                /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
                 version?: components["parameters"]["filterVersion"];
                 /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
                 tag?: components["parameters"]["filterTag"];
@@ -2409,7 +2409,7 @@ export interface operations {
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
                 zone?: components["parameters"]["filterZone"];
-                /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. */
+                /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
                 version?: components["parameters"]["filterVersion"];
                 /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
                 tag?: components["parameters"]["filterTag"];
@@ -2471,7 +2471,7 @@ export interface operations {
                 ns?: components["parameters"]["ns"];
                 status?: components["parameters"]["filterStatus"];
                 zone?: components["parameters"]["filterZone"];
-                /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. */
+                /** @description An exact version, or a range such as `^2.1`: the same major version, and not older. A prerelease such as `2.1.0-rc.2` matches only a range such as `^2.1.0-rc.1`. Other ranges, such as `~2.1`, `>=2` or `2.x`, are refused. */
                 version?: components["parameters"]["filterVersion"];
                 /** @description The instance must have all of these tags. A comma separates tags, and `%2C` is a comma within one. */
                 tag?: components["parameters"]["filterTag"];

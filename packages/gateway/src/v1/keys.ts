@@ -1,6 +1,6 @@
 /** Turns the parameters of a request into keys and key ranges. */
 import { concatBytes, EMPTY_BYTES, prefixEnd, utf8 } from '@muster/base';
-import { fromBase64, KvError, type KvSelection } from '@muster/contract';
+import { fromBase64, KvError, type KvSelection, leaseIdFromHex } from '@muster/contract';
 import { badRequest } from './errors.ts';
 
 /** A range as etcd defines it. Without `rangeEnd` it is a single key. */
@@ -31,6 +31,13 @@ export function base64Bytes(text: string, name: string): Uint8Array {
   const bytes = fromBase64(text);
   if (bytes === undefined) throw badRequest(`${name} is not base64: its length is invalid`);
   return bytes;
+}
+
+/** Throws BAD_REQUEST for 0, which the store would take for no lease in a put, and for any id in a grant. */
+export function namedLease(hex: string, where: string): bigint {
+  const id = leaseIdFromHex(hex) as bigint;
+  if (id === 0n) throw badRequest(`${where}: a lease id other than 0 expected; omit it if there is none`);
+  return id;
 }
 
 /** The keys that a transaction's operation or a `sub` frame names. */

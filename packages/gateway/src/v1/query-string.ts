@@ -24,15 +24,18 @@ export function splitUrl(url: string): { readonly path: string; readonly query: 
   return { path: url.slice(start, question), query: url.slice(question + 1, end) };
 }
 
-/** Returns names and values in order, strictly decoded. Each value is split at its unescaped commas. `+` is a space. */
+/**
+ * Returns names and values in order, strictly decoded. Each value is split at its unescaped commas, and a name without
+ * `=` has no parts. `+` is a space.
+ */
 export function parseQuery(query: string): [string, string[]][] {
   const out: [string, string[]][] = [];
   for (const pair of query.split('&')) {
     if (pair === '') continue;
     const equals = pair.indexOf('=');
-    const [name, value] = equals === -1 ? [pair, ''] : [pair.slice(0, equals), pair.slice(equals + 1)];
+    const [name, value] = equals === -1 ? [pair] : [pair.slice(0, equals), pair.slice(equals + 1)];
     const decode = (text: string): string => percentDecode(text.replaceAll('+', ' '), `query ${name}`);
-    out.push([decode(name), value.split(',').map(decode)]);
+    out.push([decode(name), value?.split(',').map(decode) ?? []]);
   }
   return out;
 }

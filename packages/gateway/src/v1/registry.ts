@@ -33,6 +33,7 @@ import {
   serviceSpan,
   storedFromPut,
 } from './instances.ts';
+import { namedLease } from './keys.ts';
 import { FULL } from './long-poll.ts';
 import {
   forgetOverride,
@@ -75,8 +76,7 @@ export class Registry {
     call: CallOptions,
   ): Promise<Registered> {
     const ttlSeconds = this.#ttl(put.ttl);
-    const wanted = put.leaseId === undefined ? undefined : (leaseIdFromHex(put.leaseId) as bigint);
-    if (wanted === 0n) throw badRequest('body /leaseId: an id other than 0 expected');
+    const wanted = put.leaseId === undefined ? undefined : namedLease(put.leaseId, 'body /leaseId');
     if (put.url !== undefined && !isInstanceUrl(put.url))
       throw badRequest('body /url: a URL such as http://10.0.0.7:8080 expected');
     if (put.address !== undefined && !isInstanceHost(put.address)) {

@@ -57,11 +57,12 @@ export class OperationValidator {
         wrong.push({ in: 'query', pointer: `/${name}`, expected: `one of ${this.#knownNames()}` });
       } else if (parameter.coerce === 'array' || parameter.coerce === 'texts') {
         const list = (values[name] ??= []) as string[];
-        list.push(...(parameter.coerce === 'texts' ? parts : text.split(',')).filter((part) => part !== ''));
+        list.push(...(parameter.coerce === 'texts' && parts.length > 0 ? parts : text.split(',')));
       } else if (name in values) {
         wrong.push({ in: 'query', pointer: `/${name}`, expected: 'it once' });
       } else {
-        values[name] = coerce(parameter, text);
+        // `?all` is true, but `?all=` is what a script with an unset variable sends.
+        values[name] = parameter.coerce === 'boolean' && parts.length === 0 ? true : coerce(parameter, text);
       }
     }
     for (const name of Object.keys(values)) {
@@ -164,7 +165,7 @@ function coerce({ coerce: to, name }: CheckedParameter, text: string): unknown {
   if (to === 'integer') return /^-?[0-9]{1,15}$/.test(text) ? Number(text) : text;
   if (to === 'number') return /^-?[0-9]{1,15}(\.[0-9]{1,15})?$/.test(text) ? Number(text) : text;
   if (to === 'boolean') {
-    if (text === '' || text === '1' || text === 'true') return true;
+    if (text === '1' || text === 'true') return true;
     return text === '0' || text === 'false' ? false : text;
   }
   // Query decoding has turned base64's `+` into a space.

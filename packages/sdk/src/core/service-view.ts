@@ -25,7 +25,7 @@ export type InstanceFilter = {
   readonly zone?: string;
   /** An instance must have all of these tags. */
   readonly tag?: readonly string[];
-  /** An exact version, or a range such as `^2` or `^2.1`, which leaves out prereleases such as `2.1.0-rc1`. */
+  /** An exact version, or a range such as `^2` or `^2.1`, which leaves out prereleases such as `2.1.0-rc1`. Other ranges are refused. */
   readonly version?: string;
 };
 

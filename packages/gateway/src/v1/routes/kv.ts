@@ -1,12 +1,5 @@
 import { slicesOf } from '@muster/base';
-import {
-  idToHex,
-  ifModRevision,
-  KvError,
-  leaseIdFromHex,
-  type PutResource,
-  parseSeconds,
-} from '@muster/contract';
+import { idToHex, ifModRevision, KvError, type PutResource, parseSeconds } from '@muster/contract';
 import type {
   CallOptions,
   Compare,
@@ -22,7 +15,7 @@ import { badRequest, problemResponse } from '../errors.ts';
 import { jsonEtag, keyEtag, matchRevisions, namesStore, parsePrefer } from '../etags.ts';
 import { requireFitting, requireValues } from '../fitting.ts';
 import { jsonFaultSteps } from '../json-check.ts';
-import { requireKeySize } from '../keys.ts';
+import { namedLease, requireKeySize } from '../keys.ts';
 import { answerConditional, type Look } from '../long-poll.ts';
 import { leaseNear, revokeFormer, underOwnLease } from '../own-leases.ts';
 import { preconditionsOf } from '../preconditions.ts';
@@ -306,7 +299,7 @@ function leaseOf(query: {
     throw badRequest('query: lease or ttl expected, not both');
   }
   if (query.ttl === undefined) {
-    return { lease: query.lease === undefined ? 0n : (leaseIdFromHex(query.lease) as bigint) };
+    return { lease: query.lease === undefined ? 0n : namedLease(query.lease, 'query /lease') };
   }
   const ttlSeconds = parseSeconds(query.ttl) as number;
   if (ttlSeconds === 0) throw badRequest('query ttl: at least 1s expected');

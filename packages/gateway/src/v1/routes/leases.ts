@@ -6,6 +6,7 @@ import type { ResponseHeader } from '@muster/kv';
 import type { V1Context } from '../context.ts';
 import { keyName } from '../entries.ts';
 import { badRequest, problemOf } from '../errors.ts';
+import { namedLease } from '../keys.ts';
 import { jsonOfParts, jsonParts, laterEach } from '../long-json.ts';
 import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
@@ -20,7 +21,7 @@ export async function grantLease(context: V1Context, request: V1Request<'grantLe
   const body = await request.json();
   const ttlSeconds = parseSeconds(body.ttl) as number;
   if (ttlSeconds === 0) throw badRequest('body /ttl: at least one second expected');
-  const id = body.id === undefined ? 0n : (leaseIdFromHex(body.id) as bigint);
+  const id = body.id === undefined ? 0n : namedLease(body.id, 'body /id');
   const granted = await context.api.leaseGrant({ id, ttlSeconds }, request.call);
   const headers = leaseHeaders(context, granted.header);
   const hex = idToHex(granted.id);

@@ -7,16 +7,19 @@ import {
   type InstanceList,
   type InstanceOverride,
   idToHex,
+  isVersionFilter,
   KvError,
   leaseIdFromHex,
   type OverrideList,
   type RegistrationResult,
   type ServiceList,
   type ServiceSummary,
+  VERSION_FILTER_EXPECTED,
 } from '@muster/contract';
 import type { CallOptions, KeyValue, ResponseHeader } from '@muster/kv';
 import { revisionOf, type V1Context } from '../context.ts';
 import { formatCursor } from '../cursors.ts';
+import { badRequest } from '../errors.ts';
 import { keyEtag, matchesNone, parseEtags, SelectionEtag } from '../etags.ts';
 import { namingKeys } from '../etcd-naming.ts';
 import {
@@ -54,6 +57,8 @@ function instanceId(request: Namespaced & { path(name: string): string }): Insta
 
 /** `meta.<name>` parameters become `metadata`. */
 function filterOf(query: Readonly<Record<string, unknown>>): InstanceFilter {
+  if (typeof query.version === 'string' && !isVersionFilter(query.version))
+    throw badRequest(`query /version: ${VERSION_FILTER_EXPECTED} expected`);
   const metadata: Record<string, string> = Object.create(null);
   for (const [name, value] of Object.entries(query)) {
     if (name.startsWith('meta.')) metadata[name.slice('meta.'.length)] = value as string;

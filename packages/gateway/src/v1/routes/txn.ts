@@ -15,7 +15,7 @@ import { revisionOf, type V1Context } from '../context.ts';
 import { type Encoding, entryOf } from '../entries.ts';
 import { badRequest } from '../errors.ts';
 import type { JsonMembers } from '../json-text.ts';
-import { base64Bytes, spanOf, textBytes } from '../keys.ts';
+import { base64Bytes, namedLease, spanOf, textBytes } from '../keys.ts';
 import { jsonOfParts, jsonParts, later, laterEach } from '../long-json.ts';
 import { storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
@@ -122,7 +122,7 @@ function opOf(op: TxnOpResource, place: Place): RequestOp {
     const put = {
       ...spanOf(op.put),
       value: valueBytes(op.put) ?? utf8(place.texts.at(`${place.pointer}/put/json`)),
-      ...(lease === undefined ? {} : { lease: leaseIdFromHex(lease) as bigint }),
+      ...(lease === undefined ? {} : { lease: namedLease(lease, `body ${place.pointer}/put/lease`) }),
       ...(keepLease ? { ignoreLease: true } : {}),
       ...(prev ? { prevKv: true } : {}),
     };
