@@ -724,6 +724,7 @@ paths:
         Sets fields of `override`, which is stored separately from the owner's fields and takes precedence. `null`
         clears a field. The override outlives the registration and applies again when the instance registers again.
         One exception lets instances shut down: an override `up` does not hide the owner's `draining`.
+        An instance that is `malformed` cannot be changed, and the response is 409.
         `If-Match` and `If-None-Match` make the change conditional.
       parameters:
         - $ref: "#/components/parameters/ns"
@@ -831,7 +832,8 @@ paths:
       summary: Renew a registration
       description: |
         The body is optional. A changed `health` or `load` is stored. If the instance has expired, the response is 404
-        `INSTANCE_EXPIRED`; register again with PUT.
+        `INSTANCE_EXPIRED`; register again with PUT. An instance with `etcdNaming` gets the same response when it reports
+        that it is no longer `critical`. Its health is stored then, but only PUT brings back its key for Go's resolver.
 
         Send the `leaseId` that PUT returned. If another client has taken the registration over, you then get 409 and
         nothing is renewed. Without it, a replaced owner would keep its successor registered even after that one has
@@ -1610,7 +1612,7 @@ components:
             Also publishes the instance for Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`) as
             `etcd:///<target>`. A string is used as the target. With `true` the target is the service's name, prefixed
             with `<namespace>/` unless that is `default`. The caller needs write permission on `<target>/<id>`.
-            A drain deletes that key, and only this request creates it: send it again after a drain is undone.
+            A drain or the health `critical` deletes that key, and only this request creates it: send it again afterwards.
     InstanceOverride:
       type: object
       additionalProperties: false
@@ -1654,7 +1656,8 @@ components:
         ttl: { type: integer, description: Seconds }
         leaseId: { $ref: "#/components/schemas/LeaseId" }
         etcdNaming:
-          { type: string, description: "Go's etcd resolver finds it as `etcd:///<this>` while it is `up`." }
+          type: string
+          description: "Go's etcd resolver finds it as `etcd:///<this>` while it is `up` and not `critical`."
         override: { $ref: "#/components/schemas/InstanceOverride" }
         malformed: { type: boolean, description: The stored value is not an instance document. }
         registeredAt:

@@ -3,7 +3,7 @@ import { applying, type StoredInstance } from './instance-document.ts';
 /**
  * Returns an instance's record for Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`), or `undefined` if the
  * instance did not ask for one. Without a `value` the key must be absent, because the resolver knows nothing of
- * draining and calls every endpoint that it finds.
+ * draining or health and calls every endpoint that it finds.
  */
 export function etcdEndpoint(
   id: string,
@@ -12,7 +12,7 @@ export function etcdEndpoint(
   if (!etcdNaming) return undefined;
   const key = `${etcdNaming}/${id}`;
   const { status, weight = 1 } = { ...own, ...applying(own, override) };
-  const address = status === 'up' && weight > 0 ? addressOf(own) : undefined;
+  const address = status === 'up' && own.health !== 'critical' && weight > 0 ? addressOf(own) : undefined;
   // Metadata stays null: an object makes those versions of grpc-go panic that compare addresses.
   return address === undefined
     ? { key }

@@ -90,19 +90,12 @@ function urlOf({ address, port }: Pick<StoredInstance, 'address' | 'port'>): { r
   return { url: `http://${address.includes(':') ? `[${address}]` : address}:${port}` };
 }
 
-/** Sets fields of a stored document, or removes those given as `undefined`. Other fields stay unchanged. */
+/** Sets fields of a stored document, or removes those given as `undefined`. `decodeStored` must accept it. */
 export function withMembers(
   value: Uint8Array,
   members: Heartbeat | Pick<StoredInstance, 'status'> | { readonly override: InstanceOverride | undefined },
 ): Uint8Array {
-  const text = documentText(value);
-  let before: unknown;
-  try {
-    before = parseExactJson(text ?? '');
-  } catch {
-    // A malformed value is replaced by a new document.
-  }
-  const own = isObject(before) ? before : { status: 'up', health: 'unknown' };
+  const own = parseExactJson(documentText(value) as string) as object;
   return utf8(JSON.stringify({ ...own, ...members }));
 }
 

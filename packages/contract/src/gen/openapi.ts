@@ -314,6 +314,7 @@ export interface paths {
          * @description Sets fields of `override`, which is stored separately from the owner's fields and takes precedence. `null`
          *     clears a field. The override outlives the registration and applies again when the instance registers again.
          *     One exception lets instances shut down: an override `up` does not hide the owner's `draining`.
+         *     An instance that is `malformed` cannot be changed, and the response is 409.
          *     `If-Match` and `If-None-Match` make the change conditional.
          */
         patch: operations["patchInstance"];
@@ -374,7 +375,8 @@ export interface paths {
         /**
          * Renew a registration
          * @description The body is optional. A changed `health` or `load` is stored. If the instance has expired, the response is 404
-         *     `INSTANCE_EXPIRED`; register again with PUT.
+         *     `INSTANCE_EXPIRED`; register again with PUT. An instance with `etcdNaming` gets the same response when it reports
+         *     that it is no longer `critical`. Its health is stored then, but only PUT brings back its key for Go's resolver.
          *
          *     Send the `leaseId` that PUT returned. If another client has taken the registration over, you then get 409 and
          *     nothing is renewed. Without it, a replaced owner would keep its successor registered even after that one has
@@ -775,7 +777,7 @@ export interface components {
              * @description Also publishes the instance for Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`) as
              *     `etcd:///<target>`. A string is used as the target. With `true` the target is the service's name, prefixed
              *     with `<namespace>/` unless that is `default`. The caller needs write permission on `<target>/<id>`.
-             *     A drain deletes that key, and only this request creates it: send it again after a drain is undone.
+             *     A drain or the health `critical` deletes that key, and only this request creates it: send it again afterwards.
              */
             etcdNaming?: boolean | string;
         };
@@ -815,7 +817,7 @@ export interface components {
             /** @description Seconds */
             ttl?: number;
             leaseId?: components["schemas"]["LeaseId"];
-            /** @description Go's etcd resolver finds it as `etcd:///<this>` while it is `up`. */
+            /** @description Go's etcd resolver finds it as `etcd:///<this>` while it is `up` and not `critical`. */
             etcdNaming?: string;
             override?: components["schemas"]["InstanceOverride"];
             /** @description The stored value is not an instance document. */

@@ -25,7 +25,7 @@ test('an instance document of very many values or levels is malformed, and is ne
     assert.equal((await ask('/v1/services/orders/pick')).ok, false);
     for (const path of ['/v1/services', '/v1/overrides']) await json(ask(path));
     assert.equal((await ask(`${at}/heartbeat`, putJson({ load: 1 }, 'POST'))).status, 200);
-    assert.equal((await json(ask(at, putJson({ status: 'down' }, 'PATCH')))).status, 'down');
+    assert.equal((await ask(at, putJson({ status: 'down' }, 'PATCH'))).status, 409);
   }
   assert.equal(parses(), 0);
 });

@@ -78,3 +78,31 @@ test('the list of services does not count a malformed document as up', async () 
     { name: 'config', instances: 2, status: { up: 1, malformed: 1 }, health: { unknown: 2 } },
   ]);
 });
+
+test('a patch does not turn a malformed document into an instance that is up', async () => {
+  const { api, ask, raw, patch, overrides } = registry();
+  await raw('config/a', { url: 'http://a:1' });
+  await patch({ weight: 2 });
+  await raw('config/a', ['no document']);
+  const before = api.machine.currentRevision;
+  assert.equal((await ask(AT, putJson({ weight: 3 }, 'PATCH'))).status, 409);
+  assert.equal(api.machine.currentRevision, before);
+  assert.equal((await ask(`${AT}/override`, { method: 'DELETE' })).status, 204);
+  assert.deepEqual(await overrides(), []);
+  assert.equal((await json<Instance>(ask(AT))).malformed, true);
+});
+
+test("a critical instance has no key for Go's resolver, and only a registration brings it back", async () => {
+  const { api, ask } = registry();
+  const put = (more = {}) => ask(AT, putJson({ url: 'http://a:1', etcdNaming: true, ...more }));
+  const beat = async (health: string) => (await ask(`${AT}/heartbeat`, putJson({ health }, 'POST'))).status;
+  const keys = async () => (await api.range({ key: utf8('config/a') })).count;
+  for (const health of ['passing', 'critical', 'warning']) {
+    await put({ health });
+    assert.equal(await keys(), health === 'critical' ? 0 : 1, health);
+  }
+  assert.deepEqual([await beat('critical'), await keys()], [200, 0]);
+  assert.deepEqual([await beat('passing'), await keys()], [404, 0]);
+  await put();
+  assert.deepEqual([await keys(), await beat('passing'), await beat('warning')], [1, 200, 200]);
+});

@@ -30,6 +30,7 @@ import {
   type InstanceId,
   instanceKey,
   isSameOverride,
+  overrideKey,
   serviceSpan,
   storedFromPut,
 } from './instances.ts';
@@ -143,10 +144,18 @@ export class Registry {
         return { ...registered, header: current.header, modRevision: kv.modRevision };
       }
       const value = withMembers(kv.value, beat);
-      const header = await this.#putIf(name, kv, { value, ignoreLease: true }, call).catch((error) =>
-        this.#removeIfMisleading(error, name, kv, { ...before, ...beat }, call),
+      const after = { lease: kv.lease, stored: { ...before, ...beat } };
+      const [wasNamed, isNamed] = [before, after.stored].map((one) => etcdEndpoint(name.id, one)?.value);
+      const mirror =
+        wasNamed && !isNamed
+          ? await mirrored(this.#context, name, false, { kv, stored: before }, after, call)
+          : {};
+      const header = await this.#putIf(name, kv, { value, ignoreLease: true }, call, mirror).catch((error) =>
+        this.#removeIfMisleading(error, name, kv, after.stored, call),
       );
-      if (typeof header !== 'string') return { ...registered, header, modRevision: revisionOf(header) };
+      if (typeof header === 'string') continue;
+      if (isNamed && !wasNamed) throw unnamed(name);
+      return { ...registered, header, modRevision: revisionOf(header) };
     }
     throw conflict();
   }
@@ -187,7 +196,8 @@ export class Registry {
       const { kv } = current;
       if (!kv) throw noSuchInstance(name);
       this.#require(conditions, current);
-      const before: StoredInstance = decodeStored(kv.value) ?? { status: 'up', health: 'unknown' };
+      const before = decodeStored(kv.value);
+      if (!before) throw malformed(name);
       const lasting = await readOverride(this.#context, name, call);
       const override: InstanceOverride = Object.fromEntries(
         Object.entries({ ...lasting.override, ...patch }).filter(([, value]) => value !== null),
@@ -217,6 +227,9 @@ export class Registry {
     const lasting = await readOverride(this.#context, name, call);
     if (!kv || !withOverride(decodeStored(kv.value), lasting)?.override) {
       throw new KvError('NOT_FOUND', { detail: `there is no override for ${name.service}/${name.id}` });
+    }
+    if (!decodeStored(kv.value)) {
+      return (await this.#context.api.deleteRange({ key: overrideKey(name) }, call)).header;
     }
     const nothing = { status: null, weight: null, tags: null };
     return (await this.patch(name, nothing, undefined, call)).header;
@@ -444,8 +457,19 @@ function expired(name: InstanceId): KvError {
   });
 }
 
+/** Only a registration may create the mirror key, and clients answer this code with one. */
+function unnamed({ service, id }: InstanceId): KvError {
+  const detail = `${service}/${id} is no longer critical, but has lost its key for etcdNaming: PUT it again`;
+  return new KvError('INSTANCE_EXPIRED', { detail });
+}
+
 function takenOver(name: InstanceId, lease: bigint): KvError {
   return new KvError('CONFLICT', { detail: `${name.id} is registered under lease ${idToHex(lease)}` });
+}
+
+function malformed({ service, id }: InstanceId): KvError {
+  const detail = `the value of ${service}/${id} is not an instance document: replace it with PUT, or DELETE it`;
+  return new KvError('CONFLICT', { detail });
 }
 
 function conflict(): KvError {
