@@ -204,6 +204,17 @@ test('doubled slashes of a path are taken out by a redirect that keeps the body'
   assert.equal(key.status, 201, 'a key may have them');
 });
 
+test('a path that parsing would turn into another is refused with a reason', async () => {
+  server = await startServer();
+  for (const path of ['kv/a\\c', 'kv/a#b', 'kv?key=a#b', 'kv/a/../b', 'kv/a/%2E%2e/b', 'kv/a/.?ttl=5']) {
+    const { status, text } = await ask(server.port, `/v1/${path}`, { method: 'PUT', body: 'x' });
+    assert.equal(status, 400, path);
+    assert.match(JSON.parse(text).detail, /%5C|%23|\?key=/, path);
+  }
+  for (const path of ['kv/a%5Cc%23', 'kv/.../..a', 'kv?key=a/../b\\c'])
+    assert.equal((await ask(server.port, `/v1/${path}`, { method: 'PUT', body: 'x' })).status, 201, path);
+});
+
 test('headers are limited', async () => {
   server = await startServer({ limits: gatewayLimits({ headerBytes: 2000 }) });
   const { status } = await ask(server.port, '/v3/kv/range', { headers: { 'x-long': 'a'.repeat(4000) } });

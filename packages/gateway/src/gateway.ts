@@ -20,12 +20,13 @@ import { PageGuard, type PageRefusal } from './middleware/page-guard.ts';
 import { oneAtATime } from './middleware/pipeline.ts';
 import { holderOf } from './middleware/request-body.ts';
 import { requestId } from './middleware/request-id.ts';
-import { plainTarget } from './middleware/request-target.ts';
+import { plainTarget, targetFault } from './middleware/request-target.ts';
 import { headersOf, socketOf } from './middleware/source.ts';
 import type { Metrics } from './ops/metrics.ts';
 import { opsRoutes, pageNotFound, type VersionInfo } from './ops/routes.ts';
 import { rateLimited, refusedByRate } from './rate/http.ts';
 import type { RateLimit } from './rate/rate-limit.ts';
+import { badRequest, problemOf } from './v1/errors.ts';
 import type { V1 } from './v1/index.ts';
 import { asksForSocket, SocketServer } from './ws/socket-server.ts';
 
@@ -247,9 +248,9 @@ function turnedAway({ status, text }: PageRefusal): Response {
   return new Response(text, { status, headers });
 }
 
-function refuse(res: ServerResponse, status: number, text: string): void {
+function refuse(res: ServerResponse, status: number, text: string, type = 'text/plain; charset=utf-8'): void {
   res.writeHead(status, {
-    'Content-Type': 'text/plain; charset=utf-8',
+    'Content-Type': type,
     'Content-Length': Buffer.byteLength(text),
   });
   res.end(text);
@@ -315,6 +316,9 @@ function makeListener(
         return handler.handle(req, res, headers);
       }
     }
+    const fault = targetFault(target);
+    if (fault !== undefined)
+      return refuse(res, 400, JSON.stringify(problemOf(badRequest(fault))), 'application/problem+json');
     if (hasOddHost(req)) {
       const refusal = pages.judge(req.headers, req.socket);
       if (refusal !== undefined) {

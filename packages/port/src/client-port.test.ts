@@ -196,10 +196,10 @@ describe('the client port', () => {
     await withPort(async (_, number) => {
       const long = await dial(number);
       long.write(`GET / HTTP/1.1\r\nHost: x\r\nX: ${'y'.repeat(4000)}\r\n\r\n`);
-      assert.match(await answer(long), /^HTTP\/1.1 431 /);
+      assert.match(await answer(long), /^HTTP\/1.1 431 .*--max-header-bytes/s);
       const malformed = await dial(number);
       malformed.write('GET / HTTP/1.1\r\nno field\r\n\r\n');
-      assert.match(await answer(malformed), /^HTTP\/1.1 400 /);
+      assert.match(await answer(malformed), /^HTTP\/1.1 400 .*Invalid header token/s);
       const foreign = await dial(number);
       foreign.write('INVALID CONNECTION PREFACE\r\n\r\n');
       assert.equal(await answer(foreign), '', 'closed without a word');

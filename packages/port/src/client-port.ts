@@ -372,7 +372,7 @@ const STATUS_OF: Readonly<Record<string, string>> = {
   ERR_HTTP_REQUEST_TIMEOUT: '408 Request Timeout',
 };
 
-type ClientError = NodeJS.ErrnoException & { readonly rawPacket?: Buffer };
+type ClientError = NodeJS.ErrnoException & { readonly rawPacket?: Buffer; readonly reason?: string };
 
 function refuseBadRequest(error: ClientError, socket: Duplex): void {
   // A client that does not speak HTTP would not understand a response. etcd just closes too.
@@ -382,7 +382,9 @@ function refuseBadRequest(error: ClientError, socket: Duplex): void {
     return;
   }
   const status = STATUS_OF[error.code ?? ''] ?? '400 Bad Request';
-  const text = `${status.slice(4)}\n`;
+  const reason =
+    error.code === 'HPE_HEADER_OVERFLOW' ? 'the URL and headers exceed --max-header-bytes' : error.reason;
+  const text = `${status.slice(4)}${reason ? `: ${reason}` : ''}\n`;
   const head = `HTTP/1.1 ${status}\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: ${text.length}\r\n`;
   socket.end(`${head}Connection: close\r\n\r\n${text}`);
   // Keep reading to see the client's close, but do not wait for it forever.
