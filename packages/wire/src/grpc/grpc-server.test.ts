@@ -132,6 +132,14 @@ describe('requests on the wire', () => {
     ],
     ['no message', PUT, Buffer.alloc(0), {}, 13, 'EOF'],
     ['half a message', PUT, put('a').subarray(0, 6), {}, 13, 'unexpected EOF'],
+    [
+      'the content type of gRPC-Web',
+      PUT,
+      put('a'),
+      { 'content-type': 'application/grpc-web' },
+      3,
+      'invalid gRPC request content-type "application/grpc-web"',
+    ],
     ['a timeout without a unit', PUT, put('a'), { 'grpc-timeout': '5' }, 13, 'malformed grpc-timeout: "5"'],
     [
       'a client version that is no UTF-8',

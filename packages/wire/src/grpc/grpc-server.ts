@@ -105,6 +105,11 @@ export class GrpcServer implements GrpcHandler {
   serve(stream: ServerStream): void {
     const { headers } = stream;
     if (headers[':method'] !== 'POST') return stream.reset(Http2Code.PROTOCOL_ERROR);
+    const type = headers['content-type'] ?? '';
+    if (!GRPC_TYPE.test(type)) {
+      const text = `invalid gRPC request content-type ${JSON.stringify(type)}`;
+      return refuse(stream, new GrpcStatus(GrpcCode.INVALID_ARGUMENT, text), 415);
+    }
     const connection = this.#connectionOf(stream.connection);
     const charge = headerCharge(stream.rawHeaders);
     if (charge > 0) stream.charge(charge);
@@ -153,6 +158,9 @@ export class GrpcServer implements GrpcHandler {
     throw new GrpcStatus(GrpcCode.UNIMPLEMENTED, text);
   }
 }
+
+/** As in etcd, any subtype is read as protobuf. gRPC-Web is another protocol, which expects its status in the body. */
+const GRPC_TYPE = /^application\/grpc(?:$|[+;])/;
 
 const reasonOf = (error: unknown): string => {
   const cause = error instanceof Error ? error.cause : undefined;

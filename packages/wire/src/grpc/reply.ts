@@ -27,8 +27,8 @@ export function finish(stream: ServerStream, status?: GrpcStatus): void {
 }
 
 /** Sends an error as a single HEADERS frame. */
-export function refuse(stream: ServerStream, status: GrpcStatus): void {
-  stream.end(encodeFields([...HEADERS, ...statusFields(status)]));
+export function refuse(stream: ServerStream, status: GrpcStatus, httpStatus = 200): void {
+  stream.end(encodeFields([...HEADERS.with(1, String(httpStatus)), ...statusFields(status)]));
 }
 
 /** Encodes a status text for `grpc-message`. The percent sign and all bytes outside printable ASCII are escaped. */
