@@ -382,10 +382,13 @@ function refuseBadRequest(error: ClientError, socket: Duplex): void {
     return;
   }
   const status = STATUS_OF[error.code ?? ''] ?? '400 Bad Request';
-  const reason =
-    error.code === 'HPE_HEADER_OVERFLOW' ? 'the URL and headers exceed --max-header-bytes' : error.reason;
-  const text = `${status.slice(4)}${reason ? `: ${reason}` : ''}\n`;
-  const head = `HTTP/1.1 ${status}\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: ${text.length}\r\n`;
+  const detail =
+    error.code === 'HPE_HEADER_OVERFLOW'
+      ? 'the URL, with any key in it, and the headers are too long for --max-header-bytes'
+      : error.reason;
+  // A problem document, so that the SDK shows the reason.
+  const text = `${JSON.stringify({ title: status.slice(4), detail })}\n`;
+  const head = `HTTP/1.1 ${status}\r\nContent-Type: application/problem+json\r\nContent-Length: ${text.length}\r\n`;
   socket.end(`${head}Connection: close\r\n\r\n${text}`);
   // Keep reading to see the client's close, but do not wait for it forever.
   socket.resume();

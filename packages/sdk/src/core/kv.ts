@@ -186,8 +186,9 @@ async function put<T>(caller: RestCaller, key: Key, value: T, options: PutOption
     ttl: 1,
   });
   const query = keyQuery(key);
-  const lease = typeof options.lease === 'object' ? options.lease.id : options.lease;
-  if (lease !== undefined) query.set('lease', lease);
+  const { lease } = options;
+  // The server refuses whatever has no id, such as a promise of a lease.
+  if (lease !== undefined) query.set('lease', (lease as { id?: string } | null)?.id ?? (lease as string));
   if (options.ttl !== undefined) query.set('ttl', `${Math.ceil(durationMs(options.ttl, 'ttl') / 1000)}s`);
   const response = await caller.call(
     {
@@ -375,8 +376,13 @@ function selectionQuery(selection: Selection): URLSearchParams {
 }
 
 function queryOf(names: Record<string, string>): URLSearchParams {
-  for (const [name, text] of Object.entries(names)) requireCharacters(text, name);
-  return new URLSearchParams(names);
+  const query = new URLSearchParams();
+  for (const [name, text] of Object.entries(names)) {
+    requireCharacters(text, name);
+    if (text !== undefined) query.set(name, text);
+    else if (name !== 'end') throw new MusterError('BAD_REQUEST', `${name}: expected text`);
+  }
+  return query;
 }
 
 /** Rejects lone surrogates, because UTF-8 encoding would silently replace them. */
@@ -394,7 +400,10 @@ function repeatOf({ ifAbsent, ifRevision }: PutOptions): Repeat {
 }
 
 function conditionHeaders({ ifAbsent, ifRevision }: PutOptions): Record<string, string> {
-  if (ifAbsent === true) return { 'if-none-match': '*' };
+  if (ifAbsent === true) {
+    if (ifRevision) throw new MusterError('BAD_REQUEST', 'expected ifAbsent or ifRevision');
+    return { 'if-none-match': '*' };
+  }
   if (ifRevision === undefined) return {};
   if (ifRevision === null)
     throw new MusterError('BAD_REQUEST', 'ifRevision is null: put a new key with ifAbsent');

@@ -158,7 +158,8 @@ async function register(
   const reconciler = new Reconciler(
     {
       name,
-      id: id ?? `${name}-${options.randomId().toString(16).padStart(16, '0').slice(-8)}`,
+      // An id, like a name, has at most 128 characters.
+      id: id ?? `${name.slice(0, 119)}-${options.randomId().toString(16).padStart(16, '0').slice(-8)}`,
       ttlSeconds: ttlSeconds(ttl),
       document: documentOf(description),
       ...(health && { health }),
