@@ -8,6 +8,7 @@ import { revokeWatches } from '../apply/watch-rights.ts';
 import type { AuthPorts } from './auth-ports.ts';
 import { Calls } from './calls.ts';
 import { kvService } from './kv.ts';
+import { maintenanceService } from './maintenance.ts';
 import { watchService } from './watch.ts';
 
 const key = utf8('a');
@@ -72,4 +73,12 @@ test('a read shows nothing that was written after its right had gone, whenever t
     machine.apply({ type: 'put', put: { key } }, 'internal');
     assert.equal(await read, 0, `after ${turns} turns`);
   }
+});
+
+test('a hash stops when its client is gone, also if the call has no signal', async () => {
+  const member = standIn({});
+  const service = maintenanceService(new Calls(member, {} as AuthPorts), { version: '3.7.4', quotaBytes: 1 });
+  const gone = { caller: { connection: {}, over: true } };
+  await assert.rejects(service.hash(gone), { code: 'CANCELED' });
+  await assert.rejects(service.hashKv({ revision: 0 }, gone), { code: 'CANCELED' });
 });

@@ -84,13 +84,13 @@ function storageCalls(calls: Calls, upkeep: StorageUpkeep | undefined) {
     async hash(options = {}) {
       await calls.permit(options, checkRoot);
       calls.admit(options);
-      return calls.withHeader({ hash: await hashView(calls.member, storeHashOfView, options.signal) });
+      return calls.withHeader({ hash: await hashView(calls.member, storeHashOfView, options) });
     },
 
     async hashKv({ revision }, options = {}) {
       await calls.permit(options, checkRoot);
       calls.admit(options);
-      return calls.withHeader(await hashKeys(calls.member, revision, options.signal));
+      return calls.withHeader(await hashKeys(calls.member, revision, options));
     },
 
     async defragment(options = {}) {
