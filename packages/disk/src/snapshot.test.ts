@@ -353,3 +353,16 @@ test('without descriptors for a new data file the old one is not replaced', asyn
   assert.equal(engine.flushedTag, 42);
   await close();
 });
+
+test('defragmentations that wait together run once, so that a flood of them does not hold up an image', async (t) => {
+  const { engine, store, close } = await site();
+  fill(engine, 1, 42);
+  const held = t.mock.method(engine, 'hold').mock;
+  const flood = Array.from({ length: 20 }, () => store.defragment());
+  await create(store);
+  await Promise.all(flood);
+  assert.equal(held.callCount(), 1);
+  await store.defragment();
+  assert.equal(held.callCount(), 2);
+  await close();
+});

@@ -63,6 +63,8 @@ export class DiskImageStore implements ImageStore {
   readonly #fs: Fs;
   readonly #onSync: (seconds: number) => void;
   #tail: Promise<unknown> = Promise.resolve();
+  /** The defragmentation that has not begun yet. */
+  #queuedDefragment: Promise<void> | undefined;
   #temporaries = 0;
   readonly #reading = new Map<string, number>();
 
@@ -94,10 +96,15 @@ export class DiskImageStore implements ImageStore {
 
   /**
    * Replaces the data file with a copy that has no free pages. Reads and writes go on meanwhile. Writes wait in memory,
-   * and the member pauses applying if too many pile up. A crash leaves either file, with the same content.
+   * and the member pauses applying if too many pile up. A crash leaves either file, with the same content. Calls that wait
+   * together share one run, because images wait in the same queue.
    */
   defragment(): Promise<void> {
-    return this.#inTurn(() => this.#defragment());
+    this.#queuedDefragment ??= this.#inTurn(() => {
+      this.#queuedDefragment = undefined;
+      return this.#defragment();
+    });
+    return this.#queuedDefragment;
   }
 
   prune(last: string): void {
