@@ -168,3 +168,21 @@ test('a compressed body is refused instead of stored as it is', async () => {
   assert.match(String((await json(refused)).detail), /send the body uncompressed/);
   assert.equal((await put('Identity')).status, 201);
 });
+
+test('a query with very many wrong parameters gets a short answer', async () => {
+  const { ask } = testV1();
+  for (const count of [100, 3000]) {
+    const response = await ask(`/v1/kv?${'a=1&'.repeat(count)}`);
+    assert.equal(response.status, 400);
+    const { length } = await response.text();
+    assert.ok(length < 8000, `${length} bytes for ${count} parameters`);
+  }
+});
+
+test('a query may have 100 parameters', async () => {
+  const { ask } = testV1();
+  const filters = (length: number) => Array.from({ length }, (_, i) => `meta.m${i}=1`).join('&');
+  assert.equal((await ask(`/v1/services/s/instances?${filters(100)}`)).status, 200);
+  const refused = await ask(`/v1/services/s/instances?${filters(101)}`);
+  assert.match(String((await json(refused)).detail), /at most 100 parameters/);
+});

@@ -16,6 +16,9 @@ type CheckedParameter = { readonly name: string; readonly coerce: Coerce; readon
 
 type QueryValues = Readonly<Record<string, unknown>>;
 
+/** An error names this many violations, so that a short request cannot ask for a long response. */
+const VIOLATIONS_MAX = 10;
+
 export class OperationValidator {
   readonly operation: Operation;
   readonly #query: ReadonlyMap<string, CheckedParameter>;
@@ -45,7 +48,7 @@ export class OperationValidator {
     );
   }
 
-  /** Returns the typed values, or throws BAD_REQUEST with all violations. */
+  /** Returns the typed values, or throws BAD_REQUEST with the violations. */
   query(raw: string): QueryValues {
     const values: Record<string, unknown> = Object.create(null);
     if (raw === '') return values;
@@ -211,10 +214,7 @@ function expected(error: ErrorObject, all: readonly ErrorObject[]): string {
 }
 
 function refuse(wrong: readonly Violation[]): void {
-  const first = wrong[0];
-  if (!first) return;
-  throw badRequest(
-    wrong.map((v) => `${v.in} ${v.pointer || '/'}: expected ${v.expected}`).join('; '),
-    wrong.slice(0, 20),
-  );
+  if (wrong.length === 0) return;
+  const told = wrong.slice(0, VIOLATIONS_MAX);
+  throw badRequest(told.map((v) => `${v.in} ${v.pointer || '/'}: expected ${v.expected}`).join('; '), told);
 }
