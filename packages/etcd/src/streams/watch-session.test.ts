@@ -6,6 +6,7 @@ import type { Event, WatchSink } from '@muster/kv';
 import { type Encoding, JSON_LINES, PROTOBUF_FRAMES } from '../encoding.ts';
 import type { WatchMessage } from '../protobuf/watch.ts';
 import type { Backend } from '../routes.ts';
+import type { CallStream } from './session.ts';
 import { WatchStreamSession } from './watch-session.ts';
 
 const EVENTS = 10_000;
@@ -117,7 +118,7 @@ for (const [name, encoding] of Object.entries<Encoding<unknown, Out>>({
 }
 
 /** A session whose watches report their progress when the test says so. */
-function progressing() {
+function progressing(end: CallStream<WatchMessage>['end'] = assert.ifError) {
   const sinks: WatchSink[] = [];
   const answers: (number | undefined)[] = [];
   const handles: { nextRevision: number; asked: number }[] = [];
@@ -145,11 +146,12 @@ function progressing() {
     options: {},
     send: ({ created, events, header }) =>
       created === true || events !== undefined || answers.push(header.revision) > 0,
-    end: (error) => assert.ifError(error),
+    end,
     resumeInput() {},
     retain: () => true,
   });
   return {
+    session,
     answers,
     handles,
     create(watch: { readonly startRevision?: number } = {}, revision = HEADER.revision): void {
@@ -243,7 +245,7 @@ test('a flood of progress requests costs no more than creating the watches did',
   const { create, ask, report, answers } = progressing();
   const cpuOf = (work: (i: number) => void): number => {
     const before = process.cpuUsage();
-    for (let i = 0; i < 20_000; i++) work(i);
+    for (let i = 0; i < 10_000; i++) work(i);
     const { user, system } = process.cpuUsage(before);
     return user + system;
   };
@@ -270,4 +272,32 @@ test('a watch at a member that stops, or is too busy to check rights, fails its 
     const refusal = { type: 'canceled', header: HEADER, compactRevision: 0, reason: text } as const;
     assert.throws(() => sink(refusal), new RegExp(text));
   }
+});
+
+for (const request of [{ type: 'none' }, { type: 'progress' }, { type: 'cancel', watchId: 5n }]) {
+  test(`a flood of requests that get no response ends the stream: ${request.type}`, () => {
+    let reason: string | undefined;
+    const { session } = progressing((error) => (reason = error?.message));
+    let sent = 0;
+    for (; reason === undefined && sent < 20_000; sent++) session.message(request);
+    assert.deepEqual([sent, reason], [10_001, ERRORS.TOO_MANY_REQUESTS.text]);
+  });
+}
+
+test('a client may cancel any number of watches that the server has just ended', () => {
+  const { session, create, end } = progressing();
+  const ids = Array.from({ length: 30_000 }, (_, id) => id);
+  for (const _ of ids) create();
+  for (const id of ids) end(id);
+  for (const id of ids) session.message({ type: 'cancel', watchId: BigInt(id) });
+});
+
+test('requests for progress that share a response do not add up to a flood', () => {
+  const { create, ask, report, answers } = progressing();
+  create();
+  for (let round = 0; round < 5; round++) {
+    for (let i = 0; i < 5000; i++) ask();
+    report(0, 9);
+  }
+  assert.equal(answers.length, 5);
 });

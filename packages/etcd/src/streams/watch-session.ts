@@ -6,7 +6,7 @@ import { areLong, chargeForEvents } from '../long-batches.ts';
 import { METHODS } from '../methods.ts';
 import { splitInSteps, type WatchMessage, type WatchStreamRequest } from '../protobuf/watch.ts';
 import type { Backend } from '../routes.ts';
-import { statusOf } from '../status.ts';
+import { statusOf, tooManyRequests } from '../status.ts';
 import { ProgressHold } from './progress-hold.ts';
 import type { CallStream, StreamSession } from './session.ts';
 
@@ -32,6 +32,11 @@ const NO_WATCH_ID = -1n;
  * refused watch as final, but try another member when the whole stream fails.
  */
 const TRY_ELSEWHERE = ['LEARNER_UNSUPPORTED', 'TIMEOUT', 'STOPPED', 'UNAVAILABLE'] as const;
+/**
+ * A stream may make this many requests in a row that get no response. Only a write reveals that a client has left, so
+ * the millions of such requests that fit in a socket's buffer would be served long after that.
+ */
+const UNANSWERED_MAX = 10_000;
 
 /**
  * Serves the watches of one stream. Requests create them, cancel them and ask for their progress
@@ -52,6 +57,8 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   #isAskedAgain = false;
   #nextId = 0n;
   #charged = 0;
+  /** Each response adds one beyond the limit, since a client may answer the end of a watch by cancelling it. */
+  #requestsLeft = UNANSWERED_MAX;
   #busy = false;
   #full = false;
   /** True while a long batch is encoded. There is one at a time, and the stream counts as full meanwhile. */
@@ -88,6 +95,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   }
 
   message(input: In): void {
+    if (--this.#requestsLeft < 0) return this.#stream.end(tooManyRequests());
     const request = this.#encoding.decode(METHODS.watch.request, input);
     switch (request.type) {
       case 'create':
@@ -413,6 +421,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   }
 
   #sendEncoded(encoded: Out): void {
+    this.#requestsLeft = Math.max(this.#requestsLeft + 1, UNANSWERED_MAX);
     if (!this.#stream.send(encoded)) this.#full = true;
   }
 
