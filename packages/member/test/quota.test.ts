@@ -103,3 +103,16 @@ test('no log entry carries the room while an older member could not read it', as
     [false, true],
   );
 });
+
+for (const quotaBytes of [500 * MB, Number.POSITIVE_INFINITY]) {
+  test(`a short transaction may not store more than 32 MiB again, with a quota of ${quotaBytes}`, async () => {
+    const { cluster, api, machine, together } = await limitedTo(quotaBytes);
+    const many = Array.from({ length: 34 }, (_, i) => utf8(`large${i}`));
+    for (const key of many) await cluster.wait(api.put({ key, value: new Uint8Array(MB) }));
+    const success = many.map((key): RequestOp => ({ type: 'put', put: { key, ignoreValue: true } }));
+    const before = machine.currentRevision;
+    assert.deepEqual(await together(1, () => api.txn({ ...COPY, success })), new Set(['TOO_MANY_OPS']));
+    assert.equal(machine.currentRevision, before);
+    await cluster.wait(api.txn({ ...COPY, success: success.slice(1) }));
+  });
+}

@@ -28,6 +28,9 @@ const ROOM_SINCE = 4;
 /** A read keeps compaction from freeing its revision, so one that has taken this long gives way to it. */
 const PINNED_MS = 30_000;
 
+/** Other writes wait while a command is stored, so it may keep no more than the largest request could bring. */
+const KEPT_MIB_MAX = 32;
+
 const tooMany = () => new KvError('TOO_MANY_REQUESTS');
 
 /** A read returns this if an image replaced the state under it, so that it has to start over. */
@@ -210,6 +213,10 @@ export class Calls {
   ): Promise<Result<T>> {
     const keeps = keepsValues(command);
     const keptBytes = keeps ? await this.#keptBytes(command, options) : 0;
+    if (keptBytes > KEPT_MIB_MAX * 1024 * 1024) {
+      const detail = `its puts with ignore_value store more than ${KEPT_MIB_MAX} MiB again: split it`;
+      throw new KvError('TOO_MANY_OPS', { detail });
+    }
     if (!this.member.machine.quotaAllows(command, keptBytes)) {
       await this.#writer(command, options);
       await this.#refuseIfFull(command, keptBytes, options);
@@ -229,9 +236,8 @@ export class Calls {
     }
   }
 
-  /** Measures the values that the command keeps, if there is a quota and the client may write them. */
+  /** Measures the values that the command keeps, if the client may write them. */
   async #keptBytes(command: Command, options: CallOptions): Promise<number> {
-    if (!Number.isFinite(this.member.machine.roomBytes)) return 0;
     this.admit(options);
     await this.#writer(command, options);
     for (;;) {
