@@ -4,7 +4,8 @@ import { test } from 'node:test';
 import { expectMarks, ManualClock, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
-import type { EtcdApi } from '../api.ts';
+import type { CallOptions, EtcdApi } from '../api.ts';
+import type { TxnRequest } from '../types.ts';
 import { createConcurrency } from './concurrency.ts';
 
 const name = utf8('my');
@@ -192,6 +193,78 @@ test('who observes an election sees its first leader although a compaction came 
   const { value } = await next;
   assert.equal(utf8Text(value.kv.value), 'me');
   await seen.return?.();
+});
+
+/** Contenders wait behind a holder. Their store passes each transaction through `gate`, which may throw or wait. */
+async function crowd(count: number) {
+  const { api, turns, keys } = made();
+  const clock = new ManualClock();
+  const store = { gate: async (_request: TxnRequest, _options?: CallOptions): Promise<void> => {} };
+  const recipes = createConcurrency(
+    withCall(api, 'txn', (request, options) => store.gate(request, options).then(() => api.txn(request))),
+    clock,
+  );
+  const gone = Array.from({ length: count + 1 }, () => new AbortController());
+  for (const [i, { signal }] of gone.entries()) {
+    const { id } = await api.leaseGrant({ id: BigInt(i + 1), ttlSeconds: 600 });
+    recipes.lock({ name, lease: id }, { signal }).catch(() => {});
+  }
+  const pass = async (ms: number): Promise<void> => {
+    for (let passed = 0; passed < ms; passed += 100) {
+      clock.advance(100);
+      await turns(1);
+    }
+  };
+  await pass(500);
+  const leave = (from = 1, to = gone.length): void => {
+    for (const each of gone.slice(from, to)) each.abort();
+  };
+  return { store, leave, pass, keys };
+}
+
+test('waiters that leave together do not overload the store with their removals', async () => {
+  const { store, leave, pass, keys } = await crowd(400);
+  let running = 0;
+  let most = 0;
+  store.gate = async () => {
+    most = Math.max(most, ++running);
+    await new Promise((resolve) => setImmediate(resolve));
+    running--;
+  };
+  leave();
+  await pass(1000);
+  assert.deepEqual([most, await keys()], [256, ['my/1']]);
+});
+
+for (const [seconds, left] of [
+  [20, ['my/1']],
+  [31, ['my/1', 'my/2']],
+] as const) {
+  test(`a removal is repeated for half a minute, here while the store refuses for ${seconds} s`, async () => {
+    const { store, leave, pass, keys } = await crowd(1);
+    const { gate } = store;
+    store.gate = () => Promise.reject(new KvError('TOO_MANY_REQUESTS'));
+    leave();
+    await pass(seconds * 1000);
+    store.gate = gate;
+    await pass(5000);
+    assert.deepEqual(await keys(), left);
+  });
+}
+
+test('a waiter that leaves stops its scan of the queue', async () => {
+  const { store, leave, pass } = await crowd(2);
+  const scans: (CallOptions | undefined)[] = [];
+  store.gate = async ({ compare }, options) => {
+    if (compare.length === 0) await new Promise(() => scans.push(options));
+  };
+  leave(1, 2);
+  await pass(500);
+  leave(2);
+  assert.deepEqual(
+    scans.map((options) => options?.signal?.aborted),
+    [true],
+  );
 });
 
 function bound(api: EtcdApi) {

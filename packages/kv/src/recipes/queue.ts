@@ -8,6 +8,7 @@ import {
   concatBytes,
   EMPTY_BYTES,
   equalBytes,
+  FairTurns,
   mark,
   prefixEnd,
   TextMap,
@@ -21,10 +22,16 @@ import { KeyEvents } from './key-events.ts';
 
 /** The TTL of the lease that is granted when the caller brings none. */
 const OWN_LEASE_TTL_SECONDS = 60;
-/** How often leaving the queue is tried while the cluster is between leaders. Each try waits as long as a request may. */
-const LEAVE_ATTEMPTS = 5;
-/** The first pause between attempts; it doubles each time. An overloaded member refuses without any delay. */
+/**
+ * A removal is tried for this long, which also bounds how many can wait. It must not be tried for ever, because its client
+ * may meanwhile have taken the same place again through another member.
+ */
+const LEAVE_MS = 30_000;
+/** The first and the longest pause between attempts. An overloaded member refuses without any delay. */
 const LEAVE_PAUSE_MS = 100;
+const LEAVE_PAUSE_MS_MAX = 3200;
+/** One closed connection can end more calls than a member accepts writes, so only this many removals run at a time. */
+const LEAVING_MAX = 256;
 /** Limits on the cache of each queue's newest key: the number of queues, and the length of a key. */
 const LAST_MAX = 1000;
 const LAST_KEY_BYTES = 1024;
@@ -124,6 +131,7 @@ export function revisionOf(header: ResponseHeader): number {
 export class Queue {
   readonly #api: EtcdApi;
   readonly #clock: Clock | undefined;
+  readonly #leaving = new FairTurns(LEAVING_MAX);
   readonly #standings = new TextMap<Standing>();
   /** The newest key that this process wrote to each queue. It is the next key's likely predecessor. */
   readonly #last = new Map<string, Uint8Array>();
@@ -176,7 +184,7 @@ export class Queue {
     } catch (error) {
       mark('kv: outcome-of-entering-a-queue-unknown');
       // The lease was granted for this call, so revoking it removes the key if the write did happen.
-      if (lease === 0n) await this.#take(() => this.#api.leaseRevoke({ id }, housekeeping(options)));
+      if (lease === 0n) await this.#take(options, (quiet) => this.#api.leaseRevoke({ id }, quiet));
       throw error;
     }
     const own = result.succeeded ? undefined : rangeOf(result, 0)[0];
@@ -293,8 +301,7 @@ export class Queue {
     { key, prefix, createRevision, lease, ownLease, created }: Taken,
     options: CallOptions,
   ): Promise<void> {
-    const quiet = housekeeping(options);
-    if (ownLease) return this.#take(() => this.#api.leaseRevoke({ id: lease }, quiet));
+    if (ownLease) return this.#take(options, (quiet) => this.#api.leaseRevoke({ id: lease }, quiet));
     if (!created) mark('kv: place-of-a-shared-lease-left');
     const remove: RequestOp = { type: 'deleteRange', deleteRange: { key } };
     const nobodyBefore: Compare = {
@@ -309,7 +316,7 @@ export class Queue {
       txn: { compare: [nobodyBefore], success: [], failure: [remove] },
     };
     const success = [created ? remove : unlessFirst];
-    return this.#take(() =>
+    return this.#take(options, (quiet) =>
       this.#api.txn({ compare: [createdAt(key, createRevision)], success, failure: [] }, quiet),
     );
   }
@@ -335,7 +342,8 @@ export class Queue {
         success: [read({ key, keysOnly: true }), read({ ...older, keysOnly: true })],
         failure: [],
       },
-      patiently(options),
+      // The read scans the whole queue, and its outcome matters only while the call waits.
+      { ...patiently(options), ...(options.signal && { signal: options.signal }) },
     );
   }
 
@@ -371,16 +379,22 @@ export class Queue {
     if (clock !== undefined) await new Promise<void>((resolve) => clock.schedule(ms, resolve));
   }
 
-  async #take(call: () => Promise<unknown>): Promise<void> {
-    for (let attempt = 1; attempt <= LEAVE_ATTEMPTS; attempt++) {
+  /** Repeats a call that removes a place until it succeeds or its time is up. Without a clock, only the pauses count. */
+  async #take(options: CallOptions, call: (quiet: CallOptions) => Promise<unknown>): Promise<void> {
+    let pausedMs = 0;
+    const nowMs = () => this.#clock?.nowMs() ?? pausedMs;
+    const endMs = nowMs() + LEAVE_MS;
+    const attempt = async () => nowMs() < endMs && call(housekeeping(options));
+    for (let pauseMs = LEAVE_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LEAVE_PAUSE_MS_MAX)) {
       try {
-        await call();
+        await this.#leaving.run(options.caller, attempt);
         return;
       } catch (error) {
         const { code, row } = KvError.from(error);
         if (!row.retryable || code === 'STOPPED') return;
         mark('kv: leaving-a-queue-tried-again');
-        if (attempt < LEAVE_ATTEMPTS) await this.#pause(LEAVE_PAUSE_MS * 2 ** (attempt - 1));
+        await this.#pause(pauseMs);
+        pausedMs += pauseMs;
       }
     }
   }
