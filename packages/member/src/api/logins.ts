@@ -44,7 +44,7 @@ export class Logins {
       if (user?.noPassword) throw new KvError('AUTH_NO_PASSWORD_USER');
       // A retry need not check the password again if the stored hash is unchanged.
       if (right === undefined || right !== user?.hashedPassword) {
-        await this.#checkPassword({ name, password }, user?.hashedPassword, endMs, options.source);
+        await this.#checkPassword({ name, password }, user?.hashedPassword, endMs, options);
         right = user?.hashedPassword;
         if (this.#auth.revision !== revision) {
           mark('member: users-changed-during-a-password-check');
@@ -90,11 +90,11 @@ export class Logins {
     { name, password }: Credentials,
     hashed: string | undefined,
     endMs: number,
-    source: string | undefined,
+    { source, caller }: CallOptions,
   ): Promise<void> {
     let right: boolean;
     try {
-      right = await this.#inTime(this.#guard.check(name, password, hashed, source), endMs, source);
+      right = await this.#inTime(this.#guard.check(name, password, hashed, source, caller), endMs, source);
     } catch (error) {
       if (KvError.from(error).code === 'TOO_MANY_LOGINS') {
         const text = 'a login was refused unchecked: too many are waiting, or too many before it were wrong';

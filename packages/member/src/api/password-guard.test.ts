@@ -297,3 +297,64 @@ test('names of megabytes are not kept', async () => {
   assert.equal(kept[0], name);
   assert.ok((kept[1] as string).length < 100);
 });
+
+/** Ann's password is remembered, and guesses at other names from address `a` keep the hasher busy. */
+async function crowded(others: number, caller?: { over: boolean }) {
+  const clock = new ManualClock();
+  const { hasher, count, hold, release } = counting();
+  const guard = new PasswordGuard(clock, hasher);
+  await guard.check('ann', 'x', '#x', 'home');
+  count.verified = 0;
+  hold();
+  const ask = (...asked: Parameters<PasswordGuard['check']>) =>
+    guard.check(...asked).catch((error: KvError) => error.code);
+  const flood = Array.from({ length: others }, (_, i) => ask(`name ${i}`, 'y', undefined, 'a', caller));
+  await new Promise((resolve) => setImmediate(resolve));
+  const finish = () => {
+    release();
+    return settle(clock, Promise.all(flood));
+  };
+  return { clock, count, ask, finish };
+}
+
+for (const [others, fate] of [
+  [WAITING_PER_SOURCE_MAX, 'are refused'],
+  [10, 'still wait'],
+] as const) {
+  for (const [guesses, sourceOf] of [
+    [3, () => 'a'],
+    [30, (i: number) => `b${i}`],
+  ] as const) {
+    test(`a remembered password cannot be guessed at full speed by ${guesses} guesses that ${fate}`, async () => {
+      const { ask, finish } = await crowded(others);
+      const more = others === WAITING_PER_SOURCE_MAX && guesses === 30 ? WAITING_MAX - others : 0;
+      for (let i = 0; i < more; i++) void ask(`name ${i}`, 'y', undefined, 'c');
+      for (let i = 0; i < guesses; i++) void ask('ann', `guess ${i}`, '#x', sourceOf(i));
+      const unanswered = () => new Promise((resolve) => setImmediate(resolve, 'waits'));
+      await unanswered();
+      assert.notEqual(await Promise.race([ask('ann', 'x', '#x', sourceOf(guesses)), unanswered()]), true);
+      assert.equal(await ask('ann', 'x', '#x', 'home'), true);
+      await finish();
+    });
+  }
+}
+
+test('the passwords of clients that have gone are not checked, unless they were sent again', async () => {
+  const caller = { over: false };
+  const { count, ask, finish } = await crowded(100, caller);
+  const first = ask('bob', 'z', '#z', 'a', caller);
+  void ask('bob', 'z', '#z', 'a');
+  caller.over = true;
+  await finish();
+  assert.deepEqual([await first, count.verified], [true, 3]);
+});
+
+test('a password that nobody has sent for a long time is not checked', async () => {
+  const { clock, count, ask, finish } = await crowded(100);
+  const first = ask('bob', 'z', '#z', 'a');
+  clock.advance(8000);
+  void ask('bob', 'z', '#z', 'a');
+  clock.advance(8000);
+  await finish();
+  assert.deepEqual([await first, count.verified], [true, 3]);
+});

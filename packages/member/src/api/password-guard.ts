@@ -9,6 +9,8 @@ export const WAITING_PER_SOURCE_MAX = 512;
 const WAITING_KNOWN_MAX = 64;
 /** A correct password needs no new check for this long after its last login. */
 const REMEMBERED_MS = 10 * 60_000;
+/** A password that was last sent this long ago is not checked. A client that keeps trying keeps its place. */
+const WANTED_MS = 10_000;
 /** The first rules apply to one name from one source, the second to one name from all unknown sources together. */
 const OWN_RULES: LineRules = { free: 3, atOnce: 4, slowestMs: 1000 };
 const STRANGERS_RULES: LineRules = { free: 30, atOnce: 32, slowestMs: 200 };
@@ -18,7 +20,9 @@ const RECORDS_MAX = 4096;
 const NAME_CHARS_MAX = 64;
 
 type Lines = Map<string, GuessLine>;
-type Asked = { readonly attempt: Attempt; readonly answer: Promise<boolean> };
+type Sent = Attempt & { lastMs: number };
+type Asked = { readonly attempt: Sent; readonly answer: Promise<boolean> };
+type Client = { readonly over: boolean };
 type Question = {
   readonly name: string;
   readonly password: string;
@@ -26,6 +30,8 @@ type Question = {
   /** The client's network, or '' where that is not known. */
   readonly from: string;
   readonly isKnown: boolean;
+  /** The client that sent it first. */
+  readonly client: Client | undefined;
 };
 
 /**
@@ -52,6 +58,12 @@ export class PasswordGuard {
   readonly #asked = new Map<string, Asked>();
   /** Counts the repetitions of refused attempts, so that a client that retries goes before a newcomer. */
   readonly #refused = new Map<string, number>();
+  /**
+   * Counts the attempts that missed the cache and have had no check, for each pair of source and name and for each name.
+   * A miss already tells a guesser that the password is wrong, even if the attempt is then refused or abandoned.
+   */
+  readonly #ownMisses = new Map<string, number>();
+  readonly #strangersMisses = new Map<string, number>();
   readonly #waitingBySource = new Map<string, number>();
   readonly #turns: FairTurns;
   #waiting = 0;
@@ -69,16 +81,26 @@ export class PasswordGuard {
 
   /**
    * Resolves with whether the password is correct. `hashed` is `undefined` for an unknown user, and `source` is the
-   * client's address. Rejects with `TOO_MANY_LOGINS`, without a check, if too many attempts wait.
+   * client's address. Rejects with `TOO_MANY_LOGINS`, without a check, if too many attempts wait or nobody waits for
+   * this one any more.
    */
-  check(user: string, password: string, hashed: string | undefined, source?: string): Promise<boolean> {
+  check(
+    user: string,
+    password: string,
+    hashed: string | undefined,
+    source?: string,
+    client?: Client,
+  ): Promise<boolean> {
     const name = user.length <= NAME_CHARS_MAX ? user : this.#hasher.digest(user);
     const from = networkOf(source ?? '');
     const both = `${from} ${name}`;
     const isKnown = this.#known.has(both);
     const digest = this.#hasher.digest(JSON.stringify([name, hashed, password]));
-    const isSlowed = this.#own.get(both)?.isSlowed || (!isKnown && this.#strangers.get(name)?.isSlowed);
-    if (hashed !== undefined && !isSlowed && this.#remembers(digest)) {
+    const isSlowed =
+      isSuspect(both, this.#own, this.#ownMisses, OWN_RULES) ||
+      (!isKnown && isSuspect(name, this.#strangers, this.#strangersMisses, STRANGERS_RULES));
+    const isCacheAsked = hashed !== undefined && !isSlowed;
+    if (isCacheAsked && this.#remembers(digest)) {
       this.#wasRight(both, digest);
       return Promise.resolve(true);
     }
@@ -86,13 +108,24 @@ export class PasswordGuard {
     const asked = this.#asked.get(question);
     if (asked !== undefined) {
       asked.attempt.times++;
+      asked.attempt.lastMs = this.#clock.nowMs();
       return asked.answer;
     }
-    const attempt = { times: 1 + (this.#refused.get(question) ?? 0) };
+    const attempt = { times: 1 + (this.#refused.get(question) ?? 0), lastMs: this.#clock.nowMs() };
+    const countMiss = (change: number): void => {
+      if (!isCacheAsked) return;
+      add(this.#ownMisses, both, change);
+      if (!isKnown) add(this.#strangersMisses, name, change);
+    };
+    countMiss(1);
     const look = async (): Promise<boolean> => {
       try {
-        const right = await this.#look({ name, password, hashed, from, isKnown }, attempt);
-        if (right) this.#wasRight(both, digest);
+        const right = await this.#look({ name, password, hashed, from, isKnown, client }, attempt);
+        countMiss(-1);
+        if (right) {
+          this.#ownMisses.delete(both);
+          this.#wasRight(both, digest);
+        }
         this.#refused.delete(question);
         return right;
       } catch (error) {
@@ -107,12 +140,16 @@ export class PasswordGuard {
     return answer;
   }
 
-  #look(question: Question, attempt: Attempt): Promise<boolean> {
-    const { name, password, hashed, from, isKnown } = question;
+  #look(question: Question, attempt: Sent): Promise<boolean> {
+    const { name, password, hashed, from, isKnown, client } = question;
+    const isAbandoned = () =>
+      (attempt.times === 1 && client?.over) || this.#clock.nowMs() - attempt.lastMs > WANTED_MS;
     // A known client has its own queue, so it does not wait for an attacker behind the same address.
     const turn = isKnown ? `${from} known` : from;
     const verify = () =>
-      this.#turns.run({ address: turn, connection: name }, () => this.#verify(password, hashed));
+      this.#turns.run({ address: turn, connection: name }, () =>
+        isAbandoned() ? Promise.reject(tooMany()) : this.#verify(password, hashed),
+      );
     const asStranger = () => this.#inLine(this.#strangers, name, STRANGERS_RULES, attempt, verify);
     return this.#counted(from, isKnown, () =>
       this.#inLine(this.#own, `${from} ${name}`, OWN_RULES, attempt, isKnown ? verify : asStranger),
@@ -186,6 +223,16 @@ export class PasswordGuard {
     if (left === 0) this.#waitingBySource.delete(from);
     else this.#waitingBySource.set(from, left);
   }
+}
+
+function isSuspect(key: string, lines: Lines, misses: Map<string, number>, { free }: LineRules): boolean {
+  return lines.get(key)?.isSlowed || (misses.get(key) ?? 0) >= free;
+}
+
+function add(counts: Map<string, number>, key: string, change: number): void {
+  const count = (counts.get(key) ?? 0) + change;
+  if (count > 0) remember(counts, key, count);
+  else counts.delete(key);
 }
 
 function remember(records: Map<string, number>, key: string, value: number): void {
