@@ -20,6 +20,7 @@ import {
   transportClosing,
 } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
+import { streamCaller } from '../middleware/http-caller.ts';
 import type { EtcdJsonDeps } from './etcd-json.ts';
 
 /** Where a stream's responses go: an HTTP response or a WebSocket. An error that ends it becomes the last line. */
@@ -97,8 +98,7 @@ export class JsonStream implements CallStream<JsonLine> {
   #resumeBody: (() => void) | undefined;
 
   constructor(deps: StreamDeps, { route, output, options, holder }: StreamStart, onClose: () => void) {
-    const { connection, address } = holder;
-    this.options = { ...options, source: address, caller: { connection, address, over: false } };
+    this.options = { ...options, source: holder.address, caller: streamCaller(holder, () => this.#closed) };
     this.#deps = deps;
     this.#method = route.method;
     this.#output = output;

@@ -2,6 +2,17 @@ import type { ServerResponse } from 'node:http';
 import type { BudgetShare, Holder } from '@muster/base';
 import type { Caller } from '@muster/kv';
 
+/** Returns the caller of a stream, which charges its client's budget itself. */
+export function streamCaller({ connection, address }: Holder, isOver: () => boolean): Caller {
+  return {
+    connection,
+    address,
+    get over() {
+      return isOver();
+    },
+  };
+}
+
 /** A client that awaits an HTTP response. Its reads are charged to its budget and stop when it disconnects. */
 export class HttpCaller implements Caller {
   readonly connection: object;

@@ -82,3 +82,15 @@ test('a hash stops when its client is gone, also if the call has no signal', asy
   await assert.rejects(service.hash(gone), { code: 'CANCELED' });
   await assert.rejects(service.hashKv({ revision: 0 }, gone), { code: 'CANCELED' });
 });
+
+test('the token of a watch that was canceled while it waited is not checked', async () => {
+  const checked: string[] = [];
+  const verify = async (token: string) => void checked.push(token);
+  const signedTokens = { recall: () => undefined, verify };
+  const { watch } = watchService(new Calls(withReader().member, { signedTokens } as unknown as AuthPorts));
+  const caller = { address: '10.0.0.1', connection: {}, over: false };
+  const handles = ['first', 'gone', 'last'].map((token) => watch({ key }, () => true, { token, caller }));
+  handles[1]?.cancel();
+  await new Promise((resolve) => setImmediate(resolve));
+  assert.deepEqual(checked, ['first', 'last']);
+});

@@ -1,18 +1,20 @@
 import type { WatchHandle } from '@muster/kv';
 
-/** Returns a handle for a watch whose right is still being checked. `begin` must resolve even for a refused watch. */
-export function lateWatch(begin: Promise<() => WatchHandle>): WatchHandle {
+/**
+ * Returns a handle for a watch whose right is still being checked. `begin` must resolve even for a refused watch.
+ * Canceling sets `caller.over`, so that the check can stop.
+ */
+export function lateWatch(begin: Promise<() => WatchHandle>, caller = { over: false }): WatchHandle {
   let handle: WatchHandle | undefined;
-  let over = false;
   let wantsProgress = false;
   void begin.then((start) => {
-    if (over) return;
+    if (caller.over) return;
     handle = start();
     if (wantsProgress) handle.requestProgress();
   });
   return {
     cancel: () => {
-      over = true;
+      caller.over = true;
       handle?.cancel();
     },
     resume: () => handle?.resume(),

@@ -47,13 +47,23 @@ function open(calls: Calls, request: WatchRequest, sink: WatchSink, options: Cal
     mark('member: rights-gone-while-a-watch-waited');
     return member.hub.refuse(sink, reason);
   };
+  // A stream outlives its watches, so its caller cannot say whether this one is still wanted.
+  const asking = {
+    ...options,
+    caller: {
+      connection: options.caller?.connection ?? member,
+      address: options.caller?.address,
+      over: false,
+    },
+  };
   try {
-    const origin = calls.gate.identify(options);
+    const origin = calls.gate.identify(asking);
     if (!(origin instanceof Promise) && reasonAgainst(origin) === undefined) {
       return start(member, request, sink, options, origin);
     }
     const check: Check = (auth, now) => checkRead(auth, now, key, request.rangeEnd);
-    return lateWatch(calls.permit(options, check, origin).then(startLate, (error) => () => refuse(error)));
+    const begin = calls.permit(asking, check, origin).then(startLate, (error) => () => refuse(error));
+    return lateWatch(begin, asking.caller);
   } catch (error) {
     return refuse(error);
   }

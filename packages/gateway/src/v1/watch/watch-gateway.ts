@@ -91,7 +91,7 @@ export class WatchGateway implements StreamOwner {
     // cluster's state is most useful on a cut-off member, so it needs no leader.
     const { call } = request;
     const { header } = await this.#context.api.status(
-      selection === 'cluster' ? this.#context.aloneCall(call) : { ...call, ...this.#context.watchCall(call) },
+      selection === 'cluster' ? this.#context.aloneCall(call) : { ...call, requireLeader: 'lasting' },
     );
     const epoch = this.#context.epochOf(header);
     // A stream starts when it is created, and that of a HEAD response would never be read or cancelled.

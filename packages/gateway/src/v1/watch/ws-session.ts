@@ -15,6 +15,7 @@ import {
 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import type { RawData, WebSocket } from 'ws';
+import { streamCaller } from '../../middleware/http-caller.ts';
 import { holderOf } from '../../middleware/request-body.ts';
 import { textFrame } from '../../outbox/framing.ts';
 import { Outbox, type Outboxes } from '../../outbox/outbox.ts';
@@ -186,7 +187,8 @@ export class WsSession {
     this.#state = 'welcoming';
     const context = this.#context;
     try {
-      const { header } = await context.api.status(context.aloneCall(this.#call()));
+      const caller = streamCaller(this.#hooks.holder, () => this.#ended());
+      const { header } = await context.api.status({ ...context.aloneCall(this.#call()), caller });
       if (this.#ended()) return;
       this.#epoch = context.epochOf(header);
       this.#newest = revisionOf(header);
