@@ -138,6 +138,7 @@ class Recipes implements ConcurrencyApi {
       if (!place.hasValue) await this.#proclaim(place, request.value, options);
       const header = waiting ? await this.#queue.turn(place, options) : place.header;
       waiting = false;
+      if (!place.created && place.hasValue) await this.#queue.adopt(place, options);
       await this.#newsOfClients();
       throwIfAborted(options.signal);
       this.#queue.hold(place, options);

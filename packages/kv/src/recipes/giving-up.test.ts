@@ -1,7 +1,7 @@
 /** Queues of locks and elections where the store fails, is compacted, or one lease stands for two callers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectMarks, ManualClock, utf8, utf8Text } from '@muster/base';
+import { deferred, expectMarks, ManualClock, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import type { CallOptions, EtcdApi } from '../api.ts';
@@ -270,4 +270,44 @@ test('a waiter that leaves stops its scan of the queue', async () => {
 function bound(api: EtcdApi) {
   const recipes = createConcurrency(api);
   return { lock: recipes.lock.bind(recipes), unlock: recipes.unlock.bind(recipes) };
+}
+
+for (const recipe of ['lock', 'campaign'] as const) {
+  /** A waiter gives up at a member whose removal is held back, and the holder releases the lock meanwhile. */
+  async function withLateRemoval() {
+    const { api, turns, keys } = made();
+    for (const id of [1n, 2n]) await api.leaseGrant({ id, ttlSeconds: 60 });
+    const request = { name, lease: 2n, value: utf8('v') };
+    const { key } = await createConcurrency(api).lock({ name, lease: 1n });
+    const gone = new AbortController();
+    const delay = deferred<void>();
+    const slow = withCall(api, 'txn', async (txn) => {
+      if (gone.signal.aborted) await delay.promise;
+      return api.txn(txn);
+    });
+    const waiting = createConcurrency(slow)[recipe](request, { signal: gone.signal });
+    const canceled = assert.rejects(waiting, { code: 'CANCELED' });
+    await turns();
+    gone.abort();
+    await api.deleteRange({ key });
+    const remove = (): Promise<void> => {
+      delay.resolve();
+      return canceled;
+    };
+    return { api, keys, request, remove };
+  }
+
+  test(`a late removal does not take what a retry through another member holds: ${recipe}`, async () => {
+    const { api, keys, request, remove } = await withLateRemoval();
+    await createConcurrency(api)[recipe](request);
+    await remove();
+    assert.deepEqual(await keys(), ['my/2']);
+  });
+
+  test(`a retry fails if the removal comes just before it reports the key as held: ${recipe}`, async () => {
+    const { api, keys, request, remove } = await withLateRemoval();
+    const overtaken = withCall(api, 'txn', (txn) => api.txn(txn).finally(remove));
+    await assert.rejects(createConcurrency(overtaken)[recipe](request), { code: 'SESSION_EXPIRED' });
+    assert.deepEqual(await keys(), []);
+  });
 }

@@ -22,10 +22,7 @@ import { KeyEvents } from './key-events.ts';
 
 /** The TTL of the lease that is granted when the caller brings none. */
 const OWN_LEASE_TTL_SECONDS = 60;
-/**
- * A removal is tried for this long, which also bounds how many can wait. It must not be tried for ever, because its client
- * may meanwhile have taken the same place again through another member.
- */
+/** A removal is tried for this long, which also bounds how many can wait. */
 const LEAVE_MS = 30_000;
 /** The first and the longest pause between attempts. An overloaded member refuses without any delay. */
 const LEAVE_PAUSE_MS = 100;
@@ -92,6 +89,13 @@ export const createdAt = (key: Uint8Array, revision: number): Compare => ({
   target: 'create',
   result: 'equal',
   operand: { kind: 'create', number: revision },
+});
+
+const writtenOnce = (key: Uint8Array): Compare => ({
+  key,
+  target: 'version',
+  result: 'equal',
+  operand: { kind: 'version', number: 1 },
 });
 
 const read = (range: RangeRequest): RequestOp => ({ type: 'range', range });
@@ -242,6 +246,27 @@ export class Queue {
     }
   }
 
+  /**
+   * Must precede `hold` for a key that the call did not create. The call that did may have been aborted at another member,
+   * whose removal can come late. That removal spares a key that was written again, so this writes it, once. Rejects with
+   * SESSION_EXPIRED if the removal came first.
+   */
+  async adopt({ key, createRevision }: Place, options: CallOptions): Promise<void> {
+    const rewrite: RequestOp = {
+      type: 'put',
+      put: { key, value: NO_VALUE, ignoreValue: true, ignoreLease: true },
+    };
+    const once: RequestOp = {
+      type: 'txn',
+      txn: { compare: [writtenOnce(key)], success: [rewrite], failure: [] },
+    };
+    const { succeeded } = await this.#api.txn(
+      { compare: [createdAt(key, createRevision)], success: [once], failure: [] },
+      patiently(options),
+    );
+    if (!succeeded) throw new KvError('SESSION_EXPIRED');
+  }
+
   /** Ends a call that has acquired the lock or leadership. */
   hold(place: Place, options: CallOptions): void {
     place.standing.heldSince = place.createRevision;
@@ -294,8 +319,8 @@ export class Queue {
   }
 
   /**
-   * Removes a place. A key that predates the call stays if it is first by now, because a call through another member
-   * may have reported it as held.
+   * Removes a place. A key that predates the call or was adopted since stays if it is first by now, because a call through
+   * another member may have reported it as held.
    */
   #remove(
     { key, prefix, createRevision, lease, ownLease, created }: Taken,
@@ -315,7 +340,11 @@ export class Queue {
       type: 'txn',
       txn: { compare: [nobodyBefore], success: [], failure: [remove] },
     };
-    const success = [created ? remove : unlessFirst];
+    const unlessAdopted: RequestOp = {
+      type: 'txn',
+      txn: { compare: [writtenOnce(key)], success: [remove], failure: [unlessFirst] },
+    };
+    const success = [created ? unlessAdopted : unlessFirst];
     return this.#take(options, (quiet) =>
       this.#api.txn({ compare: [createdAt(key, createRevision)], success, failure: [] }, quiet),
     );
