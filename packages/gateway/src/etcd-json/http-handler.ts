@@ -17,6 +17,7 @@ import {
 import type { BodyDeadline } from '../middleware/body-deadline.ts';
 import type { RawHeaders } from '../middleware/cors.ts';
 import type { OpenRequests } from '../middleware/open-requests.ts';
+import { probeIfUnanswered } from '../middleware/quiet-input.ts';
 import { type BodyFailure, holderOf, readRequestBody } from '../middleware/request-body.ts';
 import { apart, httpChunks } from '../outbox/framing.ts';
 import { Outbox, Outboxes } from '../outbox/outbox.ts';
@@ -31,6 +32,9 @@ const TEXT_TYPE: RawHeaders = [
   'X-Content-Type-Options',
   'nosniff',
 ];
+
+/** JSON allows this between messages. */
+const SPACE = Buffer.from(' ');
 
 const POST_ONLY = new GrpcStatus(GrpcCode.UNIMPLEMENTED, 'Method Not Allowed');
 
@@ -117,6 +121,12 @@ export class EtcdHttpHandler {
     req.on('data', (chunk: Buffer) => {
       if (!open.push(chunk, () => req.resume())) req.pause();
     });
+    // Flow control keeps the unread input of HTTP/2 short.
+    if (req.httpVersionMajor === 1)
+      req.on(
+        'data',
+        probeIfUnanswered(req.socket, this.#options.clock, () => output.probe()),
+      );
     req.on('end', () => open.endInput());
     req.on('error', () => open.close());
     res.on('close', () => open.close());
@@ -188,6 +198,11 @@ class HttpOutput implements LineOutput {
     return this.#outbox.hasRoom;
   }
 
+  /** Writes something that is no message. */
+  probe(): void {
+    if (!this.#res.writableEnded && !this.#res.destroyed) this.send(SPACE);
+  }
+
   end(error?: GrpcStatus): void {
     const res = this.#res;
     if (this.#outbox === undefined && error !== undefined) {
@@ -202,6 +217,7 @@ class HttpOutput implements LineOutput {
   }
 
   refuse(error: GrpcStatus): void {
+    if (this.#outbox !== undefined) return this.end(error);
     send(this.#res, httpStatusOfGrpc(error.code), [...this.#cors, ...JSON_TYPE], errorBody(error));
     this.#release();
   }

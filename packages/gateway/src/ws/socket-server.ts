@@ -7,6 +7,7 @@ import { etcdSocketPath } from '../etcd-json/paths.ts';
 import type { GatewayLimits } from '../limits.ts';
 import type { CommonNameCheck } from '../middleware/common-name.ts';
 import type { PageGuard } from '../middleware/page-guard.ts';
+import { probeIfUnanswered } from '../middleware/quiet-input.ts';
 import { holderOf } from '../middleware/request-body.ts';
 import { lineFrames } from '../outbox/framing.ts';
 import { Outboxes } from '../outbox/outbox.ts';
@@ -110,6 +111,10 @@ export class SocketServer {
 
   #acceptEtcd(ws: WebSocket, req: IncomingMessage, path: string): void {
     this.#track(ws, req, this.#deps.limits.bodyBytes);
+    req.socket.on(
+      'data',
+      probeIfUnanswered(req.socket, this.#deps.clock, () => ws.ping()),
+    );
     serveEtcdSocket(this.#etcdDeps, ws, req, path);
   }
 
