@@ -1659,7 +1659,11 @@ components:
           type: string
           description: "Go's etcd resolver finds it as `etcd:///<this>` while it is `up` and not `critical`."
         override: { $ref: "#/components/schemas/InstanceOverride" }
-        malformed: { type: boolean, description: The stored value is not an instance document. }
+        malformed:
+          {
+            type: boolean,
+            description: The stored value is not an instance document. The instance counts as `down`.,
+          }
         registeredAt:
           type: string
           format: date-time

@@ -19,7 +19,7 @@ export type Group = {
   readonly trouble: number;
 };
 
-/** The word in the status column. A malformed document has no status, although the API gives it the default, `up`. */
+/** The word in the status column. A malformed document has no status, although the API shows it as `down`. */
 export function stateOf({ instance, gone }: Row): string {
   return gone ?? (instance.malformed ? 'malformed' : instance.suspect ? 'suspect' : instance.status);
 }

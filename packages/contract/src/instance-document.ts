@@ -64,7 +64,7 @@ export function shownInstance(
 ): Instance {
   const stored = decodeStored(kv.value);
   const { override, weight, tags, metadata, ...own }: StoredInstance = stored ?? {
-    status: 'up',
+    status: 'down',
     health: 'unknown',
   };
   return {

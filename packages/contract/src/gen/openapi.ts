@@ -820,7 +820,7 @@ export interface components {
             /** @description Go's etcd resolver finds it as `etcd:///<this>` while it is `up` and not `critical`. */
             etcdNaming?: string;
             override?: components["schemas"]["InstanceOverride"];
-            /** @description The stored value is not an instance document. */
+            /** @description The stored value is not an instance document. The instance counts as `down`. */
             malformed?: boolean;
             /**
              * Format: date-time

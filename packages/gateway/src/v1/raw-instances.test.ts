@@ -79,6 +79,14 @@ test('the list of services does not count a malformed document as up', async () 
   ]);
 });
 
+test('a filter for instances that are up does not select a malformed document', async () => {
+  const { ask } = testV1();
+  await ask('/v1/kv//muster/default/services/config/bad', { method: 'PUT', body: 'null' });
+  const listed = async (query: string) =>
+    (await json<{ instances: Instance[] }>(ask(`/v1/services/config/instances${query}`))).instances.length;
+  assert.deepEqual([await listed(''), await listed('?status=up')], [1, 0]);
+});
+
 test('a patch does not turn a malformed document into an instance that is up', async () => {
   const { api, ask, raw, patch, overrides } = registry();
   await raw('config/a', { url: 'http://a:1' });
