@@ -5,6 +5,7 @@ import { deferred, expectMarks, ManualClock, utf8, utf8Text } from '@muster/base
 import { KvError } from '@muster/contract';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import type { CallOptions, EtcdApi } from '../api.ts';
+import { workOf } from '../command-work.ts';
 import type { TxnRequest } from '../types.ts';
 import { createConcurrency } from './concurrency.ts';
 
@@ -236,6 +237,15 @@ test('waiters that leave together do not overload the store with their removals'
   assert.deepEqual([most, await keys()], [256, ['my/1']]);
 });
 
+test("a waiter's removal compares no range, which a member would scan and then apply alone", async () => {
+  const { store, leave, pass, keys } = await crowd(2);
+  const reads: unknown[] = [];
+  store.gate = async (txn) => void reads.push(...workOf({ type: 'txn', txn }).reads);
+  leave();
+  await pass(500);
+  assert.deepEqual([reads.length, await keys()], [0, ['my/1']]);
+});
+
 for (const [seconds, left] of [
   [20, ['my/1']],
   [31, ['my/1', 'my/2']],
@@ -273,8 +283,8 @@ function bound(api: EtcdApi) {
 }
 
 for (const recipe of ['lock', 'campaign'] as const) {
-  /** A waiter gives up at a member whose removal is held back, and the holder releases the lock meanwhile. */
-  async function withLateRemoval() {
+  /** A waiter gives up at a member whose removal is held back, and the holder may release the lock meanwhile. */
+  async function withLateRemoval(isReleased = true) {
     const { api, turns, keys } = made();
     for (const id of [1n, 2n]) await api.leaseGrant({ id, ttlSeconds: 60 });
     const request = { name, lease: 2n, value: utf8('v') };
@@ -289,7 +299,7 @@ for (const recipe of ['lock', 'campaign'] as const) {
     const canceled = assert.rejects(waiting, { code: 'CANCELED' });
     await turns();
     gone.abort();
-    await api.deleteRange({ key });
+    if (isReleased) await api.deleteRange({ key });
     const remove = (): Promise<void> => {
       delay.resolve();
       return canceled;
@@ -302,6 +312,13 @@ for (const recipe of ['lock', 'campaign'] as const) {
     await createConcurrency(api)[recipe](request);
     await remove();
     assert.deepEqual(await keys(), ['my/2']);
+  });
+
+  test(`a late removal takes a key that was written again but still waits: ${recipe}`, async () => {
+    const { api, keys, request, remove } = await withLateRemoval(false);
+    await api.put({ key: utf8('my/2'), value: request.value, lease: 2n });
+    await remove();
+    assert.deepEqual(await keys(), ['my/1']);
   });
 
   test(`a retry fails if the removal comes just before it reports the key as held: ${recipe}`, async () => {

@@ -342,12 +342,18 @@ export class Queue {
     };
     const unlessAdopted: RequestOp = {
       type: 'txn',
-      txn: { compare: [writtenOnce(key)], success: [remove], failure: [unlessFirst] },
+      txn: { compare: [writtenOnce(key)], success: [remove], failure: [] },
     };
-    const success = [created ? unlessAdopted : unlessFirst];
-    return this.#take(options, (quiet) =>
-      this.#api.txn({ compare: [createdAt(key, createRevision)], success, failure: [] }, quiet),
-    );
+    return this.#take(options, async (quiet) => {
+      const ifThere = (op: RequestOp) =>
+        this.#api.txn({ compare: [createdAt(key, createRevision)], success: [op], failure: [] }, quiet);
+      // A compare of a range costs a scan of the queue even in a branch that is not taken, so it is sent only if needed.
+      if (created) {
+        const [inner] = (await ifThere(unlessAdopted)).responses;
+        if (inner?.type !== 'txn' || inner.txn.succeeded) return;
+      }
+      await ifThere(unlessFirst);
+    });
   }
 
   /** A lease of a minute that nobody keeps alive. */
