@@ -358,3 +358,15 @@ test('a password that nobody has sent for a long time is not checked', async () 
   await finish();
   assert.deepEqual([await first, count.verified], [true, 3]);
 });
+
+test('abandoned logins with the right password do not keep new addresses from the cache', async () => {
+  const caller = { over: false };
+  const { count, ask, finish } = await crowded(10);
+  const fleet = Array.from({ length: 30 }, (_, i) => ask('bob', 'z', '#z', `b${i}`, caller));
+  caller.over = true;
+  await finish();
+  assert.deepEqual(new Set(await Promise.all(fleet)), new Set(['TOO_MANY_LOGINS']));
+  count.verified = 0;
+  for (let i = 0; i < 5; i++) assert.equal(await ask('bob', 'z', '#z', `c${i}`), true);
+  assert.equal(count.verified, 1);
+});

@@ -20,6 +20,7 @@ const RECORDS_MAX = 4096;
 const NAME_CHARS_MAX = 64;
 
 type Lines = Map<string, GuessLine>;
+type Misses = Map<string, Set<string>>;
 type Sent = Attempt & { lastMs: number };
 type Asked = { readonly attempt: Sent; readonly answer: Promise<boolean> };
 type Client = { readonly over: boolean };
@@ -59,11 +60,12 @@ export class PasswordGuard {
   /** Counts the repetitions of refused attempts, so that a client that retries goes before a newcomer. */
   readonly #refused = new Map<string, number>();
   /**
-   * Counts the attempts that missed the cache and have had no check, for each pair of source and name and for each name.
-   * A miss already tells a guesser that the password is wrong, even if the attempt is then refused or abandoned.
+   * The digests that missed the cache and have had no check, for each pair of source and name and for each name. A miss
+   * already tells a guesser that the password is wrong, even if the attempt is then refused or abandoned. Many services
+   * that send one password make only one guess.
    */
-  readonly #ownMisses = new Map<string, number>();
-  readonly #strangersMisses = new Map<string, number>();
+  readonly #ownMisses: Misses = new Map();
+  readonly #strangersMisses: Misses = new Map();
   readonly #waitingBySource = new Map<string, number>();
   readonly #turns: FairTurns;
   #waiting = 0;
@@ -112,16 +114,14 @@ export class PasswordGuard {
       return asked.answer;
     }
     const attempt = { times: 1 + (this.#refused.get(question) ?? 0), lastMs: this.#clock.nowMs() };
-    const countMiss = (change: number): void => {
-      if (!isCacheAsked) return;
-      add(this.#ownMisses, both, change);
-      if (!isKnown) add(this.#strangersMisses, name, change);
-    };
-    countMiss(1);
+    if (isCacheAsked) addMiss(this.#ownMisses, both, digest);
+    if (isCacheAsked && !isKnown) addMiss(this.#strangersMisses, name, digest);
     const look = async (): Promise<boolean> => {
       try {
         const right = await this.#look({ name, password, hashed, from, isKnown, client }, attempt);
-        countMiss(-1);
+        dropMiss(this.#ownMisses, both, digest);
+        // The failure of a known source does not count among the strangers', so their miss has to stay.
+        if (right || !isKnown) dropMiss(this.#strangersMisses, name, digest);
         if (right) {
           this.#ownMisses.delete(both);
           this.#wasRight(both, digest);
@@ -225,17 +225,21 @@ export class PasswordGuard {
   }
 }
 
-function isSuspect(key: string, lines: Lines, misses: Map<string, number>, { free }: LineRules): boolean {
-  return lines.get(key)?.isSlowed || (misses.get(key) ?? 0) >= free;
+function isSuspect(key: string, lines: Lines, misses: Misses, { free }: LineRules): boolean {
+  return lines.get(key)?.isSlowed || (misses.get(key)?.size ?? 0) >= free;
 }
 
-function add(counts: Map<string, number>, key: string, change: number): void {
-  const count = (counts.get(key) ?? 0) + change;
-  if (count > 0) remember(counts, key, count);
-  else counts.delete(key);
+/** A set stays small, because a suspect does not ask the cache. */
+function addMiss(misses: Misses, key: string, digest: string): void {
+  remember(misses, key, (misses.get(key) ?? new Set<string>()).add(digest));
 }
 
-function remember(records: Map<string, number>, key: string, value: number): void {
+function dropMiss(misses: Misses, key: string, digest: string): void {
+  const digests = misses.get(key);
+  if (digests?.delete(digest) && digests.size === 0) misses.delete(key);
+}
+
+function remember<T>(records: Map<string, T>, key: string, value: T): void {
   records.delete(key);
   records.set(key, value);
   forgetOldest(records, () => true);
