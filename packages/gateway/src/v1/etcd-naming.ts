@@ -5,9 +5,11 @@ import {
   etcdEndpoint,
   type InstancePut,
   ifModRevision,
+  KvError,
   type StoredInstance,
 } from '@muster/contract';
 import type { CallOptions, Compare, KeyValue, RequestOp } from '@muster/kv';
+import { permitted } from '../ops/health.ts';
 import type { V1Context } from './context.ts';
 import type { InstanceId } from './instances.ts';
 
@@ -58,4 +60,22 @@ export async function mirrored(
     else ops.push({ type: 'put', put: { key, value, lease: after.lease } });
   }
   return { also, with: ops };
+}
+
+/**
+ * Throws INSTANCE_EXPIRED if the instance should have a mirror key and has none. Only a registration may create that key,
+ * and clients answer this code with one.
+ */
+export async function requireMirror(
+  { api }: V1Context,
+  { service, id }: InstanceId,
+  stored: StoredInstance,
+  call: CallOptions,
+): Promise<void> {
+  const endpoint = etcdEndpoint(id, stored);
+  if (endpoint?.value === undefined) return;
+  const found = await permitted(api.range({ key: utf8(endpoint.key), countOnly: true }, call));
+  if (found?.count !== 0) return;
+  const detail = `${service}/${id} may be called, but has lost its key for etcdNaming: PUT it again`;
+  throw new KvError('INSTANCE_EXPIRED', { detail });
 }

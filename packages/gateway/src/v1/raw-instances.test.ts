@@ -114,3 +114,13 @@ test("a critical instance has no key for Go's resolver, and only a registration 
   await put();
   assert.deepEqual([await keys(), await beat('passing'), await beat('warning')], [1, 200, 200]);
 });
+
+test("a heartbeat that is repeated after a lost response still asks for the key for Go's resolver", async () => {
+  const { ask } = registry();
+  const put = () => ask(AT, putJson({ url: 'http://a:1', etcdNaming: true }));
+  const beat = async (health: string) => (await ask(`${AT}/heartbeat`, putJson({ health }, 'POST'))).status;
+  await put();
+  assert.deepEqual([await beat('critical'), await beat('passing'), await beat('passing')], [200, 404, 404]);
+  await put();
+  assert.equal(await beat('passing'), 200);
+});

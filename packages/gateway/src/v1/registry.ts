@@ -24,7 +24,7 @@ import type { CallOptions, Compare, KeyValue, PutRequest, RequestOp, ResponseHea
 import { permitted } from '../ops/health.ts';
 import { revisionOf, type V1Context } from './context.ts';
 import { badRequest } from './errors.ts';
-import { mirrored } from './etcd-naming.ts';
+import { mirrored, requireMirror } from './etcd-naming.ts';
 import {
   encodeStored,
   type InstanceId,
@@ -141,6 +141,7 @@ export class Registry {
       const registered = { created: false, lease: kv.lease, ttlSeconds: kept.ttlSeconds };
       const before = decodeStored(kv.value);
       if (before === undefined || equalBytes(encodeStored(before), encodeStored({ ...before, ...beat }))) {
+        if (before && beat.health) await requireMirror(this.#context, name, before, call);
         return { ...registered, header: current.header, modRevision: kv.modRevision };
       }
       const value = withMembers(kv.value, beat);
@@ -154,7 +155,7 @@ export class Registry {
         this.#removeIfMisleading(error, name, kv, after.stored, call),
       );
       if (typeof header === 'string') continue;
-      if (isNamed && !wasNamed) throw unnamed(name);
+      if (beat.health) await requireMirror(this.#context, name, after.stored, call);
       return { ...registered, header, modRevision: revisionOf(header) };
     }
     throw conflict();
@@ -455,12 +456,6 @@ function expired(name: InstanceId): KvError {
   return new KvError('INSTANCE_EXPIRED', {
     detail: `${name.service}/${name.id} is not registered: PUT it again`,
   });
-}
-
-/** Only a registration may create the mirror key, and clients answer this code with one. */
-function unnamed({ service, id }: InstanceId): KvError {
-  const detail = `${service}/${id} is no longer critical, but has lost its key for etcdNaming: PUT it again`;
-  return new KvError('INSTANCE_EXPIRED', { detail });
 }
 
 function takenOver(name: InstanceId, lease: bigint): KvError {
