@@ -1,5 +1,6 @@
 /** The JSON document under an instance's key, and its conversion to an `Instance`. */
 import { utf8, utf8TextOrUndefined } from '@muster/base';
+import { KvError } from './errors.ts';
 import { parseExactJson } from './exact-json.ts';
 import { isHarmless } from './instance-address.ts';
 import { passedBound } from './json-bounds.ts';
@@ -90,13 +91,19 @@ function urlOf({ address, port }: Pick<StoredInstance, 'address' | 'port'>): { r
   return { url: `http://${address.includes(':') ? `[${address}]` : address}:${port}` };
 }
 
-/** Sets fields of a stored document, or removes those given as `undefined`. `decodeStored` must accept it. */
+/**
+ * Sets fields of a stored document, or removes those given as `undefined`. `decodeStored` must accept it. Throws CONFLICT
+ * if it would not accept the result.
+ */
 export function withMembers(
   value: Uint8Array,
   members: Heartbeat | Pick<StoredInstance, 'status'> | { readonly override: InstanceOverride | undefined },
 ): Uint8Array {
   const own = parseExactJson(documentText(value) as string) as object;
-  return utf8(JSON.stringify({ ...own, ...members }));
+  const changed = utf8(JSON.stringify({ ...own, ...members }));
+  if (!passedBound(changed, DOCUMENT_BOUNDS)) return changed;
+  const detail = `the instance's document would have more than ${DOCUMENT_BOUNDS.parts} parts: replace it with PUT`;
+  throw new KvError('CONFLICT', { detail });
 }
 
 export function decodeOverride(value: Uint8Array): InstanceOverride {

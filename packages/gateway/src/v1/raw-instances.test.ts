@@ -124,3 +124,16 @@ test("a heartbeat that is repeated after a lost response still asks for the key 
   await put();
   assert.equal(await beat('passing'), 200);
 });
+
+test('a patch does not make a document malformed by adding to it', async () => {
+  const { ask, raw } = registry();
+  let sound: object = {};
+  for (let count = 4080; count < 4100; count++) {
+    await raw('config/a', { url: 'http://a:1', more: Array(count).fill(0) });
+    if ((await json<Instance>(ask(AT))).malformed) break;
+    sound = { url: 'http://a:1', more: Array(count).fill(0) };
+  }
+  await raw('config/a', sound);
+  const patched = await ask(AT, putJson({ status: 'down' }, 'PATCH'));
+  assert.deepEqual([patched.status, (await json<Instance>(ask(AT))).malformed], [409, undefined]);
+});
