@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type BudgetShare, type ByteBudget, headerCharge } from '@muster/base';
 import { holderOf } from './request-body.ts';
+import { gatherUnread } from './unread-body.ts';
 
 type Listener = (req: IncomingMessage, res: ServerResponse) => void;
 
@@ -20,7 +21,7 @@ type Line = {
 /**
  * Runs pipelined HTTP/1.1 requests one at a time, as Go's servers do. Node dispatches them all at once, so a client
  * that reads nothing could make the server buffer hundreds of large responses per connection. It also
- * charges large headers to their client.
+ * charges large headers to their client, and keeps bodies compact while they wait.
  */
 export function oneAtATime(listener: Listener, budget: ByteBudget): Listener {
   const lines = new WeakMap<Socket, Line>();
@@ -34,6 +35,7 @@ export function oneAtATime(listener: Listener, budget: ByteBudget): Listener {
     if (account(line, req)) listener(req, res);
   };
   return (req, res) => {
+    gatherUnread(req);
     // HTTP/2 has flow control per response, and the port charges for its requests.
     if (req.httpVersionMajor !== 1) return listener(req, res);
     const charge = headerCharge(req.rawHeaders, req.url);
