@@ -34,6 +34,19 @@ function suite(kind: ClusterKind): void {
     assert.equal(signal.reason.code, 'LOCK_LOST');
   };
 
+  test('a holder hears that its key was written without its lease, and a waiter moves on', {
+    timeout: 10_000,
+  }, async () => {
+    const held = await muster.lock('rewritten');
+    const [key] = await keys('rewritten/');
+    const queue = other.watch({ prefix: 'rewritten/' });
+    const waiting = other.lock('rewritten');
+    for await (const change of queue) if (change.type === 'put' && change.entry.key !== key) break;
+    await other.kv.put(key as string, 'a note');
+    await lost(held);
+    await (await waiting).release();
+  });
+
   test('a holder hears that somebody took the lock from it', async () => {
     const [byKey, byLease] = await Promise.all([
       muster.lock('taken/1'),

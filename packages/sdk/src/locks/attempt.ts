@@ -232,7 +232,7 @@ function lossError(name: string, reason: LossReason, ttlMs: number, told: string
   const ttl = `its ttl of ${ttlMs / 1000} s`;
   const why = {
     revoked: told === '' ? 'was released' : `was released: ${told}`,
-    expired: 'was lost: its lease expired or was revoked, or somebody deleted its key',
+    expired: 'was lost: its lease expired or was revoked, or somebody took its key',
     unconfirmed: `was lost: the registry confirmed no renewal for ${ttl}`,
     stalled: `was lost: this process was paused for longer than ${ttl}. Raise \`ttl\` to survive such pauses`,
   }[reason];

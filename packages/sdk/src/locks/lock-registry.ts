@@ -101,8 +101,13 @@ export class LockRegistry {
     return there?.leaseId === lease ? { fence: there.createRevision, place } : undefined;
   }
 
+  /** A key that was written without its lease is gone too, because other contenders no longer count it. */
   untilGone({ key, createRevision }: Standing, signal: AbortSignal): Promise<void> {
-    return this.#until({ key }, (present) => present.get(key)?.createRevision !== createRevision, signal);
+    const isGone = (present: Present): boolean => {
+      const entry = present.get(key);
+      return entry?.createRevision !== createRevision || !standsIn(key.replace(/[^/]*$/, ''))(entry);
+    };
+    return this.#until({ key }, isGone, signal);
   }
 
   /** Resolves when the holder's key is deleted. */
