@@ -14,6 +14,7 @@ import { Outboxes } from '../outbox/outbox.ts';
 import type { RateLimit } from '../rate/rate-limit.ts';
 import type { SocketRoute } from '../v1/index.ts';
 import { BEARER_PROTOCOL, type EtcdSocketDeps, serveEtcdSocket } from './etcd-ws.ts';
+import { UnfinishedMessage } from './unfinished-message.ts';
 
 type SocketServerDeps = {
   readonly clock: Clock;
@@ -110,7 +111,7 @@ export class SocketServer {
   }
 
   #acceptEtcd(ws: WebSocket, req: IncomingMessage, path: string): void {
-    this.#track(ws, req, this.#deps.limits.bodyBytes);
+    this.#track(ws, req);
     req.socket.on(
       'data',
       probeIfUnanswered(req.socket, this.#deps.clock, () => ws.ping()),
@@ -119,11 +120,11 @@ export class SocketServer {
   }
 
   #acceptOwn(ws: WebSocket, req: IncomingMessage, route: SocketRoute): void {
-    this.#track(ws, req, this.#deps.limits.frameBytes);
+    this.#track(ws, req);
     route.accept(ws, req, new URL(req.url ?? '/', 'http://localhost'));
   }
 
-  #track(ws: WebSocket, req: IncomingMessage, messageBytes: number): void {
+  #track(ws: WebSocket, req: IncomingMessage): void {
     const { remoteAddress } = req.socket;
     this.#sockets.add(ws);
     this.#shares.take(remoteAddress);
@@ -132,27 +133,20 @@ export class SocketServer {
       this.#shares.leave(remoteAddress);
     });
     const { budget } = this.#deps.json.bodies;
-    countMessages(ws, req, messageBytes, budget);
+    chargeMessages(ws, req, budget);
     const charge = headerCharge(req.rawHeaders, req.url);
     if (charge > 0) budget.holdUntilClose(ws, holderOf(req), charge, () => ws.terminate());
   }
 }
 
-/** `ws` buffers incomplete messages without reporting their size, so this counts the bytes as they arrive. */
-function countMessages(ws: WebSocket, req: IncomingMessage, maxBytes: number, budget: ByteBudget): void {
+function chargeMessages(ws: WebSocket, req: IncomingMessage, budget: ByteBudget): void {
   const share = budget.share(holderOf(req), () => ws.terminate());
-  let come = 0;
-  const settle = (): void => {
-    come = 0;
-    share.hold(0);
-  };
+  const message = new UnfinishedMessage();
   req.socket.on('data', (chunk: Buffer) => {
-    // Pongs are counted too, so the total is capped at the maximum size of a message.
-    come = Math.min(come + chunk.length, maxBytes);
-    if (come > SHORT_BYTES) share.hold(come);
+    const bytes = message.push(chunk);
+    share.hold(bytes > SHORT_BYTES && ws.readyState !== ws.CLOSED ? bytes : 0);
   });
-  ws.on('message', settle);
-  ws.on('close', settle);
+  ws.on('close', () => share.hold(0));
 }
 
 /** Incomplete messages up to this size are not charged. */

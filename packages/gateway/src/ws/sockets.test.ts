@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterEach, test } from 'node:test';
-import { Prng } from '@muster/base';
+import { ByteBudget, Prng } from '@muster/base';
+import { WATCH_PROTOCOL } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { type ClientOptions, WebSocket } from 'ws';
 import { RealClock } from '../../../../test/support/real-clock.ts';
@@ -456,3 +458,44 @@ test('whatever frames are sent, the server goes on', async () => {
   assert.equal(status, 200, `seed ${seed}`);
   assert.deepEqual(server.errors, [], `seed ${seed}`);
 });
+
+for (const path of ['/v1/watch', '/v3/watch']) {
+  /** Opens a socket. `sent` resolves with the client's charge once the server has read all that came before. */
+  async function charged() {
+    const budget = new ByteBudget();
+    server = await startServer({ budget });
+    const { ws } = await new Client(path, {}, path === '/v1/watch' ? [WATCH_PROTOCOL] : []).open();
+    const sent = async (): Promise<number> => {
+      ws.ping();
+      await once(ws, 'pong');
+      return budget.used;
+    };
+    const pongs = (count: number): void => {
+      for (let i = 0; i < count; i++) ws.pong(Buffer.alloc(125));
+    };
+    return { ws, sent, pongs };
+  }
+
+  test(`an unfinished message is charged for each of its fragments: ${path}`, async () => {
+    const { ws, sent } = await charged();
+    for (let i = 0; i < 10_000; i++) ws.send(' ', { fin: false });
+    assert.ok((await sent()) > 1_000_000);
+    ws.send(path === '/v1/watch' ? '{"t":"hello","v":1}' : '{}');
+    assert.equal(await sent(), 0);
+  });
+
+  test(`a fragment is charged for the pongs that it keeps in memory: ${path}`, async () => {
+    const { ws, sent, pongs } = await charged();
+    for (let i = 0; i < 100; i++) {
+      ws.send(' ', { fin: false });
+      pongs(400);
+    }
+    assert.ok((await sent()) > 5_000_000);
+  });
+
+  test(`pongs between messages are not charged: ${path}`, async () => {
+    const { sent, pongs } = await charged();
+    pongs(1000);
+    assert.equal(await sent(), 0);
+  });
+}
