@@ -43,7 +43,24 @@ export function* framed(parts: Steps<Buffer[]>): Steps<Buffer[]> {
     message.reduce((sum, part) => sum + part.length, 0),
     1,
   );
-  return [prefix, ...message];
+  return yield* joined([prefix, ...message]);
+}
+
+/** Neighbouring buffers are joined up to this length, which is that of a full HTTP/2 frame. */
+const JOINED_BYTES = 16 * 1024;
+
+/** Each buffer leaves in a frame of its own, and a client pays for each frame, however short it is. */
+function* joined(parts: readonly Buffer[]): Steps<Buffer[]> {
+  const all: Buffer[] = [];
+  for (let from = 0, to = 0; from < parts.length; from = to) {
+    let bytes = (parts[to++] as Buffer).length;
+    while (to < parts.length && bytes + (parts[to] as Buffer).length <= JOINED_BYTES) {
+      bytes += (parts[to++] as Buffer).length;
+    }
+    all.push(to - from === 1 ? (parts[from] as Buffer) : Buffer.concat(parts.slice(from, to), bytes));
+    yield;
+  }
+  return all;
 }
 
 /** Clears the shared writer if the codec throws, so that partial output does not leak into the next message. */

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { runSteps, type Steps, utf8 } from '@muster/base';
 import type { KeyValue, RangeResult, TxnResult } from '@muster/kv';
 import { METHODS } from '../methods.ts';
-import { type Codec, encode } from './codec.ts';
+import { type Codec, encode, encodeFramed, framed } from './codec.ts';
 
 const header = { clusterId: 1n, memberId: 2n, revision: 7, raftTerm: 3 };
 const { range, deleteRange, txn, leaseLeases, leaseTimeToLive } = METHODS;
@@ -51,6 +51,17 @@ test('a long answer has the bytes that its codec writes at once, in several buff
   checkRead(range.response, { ...found(many), header });
   checkRead(deleteRange.response, deleted);
   checkRead(txn.response, whole);
+});
+
+test('the answer to many small operations does not leave in thousands of buffers, each a frame for the client', () => {
+  const empty = { type: 'txn', txn: { revision: 0, succeeded: true, responses: [] } } as const;
+  const small = Array.from({ length: 3000 }, () => empty);
+  const responses = [...small, { type: 'range', range: found(keyValues(40, 9000)) } as const, ...small];
+  const answer = { header, revision: 7, succeeded: true, responses };
+  const steps = () => framed(txn.response.inSteps?.(answer) ?? assert.fail('the answer is long'));
+  check(steps(), encodeFramed(txn.response, answer));
+  const { length } = runSteps(steps());
+  assert.ok(length < 20, `${length} buffers`);
 });
 
 function checkRead<T>(codec: Codec<T>, value: T): void {
