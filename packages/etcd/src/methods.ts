@@ -46,10 +46,12 @@ export type Method<Request = unknown, Response = unknown> = GrpcMethod & {
   readonly duration: 'brief' | 'normal' | 'blocking';
   /** Whether a client may send the request again when it does not know if the first attempt was carried out. */
   repeatable(request: Request): boolean;
+  /** Whether the request changes nothing, so that it may be canceled at any time. */
+  onlyReads(request: Request): boolean;
 };
 
-/** What a row may override. By default both codecs are derived from the proto files, and nothing is repeatable. */
-type Traits<Request, Response> = Partial<Pick<Method<Request>, 'duration' | 'repeatable'>> & {
+/** What a row may override. By default both codecs are derived from the proto files, and only reads are repeatable. */
+type Traits<Request, Response> = Partial<Pick<Method<Request>, 'duration' | 'repeatable' | 'onlyReads'>> & {
   readonly request?: Partial<RequestCodec<Request>>;
   readonly response?: Partial<ResponseCodec<Response>>;
 };
@@ -80,14 +82,16 @@ function method<Request, Response, Rpc extends DescMethod>(
     servedBy: SERVED_BY[service] ?? 'api',
     takesRequest: input.fields.length > 0,
     duration: traits.duration ?? 'normal',
-    repeatable: traits.repeatable ?? (() => false),
+    repeatable: traits.repeatable ?? traits.onlyReads ?? (() => false),
+    onlyReads: traits.onlyReads ?? (() => false),
   };
 }
 
 const repeatable = (): boolean => true;
+const onlyReads = (): boolean => true;
 
-function onlyReads(txn: TxnRequest): boolean {
-  const reads = (op: RequestOp) => op.type === 'range' || (op.type === 'txn' && onlyReads(op.txn));
+function txnOnlyReads(txn: TxnRequest): boolean {
+  const reads = (op: RequestOp) => op.type === 'range' || (op.type === 'txn' && txnOnlyReads(op.txn));
   return txn.success.every(reads) && txn.failure.every(reads);
 }
 
@@ -118,14 +122,14 @@ type Table = {
 };
 
 export const METHODS = {
-  range: method(KV.method.range, ['kv/range'], { ...HAND_WRITTEN.range, duration: 'brief', repeatable }),
-  rangeStream: method(KV.method.rangeStream, [], { ...HAND_WRITTEN.rangeStream, repeatable }),
+  range: method(KV.method.range, ['kv/range'], { ...HAND_WRITTEN.range, duration: 'brief', onlyReads }),
+  rangeStream: method(KV.method.rangeStream, [], { ...HAND_WRITTEN.rangeStream, onlyReads }),
   put: method(KV.method.put, ['kv/put'], { ...HAND_WRITTEN.put, duration: 'brief' }),
   deleteRange: method(KV.method.deleteRange, ['kv/deleterange'], {
     ...HAND_WRITTEN.deleteRange,
     duration: 'brief',
   }),
-  txn: method(KV.method.txn, ['kv/txn'], { ...HAND_WRITTEN.txn, duration: 'brief', repeatable: onlyReads }),
+  txn: method(KV.method.txn, ['kv/txn'], { ...HAND_WRITTEN.txn, duration: 'brief', onlyReads: txnOnlyReads }),
   compact: method(KV.method.compact, ['kv/compaction'], HAND_WRITTEN.compact),
 
   watch: method(Watch.method.watch, ['watch'], HAND_WRITTEN.watch),
@@ -136,52 +140,52 @@ export const METHODS = {
   leaseKeepAlive: method(Lease.method.leaseKeepAlive, ['lease/keepalive'], { repeatable }),
   leaseTimeToLive: method(Lease.method.leaseTimeToLive, ['lease/timetolive', 'kv/lease/timetolive'], {
     response: leaseTimeToLiveResponse,
-    repeatable,
+    onlyReads,
   }),
   leaseLeases: method(Lease.method.leaseLeases, ['lease/leases', 'kv/lease/leases'], {
     response: leaseLeasesResponse,
-    repeatable,
+    onlyReads,
   }),
   leaseRevokeUnused: method(revokeUnused, [], { repeatable }),
 
   memberAdd: method(Cluster.method.memberAdd, ['cluster/member/add']),
   memberRemove: method(Cluster.method.memberRemove, ['cluster/member/remove']),
   memberUpdate: method(Cluster.method.memberUpdate, ['cluster/member/update']),
-  memberList: method(Cluster.method.memberList, ['cluster/member/list'], { repeatable }),
+  memberList: method(Cluster.method.memberList, ['cluster/member/list'], { onlyReads }),
   memberPromote: method(Cluster.method.memberPromote, ['cluster/member/promote']),
 
   alarm: method(Maintenance.method.alarm, ['maintenance/alarm'], {
-    repeatable: ({ action }) => action === 'get',
+    onlyReads: ({ action }) => action === 'get',
   }),
-  status: method(Maintenance.method.status, ['maintenance/status'], { repeatable }),
+  status: method(Maintenance.method.status, ['maintenance/status'], { onlyReads }),
   defragment: method(Maintenance.method.defragment, ['maintenance/defragment'], { response: emptyResponse }),
-  hash: method(Maintenance.method.hash, ['maintenance/hash'], { repeatable }),
-  hashKv: method(Maintenance.method.hashKV, ['maintenance/hashkv'], { repeatable }),
+  hash: method(Maintenance.method.hash, ['maintenance/hash'], { onlyReads }),
+  hashKv: method(Maintenance.method.hashKV, ['maintenance/hashkv'], { onlyReads }),
   snapshot: method(Maintenance.method.snapshot, ['maintenance/snapshot'], {
     response: snapshotResponse,
-    repeatable,
+    onlyReads,
   }),
   moveLeader: method(Maintenance.method.moveLeader, ['maintenance/transfer-leadership'], {
     response: emptyResponse,
   }),
   downgrade: method(Maintenance.method.downgrade, ['maintenance/downgrade'], {
-    repeatable: ({ action }) => action === 'validate' || action === 0,
+    onlyReads: ({ action }) => action === 'validate' || action === 0,
   }),
 
   authEnable: method(Auth.method.authEnable, ['auth/enable']),
   authDisable: method(Auth.method.authDisable, ['auth/disable']),
-  authStatus: method(Auth.method.authStatus, ['auth/status'], { repeatable }),
+  authStatus: method(Auth.method.authStatus, ['auth/status'], { onlyReads }),
   authenticate: method(Auth.method.authenticate, ['auth/authenticate'], { repeatable }),
   userAdd: method(Auth.method.userAdd, ['auth/user/add'], { request: userAddRequest }),
-  userGet: method(Auth.method.userGet, ['auth/user/get'], { repeatable }),
-  userList: method(Auth.method.userList, ['auth/user/list'], { repeatable }),
+  userGet: method(Auth.method.userGet, ['auth/user/get'], { onlyReads }),
+  userList: method(Auth.method.userList, ['auth/user/list'], { onlyReads }),
   userDelete: method(Auth.method.userDelete, ['auth/user/delete']),
   userChangePassword: method(Auth.method.userChangePassword, ['auth/user/changepw']),
   userGrantRole: method(Auth.method.userGrantRole, ['auth/user/grant']),
   userRevokeRole: method(Auth.method.userRevokeRole, ['auth/user/revoke']),
   roleAdd: method(Auth.method.roleAdd, ['auth/role/add']),
-  roleGet: method(Auth.method.roleGet, ['auth/role/get'], { repeatable }),
-  roleList: method(Auth.method.roleList, ['auth/role/list'], { repeatable }),
+  roleGet: method(Auth.method.roleGet, ['auth/role/get'], { onlyReads }),
+  roleList: method(Auth.method.roleList, ['auth/role/list'], { onlyReads }),
   roleDelete: method(Auth.method.roleDelete, ['auth/role/delete']),
   roleGrantPermission: method(Auth.method.roleGrantPermission, ['auth/role/grant']),
   roleRevokePermission: method(Auth.method.roleRevokePermission, ['auth/role/revoke']),
@@ -191,8 +195,8 @@ export const METHODS = {
 
   campaign: method(Election.method.campaign, ['election/campaign'], { duration: 'blocking' }),
   proclaim: method(Election.method.proclaim, ['election/proclaim']),
-  leader: method(Election.method.leader, ['election/leader'], { repeatable }),
-  observe: method(Election.method.observe, ['election/observe'], { repeatable }),
+  leader: method(Election.method.leader, ['election/leader'], { onlyReads }),
+  observe: method(Election.method.observe, ['election/observe'], { onlyReads }),
   resign: method(Election.method.resign, ['election/resign']),
 
   healthCheck: method(Health.method.check, []),

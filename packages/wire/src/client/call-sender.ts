@@ -24,8 +24,10 @@ export class CallSender {
 
   /** Rejects with a `KvError`. */
   async unary<Q, A>(method: Method<Q, A>, request: Q, options: CallOptions | undefined): Promise<A> {
+    // As on a member, an `internal` read goes on, because it may belong to the cleanup after a write.
+    const isUnwanted = () => options?.caller?.over === true && !options.internal && method.onlyReads(request);
     return this.attempt(method.repeatable(request), options, (channel, sending) =>
-      channel.unary(method, request, sending),
+      channel.unary(method, request, sending, isUnwanted),
     );
   }
 
@@ -49,7 +51,7 @@ export class CallSender {
         if (left !== undefined && left <= 0) throw deadline();
         channel = await this.balancer.ready(left, options?.signal);
         token = await this.tokens.of(options);
-        // The first try is always made, because it may undo what an earlier call did for that client.
+        // The first try of a write is always made, because it may undo what an earlier call did for that client.
         if (tries > 1 && options?.caller?.over)
           throw new CallFailure(GrpcCode.CANCELLED, 'context canceled', true);
         const answer = await call(channel, {

@@ -37,6 +37,14 @@ export type Sending = {
   readonly caller?: Caller | undefined;
 };
 
+/** A unary call that is under way. */
+type OpenCall = {
+  readonly readsKeys: boolean;
+  readonly isUnwanted: (() => boolean) | undefined;
+  /** Rejects the call and cancels it at the member. */
+  giveUp(failure: CallFailure): void;
+};
+
 export type ChannelSettings = {
   readonly clock: Clock;
   readonly certificates: Certificates;
@@ -66,8 +74,7 @@ export class EndpointChannel {
   #connection = 0;
   /** The open streams that carry watches and renewals. */
   readonly #streams = new Set<{ destroy(error: Error): void }>();
-  /** The unary calls under way. A read of keys has a function that makes it fail. */
-  readonly #calls = new Map<object, (() => void) | undefined>();
+  readonly #calls = new Set<OpenCall>();
   #silence: Timer | undefined;
   #hasAnswered = false;
   #isSilent = false;
@@ -134,7 +141,10 @@ export class EndpointChannel {
 
   /** Fails the reads of keys, so that they move to another endpoint. */
   abandonReads(): void {
-    for (const abandon of this.#calls.values()) abandon?.();
+    for (const call of this.#calls) {
+      if (!call.readsKeys) continue;
+      call.giveUp(new CallFailure(GrpcCode.UNAVAILABLE, `${this.endpoint.url} does not answer`, false));
+    }
   }
 
   #listen(): void {
@@ -144,9 +154,17 @@ export class EndpointChannel {
       this.#silence = undefined;
       if (this.#calls.size === 0) return;
       this.#isSilent = !this.#hasAnswered;
+      this.#cancelUnwanted();
       this.#listen();
       if (this.#isSilent) this.#onChange();
     });
+  }
+
+  /** A client's departure is a flag and not an event, so it has to be looked for. */
+  #cancelUnwanted(): void {
+    const unwanted = [...this.#calls].filter((call) => call.isUnwanted?.());
+    const failure = canceled();
+    for (const call of unwanted.slice(0, CLIENT_LIMITS.cancelsMax)) call.giveUp(failure);
   }
 
   close(): void {
@@ -156,11 +174,11 @@ export class EndpointChannel {
     this.#client.close();
   }
 
-  /** Rejects with a `CallFailure`. */
-  unary<Q, A>(method: Method<Q, A>, request: Q, sending: Sending): Promise<A> {
+  /** Rejects with a `CallFailure`. Once `isUnwanted` is true, the call is not sent, or is canceled soon. */
+  unary<Q, A>(method: Method<Q, A>, request: Q, sending: Sending, isUnwanted?: () => boolean): Promise<A> {
     return new Promise((resolve, reject) => {
       const { signal } = sending;
-      if (signal?.aborted) return reject(canceled());
+      if (signal?.aborted || isUnwanted?.()) return reject(canceled());
       const answers = new ResponseDecoder(method.response);
       const call = this.#client.makeUnaryRequest(
         method.path,
@@ -171,7 +189,7 @@ export class EndpointChannel {
         optionsOf(sending),
         (error, bytes) => {
           signal?.removeEventListener('abort', abort);
-          this.#calls.delete(abort);
+          this.#calls.delete(open);
           // A call that was given up here says nothing about the member.
           this.#hasAnswered ||=
             error?.code !== GrpcCode.CANCELLED && error?.code !== GrpcCode.DEADLINE_EXCEEDED;
@@ -182,14 +200,15 @@ export class EndpointChannel {
       answers.of(call);
       const abort = () => call.cancel();
       signal?.addEventListener('abort', abort, { once: true });
-      const abandon = () => {
-        reject(new CallFailure(GrpcCode.UNAVAILABLE, `${this.endpoint.url} does not answer`, false));
-        abort();
+      const open: OpenCall = {
+        readsKeys: method.path.startsWith(KV_PATH) && method.onlyReads(request),
+        isUnwanted,
+        giveUp(failure) {
+          reject(failure);
+          abort();
+        },
       };
-      this.#calls.set(
-        abort,
-        method.path.startsWith(KV_PATH) && method.repeatable(request) ? abandon : undefined,
-      );
+      this.#calls.add(open);
       this.#listen();
     });
   }

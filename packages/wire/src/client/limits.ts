@@ -12,6 +12,8 @@ export const CLIENT_LIMITS = {
   checkTimeoutMs: 2_000,
   /** One of several endpoints is checked if calls wait there and none has been answered for this long. */
   silenceMs: 1_000,
+  /** The most abandoned reads that are canceled per `silenceMs`. A member closes a connection at 1,000 resets a second. */
+  cancelsMax: 500,
   /** If no majority of the endpoints names one store, the first call waits this long for the others to answer. */
   firstChoiceMs: 500,
   /** etcd's own client retries as often, and pauses as long. */

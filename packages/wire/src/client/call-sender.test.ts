@@ -1,0 +1,105 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer, type ServerHttp2Stream } from 'node:http2';
+import type { AddressInfo } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { NodeClock } from '@muster/port/clock';
+import { CLIENT_LIMITS } from './limits.ts';
+import { connectEtcd } from './remote-etcd.ts';
+
+const LIMIT = { timeout: 10_000 };
+const key = Uint8Array.of(1);
+const reading = { compare: [], success: [{ type: 'range', range: { key } } as const], failure: [] };
+const writing = { ...reading, failure: [{ type: 'put', put: { key } } as const] };
+
+class HastyClock extends NodeClock {
+  override schedule(delayMs: number, run: () => void) {
+    return super.schedule(delayMs === CLIENT_LIMITS.silenceMs ? 1 : delayMs, run);
+  }
+}
+
+/** Connects to a member that answers only when the test says so. */
+async function connect(t: TestContext) {
+  const streams: ServerHttp2Stream[] = [];
+  const server = createServer().on('stream', (stream: ServerHttp2Stream) => {
+    streams.push(stream.on('error', () => {}).resume());
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const endpoints = [`127.0.0.1:${(server.address() as AddressInfo).port}`];
+  const remote = connectEtcd({ endpoints, clock: new HastyClock() });
+  t.after(() => {
+    remote.close();
+    server.close();
+    for (const stream of streams) stream.session?.destroy();
+  });
+  const received = async (count: number) => {
+    while (streams.length < count) await once(server, 'stream');
+    return streams;
+  };
+  return { api: remote.api, concurrency: remote.concurrency, received };
+}
+
+function answer(stream: ServerHttp2Stream): void {
+  stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });
+  stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
+  stream.end(Buffer.alloc(5));
+}
+
+test(
+  'a member does not go on with reads whose client has gone, but finishes its writes',
+  LIMIT,
+  async (t) => {
+    const { api, concurrency, received } = await connect(t);
+    const caller = { connection: {}, over: false };
+    const kept = [
+      api.txn(writing, { caller }),
+      api.leaseGrant({ id: 0n, ttlSeconds: 5 }, { caller }),
+      api.leaseRevoke({ id: 1n }, { caller }),
+      api.range({ key }, { caller, internal: true }),
+      api.range({ key }, { caller: { connection: {}, over: false } }),
+    ];
+    await received(kept.length);
+    const reads = [
+      api.hash({ caller }),
+      api.txn(reading, { caller }),
+      concurrency.leader({ name: key }, { caller }),
+    ];
+    const streams = await received(kept.length + reads.length);
+    caller.over = true;
+    await Promise.all([
+      ...reads.map((read) => assert.rejects(read, { code: 'CANCELED' })),
+      ...streams.slice(kept.length).map((stream) => once(stream, 'close')),
+    ]);
+    streams.slice(0, kept.length).forEach(answer);
+    await Promise.all(kept);
+  },
+);
+
+test('a read whose client has already gone is not sent, but a write is', LIMIT, async (t) => {
+  const { api, received } = await connect(t);
+  const caller = { connection: {}, over: true };
+  await assert.rejects(api.hash({ caller }), { code: 'CANCELED' });
+  const revoked = api.leaseRevoke({ id: 1n }, { caller });
+  const streams = await received(1);
+  streams.forEach(answer);
+  await revoked;
+  assert.equal(streams.length, 1);
+});
+
+test(
+  'abandoned reads are not canceled all at once, for which a member would close the connection',
+  LIMIT,
+  async (t) => {
+    const { api, received } = await connect(t);
+    const caller = { connection: {}, over: false };
+    let ended = 0;
+    const count = CLIENT_LIMITS.cancelsMax + 1;
+    const reads = Array.from({ length: count }, () => api.hash({ caller }).catch(() => ended++));
+    await received(count);
+    caller.over = true;
+    await reads[0];
+    await new Promise((resolve) => process.nextTick(resolve));
+    assert.equal(ended, count - 1);
+    await Promise.all(reads);
+  },
+);
