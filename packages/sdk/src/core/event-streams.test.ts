@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@muster/base';
+import { deferred, ManualClock } from '@muster/base';
 import type { ClientFrame, ServerFrame } from '@muster/contract';
 import { FakeTransport, settle } from '../../test/fake-transport.ts';
 import { SocketsOrStreams } from './event-streams.ts';
@@ -144,6 +144,19 @@ test('a proxy that never answers an upgrade is not waited for', async () => {
   clock.advance(3_000);
   await settle();
   assert.deepEqual([opened(), transport.sockets.length, told.length], [1, 1, 1]);
+});
+
+test('a member that was frozen while the socket opened is not taken for a proxy', async () => {
+  const { clock, transport, told, open } = setup();
+  const thawed = deferred<typeof STATUS>();
+  transport.respond = () => thawed.promise;
+  const { opened, heard } = open();
+  clock.advance(4_000);
+  await settle();
+  transport.socket.welcome();
+  thawed.resolve(STATUS);
+  await settle();
+  assert.deepEqual([opened(), heard.length, transport.socket.closed, told], [1, 1, undefined, []]);
 });
 
 test('a slow consumer holds the stream back, and a revision in parts comes whole', async () => {

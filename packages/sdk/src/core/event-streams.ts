@@ -56,13 +56,14 @@ export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
           else void instead(mayRepeat, code, reason);
         },
       });
-      const giveUp = (): void => {
+      const giveUp = async (): Promise<void> => {
+        // If the member or this process was only paused, the upgrade is answered before these later requests are.
+        await isServing(transport, endpoint, headers, signal);
         if (opened || isOver) return;
         socket.close();
         void instead(false, LOST, 'no answer to the upgrade');
       };
-      // After a pause of this process, the response may be waiting unread, so pending I/O runs first.
-      const timer = clock.schedule(SOCKET_ANSWER_MS, () => clock.defer(giveUp));
+      const timer = clock.schedule(SOCKET_ANSWER_MS, giveUp);
       return {
         send: (text) => socket.send(text),
         close: (code, reason) => {
