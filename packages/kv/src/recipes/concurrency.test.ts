@@ -58,14 +58,11 @@ describe('locks', () => {
     const again = await recipes.lock({ name, lease: 0x694d_71abn });
     assert.equal(utf8Text(again.key), 'my/694d71ab');
     assert.equal(again.header.revision, 2);
-    // Only the first repetition writes the key again.
-    for (let i = 0; i < 2; i++)
-      assert.equal((await recipes.lock({ name, lease: 0x694d_71abn })).header.revision, 3);
     const other = await recipes.lock({ name: utf8('other'), lease: -8n });
     assert.equal(utf8Text(other.key), 'other/-8');
     const { header } = await recipes.unlock({ key: held.key });
-    assert.equal(header.revision, 5);
-    assert.equal((await recipes.unlock({ key: held.key })).header.revision, 5);
+    assert.equal(header.revision, 4);
+    assert.equal((await recipes.unlock({ key: held.key })).header.revision, 4);
     await assert.rejects(recipes.unlock({ key: new Uint8Array() }), code('EMPTY_KEY'));
   });
 

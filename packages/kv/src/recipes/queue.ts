@@ -29,7 +29,7 @@ const LEAVE_PAUSE_MS = 100;
 const LEAVE_PAUSE_MS_MAX = 3200;
 /** One closed connection can end more calls than a member accepts writes, so only this many removals run at a time. */
 const LEAVING_MAX = 256;
-/** Limits on the cache of each queue's newest key: the number of queues, and the length of a key. */
+/** Limits on each cache of keys: the number of entries, and the length of a key. */
 const LAST_MAX = 1000;
 const LAST_KEY_BYTES = 1024;
 
@@ -122,6 +122,13 @@ function rangeOf(result: TxnResult, index: number): readonly KeyValue[] {
   return response.range.kvs;
 }
 
+function remember<T>(cache: Map<string, T>, name: string, value: T): void {
+  cache.delete(name);
+  cache.set(name, value);
+  const [oldest] = cache.keys();
+  if (cache.size > LAST_MAX) cache.delete(oldest as string);
+}
+
 export function revisionOf(header: ResponseHeader): number {
   if (header.revision === undefined)
     throw new KvError('INTERNAL', { detail: 'an answer without a revision' });
@@ -139,6 +146,8 @@ export class Queue {
   readonly #standings = new TextMap<Standing>();
   /** The newest key that this process wrote to each queue. It is the next key's likely predecessor. */
   readonly #last = new Map<string, Uint8Array>();
+  /** The create revisions of the keys that this process last reported as held. They need no `adopt`. */
+  readonly #held = new Map<string, number>();
 
   constructor(api: EtcdApi, clock: Clock | undefined) {
     this.#api = api;
@@ -212,10 +221,7 @@ export class Queue {
     if (key.length > LAST_KEY_BYTES) return undefined;
     const name = binaryString(prefix);
     const last = this.#last.get(name);
-    this.#last.delete(name);
-    this.#last.set(name, key);
-    const [oldest] = this.#last.keys();
-    if (this.#last.size > LAST_MAX) this.#last.delete(oldest as string);
+    remember(this.#last, name, key);
     return last === undefined || equalBytes(last, key) ? undefined : last;
   }
 
@@ -251,7 +257,8 @@ export class Queue {
    * whose removal can come late. That removal spares a key that was written again, so this writes it, once. Rejects with
    * SESSION_EXPIRED if the removal came first.
    */
-  async adopt({ key, createRevision }: Place, options: CallOptions): Promise<void> {
+  async adopt({ key, createRevision, standing }: Place, options: CallOptions): Promise<void> {
+    if (this.#held.get(standing.id) === createRevision) return;
     const rewrite: RequestOp = {
       type: 'put',
       put: { key, value: NO_VALUE, ignoreValue: true, ignoreLease: true },
@@ -270,6 +277,7 @@ export class Queue {
   /** Ends a call that has acquired the lock or leadership. */
   hold(place: Place, options: CallOptions): void {
     place.standing.heldSince = place.createRevision;
+    if (place.key.length <= LAST_KEY_BYTES) remember(this.#held, place.standing.id, place.createRevision);
     void this.letBe(place, options);
   }
 
