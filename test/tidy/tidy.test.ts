@@ -165,6 +165,18 @@ function exportedFiles(path: string): string[] {
   return [...table.matchAll(/"(\.\/src\/[^"]+)"/g)].map((match) => join(dirname(path), match[1] as string));
 }
 
+test('ids that a client chooses are keys of an IntegerMap, and not of a Map or Set', () => {
+  // The ids of members are hashes that the cluster computes.
+  const allowed = /^packages\/kv\/src\/cluster-table\.ts$/;
+  const wrong = sources
+    .filter(({ path }) => workspace(path) !== undefined && !isTest(path) && !allowed.test(path))
+    .filter(({ text }) => /\b(Map|Set)<bigint\b/.test(withoutComments(text)));
+  assert.deepEqual(
+    wrong.map(({ path }) => path),
+    [],
+  );
+});
+
 test('every source file is reached by an import', () => {
   const reached = new Set<string>(tracked.flatMap(exportedFiles));
   for (const { path, text, imports } of sources) {

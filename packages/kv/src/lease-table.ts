@@ -1,4 +1,4 @@
-import { assert, mark, prefixEnd, runSteps, type Steps } from '@muster/base';
+import { assert, IntegerMap, mark, prefixEnd, runSteps, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Bounds, Engine } from './engine.ts';
 import { PAIR_BYTES } from './gathered.ts';
@@ -34,9 +34,9 @@ export type LeaseCheckpoint = { readonly id: bigint; readonly remainingTtlSecond
  */
 export class LeaseTable {
   readonly #engine: Engine;
-  readonly #leases = new Map<bigint, Lease>();
+  readonly #leases = new IntegerMap<bigint, Lease>();
   /** Numbers the leases that were granted while a listing was under way, so that it can leave them out. */
-  readonly #recent = new Map<bigint, number>();
+  readonly #recent = new IntegerMap<bigint, number>();
   #grants = 0;
   #listings = 0;
 
@@ -79,7 +79,7 @@ export class LeaseTable {
     const ids: bigint[] = [];
     this.#listings++;
     try {
-      for (const id of this.#leases.keys()) {
+      for (const { id } of this.#leases.values()) {
         if (this.#grants > grantsBefore && (this.#recent.get(id) ?? 0) > grantsBefore) break;
         if (ids.push(id) % STEP_LEASES === 0) yield STEP_LEASES * LISTED_BYTES;
       }
@@ -173,13 +173,13 @@ export class LeaseTable {
   }
 
   /** Finds the leases that have keys, much faster than checking each. The state may change between steps. */
-  *usedInSteps(): Steps<Set<bigint>> {
-    const used = new Set<bigint>();
+  *usedInSteps(): Steps<IntegerMap<bigint, true>> {
+    const used = new IntegerMap<bigint, true>();
     for (let next = 0n; next <= 0xffff_ffff_ffff_ffffn; yield) {
       let count = 0;
       for (const [key] of this.#engine.iterate('leaseKeys', { from: idKey(next), ...cutTo(1) })) {
         const id = idOfKey(key);
-        used.add(BigInt.asIntN(64, id));
+        used.set(BigInt.asIntN(64, id), true);
         // The next step skips this lease's remaining keys.
         next = BigInt.asUintN(64, id) + 1n;
         count += weightOf(key.length);

@@ -136,5 +136,8 @@ test('which leases hold keys is found in steps, however many keys one has', () =
   for (const id of [1n, 2n, 3n, -1n, -2n]) leases.grant(id, 60);
   for (let i = 0; i < 1000; i++) leases.attach(2n, utf8(`k${i}`));
   for (const id of [3n, -1n]) leases.attach(id, utf8('k'));
-  assert.deepEqual([...runSteps(leases.usedInSteps())], [2n, 3n, -1n]);
+  assert.deepEqual(
+    [...runSteps(leases.usedInSteps())].map(([id]) => id),
+    [2n, 3n, -1n],
+  );
 });

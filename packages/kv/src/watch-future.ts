@@ -1,8 +1,9 @@
+import { IntegerMap } from '@muster/base';
 import type { Watcher } from './watcher.ts';
 
 /** Watchers that start beyond the next revision, by the last revision that they must not see. */
 export class FutureWatchers {
-  readonly #byLastUnseen = new Map<number, Set<Watcher>>();
+  readonly #byLastUnseen = new IntegerMap<number, Set<Watcher>>();
   #newest = 0;
 
   add(watcher: Watcher): void {
@@ -29,7 +30,7 @@ export class FutureWatchers {
     this.#newest = newest;
     if (this.#byLastUnseen.size === 0) return [];
     if (gapless) return this.#takeAt(newest);
-    return [...this.#byLastUnseen.keys()].flatMap((at) => (at <= newest ? [...this.#takeAt(at)] : []));
+    return [...this.#byLastUnseen].flatMap(([at]) => (at <= newest ? [...this.#takeAt(at)] : []));
   }
 
   #takeAt(at: number): Iterable<Watcher> {

@@ -1,3 +1,4 @@
+import { IntegerMap } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { EtcdClient } from '../client.ts';
 import { errorText } from '../failure.ts';
@@ -32,14 +33,14 @@ type Lease = {
 /** The source's leases under the same ids at the destination, kept alive there while they live at the source. */
 export class ImportedLeases {
   /** Leases that were granted anew after they had expired at the destination. Their keys wait to be restored. */
-  readonly lost = new Set<bigint>();
+  lost = new IntegerMap<bigint, true>();
   /** While this is true, a lease that the destination lacks is taken to have expired there. */
   isResuming = false;
   readonly #source: EtcdClient;
   readonly #target: EtcdClient;
   readonly #signal: AbortSignal;
   readonly #warn: (text: string) => void;
-  readonly #known = new Map<bigint, Lease>();
+  readonly #known = new IntegerMap<bigint, Lease>();
 
   constructor(source: EtcdClient, target: EtcdClient, signal: AbortSignal, warn: (text: string) => void) {
     this.#source = source;
@@ -162,10 +163,10 @@ export class ImportedLeases {
     if (ttlSeconds <= 0) {
       const isLost = this.isResuming || this.#known.has(id);
       // The grant may succeed although its call fails.
-      if (isLost) this.lost.add(id);
+      if (isLost) this.lost.set(id, true);
       if (!(await this.#grant(id, lease.ttlSeconds))) return;
       // A restore that began meanwhile may have come before the keys were deleted.
-      if (isLost) this.lost.add(id);
+      if (isLost) this.lost.set(id, true);
     }
     lease.targetUntil = sentAt + (ttlSeconds > 0 ? ttlSeconds : lease.ttlSeconds) * 1000;
   }

@@ -1,4 +1,4 @@
-import { binaryString } from '@muster/base';
+import { binaryString, IntegerMap } from '@muster/base';
 import type { KeyValue } from '@muster/kv';
 import { idText } from '../print/cluster-views.ts';
 import { type Change, creations, isSame, keyText } from './change.ts';
@@ -46,15 +46,15 @@ export class ImportWriter {
   /** Sends the changes of one revision. Resolves when there is room for another. */
   async add(all: readonly Change[], revision: number, copying?: number): Promise<void> {
     const changes: Change[] = [];
-    const outliving = new Set<bigint>();
+    const outliving = new IntegerMap<bigint, true>();
     for (const change of all) {
       const { before, after } = change;
       if (after) await this.#leases.ensure(after.lease);
       if (before && !after && (await this.#leases.mayOutlive(before.lease, revision)))
-        outliving.add(before.lease);
+        outliving.set(before.lease, true);
       else changes.push(change);
     }
-    for (const id of outliving)
+    for (const [id] of outliving)
       this.#warn(
         `lease ${idText(id)} has ended at the source; its keys stay until it ends at the destination`,
       );
@@ -80,9 +80,9 @@ export class ImportWriter {
   async restore(copiedKeys: () => AsyncIterable<KeyValue>): Promise<void> {
     if (!this.hasKeysToRestore) return;
     await this.#leases.findLost();
-    const lost = new Set(this.#leases.lost);
+    const { lost } = this.#leases;
     const freed = new Set(this.#freedKeys());
-    this.#leases.lost.clear();
+    this.#leases.lost = new IntegerMap();
     for (const key of freed) this.#waiting.delete(key);
     const kvs: KeyValue[] = [];
     for await (const kv of copiedKeys())

@@ -1,4 +1,4 @@
-import { keyCharge, type Steps, slicesOf, WaitingLine } from '@muster/base';
+import { IntegerMap, keyCharge, type Steps, slicesOf, WaitingLine } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
 import type { Encoding } from '../encoding.ts';
@@ -47,7 +47,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   readonly #encoding: Encoding<In, Out>;
   readonly #stream: CallStream<Out>;
   readonly #options: CallOptions;
-  readonly #watchers = new Map<bigint, Watcher>();
+  readonly #watchers = new IntegerMap<bigint, Watcher>();
   /** The watches that no progress request waits for. A flood of requests thus visits each watch only once. */
   readonly #unasked = new Set<Watcher>();
   /** The watches that are paused by backpressure. */

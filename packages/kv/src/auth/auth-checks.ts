@@ -1,5 +1,5 @@
 /** Permission checks (docs/etcd-behaviour.md#214-auth), run when a request arrives and again when it is applied. */
-import { assertNever, hex, mark, type Steps, utf8TextOrUndefined } from '@muster/base';
+import { assertNever, hex, IntegerMap, mark, type Steps, utf8TextOrUndefined } from '@muster/base';
 import { idToHex, KvError } from '@muster/contract';
 import type { Command } from '../commands.ts';
 import type { LeaseTable } from '../lease-table.ts';
@@ -80,7 +80,7 @@ export function checkLease(auth: AuthStore, origin: Origin, leases: LeaseTable, 
 
 export function checkTxn(auth: AuthStore, origin: Origin, leases: LeaseTable, txn: TxnRequest): void {
   const rights = rightsOf(auth, origin);
-  if (rights !== undefined) requireTxn(rights, leases, txn, new Set());
+  if (rights !== undefined) requireTxn(rights, leases, txn, new IntegerMap());
 }
 
 /** Throws if the origin is not permitted to run the command. */
@@ -137,12 +137,12 @@ function requirePut(
   rights: KeyRights,
   leases: LeaseTable,
   { key, lease = 0n, prevKv }: PutRequest,
-  checked?: Set<bigint>,
+  checked?: IntegerMap<bigint, true>,
 ): void {
   requireWrite(rights, key);
   if (lease !== 0n && !checked?.has(lease)) {
     requireLease(rights, leases, lease);
-    checked?.add(lease);
+    checked?.set(lease, true);
   }
   if (prevKv) requireRead(rights, key);
 }
@@ -153,13 +153,23 @@ function requireDeleteRange(rights: KeyRights, { key, rangeEnd, prevKv }: Delete
 }
 
 /** Checks all compares and both branches at any depth. Otherwise a denial would reveal which branch was chosen. */
-function requireTxn(rights: KeyRights, leases: LeaseTable, txn: TxnRequest, checked: Set<bigint>): void {
+function requireTxn(
+  rights: KeyRights,
+  leases: LeaseTable,
+  txn: TxnRequest,
+  checked: IntegerMap<bigint, true>,
+): void {
   for (const { key, rangeEnd } of txn.compare) requireRead(rights, key, rangeEnd);
   for (const op of txn.success) requireOp(rights, leases, op, checked);
   for (const op of txn.failure) requireOp(rights, leases, op, checked);
 }
 
-function requireOp(rights: KeyRights, leases: LeaseTable, op: RequestOp, checked: Set<bigint>): void {
+function requireOp(
+  rights: KeyRights,
+  leases: LeaseTable,
+  op: RequestOp,
+  checked: IntegerMap<bigint, true>,
+): void {
   switch (op.type) {
     case 'range':
       return requireRead(rights, op.range.key, op.range.rangeEnd);

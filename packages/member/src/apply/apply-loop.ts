@@ -1,4 +1,4 @@
-import { assert, mark, type Steps } from '@muster/base';
+import { assert, IntegerMap, mark, type Steps } from '@muster/base';
 import { type ApplyOutcome, changesRights, decodeCommand, revokedLease } from '@muster/kv';
 import { type ConfState, decodeConfChange, type Entry, type SnapshotMeta } from '@muster/raft';
 import { commitAt } from '../replication/raft-meta.ts';
@@ -24,7 +24,7 @@ export class ApplyLoop {
   #head = 0;
   #long: Long | undefined;
   /** The leases that queued entries revoke, each with the index of the last such entry. */
-  readonly #revoked = new Map<bigint, number>();
+  readonly #revoked = new IntegerMap<bigint, number>();
   /** The index of the last queued entry that changes users, roles or authentication. */
   #rightsIndex = 0;
   /** The newest revision that was published to the watch hub. */

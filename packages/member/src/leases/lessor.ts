@@ -1,4 +1,4 @@
-import { assert, mark } from '@muster/base';
+import { assert, IntegerMap, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Command, Lease } from '@muster/kv';
 import type { Requesting } from '../requests/requests.ts';
@@ -45,9 +45,9 @@ const SORTED_MAX = 10_000;
  */
 export class Lessor {
   readonly #member: Requesting;
-  readonly #deadlines = new Map<bigint, Deadline>();
+  readonly #deadlines = new IntegerMap<bigint, Deadline>();
   /** Groups deadlines by when they are due. Those renewed or revoked in the meantime are skipped then. */
-  readonly #slots = new Map<number, Deadline[]>();
+  readonly #slots = new IntegerMap<number, Deadline[]>();
   /** All slots before this one are empty. */
   #slot = 0;
   #expiries: Expiries<Deadline>;

@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import type { BudgetShare, ByteBudget, Holder } from '@muster/base';
+import { IntegerMap } from '@muster/base';
 import { ControlFrames } from './control-frames.ts';
 import { type FieldBlock, FieldBlockReader, listBytesMax } from './field-block.ts';
 import { FrameReader, protocolError, unpadded } from './frame-reader.ts';
@@ -78,7 +79,7 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
   readonly #hpack = new HpackDecoder();
   readonly #control: ControlFrames;
   readonly #share: BudgetShare;
-  readonly #streams = new Map<number, ServerStream>();
+  readonly #streams = new IntegerMap<number, ServerStream>();
   readonly #recentResets = new Set<number>();
   /** The callbacks of unacknowledged pings, by their payload. */
   readonly #pings = new Map<number, () => void>();

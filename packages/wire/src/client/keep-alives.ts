@@ -1,5 +1,5 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
-import { type Clock, type Deferred, deferred, type Timer } from '@muster/base';
+import { type Clock, type Deferred, deferred, IntegerMap, type Timer } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import type { CallOptions, WithHeader } from '@muster/kv';
@@ -66,7 +66,7 @@ class KeepAliveStream {
   readonly #stream: Call;
   readonly #clock: Clock;
   readonly #onEnd: () => void;
-  readonly #pending = new Map<bigint, Deferred<Renewal>[]>();
+  readonly #pending = new IntegerMap<bigint, Deferred<Renewal>[]>();
   #size = 0;
   #ended = false;
   #idle: Timer | undefined;

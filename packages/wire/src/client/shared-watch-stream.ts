@@ -1,5 +1,6 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import type { Clock, Timer } from '@muster/base';
+import { IntegerMap } from '@muster/base';
 import type { WatchMessage, WatchStreamRequest } from '@muster/etcd';
 import { type CallFailure, failureOf } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
@@ -40,7 +41,7 @@ export class SharedWatchStream {
   readonly #clock: Clock;
   readonly #hooks: WatchStreamHooks;
   readonly #places = new Map<RemoteWatch, Place>();
-  readonly #byId = new Map<bigint, Place>();
+  readonly #byId = new IntegerMap<bigint, Place>();
   readonly #waiting: Place[] = [];
   readonly #creating: Place[] = [];
   #progressTimer: Timer | undefined;
