@@ -2,25 +2,31 @@ type Node<T> = {
   readonly start: string;
   readonly end: string;
   readonly value: T;
-  readonly priority: number;
+  /** The nodes on the longest path down from this one, including it. */
+  height: number;
   /** The greatest `end` in this subtree. */
   maxEnd: string;
   left: Node<T> | undefined;
   right: Node<T> | undefined;
 };
 
+type Side = 'left' | 'right';
+
 /**
  * Half-open intervals of strings with one value each, and the question "which intervals hold this point?" answered
- * in O(log n + answers). A treap ordered by (start, end), each node knowing the greatest end below it; priorities come
- * from a hashed counter, so equal histories give equal trees.
+ * in O(log n + answers). It is an AVL tree ordered by (start, end), in which each node knows the greatest end below it.
+ * Clients choose the intervals, so its balance must not rest on chance.
  */
 export class IntervalIndex<T> {
   #root: Node<T> | undefined;
-  #counter = 0;
   #size = 0;
 
   get size(): number {
     return this.#size;
+  }
+
+  get height(): number {
+    return heightOf(this.#root);
   }
 
   get(start: string, end: string): T | undefined {
@@ -35,8 +41,7 @@ export class IntervalIndex<T> {
 
   /** The interval must not be there yet. */
   insert(start: string, end: string, value: T): void {
-    const priority = scramble(++this.#counter);
-    const node = { start, end, value, priority, maxEnd: end, left: undefined, right: undefined };
+    const node = { start, end, value, height: 1, maxEnd: end, left: undefined, right: undefined };
     this.#root = insert(this.#root, node);
     this.#size++;
   }
@@ -68,48 +73,47 @@ function stab<T>(node: Node<T>, point: string, out: T[]): void {
 
 function insert<T>(root: Node<T> | undefined, node: Node<T>): Node<T> {
   if (!root) return node;
-  if (node.priority > root.priority) {
-    [node.left, node.right] = split(root, node.start, node.end);
-    return update(node);
-  }
   if (compare(node.start, node.end, root) < 0) root.left = insert(root.left, node);
   else root.right = insert(root.right, node);
-  return update(root);
-}
-
-/** Cuts a subtree into what sorts before (start, end) and what sorts after it. */
-function split<T>(
-  root: Node<T> | undefined,
-  start: string,
-  end: string,
-): [Node<T> | undefined, Node<T> | undefined] {
-  if (!root) return [undefined, undefined];
-  if (compare(start, end, root) < 0) {
-    const [before, after] = split(root.left, start, end);
-    root.left = after;
-    return [before, update(root)];
-  }
-  const [before, after] = split(root.right, start, end);
-  root.right = before;
-  return [update(root), after];
+  return balance(root);
 }
 
 function remove<T>(root: Node<T>, start: string, end: string): Node<T> | undefined {
   const order = compare(start, end, root);
-  if (order === 0) return merge(root.left, root.right);
   if (order < 0) root.left = remove(root.left as Node<T>, start, end);
-  else root.right = remove(root.right as Node<T>, start, end);
-  return update(root);
+  else if (order > 0) root.right = remove(root.right as Node<T>, start, end);
+  else if (!root.left || !root.right) return root.left ?? root.right;
+  else {
+    let next = root.right;
+    while (next.left) next = next.left;
+    next.right = remove(root.right, next.start, next.end);
+    next.left = root.left;
+    return balance(next);
+  }
+  return balance(root);
 }
 
-function merge<T>(before: Node<T> | undefined, after: Node<T> | undefined): Node<T> | undefined {
-  if (!before || !after) return before ?? after;
-  if (before.priority > after.priority) {
-    before.right = merge(before.right, after);
-    return update(before);
-  }
-  after.left = merge(before, after.left);
-  return update(after);
+/** Restores the balance of a node whose subtrees differ in height by at most two. Returns the subtree's new root. */
+function balance<T>(node: Node<T>): Node<T> {
+  const lean = heightOf(node.left) - heightOf(node.right);
+  if (Math.abs(lean) <= 1) return update(node);
+  const high = lean > 0 ? 'left' : 'right';
+  const low = lean > 0 ? 'right' : 'left';
+  const child = node[high] as Node<T>;
+  if (heightOf(child[low]) > heightOf(child[high])) node[high] = raise(child, low, high);
+  return raise(node, high, low);
+}
+
+/** Rotates the child on `side` into the node's place. */
+function raise<T>(node: Node<T>, side: Side, other: Side): Node<T> {
+  const child = node[side] as Node<T>;
+  node[side] = child[other];
+  child[other] = update(node);
+  return update(child);
+}
+
+function heightOf<T>(node: Node<T> | undefined): number {
+  return node?.height ?? 0;
 }
 
 function update<T>(node: Node<T>): Node<T> {
@@ -117,13 +121,6 @@ function update<T>(node: Node<T>): Node<T> {
   if (node.left && node.left.maxEnd > max) max = node.left.maxEnd;
   if (node.right && node.right.maxEnd > max) max = node.right.maxEnd;
   node.maxEnd = max;
+  node.height = 1 + Math.max(heightOf(node.left), heightOf(node.right));
   return node;
-}
-
-/** Spreads consecutive numbers over 32 bits (the finalizer of MurmurHash3). */
-function scramble(n: number): number {
-  let h = n ^ (n >>> 16);
-  h = Math.imul(h, 0x85ebca6b);
-  h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);
-  return (h ^ (h >>> 16)) >>> 0;
 }

@@ -48,6 +48,26 @@ test('an interval index with ten thousand prefixes inserted in order stays flat'
   assert.equal(index.size, 0);
 });
 
+test('no order of inserts and deletes makes an interval index deep', () => {
+  const prng = new Prng('orders');
+  const orders: ((i: number) => number)[] = [
+    (i) => i,
+    (i) => 5000 - i,
+    (i) => (i % 2 === 0 ? i : 10_000 - i),
+    () => prng.int(0, 2000),
+  ];
+  for (const order of orders) {
+    const index = new IntervalIndex<true>();
+    // The second pass deletes what the first has inserted.
+    for (let i = 0; i < 10_000; i++) {
+      const start = String(order(i % 5000)).padStart(5, '0');
+      if (index.get(start, OPEN_END)) index.delete(start, OPEN_END);
+      else index.insert(start, OPEN_END, true);
+      assert.ok(index.height < 1.45 * Math.log2(index.size + 2), `${index.height} levels for ${index.size}`);
+    }
+  }
+});
+
 test('the ring keeps the newest revisions within its count', () => {
   const store = new WatchHistory();
   const ring = new HistoryRing(4, 1_000_000);
