@@ -36,7 +36,7 @@ export function writeJson(body: unknown): string {
 /** Finds the source text of the members named `json` in a request body. */
 export class JsonMembers {
   readonly #body: Uint8Array;
-  #found: ReadonlyMap<string, string> | undefined;
+  #found: Found | undefined;
 
   /** `body` must be valid JSON. */
   constructor(body: Uint8Array) {
@@ -46,26 +46,34 @@ export class JsonMembers {
   /** The JSON pointer must lead to such a member. */
   at(pointer: string): string {
     this.#found ??= jsonMembers(utf8TextOrUndefined(this.#body) as string);
-    return this.#found.get(pointer) as string;
+    let found: Found | string = this.#found;
+    for (const name of pointer.split('/')) found = (found as Found).get(name) as Found | string;
+    return found as string;
   }
 }
 
-/** Maps pointers to the outermost `json` members. The last duplicate wins, as in `JSON.parse`. */
-function jsonMembers(text: string): ReadonlyMap<string, string> {
-  const found = new Map<string, string>();
-  /** The current member name or index in each enclosing object or array. */
-  const path: (string | number)[] = [];
+/**
+ * An object or array, with the objects, arrays and `json` members in it by name or index. A map of whole pointers would
+ * repeat a long name for each member below it, and no schema limits what a later duplicate replaces.
+ */
+type Found = Map<string, Found | string>;
+
+/** Finds the outermost `json` members. The last duplicate wins, as in `JSON.parse`. The body itself has the empty name. */
+function jsonMembers(text: string): Found {
+  /** The innermost open object or array, and its current member name or index. */
+  let open: { readonly found: Found; name: string | number } = { found: new Map(), name: '' };
+  const outer: (typeof open)[] = [];
   let at = 0;
   while (at < text.length) {
     const char = text[at];
-    if (char === '"' && typeof path.at(-1) === 'string') {
+    if (char === '"' && typeof open.name === 'string') {
       const end = stringEnd(text, at);
-      path[path.length - 1] = JSON.parse(text.slice(at, end)) as string;
+      open.name = JSON.parse(text.slice(at, end)) as string;
       at = skipBlanks(text, text.indexOf(':', end) + 1);
-      if (path.at(-1) === 'json') {
+      if (open.name === 'json') {
         const start = at;
         at = valueEnd(text, start);
-        found.set(`/${path.join('/')}`, text.slice(start, at));
+        open.found.set('json', text.slice(start, at));
       } else if (text[at] === '"') at = stringEnd(text, at);
       continue;
     }
@@ -73,13 +81,16 @@ function jsonMembers(text: string): ReadonlyMap<string, string> {
       at = stringEnd(text, at);
       continue;
     }
-    if (char === '{') path.push('');
-    else if (char === '[') path.push(0);
-    else if (char === '}' || char === ']') path.pop();
-    else if (char === ',' && typeof path.at(-1) === 'number') (path[path.length - 1] as number)++;
+    if (char === '{' || char === '[') {
+      const found: Found = new Map();
+      open.found.set(String(open.name), found);
+      outer.push(open);
+      open = { found, name: char === '{' ? '' : 0 };
+    } else if (char === '}' || char === ']') open = outer.pop() as typeof open;
+    else if (char === ',' && typeof open.name === 'number') open.name++;
     at++;
   }
-  return found;
+  return open.found;
 }
 
 /** Returns the offset after the closing quote. */
