@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { binaryString, expectMarks, utf8, utf8Text } from '@muster/base';
 import { END, lines, SMALL, type Taken, World } from '../test/watch-world.ts';
 import type { WatchHandle, WatchSink } from './api.ts';
+import { THINNING_REST_MS } from './watch-limits.ts';
 
 test('created comes first, in a later turn, with the revision of the call', (t) => {
   expectMarks(t, 'kv: watch-refilled-from-the-ring');
@@ -629,4 +630,58 @@ test('keys of every byte find their watchers', (t) => {
     all,
     Array.from({ length: 256 }, (_, byte) => [String.fromCharCode(byte, 0xff)]),
   );
+});
+
+function watchUpTo(world: World, end: string, address: string): WatchHandle {
+  const request = { key: utf8('a'), rangeEnd: utf8(end) };
+  return world.hub.watch(request, () => true, 'anonymous', { address, connection: {} });
+}
+
+/** Counts how often the hub reads a field of the watcher. */
+function countReads(handle: WatchHandle, field: 'progressFloor' | 'group'): { count: number } {
+  const reads = { count: 0 };
+  const value: unknown = Reflect.get(handle, field);
+  const get = () => {
+    reads.count++;
+    return value;
+  };
+  Object.defineProperty(handle, field, { get });
+  return reads;
+}
+
+test('a write does not visit the watchers whose progress waits for a later revision', () => {
+  const world = new World();
+  const { handle } = world.watch({ key: 'a', startRevision: 1000 });
+  handle.requestProgress();
+  world.settle();
+  const reads = countReads(handle, 'progressFloor');
+  for (let i = 0; i < 10; i++) world.put('b');
+  assert.equal(reads.count, 0);
+});
+
+test("many watches of one range do not shield another address's crowd of ranges", () => {
+  const world = new World({ ...SMALL, overlaps: 10 });
+  for (let i = 0; i < 30; i++) watchUpTo(world, 'y', '10.0.0.1');
+  for (let i = 0; i < 20; i++) watchUpTo(world, `z${i}`, '10.0.0.2');
+  world.settle();
+  world.put('b');
+  world.settle();
+  assert.equal(world.hub.stats().watchers, 35);
+});
+
+test('a crowd of ranges that cannot be thinned does not make every write visit all watchers', () => {
+  const world = new World({ ...SMALL, overlaps: 10 });
+  for (let i = 0; i < 12; i++) watchUpTo(world, `z${i}`, `10.0.0.${i % 3}`);
+  const { handle } = world.watch({ key: 'elsewhere' });
+  world.settle();
+  world.put('b');
+  const reads = countReads(handle, 'group');
+  for (let i = 0; i < 10; i++) world.put('b');
+  assert.equal(reads.count, 0);
+
+  for (let i = 0; i < 10; i++) watchUpTo(world, `y${i}`, '10.0.0.0');
+  world.clock.advance(THINNING_REST_MS);
+  world.put('b');
+  world.settle();
+  assert.equal(world.hub.stats().watchers, 14);
 });

@@ -8,7 +8,7 @@ import type { Event, KeyValue } from './types.ts';
 import { type WatchRange, watchOptions, watchRange, withoutPrevKv } from './watch-filter.ts';
 import { FutureWatchers } from './watch-future.ts';
 import { type WatchGroup, WatchGroups } from './watch-groups.ts';
-import { DEFAULT_WATCH_LIMITS, overlapVictims, type WatchLimits } from './watch-limits.ts';
+import { DEFAULT_WATCH_LIMITS, overlapVictims, THINNING_REST_MS, type WatchLimits } from './watch-limits.ts';
 import { Preview, USUAL_OVERLAPS } from './watch-preview.ts';
 import { PeriodicProgress } from './watch-progress.ts';
 import { type HistorySource, RefillCache } from './watch-refill.ts';
@@ -68,12 +68,14 @@ export class WatchHub implements WatcherOwner, Audience {
   /** A watcher that still lags after its step goes to the back. */
   readonly #work = new WorkQueue();
   readonly #live: LiveBudget;
-  readonly #future = new FutureWatchers();
+  /** Watchers that start beyond the next revision wait for the last one that they must not see. */
+  readonly #future = new FutureWatchers((watcher) => watcher.next - 1);
   /** Watchers that wait for the revision of their progress floor. */
-  readonly #awaitingFloor = new Set<Watcher>();
+  readonly #awaitingFloor = new FutureWatchers((watcher) => watcher.progressFloor);
   readonly #periodic: PeriodicProgress;
   /** These watchers will be canceled because too many ranges overlap. */
   #leaving: Watcher[] = [];
+  #thinsFromMs = Number.NEGATIVE_INFINITY;
   /** The changes of the next revision, if a long command is writing it. */
   #preview: Preview | undefined;
   #newest: number;
@@ -162,7 +164,8 @@ export class WatchHub implements WatcherOwner, Audience {
     for (const watcher of this.#future.take(revision)) {
       if (watcher.state === 'future') this.#settle(watcher);
     }
-    if (this.#awaitingFloor.size > 0) this.#wakeAtFloor();
+    // These are only queued, because progress must follow the events.
+    for (const watcher of this.#awaitingFloor.take(revision)) this.#enqueue(watcher);
     this.#publishing = false;
   }
 
@@ -364,9 +367,11 @@ export class WatchHub implements WatcherOwner, Audience {
   }
 
   #thin(key: Uint8Array): void {
+    if (this.#clock.nowMs() < this.#thinsFromMs) return;
     mark('kv: crowd-of-ranges-is-thinned');
     this.#leaving = overlapVictims(this.#watchers, key, this.#limits.overlaps);
-    this.#scheduleTurn();
+    if (this.#leaving.length > 0) this.#scheduleTurn();
+    else this.#thinsFromMs = this.#clock.nowMs() + THINNING_REST_MS;
   }
 
   #enqueue(watcher: Watcher): void {
@@ -466,15 +471,6 @@ export class WatchHub implements WatcherOwner, Audience {
     }
     watcher.wantsProgress = false;
     this.#send(watcher, { type: 'progress', header: this.#header(this.#newest) });
-  }
-
-  /** This runs inside `publish`, so it only queues the watchers: progress must follow the events. */
-  #wakeAtFloor(): void {
-    for (const watcher of this.#awaitingFloor) {
-      if (this.#newest < watcher.progressFloor) continue;
-      this.#awaitingFloor.delete(watcher);
-      this.#enqueue(watcher);
-    }
   }
 
   /** Returns whether the watcher can take more. If its sink rejects the events, it continues at `from` later. */

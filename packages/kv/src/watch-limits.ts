@@ -57,17 +57,20 @@ export const DEFAULT_WATCH_LIMITS: WatchLimits = {
   progressJitter: 0.1,
 };
 
+/** `overlapVictims` visits every watcher. If it finds none, writes do not ask it again for this long. */
+export const THINNING_REST_MS = 1000;
+
 /**
  * Picks the watchers to cancel when so many ranges contain `key` that writing it gets slow. Only the address with the
- * most such watchers loses any, and it keeps its oldest ranges up to half of `overlapsMax`.
+ * most such ranges loses any, and it keeps its oldest ranges up to half of `overlapsMax`.
  */
 export function overlapVictims(watchers: Iterable<Watcher>, key: Uint8Array, overlapsMax: number): Watcher[] {
   const members = [...watchers].filter(
     ({ group }) => group && group.range.kind !== 'exact' && rangeHolds(group.range, key),
   );
-  const counts = new Map<string | undefined, number>();
-  for (const { source } of members) counts.set(source, (counts.get(source) ?? 0) + 1);
-  const [[most] = []] = [...counts].sort(([, a], [, b]) => b - a);
+  const ranges = new Map<string | undefined, Set<unknown>>();
+  for (const { source, group } of members) ranges.set(source, (ranges.get(source) ?? new Set()).add(group));
+  const [[most] = []] = [...ranges].sort(([, a], [, b]) => b.size - a.size);
   const victims: Watcher[] = [];
   const kept = new Set<unknown>();
   for (const watcher of members) {
