@@ -97,3 +97,20 @@ test('lists of leases and of their keys take turns like ranges', () => {
   void api.leaseTimeToLive({ id: 1n }, { caller });
   assert.equal(underWay, 9);
 });
+
+test('the tokens of waiting ranges are not compared with one another, however long they are', () => {
+  const cpuOf = (length: number): number => {
+    const api = withUpstreamTurns(
+      { range: () => new Promise(() => {}) } as unknown as EtcdApi,
+      new ManualClock(),
+    );
+    const caller = { address: 'one', connection: {}, over: false };
+    const tokens = Array.from({ length: 1000 }, (_, i) => String(i).padStart(length, 'a'));
+    const before = process.cpuUsage();
+    for (const token of tokens) void api.range({ key: utf8('a'), rangeEnd: utf8('b') }, { caller, token });
+    const { user, system } = process.cpuUsage(before);
+    return user + system;
+  };
+  const [hashed, long] = [cpuOf(16_000), cpuOf(17_000)];
+  assert.ok(long < 8 * hashed, `${long} µs against ${hashed} µs`);
+});

@@ -1,4 +1,4 @@
-import { type Clock, FairTurns, networkOf } from '@muster/base';
+import { type Clock, FairTurns, networkOf, TextMap } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, RangeRequest, TxnRequest } from '@muster/kv';
 
@@ -21,7 +21,7 @@ type Call<T> = (options: CallOptions) => Promise<T>;
 
 /** Returns a function that runs a call when its name has a free turn. The wait counts against the call's timeout. */
 function turnsByName(atOnce: number, clock: Clock) {
-  const named = new Map<string, { readonly turns: FairTurns; calls: number }>();
+  const named = new TextMap<{ readonly turns: FairTurns; calls: number }>();
   return async <T>(name: string, options: CallOptions, call: Call<T>): Promise<T> => {
     const { caller, timeoutMs } = options;
     if (caller === undefined) return call(options);

@@ -2,7 +2,7 @@
  * Validates incoming requests without looking at the store (docs/etcd-behaviour.md#2-semantics). The checks are not
  * repeated when a command is applied, because limits may differ between members and the outcome must not.
  */
-import { binaryString, type Steps } from '@muster/base';
+import { binaryString, type Steps, TextMap } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { IntervalSet } from './interval-set.ts';
 import type { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from './types.ts';
@@ -99,8 +99,11 @@ function checkOp(op: Exclude<RequestOp, { readonly type: 'txn' }>): void {
   }
 }
 
+/** Maps each key to itself. */
+type Keys = TextMap<string>;
+
 /** The keys that a list of operations puts, and the ranges it deletes, on any path through it. */
-type Touched = { readonly puts: Set<string>; readonly deletes: IntervalSet };
+type Touched = { readonly puts: Keys; readonly deletes: IntervalSet };
 
 /**
  * No path may put a key twice, or both put and delete it. Two quirks of etcd are kept on purpose. A nested transaction
@@ -108,7 +111,7 @@ type Touched = { readonly puts: Set<string>; readonly deletes: IntervalSet };
  * overlaps nothing.
  */
 function* checkDuplicates(ops: readonly RequestOp[], meter: WorkMeter): Steps<Touched> {
-  const puts = new Set<string>();
+  const puts: Keys = new TextMap();
   const deletes = new IntervalSet();
   for (const op of ops) {
     if (op.type === 'deleteRange') addDelete(deletes, op.deleteRange);
@@ -129,16 +132,18 @@ function addDelete(deletes: IntervalSet, { key, rangeEnd }: DeleteRangeRequest):
   deletes.add(start, single ? `${start}\0` : binaryString(rangeEnd));
 }
 
-function* addNested(puts: Set<string>, deletes: IntervalSet, txn: TxnRequest, meter: WorkMeter): Steps<void> {
+function* addNested(puts: Keys, deletes: IntervalSet, txn: TxnRequest, meter: WorkMeter): Steps<void> {
   const success = yield* checkDuplicates(txn.success, meter);
   const failure = yield* checkDuplicates(txn.failure, meter);
-  for (const key of success.puts) {
+  for (const key of success.puts.values()) {
     addPut(puts, deletes, key);
+    meter.bytes += key.length;
     if (meter.spend()) yield;
   }
-  for (const key of failure.puts) {
+  for (const key of failure.puts.values()) {
     // Both branches may put the same key, since only one of them runs.
-    if (!success.puts.has(key)) addPut(puts, deletes, key);
+    if (success.puts.get(key) === undefined) addPut(puts, deletes, key);
+    meter.bytes += key.length;
     if (meter.spend()) yield;
   }
   for (const [start, end] of [...success.deletes.intervals, ...failure.deletes.intervals]) {
@@ -147,7 +152,7 @@ function* addNested(puts: Set<string>, deletes: IntervalSet, txn: TxnRequest, me
   }
 }
 
-function addPut(puts: Set<string>, deletes: IntervalSet, key: string): void {
-  if (puts.has(key) || deletes.has(key)) throw new KvError('DUPLICATE_KEY');
-  puts.add(key);
+function addPut(puts: Keys, deletes: IntervalSet, key: string): void {
+  if (puts.get(key) !== undefined || deletes.has(key)) throw new KvError('DUPLICATE_KEY');
+  puts.set(key, key);
 }

@@ -101,3 +101,16 @@ test('forged tokens do not queue without a bound, nor take the places of other a
   await settled();
   assert.ok(!begun.includes('TOO_MANY_REQUESTS'), 'a check that has ended frees its place');
 });
+
+test('waiting tokens that are too long for V8 to hash are not compared with one another', () => {
+  const cpuOf = (length: number): number => {
+    const { ask } = slowGate();
+    const tokens = Array.from({ length: 1000 }, (_, i) => String(i).padStart(length, 'a'));
+    const before = process.cpuUsage();
+    for (const token of tokens) void ask(token, from('10.0.0.1'));
+    const { user, system } = process.cpuUsage(before);
+    return user + system;
+  };
+  const [hashed, long] = [cpuOf(16_000), cpuOf(17_000)];
+  assert.ok(long < 8 * hashed, `${long} µs against ${hashed} µs`);
+});

@@ -1,4 +1,4 @@
-import { type Clock, FairTurns, networkOf } from '@muster/base';
+import { type Clock, FairTurns, networkOf, TextMap } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import type { SignedTokens, TokenClaims } from './auth-ports.ts';
@@ -25,7 +25,7 @@ export class TokenGuard {
   readonly #host: Host;
   readonly #tokens: SignedTokens;
   readonly #turns = new FairTurns(1);
-  readonly #waiters = new Map<string, Waiters>();
+  readonly #waiters = new TextMap<Waiters>();
   readonly #takenByAddress = new Map<string, number>();
   #taken = 0;
 
@@ -47,7 +47,9 @@ export class TokenGuard {
     const waiters: Waiters = this.#waiters.get(token) ?? new Set();
     this.#waiters.set(token, waiters);
     return new Promise((resolve, reject) => {
-      const leave = () => waiters.delete(resolve) && waiters.size === 0 && this.#waiters.delete(token);
+      const leave = () => {
+        if (waiters.delete(resolve) && waiters.size === 0) this.#waiters.delete(token);
+      };
       const check = async () => {
         const claims = await this.#tokens.verify(token);
         this.#waiters.delete(token);
