@@ -101,3 +101,15 @@ test('a full barrier refuses', () => {
   add();
   assert.deepEqual(results, ['TOO_MANY_REQUESTS']);
 });
+
+test('a round with as many reads as may wait is repeated without overflowing the stack', () => {
+  const { barrier, results, add } = setUp({ countMax: 160_000 });
+  for (let i = 0; i < 160_000; i++) add();
+  barrier.start(0, true);
+  barrier.restartRounds();
+  barrier.start(0, true);
+  barrier.sweep(500);
+  barrier.start(500, true);
+  barrier.onIndex(3, 5, 5);
+  assert.equal(results.length, 160_000);
+});

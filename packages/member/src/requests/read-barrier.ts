@@ -97,8 +97,13 @@ export class ReadBarrier {
   /** Queues the reads of all running rounds again, after a leader change. */
   restartRounds(): void {
     if (this.#rounds.size > 0) mark('member: read-round-restarted');
-    for (const round of this.#rounds.values()) this.#queued.push(...round.waiters);
-    this.#rounds.clear();
+    for (const round of this.#rounds.values()) this.#requeue(round);
+  }
+
+  #requeue({ context, waiters }: Round): void {
+    this.#rounds.delete(context);
+    // A round can have more waiters than a call can have arguments.
+    for (const waiter of waiters) this.#queued.push(waiter);
   }
 
   /** Fails the reads whose deadline has passed, and repeats unanswered rounds. */
@@ -107,8 +112,7 @@ export class ReadBarrier {
       if (nowMs - round.startedMs < this.#member.limits.readIndexRetryMs) continue;
       this.#member.counters.slowReadRounds++;
       mark('member: silent-read-round-asked-again');
-      this.#rounds.delete(round.context);
-      this.#queued.push(...round.waiters);
+      this.#requeue(round);
     }
     this.#queued = this.#expire(this.#queued, nowMs);
     for (const known of this.#known) known.waiters = this.#expire(known.waiters, nowMs);
