@@ -1,5 +1,5 @@
 import { ERRORS, GrpcCode, KvError } from '@muster/contract';
-import { type AuthStore, checkRead, type Origin } from '@muster/kv';
+import type { AuthStore, Origin } from '@muster/kv';
 import type { MemberState } from '../state.ts';
 
 const CODE_NAMES: Readonly<Record<number, string>> = {
@@ -28,20 +28,20 @@ export function watchReason(thrown: unknown): string {
   return `rpc error: code = ${CODE_NAMES[row.grpc] ?? 'Unknown'} desc = ${message}`;
 }
 
+/** One change of rights can end all watches in one turn, which would take over a second with an error for each. */
+const DENIED = watchReason(new KvError('PERMISSION_DENIED'));
+const NO_USER = watchReason(new KvError('USER_EMPTY'));
+
 /** Returns the cancel reason if the current rights forbid the watch. A changed password does not end a watch. */
 export function reasonAgainstWatch(
   auth: AuthStore,
   holder: Origin,
   range: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array },
 ): string | undefined {
-  if (isReplaced(auth, holder)) return watchReason(new KvError('PERMISSION_DENIED'));
-  const now = typeof holder === 'object' ? { ...holder, authRevision: auth.revision } : holder;
-  try {
-    checkRead(auth, now, range.key, range.rangeEnd);
-    return undefined;
-  } catch (error) {
-    return watchReason(error);
-  }
+  if (!auth.enabled || holder === 'internal') return undefined;
+  if (holder === 'anonymous') return NO_USER;
+  const rights = isReplaced(auth, holder) ? undefined : auth.rightsOf(holder.username);
+  return rights?.mayRead(range.key, range.rangeEnd) ? undefined : DENIED;
 }
 
 /**
