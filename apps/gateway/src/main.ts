@@ -1,4 +1,5 @@
 /** Runs the standalone gateway: `muster-gateway [flags]`. */
+import { limitBufferPool } from '@muster/daemon/buffer-pool';
 import { limitHeapGrowth } from '@muster/daemon/heap-growth';
 import { failStart, Lifecycle } from '@muster/daemon/lifecycle';
 import { createLogger } from '@muster/daemon/logger';
@@ -16,6 +17,7 @@ async function main(): Promise<void> {
   const server = await startGateway(values, log);
   lifecycle.server = server;
   limitHeapGrowth();
+  limitBufferPool();
   log.info({ addresses: server.addresses, endpoints: values.endpoints }, 'ready to serve client requests');
 }
 

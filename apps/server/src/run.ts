@@ -1,6 +1,7 @@
 /** Runs a member's process, for `muster-server` and `musterd` alike. */
 
 import nodeModule from 'node:module';
+import { limitBufferPool } from '@muster/daemon/buffer-pool';
 import { limitHeapGrowth } from '@muster/daemon/heap-growth';
 import { failStart, Lifecycle } from '@muster/daemon/lifecycle';
 import { createLogger, type Logger } from '@muster/daemon/logger';
@@ -97,6 +98,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
   lifecycle.server = server;
   limitYoungGeneration();
   limitHeapGrowth();
+  limitBufferPool();
   onStarted?.(server, logger);
   if (leaving !== undefined) return leave(leaving);
   server.serving().then(
