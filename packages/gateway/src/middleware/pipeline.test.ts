@@ -12,6 +12,7 @@ async function serve(budget: ByteBudget, listener: Parameters<typeof oneAtATime>
   const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
   socket.on('error', () => {});
   return {
+    server,
     socket,
     /** Requests for `/0`, `/1`, … in one piece. */
     send: (count: number) =>
@@ -82,3 +83,28 @@ test('who sends requests without end and reads nothing is cut', async (t) => {
   client.socket.resume();
   await once(client.socket, 'close');
 });
+
+for (const [name, rest] of [
+  ['bodies', `Content-Length: 15000\r\n\r\n${'x'.repeat(15_000)}`],
+  ['trailers', `Transfer-Encoding: chunked\r\n\r\n0\r\n${'a: b\r\n'.repeat(200)}\r\n`],
+]) {
+  test(`the ${name} of queued requests are charged until their turn`, async (t) => {
+    const budget = new ByteBudget();
+    const responses: ServerResponse[] = [];
+    let isHeld = true;
+    const client = await serve(budget, (req, res) => (isHeld ? responses.push(res) : res.end(req.url)));
+    t.after(client.close);
+    client.send(1);
+    client.socket.write(`POST / HTTP/1.1\r\nHost: a\r\n${rest}`.repeat(10));
+    const last = new Promise((resolve) =>
+      client.server.on('request', (req) => req.url === '/z' && resolve(0)),
+    );
+    client.socket.write('GET /z HTTP/1.1\r\nHost: a\r\n\r\n');
+    await last;
+    assert.ok(budget.used > 10 * 23_000, `${budget.used} bytes`);
+    isHeld = false;
+    responses[0]?.end();
+    for (let text = ''; !text.includes('\r\n/z'); ) text += (await once(client.socket, 'data'))[0];
+    assert.equal(budget.used, 0);
+  });
+}

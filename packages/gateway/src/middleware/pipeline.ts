@@ -46,11 +46,23 @@ export function oneAtATime(listener: Listener, budget: ByteBudget): Listener {
     if (known === undefined) lines.set(socket, line);
     line.latest = res;
     if (before === undefined || before.closed) return start(line, req, res, charge);
-    line.waitingBytes += WAITING_BYTES + charge;
-    account(line, req);
+    let held = 0;
+    const add = (bytes: number): void => {
+      held += bytes;
+      line.waitingBytes += bytes;
+      if (!socket.destroyed) account(line, req);
+    };
+    add(WAITING_BYTES + charge);
+    // Node goes on parsing, and keeps the body and the trailers of each queued request.
+    const { push } = req;
+    req.push = (piece: Buffer | null) => {
+      add(piece?.length ?? headerCharge(req.rawTrailers));
+      return push.call(req, piece);
+    };
     before.once('close', () => {
       if (socket.destroyed) return;
-      line.waitingBytes -= WAITING_BYTES + charge;
+      req.push = push;
+      line.waitingBytes -= held;
       start(line, req, res, charge);
     });
   };
