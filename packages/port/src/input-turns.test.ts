@@ -212,3 +212,30 @@ test('connections that are reset at one moment are closed over several turns', a
   assert.ok(sockets.pop()?.destroy().destroyed, "the server's own close does not wait");
   await settle(() => sockets.every((socket) => socket.errored === reset));
 });
+
+test('input that Node buffers for a paused socket is charged for each of its segments', async () => {
+  const budget = new ByteBudget();
+  let received = 0;
+  const { open, settle } = openInputs((_, piece) => (received += piece.length), budget);
+  const socket = open('a').pause();
+  for (let i = 0; i < 1000; i++) socket.push(Buffer.alloc(1));
+  assert.ok(budget.used > 200_000, `${budget.used} bytes`);
+  socket.resume();
+  await settle(() => received === 1000);
+  assert.equal(budget.used, 0);
+});
+
+for (const ending of ['reads', 'leaves']) {
+  test(`tiny writes are charged one by one until their client ${ending}`, async () => {
+    const budget = new ByteBudget();
+    const waiting: (() => void)[] = [];
+    const socket = new Duplex({ read() {}, writev: (_, done) => waiting.push(done) });
+    new InputTurns(new ManualClock(), budget).serve(socket as Socket, () => {});
+    for (let i = 0; i < 1000; i++) socket.write('x');
+    assert.ok(budget.used > 200_000, `${budget.used} bytes`);
+    if (ending === 'leaves') socket.destroy();
+    else for (const done of waiting) done();
+    await turn();
+    assert.equal(budget.used, 0);
+  });
+}

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { type BudgetShare, type ByteBudget, type Clock, LoopTurns } from '@muster/base';
+import { chargeUnread, chargeUnsent } from './queue-charges.ts';
 
 /** The size of the first piece that a reader gets. Most requests fit in it. */
 const FIRST_BYTES = 4096;
@@ -90,10 +91,18 @@ export class InputTurns {
 
   /** Paces the socket's events and passes the socket to `reader`. */
   serve(socket: Socket, reader: (socket: Socket) => void): void {
-    const share = this.#budget?.share({ address: socket.remoteAddress ?? '', connection: socket }, () =>
-      socket.destroy(),
-    );
-    this.#known.set(socket, new PacedInput(socket, this.#pacing, share));
+    const holder = { address: socket.remoteAddress ?? '', connection: socket };
+    const cut = (): void => void socket.destroy();
+    const [paced, unread, unsent] = [0, 1, 2].map(() => this.#budget?.share(holder, cut));
+    this.#known.set(socket, new PacedInput(socket, this.#pacing, paced));
+    if (unread !== undefined && unsent !== undefined) {
+      chargeUnread(socket, (bytes) => unread.hold(bytes));
+      chargeUnsent(socket, (bytes) => unsent.hold(bytes));
+      socket.on('close', () => {
+        unread.hold(0);
+        unsent.hold(0);
+      });
+    }
     reader(socket);
   }
 

@@ -158,13 +158,26 @@ describe('responses', () => {
     for (const [frame, length] of steps) {
       await client.send(frame);
       assert.equal(client.body(1).length, length);
-      // A piece stays in memory until its last byte has been sent.
-      assert.equal(stream.unsentBytes, body.length - 50 * Math.floor(length / 50));
+      // A piece stays in memory until its last byte has been sent. Those after the first are joined in twenties.
+      const freed = length < 50 ? 0 : 50 + 1000 * Math.floor((length - 50) / 1000);
+      assert.equal(stream.unsentBytes, body.length - freed);
     }
     assert.deepEqual(events, ['end']);
     await client.send(windowUpdate(0, 1));
     assert.ok(client.body(1).equals(body));
     assert.deepEqual(events, ['end', 'close']);
+  });
+
+  it('are not kept as one buffer for each tiny write while they wait', async (t) => {
+    const client = open(t);
+    await client.greet(...WIDE_OPEN, headers(1));
+    const [{ stream }] = client.served as [Served];
+    stream.write(Buffer.alloc(1_000_000));
+    const tail = Buffer.from(Array.from({ length: 5000 }, (_, i) => i));
+    for (const byte of tail) stream.write(Buffer.of(byte));
+    await client.send();
+    assert.deepEqual(client.body(1).subarray(1_000_000), tail);
+    assert.ok(client.of(FrameType.DATA).length < 200);
   });
 
   it('take turns, so that a short one does not wait for a long one', async (t) => {

@@ -11,6 +11,7 @@ import {
 import { Readable, Writable } from 'node:stream';
 import type { PeerCertificate, TLSSocket } from 'node:tls';
 import { headerCharge } from '@muster/base';
+import { chargeUnsent } from '../queue-charges.ts';
 import type { ServerStream } from './connection.ts';
 import { encodeFields } from './hpack.ts';
 import { Http2Code } from './protocol.ts';
@@ -38,12 +39,14 @@ export function serveRequest(
   if (headers[':method'] === 'CONNECT') return refuse(stream, 405);
   if (rawHeaders.reduce((bytes, part) => bytes + part.length, 0) > headerBytes) return refuse(stream, 431);
   // A client can keep the stream open for ever by not reading the response.
-  stream.charge(REQUEST_BYTES + headerCharge(rawHeaders));
+  const charge = REQUEST_BYTES + headerCharge(rawHeaders);
+  stream.charge(charge);
   if (stream.closed) return;
   const host = headers[':authority'] ?? headers.host;
   if (host !== undefined) headers.host = host;
   const req = new Http2Request(stream);
   const res = new Http2Response(stream, req);
+  chargeUnsent(res, (bytes) => stream.charge(charge + bytes));
   let lingering: NodeJS.Timeout | undefined;
   stream.listener = {
     onData: (chunk) => req.receive(chunk),

@@ -14,7 +14,10 @@ async function start(t: TestContext, initialWindowSize = 65_535) {
   const port = await ClientPort.open({
     urls: ['http://127.0.0.1:0'],
     http: {
-      request: (req, res) => req.resume().on('end', () => res.end('hello')),
+      request: (req, res) => {
+        if (req.url === '/tiny') for (let i = 0; i < 50; i++) res.write('x');
+        req.resume().on('end', () => res.end('hello'));
+      },
       shouldUpgrade: () => false,
       upgrade() {},
     },
@@ -50,3 +53,12 @@ test(
     while (budget.used > 0 && !t.signal.aborted) await new Promise((resolve) => setImmediate(resolve));
   },
 );
+
+test('tiny writes that wait in a response are charged one by one', OPTIONS, async (t) => {
+  const { session, budget } = await start(t, 0);
+  const request = session.request({ ':path': '/tiny' });
+  await once(request, 'response');
+  assert.ok(budget.used > 40_000, `${budget.used} bytes`);
+  session.settings({ initialWindowSize: 65_535 });
+  await once(request.resume(), 'end');
+});

@@ -9,6 +9,8 @@ import { UnreadInput } from './unread-input.ts';
 export const STREAM_WINDOW = 2.5 * 1024 * 1024;
 /** This much buffered input is delivered at a time, in blocks of 16 KiB. */
 const BLOCKS_PER_TURN = 4;
+/** Short unsent pieces are joined up to this size, because each takes far more memory than its bytes. */
+const JOINED_BYTES = 1024;
 
 /** Receives the events of one stream. None comes after `onClose`. */
 export type StreamListener = {
@@ -131,7 +133,10 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
       this.#unsent = [];
       this.#firstSent = at;
     }
-    this.#unsent.push(data);
+    // The first piece may be partly sent.
+    const last = this.#unsent.length > this.#unsentAt + 1 ? this.#unsent.at(-1) : undefined;
+    if (last === undefined || last.length + data.length > JOINED_BYTES) this.#unsent.push(data);
+    else this.#unsent[this.#unsent.length - 1] = Buffer.concat([last, data]);
     this.#unsentBytes += data.length;
     this.#awaitTurn();
     return false;
