@@ -57,3 +57,13 @@ test('a reader that pauses and resumes gets every byte in order, without waiting
     }),
   );
 });
+
+test('two joined bytes do not keep the buffer in which they were joined', () => {
+  const body = new Readable({ read() {} });
+  gatherUnread(body);
+  for (const length of [1024, 1, 1, 1024]) body.push(Buffer.alloc(length));
+  const kept: number[] = [];
+  body.on('data', (piece: Buffer) => kept.push(piece.buffer.byteLength));
+  while (body.read() !== null);
+  assert.deepEqual(kept, [1024, 2, 1024]);
+});

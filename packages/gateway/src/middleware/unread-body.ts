@@ -13,7 +13,8 @@ export function gatherUnread(body: Readable): void {
   let held: Collector | undefined;
   const release = (): boolean => {
     if (held === undefined) return true;
-    const { bytes } = held;
+    // The collector's own buffer may be mostly empty.
+    const bytes = new Uint8Array(held.bytes);
     held = undefined;
     return push.call(body, bytes);
   };

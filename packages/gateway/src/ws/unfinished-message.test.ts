@@ -31,3 +31,9 @@ test('a message counts from its first frame to its last, however the input is sp
     }),
   );
 });
+
+test('a segment of one byte is charged for the buffer that it came in', () => {
+  const message = new UnfinishedMessage();
+  const before = message.push(frame(0x80, 100).subarray(0, 10));
+  assert.ok(message.push(new Uint8Array(1)) - before > 300);
+});

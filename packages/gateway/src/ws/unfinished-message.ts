@@ -5,6 +5,8 @@ const CONTROL = 0x08;
 const MASKED = 0x80;
 /** The estimated memory of a fragment or a chunk, apart from its bytes. */
 const PIECE_BYTES = 128;
+/** The same for the `ArrayBuffer` of a chunk. */
+const BUFFER_BYTES = 256;
 
 /**
  * Estimates what `ws` keeps of a message that has not ended, which it does not report. It keeps each fragment as a view
@@ -32,7 +34,7 @@ export class UnfinishedMessage {
     }
     if (!this.#isOpen) return 0;
     // Consecutive chunks may be views of one buffer.
-    this.#bytes += PIECE_BYTES + (chunk.buffer === this.#buffer ? 0 : chunk.buffer.byteLength);
+    this.#bytes += PIECE_BYTES + (chunk.buffer === this.#buffer ? 0 : BUFFER_BYTES + chunk.buffer.byteLength);
     this.#buffer = chunk.buffer;
     return this.#bytes;
   }
