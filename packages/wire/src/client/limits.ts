@@ -31,6 +31,8 @@ export const CLIENT_LIMITS = {
   /** These limit the buffer for a full sink. Beyond them the watch leaves its stream and later resumes by revision. */
   heldResponses: 64,
   heldBytes: 1024 * 1024,
+  /** The same buffers together. Beyond this, those of the address that holds most are dropped and later read again. */
+  heldBytesTotal: 64 * 1024 * 1024,
   watchReopenFirstMs: 50,
   watchReopenMaxMs: 2_000,
   /** A watch with `requireLeader: 'lasting'` ends when no member has accepted it for this long. */

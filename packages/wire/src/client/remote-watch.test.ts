@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock, utf8 } from '@muster/base';
+import { ByteBudget, ManualClock, utf8 } from '@muster/base';
 import type { Event, WatchRequest, WatchResponse } from '@muster/kv';
 import { CLIENT_LIMITS } from './limits.ts';
 import { RemoteWatch } from './remote-watch.ts';
@@ -19,7 +19,7 @@ const event = (modRevision: number, value = ''): Event => ({
 });
 
 /** A watch with a sink that notes what it gets, and what the watch asked of its owner. */
-function rig(request: Partial<WatchRequest> = {}) {
+function rig(request: Partial<WatchRequest> = {}, budget = new ByteBudget()) {
   const clock = new ManualClock();
   const told: string[] = [];
   const asked: string[] = [];
@@ -35,6 +35,7 @@ function rig(request: Partial<WatchRequest> = {}) {
     return state.room;
   };
   const owner = {
+    budget,
     attach: () => asked.push(`attach ${watch.startRevision}`),
     detach: () => asked.push('detach'),
     wantProgress: () => asked.push('progress'),
@@ -188,4 +189,43 @@ test('an answer about progress that overtakes events, as old servers send it, co
   watch.events(header(12), [event(12)], false);
   for (let i = 0; i < CLIENT_LIMITS.progressAnswers; i++) watch.progress(header(12), true, false);
   assert.deepEqual(told, ['created 4', '10', '11', '12', 'progress 12']);
+});
+
+test('many full sinks together hold no more than the budget, and lose no event', () => {
+  const budget = new ByteBudget(100_000);
+  const rigs = Array.from({ length: 20 }, () => rig({}, budget));
+  const send = ({ watch }: (typeof rigs)[number]): void => {
+    watch.created(header(10));
+    for (let revision = watch.startRevision; revision <= 14; revision++)
+      watch.events(header(14), [event(revision, 'x'.repeat(10_000))], false);
+  };
+  for (const each of rigs) {
+    each.state.room = false;
+    send(each);
+  }
+  const parked = rigs.filter(({ asked }) => asked.includes('detach'));
+  assert.ok(parked.length >= 18 && budget.used <= 100_000, `${parked.length} left their stream`);
+  for (const each of rigs) {
+    each.state.room = true;
+    each.watch.resume();
+    each.clock.advance(1);
+    if (parked.includes(each)) send(each);
+    assert.deepEqual(each.told, ['created 10', '11', '12', '13', '14']);
+  }
+  assert.equal(budget.used, 0);
+});
+
+test('a watch whose held events are dropped keeps its end, and reports no progress beyond them', () => {
+  const budget = new ByteBudget(100_000);
+  const { watch, told, asked, state, clock } = rig({ progressNotify: true }, budget);
+  state.room = false;
+  watch.created(header(10));
+  watch.events(header(11), [event(11, 'x'.repeat(90_000))], false);
+  watch.progress(header(12), false, true);
+  watch.canceled(header(12), 0, 'denied');
+  budget.share({ address: 'other', connection: {} }, assert.fail).hold(20_000);
+  state.room = true;
+  watch.resume();
+  clock.advance(1);
+  assert.deepEqual([told, asked], [['created 10', 'canceled 0 denied'], []]);
 });

@@ -1,4 +1,4 @@
-import type { Clock } from '@muster/base';
+import type { BudgetShare, ByteBudget, Clock } from '@muster/base';
 import { epochOf } from '@muster/contract';
 import type {
   CallOptions,
@@ -13,6 +13,8 @@ import { CLIENT_LIMITS } from './limits.ts';
 
 /** The object that assigns a watch to a stream. */
 export type WatchOwner = {
+  /** Bounds what all watches together hold for full sinks. */
+  readonly budget: ByteBudget;
   /** Puts the watch on a stream, starting at its `startRevision`. */
   attach(watch: RemoteWatch): void;
   /** Takes the watch off its stream, permanently or until it is attached again. */
@@ -28,10 +30,13 @@ export type WatchOwner = {
   doubt(watch: RemoteWatch, revision: number): void;
 };
 
+/** The estimated memory of an event, without its keys and values. */
+const EVENT_BYTES = 400;
+
 /** Estimates the memory that a response occupies. */
 function bytesOf(response: WatchResponse): number {
   if (response.type !== 'events') return 0;
-  let bytes = 0;
+  let bytes = EVENT_BYTES * response.batch.events.length;
   for (const { kv, prevKv } of response.batch.events) {
     bytes += kv.key.length + kv.value.length + (prevKv ? prevKv.key.length + prevKv.value.length : 0);
   }
@@ -50,6 +55,7 @@ export class RemoteWatch implements WatchHandle {
   readonly #owner: WatchOwner;
   readonly #clock: Clock;
   readonly #held: WatchResponse[] = [];
+  readonly #share: BudgetShare;
   #heldBytes = 0;
   #full = false;
   #done = false;
@@ -87,6 +93,8 @@ export class RemoteWatch implements WatchHandle {
     this.#clock = clock;
     this.#expected = request.startRevision ?? 0;
     this.#next = this.#expected;
+    const { address = '', connection = this } = options?.caller ?? {};
+    this.#share = owner.budget.share({ address, connection }, () => this.#dropHeld());
   }
 
   /** The revision at which the server must start. */
@@ -224,13 +232,36 @@ export class RemoteWatch implements WatchHandle {
 
   #hold(response: WatchResponse): void {
     this.#held.push(response);
-    this.#heldBytes += bytesOf(response);
+    this.#charge(bytesOf(response));
     const { heldResponses, heldBytes } = CLIENT_LIMITS;
     if (this.#held.length <= heldResponses && this.#heldBytes <= heldBytes) return;
-    if (response.type === 'canceled') return;
+    this.#park();
+  }
+
+  #charge(bytes: number): void {
+    this.#heldBytes += bytes;
+    this.#share.hold(this.#heldBytes);
+  }
+
+  /** Leaves the stream, unless the watch has done so or has ended there. */
+  #park(): void {
+    if (this.#parked || this.#held.at(-1)?.type === 'canceled') return;
     this.#parked = true;
     this.#partial = [];
     this.#owner.detach(this);
+  }
+
+  /** Forgets the events that are held, and what follows them. The watch gets them again when it resumes. */
+  #dropHeld(): void {
+    const at = this.#held.findIndex(({ type }) => type === 'events');
+    const first = this.#held[at];
+    if (first?.type !== 'events') return;
+    const dropped = this.#held.splice(at);
+    this.#held.push(...dropped.filter(({ type }) => type === 'canceled'));
+    this.#heldBytes = 0;
+    this.#expected = (first.batch.events[0] as Event).kv.modRevision;
+    this.#wantsProgress ||= dropped.some(({ type }) => type === 'progress');
+    this.#park();
   }
 
   #deliver(response: WatchResponse): void {
@@ -242,10 +273,10 @@ export class RemoteWatch implements WatchHandle {
     else this.#end();
     const taken = this.#sink(response);
     this.#full = taken !== true;
-    if (taken !== 'later') return;
+    if (taken !== 'later' || this.#done) return;
     this.#next = before;
     this.#held.unshift(response);
-    this.#heldBytes += bytesOf(response);
+    this.#charge(bytesOf(response));
   }
 
   #refill(): void {
@@ -254,7 +285,7 @@ export class RemoteWatch implements WatchHandle {
     while (!this.#full && !this.#done) {
       const response = this.#held.shift();
       if (response === undefined) break;
-      this.#heldBytes -= bytesOf(response);
+      this.#charge(-bytesOf(response));
       this.#deliver(response);
     }
     if (this.#full || this.#done || !this.#parked) return;
@@ -267,7 +298,7 @@ export class RemoteWatch implements WatchHandle {
   #end(): void {
     this.#done = true;
     this.#held.length = 0;
-    this.#heldBytes = 0;
+    this.#charge(-this.#heldBytes);
     this.#partial = [];
   }
 }

@@ -1,4 +1,4 @@
-import { backoffDelayMs, type Timer } from '@muster/base';
+import { ByteBudget, backoffDelayMs, type Timer } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
 import { METHODS, NO_HEADER, type WatchMessage } from '@muster/etcd';
 import type { CallOptions, WatchHandle, WatchRequest, WatchSink } from '@muster/kv';
@@ -20,6 +20,7 @@ export class WatchClient {
   readonly #log: ClientLog | undefined;
   readonly #groups = new Map<string, WatchGroup>();
   readonly #turns: ReadTurns;
+  readonly #budget = new ByteBudget(CLIENT_LIMITS.heldBytesTotal);
   #unshared = 0;
 
   constructor(sender: CallSender, log: ClientLog | undefined) {
@@ -34,10 +35,17 @@ export class WatchClient {
     if (!group && this.#groups.size >= CLIENT_LIMITS.streamGroups)
       return this.#refuse(request, sink, options);
     if (!group) {
-      const made: WatchGroup = new WatchGroup(this.#sender, this.#turns, options, this.#log, () => {
-        // A new group can have replaced this one since it became empty.
-        if (this.#groups.get(key) === made) this.#groups.delete(key);
-      });
+      const made: WatchGroup = new WatchGroup(
+        this.#sender,
+        this.#turns,
+        this.#budget,
+        options,
+        this.#log,
+        () => {
+          // A new group can have replaced this one since it became empty.
+          if (this.#groups.get(key) === made) this.#groups.delete(key);
+        },
+      );
       this.#groups.set(key, made);
       group = made;
     }
@@ -56,7 +64,14 @@ export class WatchClient {
   }
 
   #refuse(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): WatchHandle {
-    const nobody: WatchOwner = { attach() {}, detach() {}, wantProgress() {}, replaced() {}, doubt() {} };
+    const nobody: WatchOwner = {
+      budget: this.#budget,
+      attach() {},
+      detach() {},
+      wantProgress() {},
+      replaced() {},
+      doubt() {},
+    };
     const watch = new RemoteWatch(request, sink, options, nobody, this.#sender.clock);
     this.#sender.clock.defer(() => watch.canceled(NO_HEADER, 0, ERRORS.TOO_MANY_REQUESTS.text));
     return watch;
@@ -65,6 +80,7 @@ export class WatchClient {
 
 /** Spreads the watches of one credential over as many streams as they need, and reopens lost streams. */
 class WatchGroup implements WatchOwner {
+  readonly budget: ByteBudget;
   readonly #sender: CallSender;
   readonly #turns: ReadTurns;
   readonly #options: CallOptions;
@@ -86,12 +102,14 @@ class WatchGroup implements WatchOwner {
   constructor(
     sender: CallSender,
     turns: ReadTurns,
+    budget: ByteBudget,
     options: CallOptions | undefined,
     log: ClientLog | undefined,
     onEmpty: () => void,
   ) {
     this.#sender = sender;
     this.#turns = turns;
+    this.budget = budget;
     const { token, requireLeader } = options ?? {};
     this.#options = {
       ...(token === undefined ? {} : { token }),
