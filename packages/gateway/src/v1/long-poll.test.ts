@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { ManualClock } from '@muster/base';
+import { deferred, ManualClock } from '@muster/base';
 import { json, testV1 } from '../../test/v1-harness.ts';
 
 const put = (ask: ReturnType<typeof testV1>['ask'], key: string, body = 'v') =>
@@ -202,4 +202,48 @@ test('a long poll at a member that is cut off gives its advice once', async () =
     (await json(waiting)).detail,
     'this member is cut off from the cluster: try another member, or read local state with consistency=serializable',
   );
+});
+
+/** Starts a poll from before a write of `written`, whose watch gets nothing until `replay` is called. */
+async function pollWithSlowHistory(t: TestContext, written: string) {
+  const { clock, ask, api } = held();
+  await put(ask, 'k');
+  const since = (await ask('/v1/kv/k')).headers.get('x-store-cursor');
+  await put(ask, written, 'new');
+  const watch = api.watch.bind(api);
+  const slow = deferred<void>();
+  t.mock.method(api, 'watch', (...args: Parameters<typeof watch>) => {
+    const started = slow.promise.then(() => watch(...args));
+    const later = (call: 'cancel' | 'resume' | 'requestProgress') => () =>
+      void started.then((handle) => handle[call]());
+    return { cancel: later('cancel'), resume: later('resume'), requestProgress: later('requestProgress') };
+  });
+  const waiting = ask(`/v1/kv/k?since=${since}&wait=1ms`);
+  await settle(clock);
+  /** Lets the time pass, and then the history come. */
+  const replayAfter = async (ms: number): Promise<Response> => {
+    clock.advance(ms);
+    await settle(clock);
+    slow.resolve();
+    await settle(clock);
+    return waiting;
+  };
+  return { since, replayAfter };
+}
+
+test('a poll whose wait ends before its history has been read still gets the change', async (t) => {
+  const { replayAfter } = await pollWithSlowHistory(t, 'k');
+  assert.equal(await (await replayAfter(100)).text(), 'new');
+});
+
+test('such a poll gets a newer cursor once its history has shown no change', async (t) => {
+  const { since, replayAfter } = await pollWithSlowHistory(t, 'other');
+  const { status, headers } = await replayAfter(100);
+  assert.deepEqual([status, headers.get('x-store-cursor')], [304, since?.replace(/2$/, '3')]);
+});
+
+test('a poll whose history never comes keeps its cursor, and gets no tag of what it has not seen', async (t) => {
+  const { since, replayAfter } = await pollWithSlowHistory(t, 'k');
+  const { status, headers } = await replayAfter(60_000);
+  assert.deepEqual([status, headers.get('x-store-cursor'), headers.get('etag')], [304, since, null]);
 });

@@ -67,7 +67,12 @@ async function holdFrom(
   const waitMs = Math.min(request.waitMs ?? 0, context.limits.longPollSeconds * 1000);
   // Jitter keeps long polls that started together from ending together.
   const deadline = context.clock.nowMs() + waitMs + context.prng.float() * (waitMs / 16);
-  const change = new NextChange(context, request, revision + 1, deadline);
+  const change = new NextChange(
+    context,
+    request,
+    { after: revision, upTo: revisionOf(first.header) },
+    deadline,
+  );
   let last = first;
   /** Returns the response if the selection has changed. It has its own function so that nothing else outlives it. */
   const lookAgain = async (): Promise<Response | undefined> => {
@@ -84,7 +89,9 @@ async function holdFrom(
       if (response !== undefined) return response;
     }
     if (last.respondMissing) return last.respondMissing();
-    return notModified(context, last, Math.round(waitMs / 1000));
+    // A cursor or a tag from beyond the history that was read would make the client skip changes.
+    const known = change.hasReadHistory ? last : { header: { ...first.header, revision } };
+    return notModified(context, known, Math.round(waitMs / 1000));
   } finally {
     change.close();
     release();
@@ -103,13 +110,18 @@ function notModified(context: V1Context, look: Seen, waitedSeconds?: number): Re
   return new Response(null, { status: 304, headers });
 }
 
-/** Reduces a watch to one bit: whether anything has changed since the last call of `next`. */
+/**
+ * Reduces a watch to one bit: whether anything has changed since the last call of `next`. However short the wait, it
+ * first reads the history that exists already, for up to the request's timeout.
+ */
 class NextChange {
   readonly #context: V1Context;
   readonly #handle: WatchHandle;
-  readonly #timer: Timer;
+  #timer: Timer;
   readonly #signal: AbortSignal | undefined;
   readonly #forget: () => void;
+  hasReadHistory: boolean;
+  #isOverdue = false;
   #dirty = false;
   #ended: 'timeout' | KvError | undefined;
   #wake = () => {};
@@ -117,19 +129,34 @@ class NextChange {
   constructor(
     context: V1Context,
     { span, call, signal }: Pick<Conditional, 'span' | 'call' | 'signal'>,
-    from: number,
+    history: { readonly after: number; readonly upTo: number },
     deadlineMs: number,
   ) {
     this.#context = context;
     this.#signal = signal();
+    this.hasReadHistory = history.after >= history.upTo;
     const take = (response: WatchResponse): boolean => {
       if (response.type === 'events') this.#note();
+      if (response.type === 'progress' && revisionOf(response.header) >= history.upTo) {
+        this.hasReadHistory = true;
+        if (this.#isOverdue) this.#end('timeout');
+      }
       if (response.type === 'canceled') this.#end(cancelReason(response.compactRevision, response.reason));
       // One batch sets the bit, so the watch is paused instead of reading more history.
       return response.type !== 'events';
     };
-    this.#handle = context.api.watch({ ...span, startRevision: from }, take, context.watchCall(call));
-    this.#timer = context.clock.schedule(deadlineMs - context.clock.nowMs(), () => this.#end('timeout'));
+    this.#handle = context.api.watch(
+      { ...span, startRevision: history.after + 1 },
+      take,
+      context.watchCall(call),
+    );
+    if (!this.hasReadHistory) this.#handle.requestProgress();
+    const { clock, limits } = context;
+    this.#timer = clock.schedule(deadlineMs - clock.nowMs(), () => {
+      if (this.hasReadHistory) return this.#end('timeout');
+      this.#isOverdue = true;
+      this.#timer = clock.schedule(call.timeoutMs ?? limits.deadlineMs, () => this.#end('timeout'));
+    });
     this.#forget = context.onRelease(() => this.#end('timeout'));
     this.#signal?.addEventListener('abort', this.#onAbort);
   }
