@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { deferred, ManualClock } from '@muster/base';
+import { ByteBudget, deferred, ManualClock, utf8 } from '@muster/base';
+import { startServer } from '../../test/gateway-harness.ts';
 import { json, testV1 } from '../../test/v1-harness.ts';
 
 const put = (ask: ReturnType<typeof testV1>['ask'], key: string, body = 'v') =>
@@ -246,4 +247,29 @@ test('a poll whose history never comes keeps its cursor, and gets no tag of what
   const { since, replayAfter } = await pollWithSlowHistory(t, 'k');
   const { status, headers } = await replayAfter(60_000);
   assert.deepEqual([status, headers.get('x-store-cursor'), headers.get('etag')], [304, since, null]);
+});
+
+test('a waiting poll is not charged for the listing that it has read and dropped', async (t) => {
+  const budget = new ByteBudget();
+  const { api, port, stop } = await startServer({ budget });
+  t.after(stop);
+  for (let i = 0; i < 20; i++) await api.put({ key: utf8(`a/${i}`), value: new Uint8Array(10_000) });
+  const watch = api.watch.bind(api);
+  const range = api.range.bind(api);
+  // A member charges its caller for what it reads, and the store of these tests does not.
+  t.mock.method(api, 'range', (...args: Parameters<typeof range>) => {
+    args[1]?.caller?.hold?.(200_000);
+    return range(...args);
+  });
+  const watched = deferred<void>();
+  t.mock.method(api, 'watch', (...args: Parameters<typeof watch>) => {
+    watched.resolve();
+    return watch(...args);
+  });
+  const waiting = fetch(`http://127.0.0.1:${port}/v1/kv?prefix=a/&wait=60s`);
+  await watched.promise;
+  await new Promise(setImmediate);
+  assert.equal(budget.used, 0);
+  await api.deleteRange({ key: utf8('a/0') });
+  assert.equal((await json<{ items: unknown[] }>(waiting)).items.length, 19);
 });

@@ -80,8 +80,13 @@ async function holdFrom(
     last = withoutBody(look);
     return changed(look) ? look.respond() : undefined;
   };
+  const nextChange = () => {
+    // What the last look has read is not kept.
+    request.call.caller?.hold?.(0);
+    return change.next();
+  };
   try {
-    while ((await change.next()) === 'changed') {
+    while ((await nextChange()) === 'changed') {
       // One write may wake thousands of polls.
       const slices = slicesOf(context.clock);
       if (slices.spent) await slices.turn(request.call.caller);
