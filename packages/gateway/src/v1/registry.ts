@@ -394,7 +394,7 @@ export class Registry {
     ttlNamed: boolean,
     call: CallOptions,
   ): Promise<Held> {
-    const { api, prng } = this.#context;
+    const { api, prng, limits } = this.#context;
     const id = wanted ?? ownLeaseId(prng, instanceKey(name));
     try {
       const granted = await api.leaseGrant({ id, ttlSeconds }, call);
@@ -403,8 +403,8 @@ export class Registry {
       if (wanted === undefined || KvError.from(error).code !== 'LEASE_EXISTS') throw error;
       const renewed = await api.leaseKeepAlive({ id: wanted }, call);
       // A much longer lease may come from somebody who guessed the id, and would keep a dead instance registered. If
-      // the request names no TTL, the caller accepts that of the lease.
-      if (ttlNamed && renewed.ttlSeconds > ttlSeconds + LONGER_SECONDS_MAX) {
+      // the request names no TTL, the caller accepts that of the lease, if an instance may have it.
+      if (renewed.ttlSeconds > (ttlNamed ? ttlSeconds + LONGER_SECONDS_MAX : limits.instanceTtlMaxSeconds)) {
         const detail =
           `body /leaseId: lease ${idToHex(wanted)} already exists with a TTL of ${renewed.ttlSeconds} s, not ${ttlSeconds} s: ` +
           'choose another id, or omit it';

@@ -605,6 +605,9 @@ test('a lease that somebody has granted for years beforehand does not hold an in
   await ask('/v1/leases', putJson({ ttl: 600, id: 'c1c' }, 'POST'));
   const own = await put('b', { address: '10.0.0.9', port: 1, leaseId: 'c1c' });
   assert.equal(own.status, 201, 'a caller who names no ttl takes the one of his own lease');
+  await ask('/v1/leases', putJson({ ttl: 9_000_000_000, id: 'c1d' }, 'POST'));
+  const endless = await put('c', { address: '10.0.0.9', port: 1, leaseId: 'c1d' });
+  assert.equal(endless.status, 409, 'but not one that an instance may not have');
 });
 
 test('versions', () => {
