@@ -115,9 +115,24 @@ export class V1Context {
     return read(false, { ...call, requireLeader: 'lasting' });
   }
 
-  /** Await this before decoding a value. Large ones take turns, because reads that wait together also end together. */
-  turnFor(kv: KeyValue | undefined, { caller }: CallOptions): Promise<void> | undefined {
-    return kv && kv.value.length >= LARGE_BYTES ? slicesOf(this.clock).turn(caller) : undefined;
+  /**
+   * Runs `work`, which decodes a value that was read. Large values take turns, because reads that wait together also end
+   * together. They count against the budget meanwhile. Throws TOO_MANY_REQUESTS if one finds no room.
+   */
+  decoding<T>(kv: KeyValue | undefined, call: CallOptions, work: () => T | Promise<T>): T | Promise<T> {
+    if (kv === undefined || kv.value.length < LARGE_BYTES) return work();
+    const release = this.budget.reserve(call.caller?.address ?? '', kv.value.length);
+    if (release === undefined) throw new KvError('TOO_MANY_REQUESTS');
+    return slicesOf(this.clock).turn(call.caller).then(work).finally(release);
+  }
+
+  /** Await this before decoding a previous value. The write cannot be refused any more, so without room it does not wait. */
+  async turnAfterWrite(prev: KeyValue | undefined, call: CallOptions): Promise<void> {
+    try {
+      await this.decoding(prev, call, () => {});
+    } catch {
+      // There is no room to wait in.
+    }
   }
 
   /** Await this before a short piece of work. It waits only if this turn of the event loop has no time left. */

@@ -93,3 +93,20 @@ test('a batch of renewals that waits for its turn ends at its deadline', async (
   await passUntil(() => response !== undefined, 1);
   assert.match(await (response as Response).text(), /"code":"TIMEOUT"/);
 });
+
+test('large values that wait for their turn to be sent count against the budget', async () => {
+  const budget = new ByteBudget(2_000_000);
+  const { api, ask } = testV1({ deps: { budget } });
+  const key = '/muster/default/services/big/i';
+  const value = utf8(JSON.stringify({ url: 'http://a', metadata: { a: 'x'.repeat(200_000) } }));
+  await api.put({ key: utf8(key), value });
+  const statusesOf = async (path: string, init?: RequestInit) => {
+    const responses = await Promise.all(Array.from({ length: 20 }, () => ask(path, init)));
+    assert.equal(budget.used, 0);
+    return [...new Set(responses.map(({ status }) => status))].sort();
+  };
+  for (const path of [`/v1/kv/${key}`, '/v1/services/big/instances/i'])
+    assert.deepEqual(await statusesOf(path), [200, 429], path);
+  const put = { method: 'PUT', body: value as Uint8Array<ArrayBuffer> };
+  assert.deepEqual(await statusesOf(`/v1/kv/${key}?prev=true`, put), [200], 'a write has taken effect');
+});

@@ -47,7 +47,10 @@ export async function getKey(context: V1Context, request: KeyRequest, key: Uint8
     );
     const kv = kvs[0];
     if (!kv) return { header, respond: () => missing(context, request, header) };
-    const respond = () => keyResponse(context, header, kv, asJson, query.encoding ?? 'auto', request.call);
+    const respond = () =>
+      context.decoding(kv, request.call, () =>
+        keyResponse(context, header, kv, asJson, query.encoding ?? 'auto', request.call),
+      );
     const etag = keyEtag(context.epochOf(header), kv.modRevision);
     return { header, etag: asJson ? jsonEtag(etag) : etag, respond };
   };
@@ -81,7 +84,7 @@ export async function putKey(context: V1Context, request: PutKeyRequest, key: Ui
       : { ...wanted, written: await write(wanted.lease) };
   const former = written.hidden ? written.former : written.prev;
   if (former?.lease !== lease) await revokeFormer(context, key, former, request.call);
-  if (query.prev && !written.hidden) await context.turnFor(written.prev, request.call);
+  if (query.prev && !written.hidden) await context.turnAfterWrite(written.prev, request.call);
   return putResponse(context, request, key, lease, written);
 }
 
@@ -129,7 +132,7 @@ export async function deleteKey(
   if (result.deleted === 0) throw notFound(revisionOf(header));
   const headers = storeHeaders(context, header);
   if (parsePrefer(request.header('prefer')).minimal) return new Response(null, { status: 204, headers });
-  await context.turnFor(result.prevKvs[0], request.call);
+  await context.turnAfterWrite(result.prevKvs[0], request.call);
   const encoding = request.query.encoding ?? 'auto';
   return json(
     {
@@ -150,7 +153,6 @@ async function keyResponse(
   encoding: Encoding,
   call: CallOptions,
 ): Promise<Response> {
-  await context.turnFor(kv, call);
   const headers = keyHeaders(context, header, kv);
   if (asJson) {
     headers.set('etag', jsonEtag(headers.get('etag') as string));
