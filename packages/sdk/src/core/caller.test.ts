@@ -121,6 +121,19 @@ test('the deadline bounds all attempts and pauses together', async () => {
   assert(tookMs <= 2_100 && requests.length > 6, `${requests.length} attempts in ${tookMs} ms`);
 });
 
+test('a retry that the deadline cuts short does not hide why the earlier attempts failed', async () => {
+  const late = (clock: ManualClock) => (clock.nowMs() < 600 ? refused() : silence());
+  for (const repeat of ['safe', 'conditional', 'once'] as const) {
+    const { failed } = await call(repeat, [late], { timeout: '2s' }, ['a:1']);
+    assert.equal(failed?.code, 'DEADLINE', 'this retry had most of the time');
+  }
+  const later = (clock: ManualClock) => (clock.nowMs() < 1_000 ? refused() : silence());
+  for (const repeat of ['safe', 'conditional', 'once'] as const) {
+    const { failed } = await call(repeat, [later], { timeout: '2s' }, ['a:1']);
+    assert.deepEqual([failed?.code, failed?.ambiguous], ['CONNECT_FAILED', repeat !== 'safe']);
+  }
+});
+
 test('a member that does not answer costs a part of the deadline, not all of it', async () => {
   const { result, tookMs } = await call('safe', [silence, FINE]);
   assert.equal(result?.status, 200);

@@ -162,7 +162,7 @@ export class RestCaller {
     const tried = new Set<string>();
     let failures = 0;
     let ambiguous = false;
-    /** The error that caused the pending retry. */
+    /** The error to report at the deadline. */
     let failed: MusterError | undefined;
     /** The refusal of a conditional write. An earlier attempt that is still in flight may have caused it. */
     let refusal: MusterError | undefined;
@@ -178,10 +178,11 @@ export class RestCaller {
         if (latest !== undefined) endpoints.failed(latest);
         if (refusal) throw inDoubtAfter(refusal);
         if (over.aborted) {
-          // If no attempt is in flight, the deadline passed during a backoff, and the last error says more.
-          if (asked.size > 0 || !failed) throw overdue(course, [...new Set(asked.values())]);
-          throw ambiguous && repeat !== 'safe' ? inDoubtAfter(failed) : failed;
+          if (!failed) throw overdue(course, [...new Set(asked.values())]);
+          throw (ambiguous || asked.size > 0) && repeat !== 'safe' ? inDoubtAfter(failed) : failed;
         }
+        // If the deadline cuts a late retry short, the error before it says more than that there was no answer.
+        if (asked.size > 0 || deadlineMs - clock.nowMs() > course.timeoutMs / 2) failed = undefined;
         latest = endpoints.pick(tried);
         tried.add(latest);
         const urgent = asked.size > 0 && spec.patienceMs !== undefined;
@@ -319,15 +320,8 @@ async function first(
 /** Returns the error marked as `ambiguous`. */
 function inDoubtAfter(error: MusterError): MusterError {
   if (error.ambiguous) return error;
-  const { code, message, status, retryable, problem, endpoint, cause } = error;
-  const options = {
-    status,
-    retryable,
-    ambiguous: true,
-    problem,
-    endpoint,
-    ...(cause !== undefined && { cause }),
-  };
+  const { code, message, cause } = error;
+  const options = { ...error, ambiguous: true, ...(cause !== undefined && { cause }) };
   return new MusterError(code, `${message} (an earlier attempt may have been carried out)`, options);
 }
 
@@ -389,7 +383,7 @@ function problemOf(response: HttpResponse): ProblemLike {
 
 function failedAttempt(thrown: unknown, endpoint: string): Attempt {
   const sent = thrown instanceof TransportError ? thrown.sent : true;
-  const reason = thrown instanceof Error ? thrown.message : String(thrown);
+  const reason = errorOf(thrown).message;
   const text = sent ? `the connection to ${endpoint} broke` : `cannot connect to ${endpoint}`;
   const error = new MusterError(sent ? 'CONNECTION_LOST' : 'CONNECT_FAILED', `${text}: ${reason}`, {
     retryable: true,
