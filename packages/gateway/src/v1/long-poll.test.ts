@@ -249,6 +249,26 @@ test('a poll whose history never comes keeps its cursor, and gets no tag of what
   assert.deepEqual([status, headers.get('x-store-cursor'), headers.get('etag')], [304, since, null]);
 });
 
+test('a poll whose watch is at a member that lags asks for progress again', async (t) => {
+  const { clock, ask, api } = held();
+  await put(ask, 'k');
+  const since = (await ask('/v1/kv/k')).headers.get('x-store-cursor');
+  await put(ask, 'other');
+  const watch = api.watch.bind(api);
+  let lag = 1;
+  t.mock.method(api, 'watch', (...[request, sink]: Parameters<typeof watch>) => {
+    const lagging: typeof sink = (told) =>
+      sink(told.type === 'progress' ? { ...told, header: { ...told.header, revision: 3 - lag-- } } : told);
+    return watch(request, lagging);
+  });
+  let cursor: string | null | undefined;
+  void ask(`/v1/kv/k?since=${since}&wait=1s`).then(({ headers }) => (cursor = headers.get('x-store-cursor')));
+  await settle(clock);
+  clock.advance(1100);
+  await settle(clock);
+  assert.equal(cursor, since?.replace(/2$/, '3'));
+});
+
 test('a waiting poll is not charged for the listing that it has read and dropped', async (t) => {
   const budget = new ByteBudget();
   const { api, port, stop } = await startServer({ budget });

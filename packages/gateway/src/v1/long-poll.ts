@@ -142,9 +142,11 @@ class NextChange {
     this.hasReadHistory = history.after >= history.upTo;
     const take = (response: WatchResponse): boolean => {
       if (response.type === 'events') this.#note();
-      if (response.type === 'progress' && revisionOf(response.header) >= history.upTo) {
-        this.hasReadHistory = true;
-        if (this.#isOverdue) this.#end('timeout');
+      if (response.type === 'progress') {
+        this.hasReadHistory ||= revisionOf(response.header) >= history.upTo;
+        // The watch of a stand-alone gateway may be at a member that lags behind the one that answered the read.
+        if (!this.hasReadHistory) this.#handle.requestProgress();
+        else if (this.#isOverdue) this.#end('timeout');
       }
       if (response.type === 'canceled') this.#end(cancelReason(response.compactRevision, response.reason));
       // One batch sets the bit, so the watch is paused instead of reading more history.
