@@ -120,19 +120,34 @@ export class V1Context {
    * together. They count against the budget meanwhile. Throws TOO_MANY_REQUESTS if one finds no room.
    */
   decoding<T>(kv: KeyValue | undefined, call: CallOptions, work: () => T | Promise<T>): T | Promise<T> {
-    if (kv === undefined || kv.value.length < LARGE_BYTES) return work();
-    const release = this.budget.reserve(call.caller?.address ?? '', kv.value.length);
-    if (release === undefined) throw new KvError('TOO_MANY_REQUESTS');
-    return slicesOf(this.clock).turn(call.caller).then(work).finally(release);
+    const release = this.#reserveIfLarge(kv, call);
+    return release ? slicesOf(this.clock).turn(call.caller).then(work).finally(release) : work();
+  }
+
+  /** Like `decoding`, for work that follows an `await` of the result. */
+  turnFor(kv: KeyValue | undefined, call: CallOptions): Promise<void> | undefined {
+    const release = this.#reserveIfLarge(kv, call);
+    if (release === undefined) return undefined;
+    // The caller needs this very promise. Each one chained to it would let another waiter begin in the same slice.
+    const turn = slicesOf(this.clock).turn(call.caller);
+    void turn.then(release);
+    return turn;
   }
 
   /** Await this before decoding a previous value. The write cannot be refused any more, so without room it does not wait. */
-  async turnAfterWrite(prev: KeyValue | undefined, call: CallOptions): Promise<void> {
+  turnAfterWrite(prev: KeyValue | undefined, call: CallOptions): Promise<void> | undefined {
     try {
-      await this.decoding(prev, call, () => {});
+      return this.turnFor(prev, call);
     } catch {
-      // There is no room to wait in.
+      return undefined;
     }
+  }
+
+  #reserveIfLarge(kv: KeyValue | undefined, { caller }: CallOptions): (() => void) | undefined {
+    if (kv === undefined || kv.value.length < LARGE_BYTES) return undefined;
+    const release = this.budget.reserve(caller?.address ?? '', kv.value.length);
+    if (release === undefined) throw new KvError('TOO_MANY_REQUESTS');
+    return release;
   }
 
   /** Await this before a short piece of work. It waits only if this turn of the event loop has no time left. */

@@ -110,3 +110,35 @@ test('large values that wait for their turn to be sent count against the budget'
   const put = { method: 'PUT', body: value as Uint8Array<ArrayBuffer> };
   assert.deepEqual(await statusesOf(`/v1/kv/${key}?prev=true`, put), [200], 'a write has taken effect');
 });
+
+for (const [name, path, init] of [
+  ['a read', (i: number) => `/v1/services/big/instances/${i}`, {}],
+  [
+    'a deletion',
+    (i: number) => `/v1/kv/${servicesPrefix('default', 'big')}${i}?prev=true`,
+    { method: 'DELETE' },
+  ],
+] as const) {
+  test(`large values are decoded one in each turn if each takes a slice: ${name}`, async (t) => {
+    const clock = new ManualClock();
+    const { api, v1 } = testV1({ clock });
+    const value = utf8(JSON.stringify({ url: 'http://a', metadata: { a: 'x'.repeat(200_000) } }));
+    for (let i = 0; i < 10; i++)
+      await api.put({ key: utf8(`${servicesPrefix('default', 'big')}${i}`), value });
+    let [decoded, most, answered] = [0, 0, 0];
+    const { decode } = TextDecoder.prototype;
+    t.mock.method(TextDecoder.prototype, 'decode', function (this: TextDecoder, bytes: Uint8Array) {
+      if (bytes.length === value.length) most = Math.max(most, ++decoded);
+      return decode.call(this, bytes);
+    });
+    t.mock.method(clock, 'nowMs', () => 10 * decoded);
+    for (let i = 0; i < 10; i++)
+      void Promise.resolve(v1.app.request(`http://test${path(i)}`, init)).then(() => answered++);
+    while (answered < 10) {
+      await nextTurn();
+      decoded = 0;
+      clock.runDeferred();
+    }
+    assert.equal(most, 1);
+  });
+}

@@ -361,7 +361,7 @@ export class Registry {
   async #read(name: InstanceId, call: CallOptions, serializable = false): Promise<Current> {
     const key = instanceKey(name);
     const { header, kvs } = await this.#context.api.range({ key, serializable }, call);
-    await this.#context.decoding(kvs[0], call, () => {});
+    await this.#context.turnFor(kvs[0], call);
     return { header, kv: kvs[0] };
   }
 

@@ -221,7 +221,7 @@ export async function getInstance(context: V1Context, request: V1Request<'getIns
   const serializable = request.query.consistency === 'serializable';
   const { header, kvs } = await context.api.range({ key, serializable }, request.call);
   const kv = kvs[0];
-  await context.decoding(kv, request.call, () => {});
+  await context.turnFor(kv, request.call);
   const instance = kv && instanceOf(kv, name.ns);
   if (!kv || !instance) throw noSuchInstance(name);
   const headers = storeHeaders(context, header);
