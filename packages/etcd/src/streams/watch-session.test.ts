@@ -136,7 +136,8 @@ function progressing(end: CallStream<WatchMessage>['end'] = assert.ifError) {
       return handle;
     },
   };
-  const backend = { api, clock: new ManualClock(), watchesPerStream: 100_000 } as unknown as Backend;
+  const clock = new ManualClock();
+  const backend = { api, clock, watchesPerStream: 100_000 } as unknown as Backend;
   const plain = {
     decode: (_: unknown, input: unknown) => input,
     encode: (_: unknown, out: unknown) => out,
@@ -151,6 +152,7 @@ function progressing(end: CallStream<WatchMessage>['end'] = assert.ifError) {
     retain: () => true,
   });
   return {
+    clock,
     session,
     answers,
     handles,
@@ -300,4 +302,14 @@ test('requests for progress that share a response do not add up to a flood', () 
     report(0, 9);
   }
   assert.equal(answers.length, 5);
+});
+
+test('a client may ask for progress for hours while its watch waits for a future revision', () => {
+  const { clock, create, ask } = progressing();
+  create({ startRevision: 1000 });
+  // A stand-alone gateway repeats the request at this pace, on a stream that many of its clients share.
+  for (let i = 0; i < 40_000; i++) {
+    clock.advance(200);
+    ask();
+  }
 });

@@ -37,6 +37,8 @@ const TRY_ELSEWHERE = ['LEARNER_UNSUPPORTED', 'TIMEOUT', 'STOPPED', 'UNAVAILABLE
  * the millions of such requests that fit in a socket's buffer would be served long after that.
  */
 const UNANSWERED_MAX = 10_000;
+/** A request after such a pause is not counted. A client may ask for progress for hours before a revision exists. */
+const CALM_MS = 50;
 
 /**
  * Serves the watches of one stream. Requests create them, cancel them and ask for their progress
@@ -59,6 +61,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   #charged = 0;
   /** Each response adds one beyond the limit, since a client may answer the end of a watch by cancelling it. */
   #requestsLeft = UNANSWERED_MAX;
+  #requestedMs = 0;
   #busy = false;
   #full = false;
   /** True while a long batch is encoded. There is one at a time, and the stream counts as full meanwhile. */
@@ -95,7 +98,10 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   }
 
   message(input: In): void {
-    if (--this.#requestsLeft < 0) return this.#stream.end(tooManyRequests());
+    const nowMs = this.#backend.clock.nowMs();
+    if (nowMs - this.#requestedMs < CALM_MS) this.#requestsLeft--;
+    this.#requestedMs = nowMs;
+    if (this.#requestsLeft < 0) return this.#stream.end(tooManyRequests());
     const request = this.#encoding.decode(METHODS.watch.request, input);
     switch (request.type) {
       case 'create':
