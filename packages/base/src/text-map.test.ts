@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { collectionWorkOf, HASHED_CHARS_MAX } from '../../../test/support/collection-work.ts';
 import { Prng } from './prng.ts';
 import { TextMap } from './text-map.ts';
 
@@ -22,17 +23,12 @@ test('it behaves like a Map, also for long keys that begin with one another', ()
   }
 });
 
-test('many long keys of one length cost only a few times as much as keys that V8 hashes itself', () => {
-  const cpuOf = (length: number): number => {
-    const keys = Array.from({ length: 1000 }, (_, i) => String(i).padStart(length, 'a'));
-    const map = new TextMap<number>();
-    const before = process.cpuUsage();
+test('long keys are kept in pieces that V8 hashes, and are found without a search', () => {
+  const keys = Array.from({ length: 20 }, (_, i) => String(i).padStart(17_000, 'a'));
+  const map = new TextMap<number>();
+  const { longestKey, visits } = collectionWorkOf(() => {
     for (const key of keys) map.set(key, 0);
     for (const key of keys) map.delete(key);
-    const { user, system } = process.cpuUsage(before);
-    return user + system;
-  };
-  const [hashed, long] = [cpuOf(16_000), cpuOf(17_000)];
-  // The ratio is about 5, and about 80 with a plain `Map`.
-  assert.ok(long < 20 * hashed, `${long} µs against ${hashed} µs`);
+  });
+  assert.deepEqual([longestKey, visits], [HASHED_CHARS_MAX, 0]);
 });

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock, utf8 } from '@muster/base';
 import type { CallOptions, EtcdApi } from '@muster/kv';
+import { collectionWorkOf, HASHED_CHARS_MAX } from '../../../test/support/collection-work.ts';
 import { withUpstreamTurns } from './upstream-turns.ts';
 
 test("a client's ranges wait for its earlier ones, within their deadlines, and nothing else does", async () => {
@@ -99,18 +100,14 @@ test('lists of leases and of their keys take turns like ranges', () => {
 });
 
 test('the tokens of waiting ranges are not compared with one another, however long they are', () => {
-  const cpuOf = (length: number): number => {
-    const api = withUpstreamTurns(
-      { range: () => new Promise(() => {}) } as unknown as EtcdApi,
-      new ManualClock(),
-    );
-    const caller = { address: 'one', connection: {}, over: false };
-    const tokens = Array.from({ length: 1000 }, (_, i) => String(i).padStart(length, 'a'));
-    const before = process.cpuUsage();
+  const api = withUpstreamTurns(
+    { range: () => new Promise(() => {}) } as unknown as EtcdApi,
+    new ManualClock(),
+  );
+  const caller = { address: 'one', connection: {}, over: false };
+  const tokens = Array.from({ length: 20 }, (_, i) => String(i).padStart(17_000, 'a'));
+  const { longestKey } = collectionWorkOf(() => {
     for (const token of tokens) void api.range({ key: utf8('a'), rangeEnd: utf8('b') }, { caller, token });
-    const { user, system } = process.cpuUsage(before);
-    return user + system;
-  };
-  const [hashed, long] = [cpuOf(16_000), cpuOf(17_000)];
-  assert.ok(long < 8 * hashed, `${long} µs against ${hashed} µs`);
+  });
+  assert.equal(longestKey, HASHED_CHARS_MAX);
 });

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { ManualClock, utf8 } from '@muster/base';
 import { ERRORS } from '@muster/contract';
 import type { Event, WatchSink } from '@muster/kv';
+import { collectionWorkOf } from '../../../../test/support/collection-work.ts';
 import { type Encoding, JSON_LINES, PROTOBUF_FRAMES } from '../encoding.ts';
 import type { WatchMessage } from '../protobuf/watch.ts';
 import type { Backend } from '../routes.ts';
@@ -243,18 +244,16 @@ test('a stream whose watches ended with their store reports the lower revisions 
   assert.equal(answers.at(-1), 3);
 });
 
-test('a flood of progress requests costs no more than creating the watches did', () => {
+test('a flood of progress requests does not visit every watch for each request', () => {
   const { create, ask, report, answers } = progressing();
-  const cpuOf = (work: (i: number) => void): number => {
-    const before = process.cpuUsage();
-    for (let i = 0; i < 10_000; i++) work(i);
-    const { user, system } = process.cpuUsage(before);
-    return user + system;
-  };
-  const creating = cpuOf(() => create());
-  const asking = cpuOf(ask) + cpuOf((i) => report(i, 9));
+  const count = 2000;
+  for (let i = 0; i < count; i++) create();
+  const { visits } = collectionWorkOf(() => {
+    for (let i = 0; i < count; i++) ask();
+    for (let i = 0; i < count; i++) report(i, 9);
+  });
   assert.deepEqual(answers, [9]);
-  assert.ok(asking < 5 * creating, `${asking} µs against ${creating} µs`);
+  assert.ok(visits >= count && visits < 5 * count, `${visits} visits of ${count} watches`);
 });
 
 test('a watch that a member could not begin in time fails its stream, so that the client tries another', () => {

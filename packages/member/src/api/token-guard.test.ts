@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as settled } from 'node:timers/promises';
 import { ManualClock } from '@muster/base';
 import type { CallOptions } from '@muster/kv';
+import { collectionWorkOf, HASHED_CHARS_MAX } from '../../../../test/support/collection-work.ts';
 import type { Member } from '../member.ts';
 import { AuthGate } from './auth-gate.ts';
 import { PLACES } from './token-guard.ts';
@@ -103,14 +104,10 @@ test('forged tokens do not queue without a bound, nor take the places of other a
 });
 
 test('waiting tokens that are too long for V8 to hash are not compared with one another', () => {
-  const cpuOf = (length: number): number => {
-    const { ask } = slowGate();
-    const tokens = Array.from({ length: 1000 }, (_, i) => String(i).padStart(length, 'a'));
-    const before = process.cpuUsage();
+  const { ask } = slowGate();
+  const tokens = Array.from({ length: 20 }, (_, i) => String(i).padStart(17_000, 'a'));
+  const { longestKey } = collectionWorkOf(() => {
     for (const token of tokens) void ask(token, from('10.0.0.1'));
-    const { user, system } = process.cpuUsage(before);
-    return user + system;
-  };
-  const [hashed, long] = [cpuOf(16_000), cpuOf(17_000)];
-  assert.ok(long < 8 * hashed, `${long} µs against ${hashed} µs`);
+  });
+  assert.equal(longestKey, HASHED_CHARS_MAX);
 });
