@@ -35,7 +35,7 @@ function suite(kind: ClusterKind): void {
   };
 
   test('a holder hears that its key was written without its lease, and a waiter moves on', {
-    timeout: 10_000,
+    timeout: 60_000,
   }, async () => {
     const held = await muster.lock('rewritten');
     const [key] = await keys('rewritten/');

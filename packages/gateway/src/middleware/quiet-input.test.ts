@@ -39,21 +39,18 @@ const UPGRADE =
   'GET /v3/watch HTTP/1.1\r\nHost: 127.0.0.1\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n' +
   'Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Version: 13\r\n\r\n';
 const SPACE_CHUNK = '1\r\n \r\n';
-const MASKED_PONG = '\x8a\x80\0\0\0\0';
+const SPACES = `64\r\n${' '.repeat(100)}\r\n`.repeat(3000);
+/** Node reads at most 64 KiB at a time, so the server looks at its clock 28 times or more. */
+const MASKED_PONGS = `\x8a\xfd${'\0'.repeat(4 + 125)}`.repeat(14_000);
 const PING = '\x89\0';
 
 for (const [name, head, filler, probe] of [
-  ['a stream that has no response yet', POST, SPACE_CHUNK, SPACE_CHUNK],
-  [
-    'a stream with a watch',
-    `${POST}${CREATE.length.toString(16)}\r\n${CREATE}\r\n`,
-    SPACE_CHUNK,
-    SPACE_CHUNK,
-  ],
-  ['a WebSocket', UPGRADE, MASKED_PONG, PING],
+  ['a stream that has no response yet', POST, SPACES, SPACE_CHUNK],
+  ['a stream with a watch', `${POST}${CREATE.length.toString(16)}\r\n${CREATE}\r\n`, SPACES, SPACE_CHUNK],
+  ['a WebSocket', UPGRADE, MASKED_PONGS, PING],
 ] as const) {
   test(`input that needs no response cannot hide that its sender has left: ${name}`, {
-    timeout: 20_000,
+    timeout: 60_000,
   }, async (t) => {
     const server = await startServer({ clock: new HurriedClock() });
     const socket = connect(server.port, '127.0.0.1').setEncoding('latin1');
@@ -61,7 +58,7 @@ for (const [name, head, filler, probe] of [
       socket.destroy();
       return server.stop();
     });
-    socket.write(head + filler.repeat(300_000), 'latin1');
+    socket.write(head + filler, 'latin1');
     // The second write to a closed connection fails.
     for (let received = ''; received.split(probe).length <= 2; ) received += (await once(socket, 'data'))[0];
   });

@@ -463,7 +463,8 @@ for (const path of ['/v1/watch', '/v3/watch']) {
   /** Opens a socket. `sent` resolves with the client's charge once the server has read all that came before. */
   async function charged() {
     const budget = new ByteBudget();
-    server = await startServer({ budget });
+    // The first heartbeat would close a socket that is still sending its hello.
+    server = await startServer({ budget, limits: gatewayLimits({ heartbeatMs: 3_600_000 }) });
     const { ws } = await new Client(path, {}, path === '/v1/watch' ? [WATCH_PROTOCOL] : []).open();
     const sent = async (): Promise<number> => {
       ws.ping();

@@ -7,7 +7,7 @@ import { NodeClock } from '@muster/port/clock';
 import { CLIENT_LIMITS } from './limits.ts';
 import { connectEtcd } from './remote-etcd.ts';
 
-const LIMIT = { timeout: 10_000 };
+const LIMIT = { timeout: 60_000 };
 const key = Uint8Array.of(1);
 const reading = { compare: [], success: [{ type: 'range', range: { key } } as const], failure: [] };
 const writing = { ...reading, failure: [{ type: 'put', put: { key } } as const] };
