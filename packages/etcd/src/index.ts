@@ -2,7 +2,7 @@ export { chargedRoute } from './charged-route.ts';
 export { JSON_LINES, PROTOBUF_FRAMES } from './encoding.ts';
 export { chained } from './event-chain.ts';
 export { errorBody, streamErrorBody } from './json/errors.ts';
-export { type TextParts, wholeText } from './json/long-responses.ts';
+export type { TextParts } from './json/long-responses.ts';
 export { type JsonValue, parseFirst, parseFirstInSteps, parseMessage } from './json/requests.ts';
 export type { JsonLine } from './json/responses.ts';
 export { JsonScanner, TOO_DEEP } from './json/scanner.ts';

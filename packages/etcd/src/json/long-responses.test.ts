@@ -1,15 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runSteps, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
 import type { KeyValue, RangeResult, ResponseOp, TxnResult } from '@muster/kv';
 import { leaseTimeToLiveResponse } from '../codecs.ts';
-import {
-  longDeleteRangeJson,
-  longRangeJson,
-  longTxnJson,
-  type TextParts,
-  wholeText,
-} from './long-responses.ts';
+import { longDeleteRangeJson, longRangeJson, longTxnJson, type TextParts } from './long-responses.ts';
 import { deleteRangeJson, rangeJson, txnJson } from './responses.ts';
 
 const header = { clusterId: 1n, memberId: 2n, revision: 7, raftTerm: 3 };
@@ -70,10 +64,6 @@ test('a long answer has the text of a short one, in parts', () => {
     ],
   };
   check(longTxnJson({ ...txn, header }), txnJson({ ...txn, header }));
-  assert.equal(
-    runSteps(wholeText(longTxnJson({ ...txn, header }) as TextParts)),
-    txnJson({ ...txn, header }),
-  );
 });
 
 test('a short answer is one text', () => {

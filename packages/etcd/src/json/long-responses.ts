@@ -1,5 +1,4 @@
 /** Produces the same text as responses.ts, but in parts, so that a large response does not block the event loop. */
-import type { Steps } from '@muster/base';
 import type { DeleteRangeResult, KeyValue, RangeResult, ResponseOp, TxnResult, WithHeader } from '@muster/kv';
 import {
   areFewKeys,
@@ -65,16 +64,6 @@ export function longLeasesJson({
   if (leases.length <= SHORT_ITEMS) return undefined;
   const ids = list('leases', leases, (id) => `{"ID":"${id}"}`);
   return inParts(enclose(openWithHeader(header), ids), leases.length * LEASE_ID_BYTES);
-}
-
-/** Joins the parts for a transport that needs the response in one piece. */
-export function* wholeText(parts: TextParts): Steps<string> {
-  const texts: string[] = [];
-  for (const part of parts.texts) {
-    texts.push(part);
-    yield;
-  }
-  return texts.join('');
 }
 
 function isShort(kvs: readonly KeyValue[]): boolean {

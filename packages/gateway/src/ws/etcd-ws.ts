@@ -4,7 +4,7 @@
  */
 
 import type { IncomingMessage } from 'node:http';
-import { Collector, type Holder } from '@muster/base';
+import { Collector, type Holder, type Slices } from '@muster/base';
 import {
   chargedRoute,
   errorBody,
@@ -13,9 +13,9 @@ import {
   JsonScanner,
   messageTooLarge,
   streamErrorBody,
+  type TextParts,
   tooManyRequests,
   type UnaryRoute,
-  wholeText,
 } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { WebSocket } from 'ws';
@@ -143,10 +143,33 @@ function serveUnary(
           ? { ...options, caller, signal: gone.signal }
           : { ...options, caller },
       )
-      .finally(() => share.hold(0))
-      .then(({ body }) => (typeof body === 'string' ? body : json.slices.run(wholeText(body), holder)))
-      .then((body) => sendLast(ws, Buffer.from(body)));
+      .then(({ body }) =>
+        typeof body === 'string'
+          ? sendLast(ws, Buffer.from(body))
+          : sendFragments(ws, body, caller, json.slices),
+      )
+      .catch((thrown) => {
+        json.failure(thrown);
+        ws.terminate();
+      })
+      .finally(() => share.hold(0));
   });
+}
+
+/** Sends a long response as one message, at the client's pace. As a whole it could be too long for a string. */
+async function sendFragments(
+  ws: WebSocket,
+  parts: TextParts,
+  caller: HttpCaller,
+  slices: Slices,
+): Promise<void> {
+  caller.hold(parts.heldBytes);
+  for (const text of parts.texts) {
+    if (caller.over) return;
+    await new Promise((sent) => ws.send(text, { fin: false }, sent));
+    if (slices.spent) await slices.turn(caller);
+  }
+  sendLast(ws, Buffer.alloc(0));
 }
 
 /** Sends one frame and drops the connection, without a closing handshake, as etcd's proxy does. */

@@ -500,3 +500,41 @@ for (const path of ['/v1/watch', '/v3/watch']) {
     assert.equal(await sent(), 0);
   });
 }
+
+/** A server that answers every range with `count` values of a megabyte. */
+async function serveLongRanges(count: number, budget: ByteBudget): Promise<void> {
+  const api = new StoreApi(new RealClock());
+  const key = Uint8Array.of(97);
+  await api.put({ key, value: new Uint8Array(1_000_000) });
+  const found = await api.range({ key });
+  api.range = async () => ({ ...found, kvs: Array(count).fill(found.kvs[0]) });
+  server = await startServer({ api, budget });
+}
+
+test('a response that is too long for one string is sent as it is read, and charged meanwhile', async () => {
+  const budget = new ByteBudget();
+  await serveLongRanges(450, budget);
+  const socket = connect((server as TestServer).port, '127.0.0.1');
+  const head = 'Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13';
+  socket.write(
+    `GET /v3/kv/range HTTP/1.1\r\nHost: a\r\n${head}\r\nSec-WebSocket-Key: ${'A'.repeat(22)}==\r\n\r\n`,
+  );
+  await once(socket, 'data');
+  socket.write(Buffer.concat([Uint8Array.of(0x81, 0x82, 0, 0, 0, 0), Buffer.from('{}')]));
+  const [first] = await once(socket, 'data');
+  assert.match(String(first), /\{"header":/);
+  assert.ok(budget.used > 450_000_000);
+  socket.destroy();
+  while (budget.used > 0) await new Promise(setImmediate);
+});
+
+test('a long response is one message', async () => {
+  await serveLongRanges(3, new ByteBudget());
+  const client = await new Client('/v3/kv/range').open();
+  client.ws.send('{}');
+  await client.ended;
+  assert.deepEqual(
+    client.frames.map((frame) => JSON.parse(frame).kvs.length),
+    [3],
+  );
+});
