@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { createSecureServer } from 'node:http2';
+import { createSecureServer, createServer } from 'node:http2';
 import { type AddressInfo, isIP } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
@@ -44,4 +44,18 @@ test('an IP address is checked against the certificate but not sent as a name, w
   for (const name of [byAddress, byOther, unchecked]) assert.ok(name !== undefined && isIP(name) === 0, name);
   assert.equal(byName, 'localhost');
   assert.equal(refused, undefined);
+});
+
+test('a timeout that is too long for the eight digits of grpc-timeout is shortened', async (t) => {
+  const timeouts: unknown[] = [];
+  const server = createServer().on('stream', (stream, headers) => {
+    if (headers[':path']?.endsWith('/Put')) timeouts.push(headers['grpc-timeout']);
+    stream.respond({ 'content-type': 'application/grpc', 'grpc-status': '12' }, { endStream: true });
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close());
+  const remote = connectEtcd({ endpoints: [`http://127.0.0.1:${(server.address() as AddressInfo).port}`] });
+  t.after(() => remote.close());
+  await assert.rejects(remote.api.put({ key: Uint8Array.of(1) }, { timeoutMs: 1e8 * 3_600_000 }));
+  assert.match(timeouts.join(), /^\d{1,8}[HMS]$/);
 });

@@ -58,6 +58,8 @@ export type ChannelSettings = {
 const CLIENT_API_VERSION = '3.5';
 /** grpc-js needs an interval even when pings are off. */
 const NEVER_MS = 2 ** 31 - 1;
+/** Ten years. A client chooses its timeout, and the header `grpc-timeout` has only eight digits for it. */
+const TIMEOUT_MS_MAX = 10 * 365 * 24 * 3_600_000;
 /** A response of this length takes about a millisecond to decode, at worst. */
 const LONG_RESPONSE_BYTES = 16 * 1024;
 
@@ -318,7 +320,7 @@ function metadataOf({ token, requireLeader, epoch = ANY_EPOCH }: Sending): Metad
 }
 
 function optionsOf({ timeoutMs }: Sending): GrpcCallOptions {
-  return timeoutMs === undefined ? {} : { deadline: Date.now() + timeoutMs };
+  return timeoutMs === undefined ? {} : { deadline: Date.now() + Math.min(timeoutMs, TIMEOUT_MS_MAX) };
 }
 
 function channelOptions({
