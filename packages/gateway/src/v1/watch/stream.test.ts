@@ -275,3 +275,23 @@ test('a revision of very many events is encoded in later turns, and the next one
   assert.deepEqual([...counts].flat(), [keys + 2, keys, keys + 3, 1]);
   await lines.close();
 });
+
+test('a stream whose last frame exceeds the budget is cut, and the server goes on', async () => {
+  const budget = new ByteBudget(50_000);
+  const made = testV1({ deps: { budget } });
+  const lines = new Lines(await made.ask('/v1/watch?prefix=k'));
+  await lines.frame();
+  while (budget.used === 0) {
+    await put(made, 'k', 'x'.repeat(1000));
+    await new Promise(setImmediate);
+  }
+  const unread = budget.used;
+  // Smaller holders fill the budget to the last byte.
+  while (budget.used < 50_000) {
+    const other = budget.share({ address: String(budget.used), connection: {} }, () => {});
+    other.hold(Math.min(1000, 50_000 - budget.used));
+  }
+  made.api.hub.closeAll('STOPPED');
+  await lines.close();
+  assert.equal(budget.used, 50_000 - unread);
+});

@@ -115,9 +115,9 @@ export class HttpWatch implements Outlet {
   end(error: KvError): void {
     if (!this.#sink) return;
     this.#frame({ t: 'end', problem: problemOf(error) });
-    const sink = this.#sink;
+    // The budget may have cut the stream because of that frame.
+    this.#sink?.close();
     this.#stop();
-    sink.close();
   }
 
   get mayHaveView(): boolean {
