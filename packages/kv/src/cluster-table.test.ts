@@ -87,3 +87,13 @@ describe('changes of the members', () => {
     }
   });
 });
+
+it('a member beyond the hundredth is refused, whatever --max-learners allows', () => {
+  const table = new ClusterTable(new MemoryEngine());
+  const join = (id: bigint, isLearner: boolean) =>
+    outcome(table, { type: 'memberAdd', id, peerUrls: [`http://h:${id}`], isLearner, learnersMax: 500 });
+  for (let id = 1n; id <= 100n; id++) assert.equal(join(id, id > 1n), 'done');
+  assert.deepEqual([join(101n, true), join(101n, false)], ['BAD_REQUEST', 'BAD_REQUEST']);
+  table.change({ type: 'memberRemove', id: 100n });
+  assert.equal(join(101n, true), 'done');
+});

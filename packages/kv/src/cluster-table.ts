@@ -18,6 +18,8 @@ export type MemberChange = Extract<
   { readonly type: 'memberAdd' | 'memberRemove' | 'memberPromote' | 'memberUpdate' }
 >;
 
+/** Every configuration must fit into a member's record of its log position, which has room for 124 ids. */
+const MEMBERS_MAX = 100;
 const NOTHING = new Uint8Array(0);
 
 /** The members and the alarms of the cluster: small, in memory, and in their tables. */
@@ -85,6 +87,10 @@ export class ClusterTable {
     const members = this.members();
     if (isLearner && members.filter((member) => member.isLearner).length >= learnersMax) {
       throw new KvError('TOO_MANY_LEARNERS');
+    }
+    if (members.length >= MEMBERS_MAX) {
+      const detail = `the cluster has ${members.length} members and may have ${MEMBERS_MAX}: remove one first`;
+      throw new KvError('BAD_REQUEST', { detail });
     }
     this.setMember({ id, name: '', peerUrls, clientUrls: [], isLearner });
   }

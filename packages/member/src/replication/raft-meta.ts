@@ -6,7 +6,7 @@ import type { ConfState, NodeId, SnapshotMeta } from '@muster/raft';
 export const RAFT_META_KEY = utf8('raft');
 
 const VERSION = 1;
-/** Records are encoded in this buffer, which has room for more members than any cluster has. */
+/** Records are encoded in this buffer, which has room for more members than a cluster may have. */
 const scratch = new Uint8Array(1024);
 const view = new DataView(scratch.buffer);
 const LISTS = ['voters', 'votersOutgoing', 'learners', 'learnersNext'] as const;
