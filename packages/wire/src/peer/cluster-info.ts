@@ -75,7 +75,8 @@ function decodeClusterInfo(frame: Frame): ClusterInfo {
       const peerUrls = list(text);
       return { id, name, peerUrls, clientUrls: list(text), isLearner };
     }),
-    removed: list(() => reader.u64le()),
+    // This list grows for as long as the cluster lives, so only the frame bounds it.
+    removed: reader.list(() => reader.u64le()),
   };
 }
 

@@ -354,6 +354,16 @@ describe('the peer transport', () => {
     });
   });
 
+  it('tells a new member who the members are, however many have been removed', async () => {
+    const a = await Station.open(1n);
+    await withStations([a], async () => {
+      const removed = Array.from({ length: 2000 }, (_, i) => BigInt(i + 2));
+      a.transport.setPeers(new Map(), { members: [], removed: new Set(removed) });
+      const info = await fetchClusterInfo(a.url, { clock: realClock, tls: undefined });
+      assert.deepEqual(info.removed, removed);
+    });
+  });
+
   it('hears a member of its cluster that it does not know yet, and answers it', async () => {
     await withStations([await Station.open(1n), await Station.open(2n)], async (old, fresh) => {
       assert.ok(old && fresh);
