@@ -10,9 +10,17 @@ const NEEDS_ESCAPE = /[<>&\u2028\u2029]/;
 const EVERY_ESCAPE = /[<>&\u2028\u2029]/g;
 const escapeCharacter = (c: string): string => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
+const END_CHARS = 512;
+
+/** A message may quote the client's input, so a long one loses its middle. */
+function quoted(message: string): string {
+  if (message.length <= 2 * END_CHARS) return goString(message);
+  return goString(`${message.slice(0, END_CHARS)}…${message.slice(-END_CHARS)}`);
+}
+
 /** The error body of a unary call. Clients of etcd 3.5 read `error`; clients of 3.6 read `message` and `code`. */
 export function errorBody(error: GrpcStatus): string {
-  const text = goString(error.message);
+  const text = quoted(error.message);
   return `{"error":${text},"message":${text},"code":${error.code}}`;
 }
 
@@ -21,7 +29,7 @@ export function streamErrorBody(error: GrpcStatus): string {
   const { code, message } = error;
   const http = httpStatusOfGrpc(code);
   const status = HTTP_STATUS_TEXT[http] ?? '';
-  return `{"error":{"grpc_code":${code},"http_code":${http},"message":${goString(message)},"http_status":"${status}","code":${code}}}`;
+  return `{"error":{"grpc_code":${code},"http_code":${http},"message":${quoted(message)},"http_status":"${status}","code":${code}}}`;
 }
 
 const HTTP_STATUS_TEXT: Readonly<Record<number, string>> = {
