@@ -13,6 +13,15 @@ describe('a server where everybody has to say who they are', () => {
   });
   after(() => server.stop());
 
+  test('a token without its scheme is refused with the form that is expected', async () => {
+    const response = await server.ask('/v1/kv/a', { headers: { authorization: GOOD } });
+    assert.equal(response.status, 401);
+    assert.match(
+      (await json<{ detail: string }>(response)).detail,
+      /expected `Authorization: Bearer <token>`/,
+    );
+  });
+
   const requests: readonly (readonly [string, string, unknown?])[] = [
     ['GET', '/v1/kv/a'],
     ['GET', '/v1/kv?prefix=a'],

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http';
+import { KvError } from '@muster/contract';
 
 const SCHEME = /^bearer\s+(\S.*)$/is;
 /** Browsers cannot set a WebSocket's headers, so they send the token as a subprotocol. */
@@ -7,6 +8,13 @@ const TOKEN_PROTOCOL = 'bearer.';
 /** Ignores other schemes, which may be meant for a proxy. */
 export function bearerToken(authorization: string | undefined): string | undefined {
   return authorization === undefined ? undefined : SCHEME.exec(authorization)?.[1];
+}
+
+/** If the store misses a user although the request has `Authorization`, that header was ignored. */
+export function withSchemeRemedy(error: KvError, authorization: string | undefined): KvError {
+  if (error.code !== 'USER_EMPTY' || authorization === undefined) return error;
+  const detail = 'the Authorization header has no bearer token; expected `Authorization: Bearer <token>`';
+  return new KvError('USER_EMPTY', { detail });
 }
 
 export function socketToken({ headers }: IncomingMessage): string | undefined {

@@ -9,7 +9,7 @@ import { holderIn } from '../middleware/request-body.ts';
 import { nodeEnv, sourceOf } from '../middleware/source.ts';
 import { readBody } from './body.ts';
 import type { V1Context } from './context.ts';
-import { bearerToken } from './credentials.ts';
+import { bearerToken, withSchemeRemedy } from './credentials.ts';
 import type { OpenApiDocument } from './document.ts';
 import { problemResponse } from './errors.ts';
 import { JsonMembers } from './json-text.ts';
@@ -223,7 +223,7 @@ export class V1Router {
   }
 
   #failed(c: Context, thrown: unknown): Response {
-    const error = withRemedy(KvError.from(thrown));
+    const error = withSchemeRemedy(withRemedy(KvError.from(thrown)), c.req.header('authorization'));
     // The cached epoch may be stale, so the next request fetches it.
     if (error.code === 'FOREIGN_EPOCH') this.#context.forgetEpoch();
     if (error.isFault) {
