@@ -229,3 +229,17 @@ test('a watch whose held events are dropped keeps its end, and reports no progre
   clock.advance(1);
   assert.deepEqual([told, asked], [['created 10', 'canceled 0 denied'], []]);
 });
+
+test('a watch that is ended after it has left its stream says so, and does not return to an owner that is gone', () => {
+  const { watch, told, asked, state, clock } = rig();
+  watch.created(header(10));
+  state.room = false;
+  for (let revision = 11; asked.length === 0; revision++)
+    watch.events(header(revision), [event(revision)], false);
+  watch.canceled(header(0), 0, 'replaced');
+  state.room = true;
+  watch.resume();
+  clock.runDeferred();
+  assert.deepEqual(asked, ['detach']);
+  assert.equal(told.at(-1), 'canceled 0 replaced');
+});

@@ -225,7 +225,8 @@ export class RemoteWatch implements WatchHandle {
   }
 
   #take(response: WatchResponse): void {
-    if (this.#done || this.#parked) return;
+    // A parked watch reads events again later, but nothing would repeat its end.
+    if (this.#done || (this.#parked && response.type !== 'canceled')) return;
     if (this.#full || this.#held.length > 0) this.#hold(response);
     else this.#deliver(response);
   }
