@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
@@ -239,3 +241,24 @@ for (const ending of ['reads', 'leaves']) {
     assert.equal(budget.used, 0);
   });
 }
+
+test('a request that was paused when its client finished is read to its end, and its connection with it', async () => {
+  const clock = new ManualClock();
+  const server = createServer();
+  const socket = new Duplex({ read() {}, write: (_piece, _encoding, done) => done() }) as Socket;
+  new InputTurns(clock).serve(socket, () => server.emit('connection', socket));
+  const arrived = once(server, 'request');
+  socket.push(`POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1000000\r\n\r\n${'x'.repeat(1_000_000)}`);
+  socket.push(null);
+  const pump = async (until: () => boolean): Promise<void> => {
+    for (let turns = 0; !until(); turns++) {
+      assert.ok(turns < 1000, 'it goes on');
+      clock.runDeferred();
+      await turn();
+    }
+  };
+  await pump(() => socket.readableEnded && socket.isPaused());
+  const [req] = (await arrived) as [IncomingMessage];
+  req.on('error', () => {}).resume();
+  await pump(() => req.complete && socket.destroyed);
+});

@@ -165,7 +165,7 @@ class PacedInput {
     this.#resume = () => void resume.call(socket);
     socket.emit = (event: string | symbol, ...args: unknown[]) => {
       if (event === 'data') this.#take(args[0] as Buffer);
-      else if (event === 'end' && this.#rest.length > 0) this.#ended = true;
+      else if (event === 'end' && this.#rest.length > 0) this.#holdEnd(socket);
       else if (ENDINGS.has(event)) this.#finish(event, args);
       else return this.#emit(event, args);
       return true;
@@ -216,6 +216,15 @@ class PacedInput {
     this.#pause();
     if (this.#isWanted && !this.#waiting && this.#pacing.turns.isFree()) this.#read();
     else this.#goOn();
+  }
+
+  /** Node's HTTP server resumes only a socket that is `readable`, so this one must stay so until its end is delivered. */
+  #holdEnd(socket: Socket): void {
+    this.#ended = true;
+    Object.defineProperty(socket, 'readable', {
+      configurable: true,
+      get: () => this.#ended && !socket.destroyed,
+    });
   }
 
   /** Emits an ending when it is this connection's turn. */
