@@ -6,6 +6,8 @@ const CHARGE_MAX_MS = 100;
 const REMEMBERED_MAX = 10_000;
 /** A line moves its items to the front only when more places than this are empty there. */
 const GAP_MIN = 16;
+/** On average, one call of `sweep` looks at no more items than this. */
+const SWEPT_MAX = 500;
 
 /** A round-robin of owners, each with one value. */
 class Rota<V> {
@@ -24,6 +26,11 @@ class Rota<V> {
 
   delete(owner: unknown): void {
     this.#owners.delete(owner);
+  }
+
+  /** Removes the owners whose value `isDone` picks. */
+  prune(isDone: (value: V) => boolean): void {
+    for (const [owner, value] of this.#owners) if (isDone(value)) this.#owners.delete(owner);
   }
 
   /** Removes and returns the next owner. One that has used more than its share is skipped while others wait. */
@@ -76,6 +83,18 @@ class Line<T> {
     return item;
   }
 
+  /** Moves the items that `picks` chooses to `taken`, and returns how many are left. */
+  extract(picks: (item: T) => boolean, taken: T[]): number {
+    let end = this.#first;
+    for (let at = end; at < this.#items.length; at++) {
+      const item = this.#items[at] as T;
+      if (picks(item)) taken.push(item);
+      else this.#items[end++] = item;
+    }
+    this.#items.length = end;
+    return this.length;
+  }
+
   /** Returns whether the item was in the line. */
   remove(item: T): boolean {
     const at = this.#items.indexOf(item, this.#first);
@@ -113,6 +132,13 @@ export class FairQueue<T> {
     return item;
   }
 
+  /** Moves the items that `picks` chooses to `taken`, and returns how many are left. */
+  extract(picks: (item: T) => boolean, taken: T[]): number {
+    const before = taken.length;
+    this.#rota.prune((line) => line.extract(picks, taken) === 0);
+    return (this.#size -= taken.length - before);
+  }
+
   /** Returns whether the item was waiting. */
   remove(owner: unknown, item: T): boolean {
     const items = this.#rota.get(owner);
@@ -124,12 +150,18 @@ export class FairQueue<T> {
 }
 
 /** The client behind a task. Both fields count: a proxy's clients share an address, and connections are cheap. */
-export type Owner = { readonly address?: string | undefined; readonly connection: unknown };
+export type Owner = {
+  readonly address?: string | undefined;
+  readonly connection: unknown;
+  /** True once the client has left or has been evicted from the memory budget. */
+  readonly over?: boolean;
+};
 
 /** Serves addresses round-robin, and connections within each. An address with slow tasks is served less often. */
 export class OwnerQueue<T> {
   readonly #rota = new Rota<FairQueue<T>>();
   #size = 0;
+  #maySweep = 0;
 
   get size(): number {
     return this.#size;
@@ -160,6 +192,16 @@ export class OwnerQueue<T> {
     if (!queue?.remove(owner?.connection, item)) return;
     this.#size--;
     if (queue.size === 0) this.#rota.delete(address);
+  }
+
+  /** Removes and returns the items that `picks` chooses. A long queue is searched by only some calls, so call it often. */
+  sweep(picks: (item: T) => boolean): T[] {
+    const taken: T[] = [];
+    if (this.#size === 0 || (this.#maySweep += SWEPT_MAX) < this.#size) return taken;
+    this.#maySweep = 0;
+    this.#rota.prune((queue) => queue.extract(picks, taken) === 0);
+    this.#size -= taken.length;
+    return taken;
   }
 
   /** Records how many milliseconds of CPU time the owner's last item took. */

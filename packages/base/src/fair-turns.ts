@@ -4,8 +4,6 @@ import { type Owner, OwnerQueue } from './fair-queue.ts';
 /** A client's departure is a flag and not an event, so a waiter looks at it this often. */
 const LOOK_MS = 500;
 
-type Client = Owner & { readonly over?: boolean };
-
 /** If `timeoutMs` passes or the client is `over` before a job can begin, `giveUp` runs instead. */
 type Patience<T> = {
   readonly clock: Clock;
@@ -27,7 +25,7 @@ export class FairTurns {
 
   /** `job` gets what is left of the timeout, in whole milliseconds, or `Infinity` if there is none. */
   async run<T>(
-    owner: Client | undefined,
+    owner: Owner | undefined,
     job: (leftMs: number) => Promise<T>,
     patience?: Patience<T>,
   ): Promise<T> {
@@ -49,7 +47,7 @@ export class FairTurns {
   }
 
   /** Resolves with whether the waiter got its turn. */
-  #turnWithin(owner: Client | undefined, clock: Clock, left: () => number): Promise<boolean> {
+  #turnWithin(owner: Owner | undefined, clock: Clock, left: () => number): Promise<boolean> {
     return new Promise((resolve) => {
       let timer: Timer | undefined;
       const begin = (): void => {

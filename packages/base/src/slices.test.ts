@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from './clock.ts';
 import { FairQueue, OwnerQueue } from './fair-queue.ts';
-import { runSteps, Slices, type Steps } from './slices.ts';
+import { runSteps, Slices, type Steps, whileWanted } from './slices.ts';
 
 /** An event loop in which nothing but work takes time, a millisecond a step. */
 class Loop extends ManualClock {
@@ -147,4 +147,45 @@ test('once all is done, the next piece of work begins at once', async () => {
   loop.did('and on');
   loop.did('and on');
   assert.equal(slices.spent, false);
+});
+
+test('the work of an evicted client ends in the next turn, and does not keep its memory behind hundreds of others', async () => {
+  const loop = new Loop();
+  const { slices } = loop;
+  const ended: string[] = [];
+  const clients = Array.from({ length: 100 }, (_, connection) => ({ connection, over: false }));
+  for (const client of clients) {
+    const steps = whileWanted(loop.work('a', 1000), client, () => new Error('gone'));
+    (slices.run(steps, client) as Promise<string>).catch(() => ended.push(`run ${client.connection}`));
+    void slices
+      .turn(client)
+      .then(() => (client.over ? ended.push(`turn ${client.connection}`) : loop.did('b')));
+  }
+  for (const client of clients.slice(98)) client.over = true;
+  assert.equal(await loop.turn(), 'bbbaaa');
+  assert.deepEqual(ended.sort(), ['run 98', 'run 99', 'turn 98', 'turn 99']);
+});
+
+test('work that goes on after its client has left is finished, and does not keep others from their turn', async () => {
+  const loop = new Loop();
+  const { slices } = loop;
+  const gone = { connection: 'gone', over: true };
+  const long = slices.run(loop.work('L', 10), gone);
+  for (let i = 0; i < 6; i++) void slices.turn(gone).then(() => loop.did('g'));
+  void slices.turn({ connection: 'here' }).then(() => loop.did('h'));
+  const turns: string[] = [];
+  while (slices.size > 0) turns.push(await loop.turn());
+  assert.deepEqual(turns, ['gggh', 'ggg', 'LLLL', 'LLL']);
+  assert.equal(await long, 'L');
+});
+
+test('a sweep keeps the order of the other items, and searches a long queue only now and then', () => {
+  const queue = new OwnerQueue<number>();
+  for (let i = 0; i < 1500; i++) queue.push({ address: `${i % 3}`, connection: 0 }, i);
+  const sweep = () => queue.sweep((i) => i % 3 === 0 || i > 5).length;
+  assert.deepEqual([sweep(), sweep(), sweep(), queue.size], [0, 0, 1496, 4]);
+  assert.deepEqual(
+    [1, 2, 3, 4, 5].map(() => queue.shift()),
+    [1, 2, 4, 5, undefined],
+  );
 });

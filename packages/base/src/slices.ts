@@ -1,5 +1,5 @@
 import type { Clock } from './clock.ts';
-import { type Owner, OwnerQueue } from './fair-queue.ts';
+import { FairQueue, type Owner, OwnerQueue } from './fair-queue.ts';
 import { Shares } from './shares.ts';
 
 /**
@@ -50,9 +50,13 @@ type Work = {
   readonly steps: Steps<unknown>;
   readonly owner: Owner | undefined;
   slices: number;
+  /** It has had its early step, and goes on although its owner is over. */
+  outlives?: true;
   readonly resolve: (value: never) => void;
   readonly reject: (error: unknown) => void;
 };
+
+type Waiter = { readonly owner: Owner | undefined; readonly begin: () => void };
 
 const ofClocks = new WeakMap<Clock, Slices>();
 
@@ -69,6 +73,9 @@ export function slicesOf(clock: Clock): Slices {
  * Keeps large requests from blocking the thread. A task starts at once if the current turn of the event loop has time.
  * If it is not done after one slice, it continues in later turns. All unfinished tasks together get one slice per turn,
  * so that I/O, timers and short tasks run in between.
+ *
+ * What a task holds is no longer charged once its owner is over, but is freed only when the task runs again. Such tasks
+ * therefore leave the queues and get a slice of their own.
  */
 export class Slices {
   readonly #clock: Clock;
@@ -76,7 +83,8 @@ export class Slices {
   /** When this turn's slice began; `undefined` until work is done in it. */
   #sinceMs: number | undefined;
   #scheduled = false;
-  readonly #waiting = new OwnerQueue<() => void>();
+  readonly #waiting = new OwnerQueue<Waiter>();
+  readonly #abandoned = new FairQueue<() => void>();
   /** Unfinished tasks that are not long yet. They get slices round-robin, as the long ones do. */
   readonly #medium = new OwnerQueue<Work>();
   readonly #long: Work[] = [];
@@ -92,7 +100,7 @@ export class Slices {
 
   /** The number of tasks that are waiting to start or are unfinished. */
   get size(): number {
-    return this.#waiting.size + this.#unfinished;
+    return this.#waiting.size + this.#unfinished + this.#abandoned.size;
   }
 
   get #unfinished(): number {
@@ -111,8 +119,8 @@ export class Slices {
 
   /** Resolves when the owner's task may start. The caller must start it in the same microtask. */
   turn(owner?: Owner): Promise<void> {
-    return new Promise((resolve) => {
-      this.#waiting.push(owner, resolve);
+    return new Promise((begin) => {
+      this.#waiting.push(owner, { owner, begin });
       this.#schedule();
     });
   }
@@ -136,8 +144,8 @@ export class Slices {
   }
 
   /** Runs one slice. Returns the result if the task finished. */
-  #slice<T>(steps: Steps<T>): { readonly value: T } | undefined {
-    const endMs = this.#clock.nowMs() + this.#sliceMs;
+  #slice<T>(steps: Steps<T>, ms = this.#sliceMs): { readonly value: T } | undefined {
+    const endMs = this.#clock.nowMs() + ms;
     for (;;) {
       const step = steps.next();
       if (step.done) return step;
@@ -151,20 +159,50 @@ export class Slices {
     this.#clock.defer(() => {
       this.#scheduled = false;
       this.#sinceMs = this.size > 0 ? this.#clock.nowMs() : undefined;
-      if (this.size > 0) this.#short();
+      if (this.size === 0) return;
+      this.#sweep();
+      if (this.#abandoned.size === 0) return this.#short();
+      this.#forOneSlice(
+        () => this.#abandoned.shift(),
+        () => {
+          this.#sinceMs = this.#clock.nowMs();
+          this.#short();
+        },
+      );
     });
   }
 
-  /** Starts waiting tasks one after another while the slice lasts. */
+  #sweep(): void {
+    for (const { begin } of this.#waiting.sweep(({ owner }) => owner?.over === true))
+      this.#abandoned.push(undefined, begin);
+    for (const queue of [this.#medium, this.#longWaiting]) {
+      for (const work of queue.sweep(({ owner, outlives }) => !outlives && owner?.over === true)) {
+        this.#abandoned.push(undefined, () => {
+          if (this.#isDone(work, 0)) return;
+          work.outlives = true;
+          queue.push(work.owner, work);
+        });
+      }
+    }
+  }
+
   #short(): void {
-    const begin = this.#waiting.shift();
-    if (begin === undefined) return this.#goOn();
+    this.#forOneSlice(
+      () => this.#waiting.shift()?.begin,
+      () => this.#goOn(),
+    );
+  }
+
+  /** Starts tasks one after another while the slice lasts. */
+  #forOneSlice(next: () => (() => void) | undefined, then: () => void): void {
+    const begin = next();
+    if (begin === undefined) return then();
     begin();
     // The work is done in the microtask that `begin` has queued, before this one.
     Promise.resolve().then(() => {
       const isOver = this.#clock.nowMs() - (this.#sinceMs ?? 0) >= this.#sliceMs;
-      if (isOver) this.#goOn();
-      else this.#short();
+      if (isOver) then();
+      else this.#forOneSlice(next, then);
     });
   }
 
@@ -184,9 +222,9 @@ export class Slices {
     this.#schedule();
   }
 
-  #isDone(work: Work): boolean {
+  #isDone(work: Work, ms?: number): boolean {
     try {
-      const last = this.#slice(work.steps);
+      const last = this.#slice(work.steps, ms);
       if (last === undefined) return false;
       work.resolve(last.value as never);
     } catch (error) {

@@ -1,6 +1,7 @@
 import type { ByteBudget, Slices, Steps } from '@muster/base';
 import type { TextParts } from '@muster/etcd';
 import type { RequestHead, Responder } from '../middleware/exchange.ts';
+import { streamCaller } from '../middleware/http-caller.ts';
 import { cutAnswer } from '../middleware/open-requests.ts';
 import { holderOf } from '../middleware/request-body.ts';
 
@@ -16,10 +17,11 @@ export async function sendParts(
 ): Promise<void> {
   const holder = holderOf(req);
   const share = shared.budget.share(holder, () => cutAnswer(req));
+  const caller = streamCaller(holder, () => res.destroyed);
   share.hold(heldBytes);
   while (!res.destroyed) {
-    if (shared.slices.spent) await shared.slices.turn(holder);
-    const written = shared.slices.run(writeUntilFull(res, texts), holder);
+    if (shared.slices.spent) await shared.slices.turn(caller);
+    const written = shared.slices.run(writeUntilFull(res, texts), caller);
     if (written instanceof Promise ? await written : written) {
       res.end();
       break;

@@ -25,7 +25,10 @@ export class Pace {
     this.#clock = clock;
   }
 
-  /** Runs `steps` at once if this iteration has time. Returns a promise only if some of them have to wait. */
+  /**
+   * Runs `steps` at once if this iteration has time. Returns a promise only if some of them have to wait. They are
+   * dropped once the owner is over, because nobody is charged any more for what they hold.
+   */
   run(owner: Owner, steps: Steps<void>): Promise<void> | undefined {
     this.#schedule();
     if (this.#waiting.size === 0 && this.#advance(steps)) return undefined;
@@ -52,6 +55,7 @@ export class Pace {
   #nextSlice(): void {
     this.#scheduled = false;
     this.#usedMs = 0;
+    for (const task of this.#waiting.sweep(({ owner }) => owner.over === true)) task.resolve();
     if (this.#waiting.size > 0) this.#schedule();
     while (this.#usedMs < SLICE_MS) {
       const task = this.#waiting.shift();

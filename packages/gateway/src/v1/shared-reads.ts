@@ -1,8 +1,6 @@
 import type { Clock, Owner } from '@muster/base';
 import { KvError } from '@muster/contract';
 
-type Client = Owner & { readonly over?: boolean };
-
 type Run = { next: Promise<unknown> | undefined; readonly over: Promise<void> };
 
 /** A read was refused because of what the client that it was charged to holds. */
@@ -22,7 +20,7 @@ class Refused extends Error {
 export class SharedReads {
   readonly #clock: Clock;
   readonly #runs = new Map<string, Run>();
-  readonly #waiting = new Map<string, Set<{ readonly client: Client | undefined }>>();
+  readonly #waiting = new Map<string, Set<{ readonly client: Owner | undefined }>>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -32,7 +30,7 @@ export class SharedReads {
    * `name` must cover everything that the result depends on, including credentials. Rejects with DEADLINE after
    * `timeoutMs`, while the read continues for the other callers. Give `payer` if `read` charges a client's budget.
    */
-  get<T>(name: string, timeoutMs: number, read: () => Promise<T>, payer?: Client): Promise<T> {
+  get<T>(name: string, timeoutMs: number, read: () => Promise<T>, payer?: Owner): Promise<T> {
     const deadlineMs = this.#clock.nowMs() + timeoutMs;
     const waiter = { client: payer };
     const waiting = this.#waiting.get(name) ?? new Set();

@@ -19,6 +19,7 @@ import type {
   WatchHandle,
   WatchResponse,
 } from '@muster/kv';
+import { streamCaller } from '../../middleware/http-caller.ts';
 import { revisionOf, type V1Context } from '../context.ts';
 import { type Cursor, formatCursor } from '../cursors.ts';
 import { cancelReason } from '../long-poll.ts';
@@ -310,7 +311,10 @@ export class Feed {
    */
   async #judge(position: number): Promise<void> {
     try {
-      const newest = await this.#context.newest(this.#selection.span.key, this.#options.call);
+      const { call } = this.#options;
+      const newest = await this.#context
+        .newest(this.#selection.span.key, call)
+        .finally(() => call.caller?.hold?.(0));
       if (this.#closed || this.#isReplaced(newest)) return;
       this.#vouched = position <= revisionOf(newest);
       if (this.#vouched) this.#watch(position + 1);
@@ -391,6 +395,7 @@ export class Feed {
     const { span, keysOnly } = this.#selection;
     const call: CallOptions = { ...this.#options.call, signal: this.#abort.signal };
     const slices = scan(api, { span, keysOnly }, limits, call);
+    const owner = streamCaller(this.#outlet.holder, () => this.#closed);
     let revision = 0;
     const sendSlice = async (): Promise<boolean> => {
       await this.#room();
@@ -403,7 +408,7 @@ export class Feed {
         this.#outlet.subscribed('snapshot', revision);
         onSubscribed?.();
       }
-      await pace.run(this.#outlet.holder, this.#sendItems(slice, replace));
+      await pace.run(owner, this.#sendItems(slice, replace));
       return slice.more && !this.#closed;
     };
     // The store charges the caller for what it reads, and the request that would release it has long been answered.
