@@ -26,20 +26,25 @@ export const bytesOf = (kvs: readonly KeyValue[]): number =>
   kvs.length * ITEM_BYTES + (notedPayloadBytes(kvs) ?? sum(kvs, payloadBytes));
 
 export const txnBytes = ({ responses }: TxnResult): number =>
-  sum(responses, (op) => {
-    if (op.type === 'txn') return ITEM_BYTES + txnBytes(op.txn);
-    if (op.type === 'range') return ITEM_BYTES + bytesOf(op.range.kvs);
-    return ITEM_BYTES + (op.type === 'deleteRange' ? bytesOf(op.deleteRange.prevKvs) : 0);
-  });
+  sum(responses, (op) => ITEM_BYTES + (op.type === 'txn' ? txnBytes(op.txn) : bytesOf(pairsOf(op))));
 
-/** Counts operations and pairs at all depths together. It checks the bytes per operation only. */
+/** Returns the pairs in the response to one operation, without those of a nested transaction. */
+function pairsOf(op: ResponseOp): readonly KeyValue[] {
+  if (op.type === 'range') return op.range.kvs;
+  if (op.type === 'deleteRange') return op.deleteRange.prevKvs;
+  return op.type === 'put' && op.put.prevKv ? [op.put.prevKv] : [];
+}
+
+/** Judges the operations and pairs at all depths together. */
 export function isShortTxn(result: TxnResult, isShort: (kvs: readonly KeyValue[]) => boolean): boolean {
   let items = 0;
+  const all: KeyValue[] = [];
   const fits = (op: ResponseOp): boolean => {
-    const kvs = op.type === 'range' ? op.range.kvs : op.type === 'deleteRange' ? op.deleteRange.prevKvs : [];
+    const kvs = pairsOf(op);
     items += Math.max(1, kvs.length);
     if (items > SHORT_ITEMS) return false;
-    return op.type === 'txn' ? op.txn.responses.every(fits) : isShort(kvs);
+    all.push(...kvs);
+    return op.type !== 'txn' || op.txn.responses.every(fits);
   };
-  return result.responses.every(fits);
+  return result.responses.every(fits) && isShort(all);
 }

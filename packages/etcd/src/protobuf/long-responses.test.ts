@@ -95,3 +95,14 @@ test('a short answer is encoded at once', () => {
   const responses = [{ type: 'range', range: short } as const];
   assert.equal(txn.response.inSteps?.({ header, revision: 7, succeeded: true, responses }), undefined);
 });
+
+test('the previous values of puts make a transaction long, and are charged while it is sent', () => {
+  const responses = keyValues(40, 9000).map(
+    (prevKv) => ({ type: 'put', put: { revision: 7, prevKv } }) as const,
+  );
+  const answer = { header, revision: 7, succeeded: true, responses };
+  check(txn.response.inSteps?.(answer), encode(txn.response, answer));
+  const parts = txn.response.toJsonParts?.(answer);
+  assert.ok(parts !== undefined && parts.heldBytes > 360_000);
+  assert.equal([...parts.texts].join(''), txn.response.toJson(answer));
+});
