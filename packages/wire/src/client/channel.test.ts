@@ -5,6 +5,7 @@ import { createSecureServer, createServer } from 'node:http2';
 import { type AddressInfo, isIP } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
+import { encodeFramed, METHODS } from '@muster/etcd';
 import { CertificateAuthority } from '../../../../test/support/certificates.ts';
 import type { ClientTls } from './options.ts';
 import { connectEtcd } from './remote-etcd.ts';
@@ -44,6 +45,31 @@ test('an IP address is checked against the certificate but not sent as a name, w
   for (const name of [byAddress, byOther, unchecked]) assert.ok(name !== undefined && isIP(name) === 0, name);
   assert.equal(byName, 'localhost');
   assert.equal(refused, undefined);
+});
+
+test('a long response is charged to the client of the gateway that asked for it', async (t) => {
+  const key = Uint8Array.of(1);
+  const kv = {
+    key,
+    value: new Uint8Array(100_000),
+    createRevision: 1,
+    modRevision: 1,
+    version: 1,
+    lease: 0n,
+  };
+  const header = { clusterId: 1n, memberId: 1n, raftTerm: 1, revision: 1 };
+  const server = createServer((_, res) => {
+    res.writeHead(200, { 'content-type': 'application/grpc' }).addTrailers({ 'grpc-status': '0' });
+    res.end(encodeFramed(METHODS.range.response, { header, revision: 1, kvs: [kv], more: false, count: 1 }));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close());
+  const remote = connectEtcd({ endpoints: [`http://127.0.0.1:${(server.address() as AddressInfo).port}`] });
+  t.after(() => remote.close());
+  let held = 0;
+  const hold = (bytes: number): void => void (held = bytes);
+  await remote.api.range({ key }, { caller: { connection: {}, address: '', over: false, hold } });
+  assert.ok(held >= 100_000, `${held} bytes`);
 });
 
 test('a timeout that is too long for the eight digits of grpc-timeout is shortened', async (t) => {

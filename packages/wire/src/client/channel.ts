@@ -263,6 +263,12 @@ export class EndpointChannel {
 
 const canceled = () => new CallFailure(GrpcCode.CANCELLED, 'context canceled');
 
+/** A long response is charged to its caller, as a member charges what it reads. */
+function* holding<T>(bytes: number, steps: Steps<T>): Steps<T> {
+  yield bytes;
+  return yield* steps;
+}
+
 /**
  * Decodes one call's responses. A Muster server sends its epoch as metadata, which is copied into each response header.
  */
@@ -290,7 +296,8 @@ class ResponseDecoder<A> {
       const steps: Steps<A> | undefined =
         bytes.length < LONG_RESPONSE_BYTES ? undefined : this.#codec.readInSteps?.(plain(bytes));
       if (steps === undefined) return this.decode(bytes);
-      return this.#withEpoch(await slicesOf(clock).run(whileWanted(steps, caller, canceled), caller));
+      const charged = whileWanted(holding(bytes.length, steps), caller, canceled);
+      return this.#withEpoch(await slicesOf(clock).run(charged, caller));
     } catch (thrown) {
       if (thrown instanceof CallFailure) throw thrown;
       throw new CallFailure(
