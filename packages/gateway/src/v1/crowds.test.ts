@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ByteBudget, ManualClock, utf8 } from '@muster/base';
 import { KvError, servicesPrefix } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { CallOptions, RangeRequest } from '@muster/kv';
 import { putJson, testV1 } from '../../test/v1-harness.ts';
 
 test('a list of instances is charged while it is read, and a pick keeps only one of them', async () => {
@@ -142,3 +142,49 @@ for (const [name, path, init] of [
     assert.equal(most, 1);
   });
 }
+
+test('a page that is evicted while it waits for the store ends its read, which would keep it in memory', async (t) => {
+  const budget = new ByteBudget(1_000_000);
+  const { api, ask } = testV1({ deps: { budget }, limits: { sliceItemsFirst: 1, sliceBytes: 100_000 } });
+  for (let i = 0; i < 9; i++) await api.put({ key: utf8(`k${i}`), value: new Uint8Array(100_000) });
+  const range = api.range.bind(api);
+  const over: (boolean | undefined)[] = [];
+  t.mock.method(api, 'range', (request: RangeRequest, call?: CallOptions) => {
+    if (over.length === 7) budget.share({ address: 'other', connection: {} }, () => {}).hold(400_000);
+    over.push(call?.caller?.over);
+    return range(request);
+  });
+  assert.equal((await ask('/v1/kv?prefix=k')).status, 429);
+  assert.equal(over.at(-1), true);
+});
+
+test('an unread list of small instances is charged for their objects, and not only for their text', async () => {
+  const budget = new ByteBudget();
+  const { api, v1 } = testV1({ deps: { budget } });
+  const value = utf8('{"url":"http://a"}');
+  for (let i = 0; i < 2000; i++) await api.put({ key: utf8(`${servicesPrefix('default', 's')}${i}`), value });
+  const reader = (await v1.app.request('http://test/v1/services/s/instances')).body?.getReader();
+  await reader?.read();
+  assert.ok(budget.used > 2000 * 300, `${budget.used} bytes`);
+  await reader?.cancel();
+  assert.equal(budget.used, 0);
+});
+
+test('a large value is sent as JSON in parts, because its escapes take six times its size', async () => {
+  const { api, v1 } = testV1();
+  const value = `\u0001${'😀'.repeat(40_000)}${'\u0001'.repeat(500_000)}`;
+  await api.put({ key: utf8('k'), value: utf8(value) });
+  const requests: [string, RequestInit][] = [
+    ['kv/k', { headers: { accept: 'application/json' } }],
+    ['kv?prefix=k', {}],
+    ['batch', putJson({ ops: [{ put: { key: 'k', value: '', prev: true } }] }, 'POST')],
+  ];
+  for (const [path, init] of requests) {
+    const parts: Uint8Array[] = [];
+    for await (const part of (await v1.app.request(`http://test/v1/${path}`, init)).body ?? [])
+      parts.push(part);
+    assert.ok(Math.max(...parts.map(({ length }) => length)) < 500_000, path);
+    const body = JSON.parse(Buffer.concat(parts).toString());
+    assert.ok((body.items?.[0] ?? body.results?.[0].put.prev ?? body).value === value, path);
+  }
+});

@@ -1,20 +1,29 @@
 /** Serializes large responses in parts, as fast as the client reads them. */
 import { slicesOf, utf8 } from '@muster/base';
 import type { Context } from 'hono';
+import { streamCaller } from '../middleware/http-caller.ts';
 import { cutAnswerIn } from '../middleware/open-requests.ts';
 import { holderIn } from '../middleware/request-body.ts';
 import type { V1Context } from './context.ts';
 import { writeJson } from './json-text.ts';
 
 /** A response with at most this much data is serialized at once. */
-const SHORT_BYTES = 64 * 1024;
+export const SHORT_BYTES = 64 * 1024;
 const PART_CHARS = 64 * 1024;
 /** A part also ends after this many texts, because very many short ones take longer than a few long ones. */
 const PART_TEXTS = 2048;
 
+class Later {
+  readonly toJSON: () => unknown;
+
+  constructor(make: () => unknown) {
+    this.toJSON = make;
+  }
+}
+
 /** Defers `make` until the value is serialized. */
 export function later<T>(make: () => T): T {
-  return { toJSON: make } as T;
+  return new Later(make) as T;
 }
 
 class LaterList<T> {
@@ -32,7 +41,7 @@ export function laterEach<T, Made>(items: readonly T[], make: (item: T) => Made)
   return new LaterList(items, make) as unknown as Made[];
 }
 
-/** Serializes `body` lazily. Primitives and what `later` and `laterEach` make are never split between parts. */
+/** Serializes `body` lazily. What `later` and `laterEach` make is split only if it has a long string as a member. */
 export function* jsonParts(body: unknown): Generator<string, void> {
   let part = '';
   let count = 0;
@@ -47,10 +56,11 @@ export function* jsonParts(body: unknown): Generator<string, void> {
 }
 
 function* texts(value: unknown): Generator<string, void> {
+  if (isLongString(value)) return yield* stringTexts(value);
+  if (value instanceof Later) return yield* madeTexts(value.toJSON());
   if (typeof value !== 'object' || value === null || 'toJSON' in value) return yield writeJson(value);
   if (Array.isArray(value)) return yield* listTexts(value, texts);
-  if (value instanceof LaterList)
-    return yield* listTexts(value.items, (item) => [writeJson(value.make(item))]);
+  if (value instanceof LaterList) return yield* listTexts(value.items, (item) => madeTexts(value.make(item)));
   yield '{';
   let before = '';
   for (const [name, member] of Object.entries(value)) {
@@ -60,6 +70,23 @@ function* texts(value: unknown): Generator<string, void> {
     before = ',';
   }
   yield '}';
+}
+
+function madeTexts(made: unknown): Iterable<string> {
+  const isLong = typeof made === 'object' && made !== null && Object.values(made).some(isLongString);
+  return isLong ? texts(made) : [writeJson(made)];
+}
+
+function isLongString(value: unknown): value is string {
+  return typeof value === 'string' && value.length > PART_CHARS;
+}
+
+/** Escapes can make a string six times as long. A surrogate pair that is cut in two becomes two escapes, which is valid. */
+function* stringTexts(text: string): Generator<string, void> {
+  yield '"';
+  for (let at = 0; at < text.length; at += PART_CHARS)
+    yield JSON.stringify(text.slice(at, at + PART_CHARS)).slice(1, -1);
+  yield '"';
 }
 
 function* listTexts<T>(items: readonly T[], textsOf: (item: T) => Iterable<string>): Generator<string, void> {
@@ -94,16 +121,21 @@ export class SharedParts implements Iterable<string> {
   }
 }
 
-/** `heldBytes` is the size of the data behind `parts`. It is charged to the client until the response is read. */
+/**
+ * `heldBytes` is the size of the data behind `parts`. It is charged to the client until the response is read, together
+ * with `decodedBytes`, if the data is also held as objects.
+ */
 export function jsonOfParts(
   context: V1Context,
   hono: Context,
   parts: Iterable<string>,
   heldBytes: number,
   headers: Headers,
+  decodedBytes = 0,
 ): Response {
   headers.set('content-type', 'application/json');
-  const body = heldBytes <= SHORT_BYTES ? [...parts].join('') : streamOf(context, hono, parts, heldBytes);
+  const body =
+    heldBytes <= SHORT_BYTES ? [...parts].join('') : streamOf(context, hono, parts, heldBytes + decodedBytes);
   return new Response(body, { headers });
 }
 
@@ -115,6 +147,8 @@ function streamOf(
 ): ReadableStream<Uint8Array<ArrayBuffer>> {
   const holder = holderIn(hono);
   const share = context.budget.share(holder, () => cutAnswerIn(hono));
+  let isCanceled = false;
+  const caller = streamCaller(holder, () => isCanceled);
   const slices = slicesOf(context.clock);
   const texts = parts[Symbol.iterator]();
   return new ReadableStream(
@@ -122,13 +156,17 @@ function streamOf(
       async pull(controller) {
         // The charge starts here, because the body of a HEAD response is never read or cancelled.
         share.hold(heldBytes);
-        await slices.turn(holder);
+        await slices.turn(caller);
+        if (isCanceled) return;
         const next = texts.next();
         if (!next.done) return controller.enqueue(utf8(next.value) as Uint8Array<ArrayBuffer>);
         share.hold(0);
         controller.close();
       },
-      cancel: () => void share.hold(0),
+      cancel() {
+        isCanceled = true;
+        share.hold(0);
+      },
     },
     { highWaterMark: 0 },
   );

@@ -1,6 +1,7 @@
 /** Reads a span in slices of bounded size, all of them at one revision. */
 import { type ByteBudget, type Clock, slicesOf } from '@muster/base';
 import { KvError } from '@muster/contract';
+import { bytesOf } from '@muster/etcd';
 import type { Caller, CallOptions, EtcdApi, KeyValue, RangeRequest, ResponseHeader } from '@muster/kv';
 import type { GatewayLimits } from '../limits.ts';
 import { type KeySpan, keyAfter } from './keys.ts';
@@ -87,8 +88,13 @@ export const LOOKED_BYTES = 256 * 1024;
 /** Decoding an entry costs about as much as this many bytes, however short it is. */
 const ENTRY_BYTES = 2048;
 
-/** A decoded document takes about this many times the memory of its text. */
+/** A decoded document takes about this many times the memory of its text, and this much for the object itself. */
 const DECODED_FACTOR = 4;
+const OBJECT_BYTES = 256;
+
+export function decodedBytes({ value }: KeyValue): number {
+  return OBJECT_BYTES + DECODED_FACTOR * value.length;
+}
 
 /** `see` returns true if it keeps the entry's value, decoded or not. It may keep the key in any case. */
 type See = (kv: KeyValue) => boolean;
@@ -97,15 +103,26 @@ type See = (kv: KeyValue) => boolean;
  * Calls `see` for every entry of a span. The current slice and the kept entries are charged to the client meanwhile.
  * Throws TOO_MANY_REQUESTS if they do not fit, and UNPROCESSABLE beyond `scanItemsTotal` keys.
  */
-export async function scanEach(
-  scanner: Scanner,
-  options: ScanOptions,
+export function scanEach(scanner: Scanner, options: ScanOptions, call: CallOptions, see: See): Promise<Seen> {
+  return gathering(scanner.budget, call, (charged, keep) =>
+    scanCharged(scanner, options, charged, (kv) => keep(kv.key.length + (see(kv) ? decodedBytes(kv) : 0))),
+  );
+}
+
+type ChargedCall = CallOptions & { readonly caller: Caller };
+
+/**
+ * Runs `gather`, which collects the results of several reads and tells `keep` what it adds. That is charged whenever
+ * its call is. If the client is evicted, the call is over, and this throws TOO_MANY_REQUESTS.
+ */
+export async function gathering<T>(
+  budget: ByteBudget,
   call: CallOptions,
-  see: See,
-): Promise<Seen> {
+  gather: (call: ChargedCall, keep: (bytes: number) => void) => Promise<T>,
+): Promise<T> {
   const { address = '', connection = call } = call.caller ?? {};
   let isEvicted = false;
-  const share = scanner.budget.share({ address, connection }, () => (isEvicted = true));
+  const share = budget.share({ address, connection }, () => (isEvicted = true));
   let keptBytes = 0;
   const caller: Caller = {
     address: call.caller?.address,
@@ -116,9 +133,7 @@ export async function scanEach(
     hold: (bytes) => void (isEvicted || share.hold(keptBytes + bytes)),
   };
   try {
-    return await scanCharged(scanner, options, { ...call, caller }, (kv) => {
-      keptBytes += kv.key.length + (see(kv) ? DECODED_FACTOR * kv.value.length : 0);
-    });
+    return await gather({ ...call, caller }, (bytes) => void (keptBytes += bytes));
   } catch (error) {
     throw isEvicted ? new KvError('TOO_MANY_REQUESTS') : error;
   } finally {
@@ -129,7 +144,7 @@ export async function scanEach(
 async function scanCharged(
   { api, limits, clock }: Scanner,
   options: ScanOptions,
-  call: CallOptions & { readonly caller: Caller },
+  call: ChargedCall,
   see: (kv: KeyValue) => void,
 ): Promise<Seen> {
   const { caller } = call;
@@ -144,7 +159,7 @@ async function scanCharged(
         detail: `the selection has more than ${limits.scanItemsTotal} keys; select fewer`,
       });
     }
-    const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
+    const bytes = bytesOf(kvs);
     for (const kv of kvs) {
       looked += ENTRY_BYTES + kv.key.length + kv.value.length;
       if (looked > LOOKED_BYTES) {

@@ -3,7 +3,6 @@ import { binaryString, fromBinaryString, prefixEnd, type Steps, slicesOf, utf8 }
 import { type EntryResource, type KeyPage, KvError } from '@muster/contract';
 import { bytesOf } from '@muster/etcd';
 import type { CallOptions, KeyValue, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
-import { holderIn } from '../../middleware/request-body.ts';
 import { revisionOf, type V1Context } from '../context.ts';
 import {
   type Cursor,
@@ -33,7 +32,7 @@ import { answerConditional, type Look } from '../long-poll.ts';
 import { refusePreconditions } from '../preconditions.ts';
 import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
-import { LOOKED_BYTES, scan } from '../scan.ts';
+import { gathering, LOOKED_BYTES, scan } from '../scan.ts';
 import { deleteKey, getKey, PREV } from './kv.ts';
 import { longPollOf } from './waits.ts';
 
@@ -131,6 +130,7 @@ async function look(
       ? readNextPage(context, request, span, cursor, how)
       : readPage(context, request, span, undefined, how);
   });
+  request.call.caller?.hold?.(bytesOfPage(page));
   const tag = (await context.inSlices(request.call, etagOf(page))).text(context.epochOf(page.header));
   const next =
     page.next && (await pagePosition(context, span, page.revision, page.next, isLocal, request.call));
@@ -176,8 +176,11 @@ function pageResponse(
     body.nextCursor = formatCursor(epoch, page.revision, next);
     headers.set('link', `<${nextUrl(request, body.nextCursor)}>; rel="next"`);
   }
-  const heldBytes = (page.prefixes ?? []).reduce((sum, prefix) => sum + prefix.length, bytesOf(page.kvs));
-  return jsonOfParts(context, request.hono, jsonParts(body), heldBytes, headers);
+  return jsonOfParts(context, request.hono, jsonParts(body), bytesOfPage(page), headers);
+}
+
+function bytesOfPage({ kvs, prefixes = [] }: Page): number {
+  return prefixes.reduce((sum, prefix) => sum + prefix.length, bytesOf(kvs));
 }
 
 function prefixLists(groups: readonly Uint8Array[]): Pick<KeyPage, 'prefixes' | 'prefixesBase64'> {
@@ -262,32 +265,20 @@ async function readPage(
     descending,
     ...filter,
   };
-  return charged(context, request, (hold) =>
-    query.delimiter === undefined
-      ? readPlain(context, { ...options, limit, counted: true }, call, hold)
-      : readGrouped(context, query, options, limit, call, hold),
-  );
+  return gathering(context.budget, call, (charged, keep) => {
+    const hold = (bytes: number): void => {
+      keep(bytes);
+      charged.caller.hold?.(0);
+      if (charged.caller.over) throw new KvError('CANCELED');
+    };
+    return query.delimiter === undefined
+      ? readPlain(context, { ...options, limit, counted: true }, charged, hold)
+      : readGrouped(context, query, options, limit, charged, hold);
+  });
 }
 
-/** Sets the bytes that an unfinished page holds. Throws TOO_MANY_REQUESTS if the client has been evicted. */
+/** Charges the bytes that an unfinished page has gained. Throws if the client has left or has been evicted. */
 type Hold = (bytes: number) => void;
-
-/** Charges a page to the client while it is collected, because hundreds of pages may grow side by side. */
-async function charged(
-  context: V1Context,
-  request: ListRequest,
-  read: (hold: Hold) => Promise<Page>,
-): Promise<Page> {
-  let isEvicted = false;
-  const share = context.budget.share(holderIn(request.hono), () => (isEvicted = true));
-  try {
-    return await read((bytes) => {
-      if (isEvicted || !share.hold(bytes)) throw new KvError('TOO_MANY_REQUESTS');
-    });
-  } finally {
-    share.hold(0);
-  }
-}
 
 async function readPlain(
   context: V1Context,
@@ -301,13 +292,14 @@ async function readPlain(
   let count = 0;
   for await (const slice of scan(context.api, options, limits, call)) {
     if (kvs.length === 0) count = slice.count;
+    const before = bytes;
     for (const kv of slice.kvs) {
       kvs.push(kv);
       bytes += kv.key.length + kv.value.length;
     }
     const full = kvs.length >= (options.limit as number) || bytes >= limits.pageBytes;
     if (slice.more && !full) {
-      hold(bytes);
+      hold(bytes - before);
       continue;
     }
     const last = kvs.at(-1);
@@ -349,6 +341,7 @@ async function readGrouped(
     ).next();
     if (!slice) throw new KvError('INTERNAL', { detail: 'a scan ended without a slice' });
     revision = slice.revision;
+    const before = bytes;
     next = undefined;
     for (const kv of slice.kvs) {
       looked += kv.key.length;
@@ -375,7 +368,7 @@ async function readGrouped(
     if (!slice.more || !next) return { ...page, more: false };
     const full = kvs.length + groups.length >= limit || bytes >= limits.pageBytes;
     if (full) return { ...page, more: true, next };
-    hold(bytes);
+    hold(bytes - before);
     at = { ...at, key: next };
   }
 }

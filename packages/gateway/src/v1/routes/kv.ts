@@ -16,6 +16,7 @@ import { jsonEtag, keyEtag, matchRevisions, namesStore, parsePrefer } from '../e
 import { requireFitting, requireValues } from '../fitting.ts';
 import { jsonFaultSteps } from '../json-check.ts';
 import { namedLease, requireKeySize } from '../keys.ts';
+import { jsonOfParts, jsonParts, SHORT_BYTES } from '../long-json.ts';
 import { answerConditional, type Look } from '../long-poll.ts';
 import { leaseNear, revokeFormer, underOwnLease } from '../own-leases.ts';
 import { preconditionsOf } from '../preconditions.ts';
@@ -49,7 +50,7 @@ export async function getKey(context: V1Context, request: KeyRequest, key: Uint8
     if (!kv) return { header, respond: () => missing(context, request, header) };
     const respond = () =>
       context.decoding(kv, request.call, () =>
-        keyResponse(context, header, kv, asJson, query.encoding ?? 'auto', request.call),
+        keyResponse(context, header, kv, asJson, query.encoding ?? 'auto', request),
       );
     const etag = keyEtag(context.epochOf(header), kv.modRevision);
     return { header, etag: asJson ? jsonEtag(etag) : etag, respond };
@@ -151,12 +152,15 @@ async function keyResponse(
   kv: KeyValue,
   asJson: boolean,
   encoding: Encoding,
-  call: CallOptions,
+  { call, hono }: KeyRequest,
 ): Promise<Response> {
   const headers = keyHeaders(context, header, kv);
   if (asJson) {
     headers.set('etag', jsonEtag(headers.get('etag') as string));
-    return json(entryOf(kv, encoding), 200, headers);
+    const entry = entryOf(kv, encoding);
+    if (kv.value.length <= SHORT_BYTES) return json(entry, 200, headers);
+    // As a string, the value takes up to two bytes for each of its own.
+    return jsonOfParts(context, hono, jsonParts(entry), 2 * kv.value.length, headers);
   }
   headers.set('content-type', await slicesOf(context.clock).run(contentTypeOf(kv.value), call.caller));
   headers.set('content-length', String(kv.value.length));

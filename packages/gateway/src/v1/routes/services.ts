@@ -41,7 +41,7 @@ import { preconditionsOf } from '../preconditions.ts';
 import { noSuchInstance, type Registered, type Registry } from '../registry.ts';
 import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
-import { scanEach } from '../scan.ts';
+import { decodedBytes, scanEach } from '../scan.ts';
 import { withWriteRight } from '../write-right.ts';
 import { longPollOf } from './waits.ts';
 
@@ -109,7 +109,9 @@ async function answerListing(
     const respond = () => {
       const headers = storeHeaders(context, header, revision);
       headers.set('etag', etag);
-      return jsonOfParts(context, request.hono, listing.parts, listing.heldBytes, headers);
+      const { parts, heldBytes, unchargedBytes } = listing;
+      listing.unchargedBytes = 0;
+      return jsonOfParts(context, request.hono, parts, heldBytes, headers, unchargedBytes);
     };
     return { header, etag, respond };
   };
@@ -125,6 +127,8 @@ type Listing = {
   /** The body, serialized once for all requests that share it. */
   readonly parts: Iterable<string>;
   readonly heldBytes: number;
+  /** The size of the decoded entries. They exist once, so only the first response is charged for them. */
+  unchargedBytes: number;
 };
 
 type Lister = {
@@ -144,10 +148,12 @@ async function readListing(
 ): Promise<Listing> {
   const tag = new SelectionEtag();
   let heldBytes = 0;
+  let unchargedBytes = 0;
   const { header, revision } = await scanEach(context, { span, serializable }, call, (kv) => {
     if (!see(kv)) return false;
     tag.add(kv.key, kv.modRevision);
     heldBytes += kv.key.length + kv.value.length;
+    if (keeps) unchargedBytes += decodedBytes(kv);
     return keeps;
   });
   const epoch = context.epochOf(header);
@@ -158,6 +164,7 @@ async function readListing(
     etag: tag.text(epoch),
     parts: new SharedParts(jsonParts(body(position))),
     heldBytes,
+    unchargedBytes,
   };
 }
 
