@@ -51,6 +51,7 @@ const WRITTEN = [
   ['w/', 'w0'],
   ['/muster/default/services/w/', '/muster/default/services/w0'],
 ] as const;
+const READ_TOO = '/muster/default/services/rw';
 
 describe('rights under /v1', () => {
   let muster: MusterCluster;
@@ -70,6 +71,8 @@ describe('rights under /v1', () => {
       const perm = { permType: 'WRITE', key: base64(from), range_end: base64(to) };
       await post(url, '/v3/auth/role/grant', { name: 'writes', perm });
     }
+    const both = { permType: 'READWRITE', key: base64(`${READ_TOO}/`), range_end: base64(`${READ_TOO}0`) };
+    await post(url, '/v3/auth/role/grant', { name: 'writes', perm: both });
     await post(url, '/v3/auth/role/add', { name: 'root' });
     await post(url, '/v3/auth/user/grant', { user: 'root', role: 'root' });
     await post(url, '/v3/auth/enable', {});
@@ -136,7 +139,7 @@ describe('rights under /v1', () => {
     assert.deepEqual(put, { status: 200, body: { key: 'w/a', modRevision: revision, revision } });
     const leased = await asked('PUT /v1/kv/w/a?ttl=600s', '2');
     const again = await asked('PUT /v1/kv/w/a?ttl=600s', '3');
-    assert.equal(again.body.lease, leased.body.lease);
+    assert.notEqual(again.body.lease, leased.body.lease, 'the lease of a key is not told');
     await asked('PUT /v1/kv/w/a?ttl=500s', '4');
     assert.equal(await leases(), before + 1);
     assert.deepEqual((await asked('DELETE /v1/kv/w/a')).body.deleted, 1);
@@ -147,15 +150,6 @@ describe('rights under /v1', () => {
       ['POST /v1/batch', 200, { ops: [{ put: { key: 'w/b', value: '1' } }] }],
       ['POST /v1/txn', 200, { then: [{ put: { key: 'w/c', value: '1' } }, { delete: { key: 'w/b' } }] }],
       ['DELETE /v1/kv?prefix=w/', 200],
-      [`PUT ${own}`, 201, { ...instance, ttl: '60s' }],
-      [`PUT ${own}`, 200, { ...instance, ttl: '60s' }],
-      [`PUT ${own}`, 200, { ...instance, ttl: '60s', etcdNaming: 'w' }],
-      [`PUT ${own}`, 403, { ...instance, ttl: '60s', etcdNaming: 'x' }],
-      [`POST ${own}/heartbeat`, 200, { health: 'passing' }],
-      [`DELETE ${own}/override`, 404],
-      [`DELETE ${own}?leaseId=1234`, 409],
-      [`DELETE ${own}`, 204],
-      [`POST ${own}/heartbeat`, 404],
       // These answer what was there, or depend on it.
       ['GET /v1/kv/w/a', 403],
       ['PUT /v1/kv/w/a?prev=true', 403, 'x'],
@@ -174,6 +168,35 @@ describe('rights under /v1', () => {
     assert.equal(await leases(), before);
   });
 
+  test('who may write an instance and not read it learns nothing of it', async () => {
+    const [root, writer] = [await asker('root'), await asker('writer')];
+    const at = '/v1/services/w/instances/theirs';
+    const { leaseId } = (await root(`PUT ${at}`, { ...instance, ttl: 600 })).body;
+    for (const [request, body] of [
+      [`POST ${at}/heartbeat`],
+      [`POST ${at}/heartbeat`, { leaseId: '1234' }],
+      [`PUT ${at}`, { ...instance, ttl: 600 }],
+      [`DELETE ${at}?leaseId=1234`],
+      [`DELETE ${at}/override`],
+    ] as const) {
+      const answer = await writer(request, body);
+      assert.equal(answer.status, 403, request);
+      assert.match(answer.body.detail, /may not read/);
+      assert.ok(!JSON.stringify(answer.body).includes(leaseId));
+    }
+  });
+
+  test("a deregistration deletes no key for Go's resolver that the caller may not write", async () => {
+    const [root, writer] = [await asker('root'), await asker('writer')];
+    const shared = { ...instance, ttl: 600, leaseId: '66' };
+    await root('PUT /v1/services/billing/instances/host', { ...shared, etcdNaming: true });
+    await root('PUT /v1/services/rw/instances/host', shared);
+    const put = { key: `${READ_TOO}/host`, json: { ...instance, etcdNaming: 'billing' }, keepLease: true };
+    assert.equal((await writer('POST /v1/batch', { ops: [{ put }] })).status, 200);
+    assert.equal((await writer('DELETE /v1/services/rw/instances/host')).status, 204);
+    assert.equal((await root('GET /v1/kv/billing/host')).status, 200);
+  });
+
   test('who is refused a lease is told which, and of no names of keys', async () => {
     const root = await asker('root');
     await root('POST /v1/leases', { ttl: '600s', id: '77' });
@@ -182,7 +205,7 @@ describe('rights under /v1', () => {
     for (const [request, body] of [
       ['PUT /v1/kv/w/a?lease=77', 'x'],
       ['POST /v1/batch', { ops: [{ put: { key: 'w/a', value: 'x', lease: '77' } }] }],
-      ['PUT /v1/services/w/instances/i', { ...instance, leaseId: '77' }],
+      ['PUT /v1/services/rw/instances/i', { ...instance, leaseId: '77' }],
       ['POST /v1/leases/77/keepalive'],
       ['DELETE /v1/leases/77'],
     ] as const) {

@@ -9,7 +9,8 @@ export function etcdEndpoint(
   id: string,
   { etcdNaming, override, ...own }: StoredInstance,
 ): { readonly key: string; readonly value?: string } | undefined {
-  if (!etcdNaming) return undefined;
+  // A registration refuses such a target. A hand-written one could name the key of another instance.
+  if (!etcdNaming || etcdNaming.startsWith('/')) return undefined;
   const key = `${etcdNaming}/${id}`;
   const { status, weight = 1 } = { ...own, ...applying(own, override) };
   const address = status === 'up' && own.health !== 'critical' && weight > 0 ? addressOf(own) : undefined;

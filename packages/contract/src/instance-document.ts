@@ -2,7 +2,7 @@
 import { utf8, utf8TextOrUndefined } from '@muster/base';
 import { KvError } from './errors.ts';
 import { parseExactJson } from './exact-json.ts';
-import { isHarmless } from './instance-address.ts';
+import { isHarmless, isInstanceUrl } from './instance-address.ts';
 import { passedBound } from './json-bounds.ts';
 import { idToHex } from './json-codec.ts';
 import {
@@ -152,6 +152,8 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
     'registeredAt',
     'etcdNaming',
   ]);
+  // Nobody can call an instance whose URL is invalid, unless the URL is dropped and its address serves instead.
+  const isUncallable = Boolean(from.url) && !(isPlace(url) ? isInstanceUrl(url) : isPlace(address));
   return {
     ...said,
     ...(isPlace(url) ? { url } : {}),
@@ -161,7 +163,7 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
     ...(isWithin(load, 0, Number.MAX_VALUE) ? { load } : {}),
     ...(isObject(from.metadata) ? { metadata: textMembers(from.metadata) } : {}),
     ...mutable(from),
-    status: statusOf(from.status) ?? 'up',
+    status: isUncallable ? 'down' : (statusOf(from.status) ?? 'up'),
     health: INSTANCE_HEALTHS.find((h) => h === from.health) ?? 'unknown',
     ...(isObject(override) ? { override: mutable(override) } : {}),
   };

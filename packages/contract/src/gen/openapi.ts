@@ -289,8 +289,12 @@ export interface paths {
          * Register an instance, or renew its registration
          * @description Grants a lease and stores the instance under it. Repeating the request renews that lease and writes only if
          *     something changed, so it can serve as a heartbeat. Choose your own `leaseId` to retry safely after a lost
-         *     response. A different `leaseId` takes the registration over. Overrides set with PATCH are kept, even if the
-         *     instance was unregistered in between.
+         *     response. If that lease exists already, its TTL may not be longer than `ttl` or its default, or the response
+         *     is 409. To put instances on a lease that you granted, send that lease's TTL as `ttl`.
+         *
+         *     A different `leaseId` takes the registration over. So does a request without one, if it changes `url`,
+         *     `address` or `port`, or if the present owner chose its lease id. The new owner gets another lease and does not
+         *     inherit `health`. Overrides set with PATCH are kept, even if the instance was unregistered in between.
          *
          *     `If-None-Match: *` registers only if the id is free, and `If-Match` writes only if the instance is unchanged.
          *     A request whose precondition fails does not renew the lease.
@@ -777,7 +781,7 @@ export interface components {
             /**
              * @description Also publishes the instance for Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`) as
              *     `etcd:///<target>`. A string is used as the target. With `true` the target is the service's name, prefixed
-             *     with `<namespace>/` unless that is `default`. The caller needs write permission on `<target>/<id>`.
+             *     with `<namespace>/` unless that is `default`. The caller must be able to read and write `<target>/<id>`.
              *     A drain or the health `critical` deletes that key, and only this request creates it: send it again afterwards.
              */
             etcdNaming?: boolean | string;
@@ -1070,7 +1074,7 @@ export interface components {
         since: components["schemas"]["Cursor"];
         /** @description Attach the key to this lease. The id 0 is refused. */
         lease: components["schemas"]["LeaseId"];
-        /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
+        /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease, if the caller may read the key. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
         ttl: components["schemas"]["SecondsText"];
         /** @description Return the previous entries. */
         prev: boolean;
@@ -1229,7 +1233,7 @@ export interface operations {
                 keyB64?: components["parameters"]["keyB64"];
                 /** @description Attach the key to this lease. The id 0 is refused. */
                 lease?: components["parameters"]["lease"];
-                /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
+                /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease, if the caller may read the key. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
                 ttl?: components["parameters"]["ttl"];
                 /** @description Return the previous entries. */
                 prev?: components["parameters"]["prev"];
@@ -1409,7 +1413,7 @@ export interface operations {
             query?: {
                 /** @description Attach the key to this lease. The id 0 is refused. */
                 lease?: components["parameters"]["lease"];
-                /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
+                /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease, if the caller may read the key. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
                 ttl?: components["parameters"]["ttl"];
                 /** @description Return the previous entries. */
                 prev?: components["parameters"]["prev"];
@@ -1522,7 +1526,7 @@ export interface operations {
                 keyB64?: components["parameters"]["keyB64"];
                 /** @description Attach the key to this lease. The id 0 is refused. */
                 lease?: components["parameters"]["lease"];
-                /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
+                /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease, if the caller may read the key. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
                 ttl?: components["parameters"]["ttl"];
                 /** @description Return the previous entries. */
                 prev?: components["parameters"]["prev"];

@@ -22,11 +22,6 @@ export function namingTarget(
   return wanted === false ? undefined : wanted;
 }
 
-export function namingKeys(name: InstanceId, { etcdNaming }: InstancePut): readonly Uint8Array[] {
-  const target = namingTarget(name, etcdNaming);
-  return target === undefined ? [] : [utf8(`${target}/${name.id}`)];
-}
-
 type Mirrored = { readonly also: readonly Compare[]; readonly with: readonly RequestOp[] };
 
 /**

@@ -43,7 +43,7 @@ export function storedFromPut(
     ...own,
     ...(target === undefined ? {} : { etcdNaming: target }),
     status: status ?? 'up',
-    health: health ?? before?.health ?? 'unknown',
+    health: health ?? 'unknown',
     ttl: ttlSeconds,
     registeredAt: before?.registeredAt ?? new Date(nowMs).toISOString(),
     ...(before?.override ? { override: before.override } : {}),

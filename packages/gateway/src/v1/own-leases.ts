@@ -15,7 +15,7 @@ export function ownLeaseId(prng: Prng, key: Uint8Array): bigint {
   return withCheck(BigInt(prng.int(1, 0x7fff_ffff)), key);
 }
 
-function isOwnLease(id: bigint, key: Uint8Array): boolean {
+export function isOwnLease(id: bigint, key: Uint8Array): boolean {
   return id > 0n && withCheck(id >> CHECK_BITS, key) === id;
 }
 
@@ -72,7 +72,8 @@ async function keptLease(
   key: Uint8Array,
   { ttlSeconds, call }: OwnLeaseOptions,
 ): Promise<bigint | undefined> {
-  const former = await leaseNear(context, key, call);
+  // The response names the lease, so only a caller who may read the key keeps it.
+  const former = await leaseNear(context, key, call, false);
   if (former === undefined || !isOwnLease(former.lease, key)) return undefined;
   try {
     const renewed = await context.api.leaseKeepAlive({ id: former.lease }, call);
@@ -85,17 +86,18 @@ async function keptLease(
 }
 
 /**
- * Reads a key's lease locally and with the gateway's rights, since the caller may have write permission only. A stale
- * result is harmless, because the store checks each renewal and revocation.
+ * Reads a key's lease locally, by default with the gateway's rights, since the caller may have write permission only.
+ * A stale result is harmless, because the store checks each renewal and revocation.
  */
 export async function leaseNear(
   context: V1Context,
   key: Uint8Array,
   call: CallOptions,
+  internal = true,
 ): Promise<{ readonly lease: bigint } | undefined> {
   try {
     const near = { key, keysOnly: true, serializable: true };
-    return (await context.api.range(near, { ...call, internal: true })).kvs[0];
+    return (await context.api.range(near, { ...call, internal })).kvs[0];
   } catch {
     // A remote cluster ignores `internal` and may deny the read. The write reports any other failure.
     return undefined;

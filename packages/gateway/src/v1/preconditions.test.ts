@@ -109,11 +109,11 @@ test('a precondition is evaluated again if the instance changes just before the 
 
 test('a precondition on an instance requires read permission', async (t) => {
   const { api, write } = start();
+  assert.equal((await write('PUT')).status, 201);
   const range = api.range.bind(api);
   t.mock.method(api, 'range', (request: RangeRequest, call?: CallOptions) =>
     call?.internal ? range(request) : Promise.reject(new KvError('PERMISSION_DENIED')),
   );
-  assert.equal((await write('PUT')).status, 201);
   for (const method of ['PUT', 'DELETE'])
     assert.equal((await write(method, { 'if-match': '"999"' })).status, 403);
 });

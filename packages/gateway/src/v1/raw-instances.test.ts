@@ -137,3 +137,16 @@ test('a patch does not make a document malformed by adding to it', async () => {
   const patched = await ask(AT, putJson({ status: 'down' }, 'PATCH'));
   assert.deepEqual([patched.status, (await json<Instance>(ask(AT))).malformed], [409, undefined]);
 });
+
+test('a hand-written instance whose URL nobody can call is not up', async () => {
+  const { ask, raw } = registry();
+  for (const url of ['localhost:80', 'http://', 'http://a/ -o x', 'file:///x', 7]) {
+    await raw('config/a', { url });
+    assert.equal((await json<Instance>(ask(AT))).status, 'down', String(url));
+    assert.equal((await ask('/v1/services/config/pick')).status, 503);
+  }
+  for (const document of [{}, { url: 'http://a' }, { url: 7, address: 'a', port: 1 }]) {
+    await raw('config/a', document);
+    assert.equal((await json<Instance>(ask(AT))).status, 'up');
+  }
+});

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { json, putJson, serveV1 } from '../../test/v1-harness.ts';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { ManualClock, utf8, utf8Text } from '@muster/base';
+import type { EtcdApi } from '@muster/kv';
+import { json, putJson, serveV1, testV1 } from '../../test/v1-harness.ts';
 
 test('an instance cannot claim a short TTL while it keeps its long lease', async (t) => {
   const server = await serveV1();
@@ -10,4 +13,120 @@ test('an instance cannot claim a short TTL while it keeps its long lease', async
   const { detail } = await json<{ detail?: string }>(register({ ttl: 3, leaseId }));
   assert.match(String(detail), /already exists with a TTL of 600 s, not 3 s/);
   assert.equal((await register({ ttl: 600, leaseId })).status, 200);
+});
+
+const AT = '/v1/services/orders/instances/a';
+
+function registry(wrap = (api: EtcdApi) => api) {
+  const clock = new ManualClock();
+  const { api, ask } = testV1({ clock, wrap });
+  return {
+    api,
+    ask,
+    clock,
+    put: (body: object) => ask(AT, putJson(body)),
+    beat: (body: object) => ask(`${AT}/heartbeat`, putJson(body, 'POST')),
+  };
+}
+
+test('a lease that a stranger granted beforehand does not make an instance outlive its TTL', async () => {
+  const { api, put } = registry();
+  await api.leaseGrant({ id: 0x77n, ttlSeconds: 60 });
+  for (const ttl of [undefined, 5]) {
+    const refused = await put({ leaseId: '77', ttl });
+    assert.equal(refused.status, 409);
+    assert.match(String((await json(refused)).detail), /choose another id.*send "ttl": 60$/);
+  }
+  assert.deepEqual((await api.leaseLeases()).leases, [0x77n]);
+  assert.equal((await put({ leaseId: '77', ttl: 60 })).status, 201);
+});
+
+test("a retry finds its lease although the store's least TTL is longer than the one asked for", async () => {
+  const { api, put } = registry((api) => {
+    const grant = api.leaseGrant.bind(api);
+    const leaseGrant: EtcdApi['leaseGrant'] = ({ id, ttlSeconds }) =>
+      grant({ id, ttlSeconds: Math.max(75, ttlSeconds) });
+    return Object.assign(api, { leaseGrant });
+  });
+  await api.leaseGrant({ id: 0x77n, ttlSeconds: 75 });
+  assert.equal((await json(put({ leaseId: '77', ttl: 5 }))).ttl, 75);
+});
+
+for (const [how, former, next] of [
+  ['another URL', { url: 'http://old' }, { url: 'http://new' }],
+  ['another address', { address: 'old', port: 1 }, { address: 'new', port: 1 }],
+  ['another port', { address: 'a', port: 1 }, { address: 'a', port: 2 }],
+  ['no lease id where the former named one', { url: 'http://a', leaseId: '77' }, { url: 'http://a' }],
+] as const) {
+  test(`a former owner does not keep alive a new one that has ${how}`, async () => {
+    const { ask, clock, put, beat } = registry();
+    const { leaseId } = await json(put(former));
+    const taken = await json(put(next));
+    assert.deepEqual(await json(put(next)), taken, 'a repetition only renews');
+    clock.advance(10_000);
+    assert.equal((await beat({ leaseId })).status, 409);
+    assert.equal((await ask(`${AT}?leaseId=${leaseId}`, { method: 'DELETE' })).status, 409);
+    await ask(`/v1/leases/${leaseId}/keepalive`, { method: 'POST' });
+    clock.advance(5_001);
+    assert.equal((await ask(AT)).status, 404);
+  });
+}
+
+test("the key for Go's resolver moves to the new owner's lease, and no lease is left behind", async () => {
+  const { api, put } = registry();
+  await put({ url: 'http://old', etcdNaming: true });
+  const lease = BigInt(`0x${(await json(put({ url: 'http://new', etcdNaming: true }))).leaseId}`);
+  assert.equal((await api.range({ key: utf8('orders/a') })).kvs[0]?.lease, lease);
+  assert.deepEqual((await api.leaseLeases()).leases, [lease]);
+});
+
+test('an owner that names its lease keeps it at another address', async () => {
+  const { put } = registry();
+  const { leaseId } = await json(put({ url: 'http://old' }));
+  assert.equal((await json(put({ url: 'http://new', leaseId }))).leaseId, leaseId);
+});
+
+test("a new owner does not inherit the former owner's health", async () => {
+  const { ask, put } = registry();
+  for (const next of [{ url: 'http://new' }, { url: 'http://old', leaseId: '88' }]) {
+    await put({ url: 'http://old', health: 'critical' });
+    await put(next);
+    assert.equal((await json(ask(AT))).health, 'unknown');
+  }
+});
+
+test('a forged document does not make an operator change another instance on the same lease', async () => {
+  const { api, ask, put } = registry();
+  const other = '/v1/services/billing/instances/a';
+  await ask(other, putJson({ url: 'http://billing', leaseId: '77' }));
+  await put({ leaseId: '77' });
+  const value = utf8(JSON.stringify({ url: 'http://a', etcdNaming: '/muster/default/services/billing' }));
+  await api.put({ key: utf8('/muster/default/services/orders/a'), value, ignoreLease: true });
+  for (const init of [putJson({ weight: 2 }, 'PATCH'), { method: 'DELETE' }]) {
+    assert.ok((await ask(AT, init)).ok);
+    assert.equal((await json(ask(other))).url, 'http://billing');
+  }
+});
+
+test('concurrent picks and patches do not each read the whole service', async () => {
+  let scans = 0;
+  const { ask } = registry((api) => {
+    const read = api.range.bind(api);
+    const range: EtcdApi['range'] = async (request, options) => {
+      if (request.rangeEnd && utf8Text(request.key).endsWith('/')) {
+        scans++;
+        // A scan lasts until all requests have arrived.
+        for (let turn = 0; turn < 100; turn++) await nextTurn();
+      }
+      return read(request, options);
+    };
+    return Object.assign(api, { range });
+  });
+  const paths = Array.from({ length: 30 }, (_, i) => `${AT}${i}`);
+  for (const path of paths) await ask(path, putJson({ url: 'http://a' }));
+  const picks = await Promise.all(paths.map(() => json(ask('/v1/services/orders/pick'))));
+  assert.ok(new Set(picks.map(({ id }) => id)).size > 10, 'each request draws for itself');
+  assert.equal(scans, 2);
+  await Promise.all(paths.map((path) => ask(path, putJson({ weight: 2 }, 'PATCH'))));
+  assert.equal(scans, 4);
 });

@@ -25,6 +25,7 @@ import { permitted } from '../ops/health.ts';
 import { revisionOf, type V1Context } from './context.ts';
 import { badRequest } from './errors.ts';
 import { mirrored, requireMirror } from './etcd-naming.ts';
+import { readShared } from './for-many.ts';
 import {
   encodeStored,
   type InstanceId,
@@ -43,7 +44,7 @@ import {
   pruneOverrides,
   readOverride,
 } from './overrides.ts';
-import { ownLeaseId, revokeFormer, revokeUnused } from './own-leases.ts';
+import { isOwnLease, ownLeaseId, revokeFormer, revokeUnused } from './own-leases.ts';
 import { type Preconditions, preconditionsHold } from './preconditions.ts';
 import { preconditionFailed } from './responses.ts';
 
@@ -58,9 +59,6 @@ export type Registered = {
 
 type Held = { readonly lease: bigint; readonly ttlSeconds: number };
 type Current = { readonly header: ResponseHeader; readonly kv: KeyValue | undefined };
-
-/** An existing lease may exceed the requested TTL by this much, because servers enforce a minimum TTL. */
-const LONGER_SECONDS_MAX = 60;
 
 export class Registry {
   readonly #context: V1Context;
@@ -92,12 +90,19 @@ export class Registry {
         this.#require(conditions, current);
         const lasting = await readOverride(this.#context, name, call);
         const before = withOverride(current.kv && decodeStored(current.kv.value), lasting);
-        const stored = storedFromPut(name, put, ttlSeconds, before, this.#context.clock.wallMs());
+        const own = isOwner(put, wanted, current.kv, before) ? current.kv : undefined;
+        const health = put.health ?? (own && before?.health) ?? 'unknown';
+        const stored = storedFromPut(
+          name,
+          { ...put, health },
+          ttlSeconds,
+          before,
+          this.#context.clock.wallMs(),
+        );
         const value = encodeStored(stored);
-        const kept = await this.#keptLease(current.kv, before, wanted, ttlSeconds, call);
-        const own = (wanted ?? current.kv?.lease) === current.kv?.lease ? current.kv : undefined;
+        const kept = await this.#keptLease(own, before, ttlSeconds, call);
         const refused = (error: unknown) => this.#removeIfMisleading(error, name, own, stored, call);
-        const grant = () => this.#grant(name, wanted, ttlSeconds, put.ttl !== undefined, call);
+        const grant = () => this.#grant(name, wanted, ttlSeconds, call);
         const held = kept ?? (granted ??= await grant().catch(refused));
         const former = { kv: current.kv, stored: before };
         const mirror = await mirrored(this.#context, name, true, former, { lease: held.lease, stored }, call);
@@ -114,7 +119,7 @@ export class Registry {
           continue;
         }
         used = held;
-        // The lease changes if the owner asks for another TTL or lease id.
+        // The lease changes with the owner and with the TTL.
         if (current.kv?.lease !== held.lease) {
           await revokeFormer(this.#context, instanceKey(name), current.kv, call);
         }
@@ -238,7 +243,8 @@ export class Registry {
 
   async #prune(name: InstanceId, call: CallOptions): Promise<void> {
     try {
-      await pruneOverrides(this.#context, name, call);
+      const prune = (shared: CallOptions) => pruneOverrides(this.#context, name, shared);
+      await readShared(this.#context, ['prune', name.ns, name.service], call, prune);
     } catch (error) {
       // The request has succeeded, and the next new override prunes again.
       this.#context.log.debug({ err: error, service: name.service }, 'could not delete old overrides');
@@ -324,7 +330,7 @@ export class Registry {
     return result.header;
   }
 
-  /** The mirror key would keep the lease in use. Sharing the lease proves that it belongs to the instance. */
+  /** The mirror key would keep the lease in use. The document could name any key, so the caller's rights apply. */
   async #forgetMirror({ id }: InstanceId, kv: KeyValue, call: CallOptions): Promise<void> {
     const stored = decodeStored(kv.value);
     const endpoint = stored && etcdEndpoint(id, stored);
@@ -333,7 +339,7 @@ export class Registry {
     const isOwn = ifLease(key, kv.lease);
     const success = [{ type: 'deleteRange', deleteRange: { key } } as const];
     try {
-      await this.#context.api.txn({ compare: [isOwn], success, failure: [] }, { ...call, internal: true });
+      await this.#context.api.txn({ compare: [isOwn], success, failure: [] }, call);
     } catch (error) {
       // The request has succeeded, and the key expires with its lease.
       this.#context.log.debug(
@@ -375,11 +381,10 @@ export class Registry {
   async #keptLease(
     kv: KeyValue | undefined,
     before: StoredInstance | undefined,
-    wanted: bigint | undefined,
     ttlSeconds: number,
     call: CallOptions,
   ): Promise<Held | undefined> {
-    if (!kv || kv.lease === 0n || (wanted !== undefined && wanted !== kv.lease)) return undefined;
+    if (!kv) return undefined;
     // A lease's TTL is fixed, so a new TTL needs a new lease. If the caller names this one, `#grant` judges it.
     if (before?.ttl !== ttlSeconds) return undefined;
     const renewed = await this.#context.api.leaseKeepAlive({ id: kv.lease }, call);
@@ -391,10 +396,9 @@ export class Registry {
     name: InstanceId,
     wanted: bigint | undefined,
     ttlSeconds: number,
-    ttlNamed: boolean,
     call: CallOptions,
   ): Promise<Held> {
-    const { api, prng, limits } = this.#context;
+    const { api, prng } = this.#context;
     const id = wanted ?? ownLeaseId(prng, instanceKey(name));
     try {
       const granted = await api.leaseGrant({ id, ttlSeconds }, call);
@@ -402,17 +406,26 @@ export class Registry {
     } catch (error) {
       if (wanted === undefined || KvError.from(error).code !== 'LEASE_EXISTS') throw error;
       const renewed = await api.leaseKeepAlive({ id: wanted }, call);
-      // A much longer lease may come from somebody who guessed the id, and would keep a dead instance registered. If
-      // the request names no TTL, the caller accepts that of the lease, if an instance may have it.
-      if (renewed.ttlSeconds > (ttlNamed ? ttlSeconds + LONGER_SECONDS_MAX : limits.instanceTtlMaxSeconds)) {
+      // A longer lease may come from somebody who guessed the id, and would keep a dead instance registered.
+      if (
+        renewed.ttlSeconds > ttlSeconds &&
+        renewed.ttlSeconds > (await this.#grantedTtl(name, ttlSeconds, call))
+      ) {
         const detail =
           `body /leaseId: lease ${idToHex(wanted)} already exists with a TTL of ${renewed.ttlSeconds} s, not ${ttlSeconds} s: ` +
-          'choose another id, or omit it';
+          `choose another id, omit it, or, if the lease is yours, send "ttl": ${renewed.ttlSeconds}`;
         throw new KvError('LEASE_EXISTS', { detail });
       }
       // If the lease has just expired, the put fails and the next attempt grants it.
       return { lease: wanted, ttlSeconds: renewed.ttlSeconds || ttlSeconds };
     }
+  }
+
+  /** A store raises a short TTL to its own minimum, and only a grant shows what that is. */
+  async #grantedTtl(name: InstanceId, ttlSeconds: number, call: CallOptions): Promise<number> {
+    const trial = await this.#grant(name, undefined, ttlSeconds, call);
+    await revokeUnused(this.#context, trial.lease, call);
+    return trial.ttlSeconds;
   }
 
   async #putIf(
@@ -433,6 +446,21 @@ export class Registry {
       throw error;
     }
   }
+}
+
+/**
+ * Whether a registration comes from the present owner. One that names no lease is recognized by its address, and only
+ * if the gateway chose the lease. Anybody else must get another lease, which the former owner's heartbeats do not renew.
+ */
+function isOwner(
+  put: InstancePut,
+  wanted: bigint | undefined,
+  kv: KeyValue | undefined,
+  before: StoredInstance | undefined,
+): boolean {
+  if (!kv || wanted !== undefined) return kv !== undefined && wanted === kv.lease;
+  const isThere = put.url === before?.url && put.address === before?.address && put.port === before?.port;
+  return isThere && isOwnLease(kv.lease, kv.key);
 }
 
 /** The override's own key wins over the copy in the document, which the owner may have rewritten. */

@@ -4,12 +4,13 @@ import { KvError, type ObserverList } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
 import { holderIn } from '../../middleware/request-body.ts';
 import type { V1Context, V1Deps } from '../context.ts';
+import { forMany } from '../for-many.ts';
 import { serviceSpan } from '../instances.ts';
 import type { ObserverQuestion, Observers } from '../observers.ts';
 import type { OtherObservers } from '../other-observers.ts';
 import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
-import { forMany, namespaceOf } from './services.ts';
+import { namespaceOf } from './services.ts';
 import { waitOf } from './waits.ts';
 
 type ObserversRequest = V1Request<'listObservers'>;

@@ -21,7 +21,7 @@ import { revisionOf, type V1Context } from '../context.ts';
 import { formatCursor } from '../cursors.ts';
 import { badRequest } from '../errors.ts';
 import { keyEtag, matchesNone, parseEtags, SelectionEtag } from '../etags.ts';
-import { namingKeys } from '../etcd-naming.ts';
+import { readShared } from '../for-many.ts';
 import {
   type InstanceFilter,
   type InstanceId,
@@ -30,7 +30,6 @@ import {
   instanceOf,
   isSameOverride,
   matchesFilter,
-  overrideKey,
   overrideName,
   serviceSpan,
 } from '../instances.ts';
@@ -42,7 +41,6 @@ import { noSuchInstance, type Registered, type Registry } from '../registry.ts';
 import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
 import { decodedBytes, scanEach } from '../scan.ts';
-import { withWriteRight } from '../write-right.ts';
 import { longPollOf } from './waits.ts';
 
 type Namespaced = { readonly query: { readonly ns?: string }; header(name: string): string | undefined };
@@ -70,27 +68,6 @@ function filterOf(query: Readonly<Record<string, unknown>>): InstanceFilter {
   return { ...picked, ...(Object.keys(metadata).length > 0 ? { metadata } : {}) };
 }
 
-/**
- * Options for a shared read, which must survive the deadline and the disconnect of the caller that started it. With
- * the read's `name`, it ends when nobody waits for it any more.
- */
-export function forMany({ limits, reads }: V1Context, call: CallOptions, name?: string): CallOptions {
-  const { caller } = call;
-  return {
-    ...call,
-    timeoutMs: limits.deadlineMaxMs,
-    ...(caller && {
-      caller: {
-        connection: caller.connection,
-        address: caller.address,
-        get over() {
-          return name !== undefined && reads.isAbandoned(name);
-        },
-      },
-    }),
-  };
-}
-
 /** Concurrent requests with the same query and token share one call of `list`. */
 async function answerListing(
   context: V1Context,
@@ -99,12 +76,9 @@ async function answerListing(
   list: (call: CallOptions) => Promise<Listing>,
 ): Promise<Response> {
   const { ns: _, since: __, wait: ___, ...asked } = request.query as Readonly<Record<string, unknown>>;
-  const { token, epoch, timeoutMs = context.limits.deadlineMs } = request.call;
   const ns = namespaceOf(request);
-  const name = JSON.stringify([ns, service, asked, token, epoch]);
-  const call = forMany(context, request.call, name);
   const look = async (): Promise<Look> => {
-    const listing = await context.reads.get(name, timeoutMs, () => list(call), request.call.caller);
+    const listing = await readShared(context, ['list', ns, service, asked], request.call, list);
     const { header, revision, etag } = listing;
     const respond = () => {
       const headers = storeHeaders(context, header, revision);
@@ -246,14 +220,7 @@ export async function putInstance(
 ): Promise<Response> {
   const name = instanceId(request);
   const put = await request.json();
-  const lease = put.leaseId === undefined ? undefined : leaseIdFromHex(put.leaseId);
-  const conditions = preconditionsOf(request);
-  const registered = await withWriteRight(
-    context,
-    { keys: [instanceKey(name), ...namingKeys(name, put)], lease, conditions },
-    request.call,
-    (call) => registry.register(name, put, conditions, call),
-  );
+  const registered = await registry.register(name, put, preconditionsOf(request), request.call);
   return registrationResponse(context, name, registered);
 }
 
@@ -264,9 +231,7 @@ export async function heartbeatInstance(
 ): Promise<Response> {
   const name = instanceId(request);
   const beat = (await request.optionalJson()) ?? {};
-  const registered = await withWriteRight(context, { keys: [instanceKey(name)] }, request.call, (call) =>
-    registry.heartbeat(name, beat, call),
-  );
+  const registered = await registry.heartbeat(name, beat, request.call);
   return registrationResponse(context, name, registered);
 }
 
@@ -307,13 +272,11 @@ export async function deleteInstance(
 ): Promise<Response> {
   const { leaseId } = request.query;
   const lease = leaseId === undefined ? undefined : leaseIdFromHex(leaseId);
-  const name = instanceId(request);
-  const conditions = preconditionsOf(request);
-  const header = await withWriteRight(
-    context,
-    { keys: [instanceKey(name)], lease: 0n, conditions },
+  const header = await registry.deregister(
+    instanceId(request),
+    lease,
+    preconditionsOf(request),
     request.call,
-    (call) => registry.deregister(name, lease, conditions, call),
   );
   return new Response(null, { status: 204, headers: storeHeaders(context, header) });
 }
@@ -358,9 +321,7 @@ export async function deleteOverride(
   registry: Registry,
   request: V1Request<'deleteOverride'>,
 ): Promise<Response> {
-  const name = instanceId(request);
-  const written = { keys: [instanceKey(name), overrideKey(name)], lease: 0n };
-  const header = await withWriteRight(context, written, request.call, (call) => registry.restore(name, call));
+  const header = await registry.restore(instanceId(request), request.call);
   return new Response(null, { status: 204, headers: storeHeaders(context, header) });
 }
 
@@ -378,16 +339,20 @@ export async function pickInstance(
   const serializable = request.query.consistency === 'serializable';
   const span = serviceSpan(ns, service);
   const filter: InstanceFilter = { ...filterOf(request.query), status: ['up'] };
-  let picked: Instance | undefined;
-  let total = 0;
-  const { header } = await scanEach(context, { span, serializable }, request.call, (kv) => {
-    const instance = instanceOf(kv, ns);
-    if (!instance || !matchesFilter(instance, filter) || !isToCall(instance)) return false;
-    // Each replaces the choice with its share of the weight so far, so that only one has to be kept.
-    total += instance.weight;
-    if (picked === undefined || context.prng.float() * total < instance.weight) picked = instance;
-    return false;
+  const subject = ['pick', ns, service, filter, serializable];
+  const { header, revision, choices } = await readShared(context, subject, request.call, async (call) => {
+    // Documents may be large, so only ids are kept, each with the sum of the weights up to its own.
+    const choices: { readonly id: string; readonly upTo: number }[] = [];
+    const seen = await scanEach(context, { span, serializable }, call, (kv) => {
+      const instance = instanceOf(kv, ns);
+      if (instance && matchesFilter(instance, filter) && isToCall(instance))
+        choices.push({ id: instance.id, upTo: (choices.at(-1)?.upTo ?? 0) + instance.weight });
+      return false;
+    });
+    return { ...seen, choices };
   });
+  const drawn = context.prng.float() * (choices.at(-1)?.upTo ?? 0);
+  const picked = choices.find(({ upTo }) => drawn <= upTo);
   const headers = storeHeaders(context, header);
   headers.set('cache-control', 'no-store');
   if (!picked) {
@@ -395,5 +360,8 @@ export async function pickInstance(
       detail: `no instance of ${service} is up, not critical, has an address and passes the filters`,
     });
   }
-  return json(picked, 200, headers);
+  const key = instanceKey({ ns, service, id: picked.id });
+  const kv = (await context.api.range({ key, revision, serializable }, request.call)).kvs[0] as KeyValue;
+  await context.decoding(kv, request.call, () => {});
+  return json(instanceOf(kv, ns), 200, headers);
 }
