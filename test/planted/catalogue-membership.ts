@@ -107,7 +107,7 @@ export const MEMBERSHIP: readonly Planted[] = [
     edits: [
       {
         file: 'packages/member/src/membership/admission.ts',
-        find: 'isEmpty = member.memoryLog.lastIndex === 0;',
+        find: 'isEmpty = member.isBlankAt(member.memoryLog.lastIndex);',
         replace: 'isEmpty = false;',
       },
     ],

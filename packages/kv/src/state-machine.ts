@@ -128,7 +128,7 @@ export class StateMachine {
     return this.#printed.text;
   }
 
-  /** The store's current and recent epochs. Two members that share none have unrelated histories. */
+  /** The store's current and recent epochs. Two members belong together if one's list has the other's first. */
   get epochs(): readonly bigint[] {
     return this.#names.filter((name) => name !== 0n);
   }

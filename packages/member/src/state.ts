@@ -109,6 +109,15 @@ export abstract class MemberState {
     return this.meta.index;
   }
 
+  /**
+   * Whether the log has nothing from a leader up to `index`: it is empty, or as the restore of a backup left it. A
+   * restored store has a former epoch but no current one, and its first leader has a term above 1.
+   */
+  isBlankAt(index: number): boolean {
+    const { epoch, epochs } = this.machine;
+    return index === 0 || (epoch === undefined && epochs.length > 0 && this.memoryLog.term(index) === 1);
+  }
+
   get isServing(): boolean {
     return this.phase === 'running' && !this.removed;
   }

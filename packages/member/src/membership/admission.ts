@@ -6,7 +6,7 @@ import type { MemberState } from '../state.ts';
 /** The voters of the cluster as of a log index. */
 type View = { readonly index: number; readonly voters: readonly NodeId[] };
 
-/** The cluster knows this member, but its data directory is empty. */
+/** The cluster knows this member, but its data directory is empty or was restored again. */
 class DataLost extends Error {
   override readonly name = 'DataLost';
 }
@@ -15,7 +15,8 @@ class DataLost extends Error {
  * Keeps a member that has lost its data out of raft. A member with an empty log is either new, or has forgotten its
  * votes and acknowledgements and could help elect a leader that lacks committed writes. The others can tell which,
  * because a member publishes its client URLs once it has entries (etcd: "has already been bootstrapped"). So the member
- * waits until enough voters to form a majority with it have said that they do not know it.
+ * waits until enough voters to form a majority with it have said that they do not know it. The same holds for
+ * one that was just restored from a backup, because an earlier restore with the same flags gave it the same id.
  *
  * A peer that never ran or lags knows nobody, and two such members must not start afresh beside one that has the data.
  * So every connected peer must answer, and the others get an election timeout to connect. The voters may also have
@@ -38,7 +39,7 @@ export class Admission {
     this.#view = { index: 0, voters };
     this.#asked = new Set(voters.filter((id) => id !== member.id));
     this.#requestId = member.firstRequestId();
-    const isEmpty = member.memoryLog.lastIndex === 0;
+    const isEmpty = member.isBlankAt(member.memoryLog.lastIndex);
     this.#state = isEmpty && this.#asked.size > 0 ? 'asking' : 'admitted';
   }
 
@@ -75,7 +76,7 @@ export class Admission {
     if (answer.known) {
       mark('member: wiped-member-refused');
       this.#state = 'refused';
-      this.#member.options.onFatal(new DataLost(refusalText(this.#member.id, from)));
+      this.#member.options.onFatal(new DataLost(refusalText(this.#member, from)));
       return true;
     }
     this.#strangerTo.add(from);
@@ -112,9 +113,17 @@ function decoded(body: Uint8Array): MemberAnswer | undefined {
   }
 }
 
-function refusalText(self: NodeId, from: NodeId): string {
+function refusalText({ id, applied }: MemberState, from: NodeId): string {
+  const known = `member ${id.toString(16)} has already been bootstrapped, according to member ${from.toString(16)}`;
+  if (applied > 0) {
+    return (
+      `${known}, but its data was just restored from a backup. That cluster comes from an earlier restore with the ` +
+      'same flags. To start over, stop all members and restore each with a new --initial-cluster-token. To replace ' +
+      'only this member, remove it and add it anew.'
+    );
+  }
   return (
-    `member ${self.toString(16)} has already been bootstrapped, according to member ${from.toString(16)}, but its data ` +
+    `${known}, but its data ` +
     'directory is empty. It has lost its votes and the writes that it acknowledged, so it must not take part under the ' +
     'same id: put back its own data directory, not a copy, or remove the member and add it anew.'
   );

@@ -158,12 +158,14 @@ export function otherStore(
   self: Self,
 ): Refusal | undefined {
   const ours = self.epochs();
-  if (ours.length === 0 || theirs.length === 0 || ours.some((epoch) => theirs.includes(epoch)))
+  const [our, their] = [ours[0], theirs[0]];
+  // One history must continue the other. A common past is not enough, since two restores of one backup have that.
+  if (our === undefined || their === undefined || theirs.includes(our) || ours.includes(their))
     return undefined;
   const reason =
-    `member ${idText(from)} has the data of store ${idText(theirs[0] as bigint)}, this member that of store ` +
-    `${idText(ours[0] as bigint)}: one of them was founded anew, or restored with the flags of the other or from another ` +
-    'backup. Stop the one that is out of date, and start it with an empty --data-dir';
+    `member ${idText(from)} has the data of store ${idText(their)}, this member that of store ` +
+    `${idText(our)}: one of them was founded anew, or restored with the flags of the other, from another ` +
+    'backup or a second time. Stop the one that is out of date, and start it with an empty --data-dir';
   return { code: 'other-store', reason };
 }
 

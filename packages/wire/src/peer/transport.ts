@@ -24,7 +24,7 @@ export type TcpPeerTransportOptions = {
   readonly id: NodeId;
   /** Peers receive this in the handshake and log it. */
   readonly serverVersion: string;
-  /** Identifies this member's store. A peer that shares no epoch with it is refused, even if its ids match. */
+  /** Identifies this member's store. A peer whose epochs have diverged from these is refused, even if its ids match. */
   readonly epochs?: () => readonly bigint[];
   /** Port 0 takes any free one; see `addresses`. */
   readonly listen: readonly PeerAddress[];
