@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock, utf8, utf8Text } from '@muster/base';
+import { servicesPrefix } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
 import { json, putJson, serveV1, testV1 } from '../../test/v1-harness.ts';
 
@@ -106,6 +107,17 @@ test('a forged document does not make an operator change another instance on the
     assert.ok((await ask(AT, init)).ok);
     assert.equal((await json(ask(other))).url, 'http://billing');
   }
+});
+
+test('a pick in a service of ordinary size is one read, which no compaction can come between', async (t) => {
+  const { api, ask } = testV1();
+  const large = { url: 'http://a', metadata: { a: 'x'.repeat(300_000) } };
+  await api.put({ key: utf8(`${servicesPrefix('default', 'large')}a`), value: utf8(JSON.stringify(large)) });
+  await ask('/v1/services/small/instances/a', putJson({ url: 'http://a' }));
+  assert.deepEqual((await json(ask('/v1/services/large/pick'))).metadata, large.metadata);
+  const range = t.mock.method(api, 'range');
+  assert.equal((await json(ask('/v1/services/small/pick'))).id, 'a');
+  assert.equal(range.mock.callCount(), 1);
 });
 
 test('concurrent picks and patches do not each read the whole service', async () => {

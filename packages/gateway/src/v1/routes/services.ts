@@ -43,6 +43,9 @@ import type { V1Request } from '../router.ts';
 import { decodedBytes, scanEach } from '../scan.ts';
 import { longPollOf } from './waits.ts';
 
+/** A pick keeps this much of the documents that it has read, so that it rarely has to read its choice again. */
+const PICK_KEPT_BYTES = 256 * 1024;
+
 type Namespaced = { readonly query: { readonly ns?: string }; header(name: string): string | undefined };
 
 export function namespaceOf(request: Namespaced): string {
@@ -341,13 +344,16 @@ export async function pickInstance(
   const filter: InstanceFilter = { ...filterOf(request.query), status: ['up'] };
   const subject = ['pick', ns, service, filter, serializable];
   const { header, revision, choices } = await readShared(context, subject, request.call, async (call) => {
-    // Documents may be large, so only ids are kept, each with the sum of the weights up to its own.
-    const choices: { readonly id: string; readonly upTo: number }[] = [];
+    // Each choice has the sum of the weights up to its own. Documents may be large, so only the first ones are kept.
+    const choices: { readonly id: string; readonly upTo: number; readonly kv: KeyValue | undefined }[] = [];
+    let bytes = 0;
     const seen = await scanEach(context, { span, serializable }, call, (kv) => {
       const instance = instanceOf(kv, ns);
-      if (instance && matchesFilter(instance, filter) && isToCall(instance))
-        choices.push({ id: instance.id, upTo: (choices.at(-1)?.upTo ?? 0) + instance.weight });
-      return false;
+      if (!instance || !matchesFilter(instance, filter) || !isToCall(instance)) return false;
+      const upTo = (choices.at(-1)?.upTo ?? 0) + instance.weight;
+      const keeps = (bytes += kv.value.length) <= PICK_KEPT_BYTES;
+      choices.push({ id: instance.id, upTo, kv: keeps ? kv : undefined });
+      return keeps;
     });
     return { ...seen, choices };
   });
@@ -361,7 +367,9 @@ export async function pickInstance(
     });
   }
   const key = instanceKey({ ns, service, id: picked.id });
-  const kv = (await context.api.range({ key, revision, serializable }, request.call)).kvs[0] as KeyValue;
-  await context.decoding(kv, request.call, () => {});
+  const kv =
+    picked.kv ??
+    ((await context.api.range({ key, revision, serializable }, request.call)).kvs[0] as KeyValue);
+  await context.turnFor(kv, request.call);
   return json(instanceOf(kv, ns), 200, headers);
 }
