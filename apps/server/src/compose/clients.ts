@@ -51,7 +51,7 @@ export async function serveClients(
       if (member.isLearner) throw new KvError('LEARNER_UNSUPPORTED');
       return isReady ? 'serving' : 'notServing';
     },
-    refuse: (headers, socket) => pages.refuseOrigin(headers, socket),
+    refuse: (headers, socket) => pages.refuseCall(headers, socket),
     ...(rate && { admit: admission(rate) }),
     epoch: () => member.machine.epoch,
     limits: {

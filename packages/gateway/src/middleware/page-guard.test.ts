@@ -82,7 +82,7 @@ describe('which web pages may call', () => {
       ['a page that comes that way', { host: 'x', connection: 'close', origin: 'http://evil.example' }, 403],
       ['a dot', { host: '.' }, 421],
       ['another name over TLS', { host: 'evil.example' }, undefined, { ...LOCAL, encrypted: true }],
-      ['another name over HTTP/2', { ':method': 'GET', host: '#x' }, undefined],
+      ['another name over the HTTP/2 of a proxy', { ':method': 'GET', host: 'evil.example' }, 421],
       ['another name by a Unix socket', { host: 'muster.example' }, undefined, {}],
       ['a port for metrics that others reach', { host: 'm1.lan:2381' }, undefined, REMOTE],
       ['a page of this machine', { host: 'localhost:2379', origin: 'http://localhost:5173' }, undefined],
@@ -109,7 +109,7 @@ describe('which web pages may call', () => {
       ['the own page', { host, origin }, undefined],
       ['IPv6', { host: '[::1]:2379' }, undefined],
       ['an address that is not listed', { host: '10.0.0.11:2379' }, 421],
-      ['no host', {}, 421],
+      ['no host, as in the health checks of HAProxy', {}, undefined],
       ['another name over TLS', { host: 'x.example' }, undefined, { ...REMOTE, encrypted: true }],
     ]);
     judged({ hosts: ['muster.example'], loopbackOnly: true }, LOCAL, [
@@ -219,6 +219,21 @@ describe('which web pages may call', () => {
         tls,
       ],
     ]);
+  });
+
+  test('a gRPC call is checked for its host if a browser may have made it, and only then', () => {
+    for (const rules of [{ loopbackOnly: true }, { hosts: ['localhost'], origins: ['*'] }]) {
+      const refusal = (authority: string, more: IncomingHttpHeaders = {}) =>
+        new PageGuard(rules).refuseCall(
+          { ':method': 'POST', ':authority': authority, ...more },
+          LOCAL as Socket,
+        );
+      for (const authority of [host, 'http://10.0.0.1:2379', '#initially=[10.0.0.1:2379]'])
+        assert.equal(refusal(authority), undefined);
+      for (const more of [{ origin }, { origin: 'null' }, { origin, host: 'localhost' }])
+        assert.match(refusal(host, more) ?? '', /--host-whitelist/);
+      assert.equal(refusal('localhost', { origin: 'http://localhost' }), undefined);
+    }
   });
 
   test('a refusal names the page and the flag, is short, and is logged at a bounded pace', () => {

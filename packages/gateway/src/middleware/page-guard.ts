@@ -99,9 +99,14 @@ export class PageGuard {
     this.#refusals?.add(reason, text.trim(), { origin, host, address: socket?.remoteAddress });
   }
 
-  /** Checks only the origin, for gRPC. Reports a refusal and returns its text. */
-  refuseOrigin(headers: IncomingHttpHeaders, socket: Socket | undefined): string | undefined {
-    const refusal = this.#judgeOrigin(headers, socket);
+  /**
+   * Judges a gRPC call, which a proxy may have made of a page's POST. Browsers give every POST an origin. Calls without
+   * one pass, because gRPC clients send all sorts of hosts. Reports a refusal and returns its text.
+   */
+  refuseCall(call: IncomingHttpHeaders, socket: Socket | undefined): string | undefined {
+    if ((call.origin ?? call['sec-fetch-site']) === undefined) return undefined;
+    const headers = { ...call, host: firstValue(call[':authority']) ?? call.host };
+    const refusal = this.judge(headers, socket);
     if (refusal !== undefined) this.report(refusal, headers, socket);
     return refusal?.text.trim();
   }
@@ -116,7 +121,7 @@ export class PageGuard {
       return undefined;
     }
     const { loopbackOnly } = this.#rules;
-    if (this.#hosts.size === 0 && !(loopbackOnly && mayBePage(headers, socket) && !isUpstream(headers)))
+    if (this.#hosts.size === 0 && !(loopbackOnly && mayBePage(socket) && !isUpstream(headers)))
       return undefined;
     const name = JSON.stringify((host ?? '').slice(0, QUOTED_MAX));
     const expected = loopbackOnly ? 'an address, localhost or a name' : 'a name';
@@ -140,11 +145,12 @@ export class PageGuard {
   }
 
   #isHostKnown(host: string | undefined): boolean {
-    const name = nameOf((host ?? '').toLowerCase());
+    // Health checks may omit the host; browsers never do.
+    if (host === undefined || host === '') return true;
+    const name = nameOf(host.toLowerCase());
     if (this.#hosts.has(name)) return true;
     if (!this.#rules.loopbackOnly) return false;
-    // Health checks may omit the host; browsers never do.
-    if (host === undefined || host === '' || isIP(name) !== 0 || isLoopback(name)) return true;
+    if (isIP(name) !== 0 || isLoopback(name)) return true;
     return this.#members().some(({ hostname }) => nameOf(hostname) === name);
   }
 
@@ -198,11 +204,11 @@ function isBrowser(headers: IncomingHttpHeaders): boolean {
 }
 
 /**
- * Whether a request without TLS could come from a local browser. Browsers use neither cleartext HTTP/2 nor Unix
- * sockets. Other addresses are exempt, because a metrics port may be reached remotely under unlisted names.
+ * Whether a request without TLS could come from a local browser. They use no cleartext HTTP/2, but a proxy may.
+ * Unix sockets and other addresses are exempt, because a metrics port may be reached remotely under unlisted names.
  */
-function mayBePage(headers: IncomingHttpHeaders, socket: Socket | undefined): boolean {
-  return headers[':method'] === undefined && isLoopback(nameOf(socket?.localAddress ?? ''));
+function mayBePage(socket: Socket | undefined): boolean {
+  return isLoopback(nameOf(socket?.localAddress ?? ''));
 }
 
 /**
