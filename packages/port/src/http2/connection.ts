@@ -35,6 +35,7 @@ const LINGER_MS = 500;
 /** After an orderly shutdown the kernel gets this long to take those frames, which may end a large response. */
 const DRAIN_MS = 30_000;
 
+const BAD_REQUEST = encodeFields([':status', '400']);
 const HEADERS_TOO_LARGE = encodeFields([':status', '431']);
 
 export type ServerStream = Http2Stream<Http2Connection>;
@@ -333,8 +334,11 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
       return endsStream ? this.#control.countMistake() : this.failStream(streamId, Http2Code.NO_ERROR);
     }
     const head = requestHeadOf(fields);
-    if (head === undefined || dependsOnItself || (endsStream && (head.contentLength ?? 0) > 0))
+    if (head === undefined || dependsOnItself || (endsStream && (head.contentLength ?? 0) > 0)) {
+      // nginx counts a reset that no status precedes as a failure of the server.
+      this.#writer.writeFields(streamId, BAD_REQUEST, !endsStream);
       return this.failStream(streamId, Http2Code.PROTOCOL_ERROR);
+    }
     const stream = new Http2Stream(this, streamId, head, endsStream);
     if (this.#streams.set(streamId, stream).size === 1) this.emit('busy');
     this.#options.onStream(stream);

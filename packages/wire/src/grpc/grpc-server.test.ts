@@ -213,10 +213,10 @@ describe('requests on the wire', () => {
     assert.equal(answer.text, `grpc: received message larger than max (${2 ** 32 - 1} vs. 2097152)`);
   });
 
-  over('a call that is no POST ends alone', async ({ session }) => {
+  over('a call that is no POST gets 405, as from etcd', async ({ session }) => {
     const stream = session.request({ ':method': 'GET', ':path': PUT, 'content-type': 'application/grpc' });
-    const [error] = await once(stream, 'error');
-    assert.match(String(error), /PROTOCOL_ERROR/);
+    const [head] = await once(stream, 'response');
+    assert.deepEqual([head[':status'], head['grpc-status']], [405, '13']);
     assert.equal((await exchange(session, PUT, put('b'))).status, 0);
   });
 

@@ -11,13 +11,7 @@ import {
   tooManyRequests,
 } from '@muster/etcd';
 import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
-import {
-  type GrpcHandler,
-  Http2Code,
-  type Http2Connection,
-  type RequestHeaders,
-  type ServerStream,
-} from '@muster/port';
+import type { GrpcHandler, Http2Connection, RequestHeaders, ServerStream } from '@muster/port';
 import { GrpcConnection } from './connection.ts';
 import { GRPC_LIMITS, type GrpcLimits } from './grpc-limits.ts';
 import { Gunzipper } from './gunzipper.ts';
@@ -104,7 +98,10 @@ export class GrpcServer implements GrpcHandler {
   /** Starts a call, or refuses it with a status. */
   serve(stream: ServerStream): void {
     const { headers } = stream;
-    if (headers[':method'] !== 'POST') return stream.reset(Http2Code.PROTOCOL_ERROR);
+    if (headers[':method'] !== 'POST') {
+      const text = `Received a HEADERS frame with :method ${JSON.stringify(headers[':method'])} which should be POST`;
+      return refuse(stream, new GrpcStatus(GrpcCode.INTERNAL, text), 405);
+    }
     const type = headers['content-type'] ?? '';
     if (!GRPC_TYPE.test(type)) {
       const text = `invalid gRPC request content-type ${JSON.stringify(type)}`;
