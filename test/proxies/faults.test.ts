@@ -2,11 +2,12 @@
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { createServer, type RequestListener, type ServerResponse } from 'node:http';
+import { createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { describe, type TestContext, test } from 'node:test';
 import { debianProgram } from '../support/debian.ts';
-import { startHaproxy, startNginx } from '../support/proxies.ts';
+import { grpcAnswer, startHaproxy, startNginx } from '../support/proxies.ts';
 
 const NGINX = debianProgram('nginx', 'nginx-light');
 const HAPROXY = debianProgram('haproxy', 'haproxy');
@@ -95,12 +96,74 @@ describe('a member fails behind a proxy', { skip: !NGINX || !HAPROXY }, () => {
     for (const base of ['', '/muster']) {
       const url = await nginxBefore(t, endpoints);
       for (const server of servers.slice(0, 2)) server.close().closeAllConnections();
-      const path = base ? '/v1/kv/a%20b?ttl=5s' : '/v1/kv/a%2F//b?ttl=5s';
+      const path = '/v1/kv/a%2F//b%20c?ttl=5s';
       for (const method of ['PUT', 'DELETE', 'PUT']) {
         const answer = await fetch(`${url}${base}${path}`, { method, body: 'v' });
         assert.equal(await answer.text(), `${method} ${path} v`);
       }
     }
+  });
+
+  test('nginx changes no key, with or without the path prefix', async (t) => {
+    const { endpoints } = await startMembers(t, ({ url }, answer) => answer.end(url));
+    const url = await nginxBefore(t, endpoints);
+    const keys = ['users%2F..%2Fadmin', '%2Fa', 'a//b', 'a%3Fb%25?x=%2F', '..%2F..%2Fmuster%2Fv1%2Fkv%2Fa'];
+    for (const base of [url, `${url}/muster`]) {
+      for (const path of keys.map((key) => `/v1/kv/${key}`)) {
+        for (const method of ['GET', 'DELETE', 'POST'])
+          assert.equal(await (await fetch(base + path, { method })).text(), path, `${method} ${base}`);
+      }
+    }
+  });
+
+  test('calls that every member resets do not make a proxy refuse the calls of others', async (t) => {
+    const { endpoints: plain } = await startMembers(t, (request, answer) =>
+      request.url === '/v1/reset' ? request.socket.destroy() : answer.end(),
+    );
+    const servers = [0, 1, 2].map(() =>
+      createHttp2Server(({ url, stream }, answer) =>
+        url === '/reset' ? stream.on('error', () => {}).close(1) : answer.end(),
+      ).listen(0, '127.0.0.1'),
+    );
+    await Promise.all(servers.map((server) => once(server, 'listening')));
+    t.after(() => servers.map((server) => server.close()));
+    const http2 = servers.map((server) => `http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+    for (const start of [
+      startNginx.bind(null, NGINX as string),
+      startHaproxy.bind(null, HAPROXY as string),
+    ]) {
+      const proxy = await start(plain, http2);
+      t.after(() => proxy.stop());
+      for (const _ of [...servers, ...servers]) {
+        await fetch(`${proxy.url}/v1/reset`).catch(() => {});
+        await grpcAnswer(proxy, { ':path': '/reset' });
+      }
+      assert.equal((await fetch(`${proxy.url}/v1/kv/k`)).status, 200, proxy.name);
+      assert.equal((await grpcAnswer(proxy, { ':path': '/call' }))?.[':status'], 200, proxy.name);
+    }
+  });
+
+  test('HAProxy uses members with a full disk, but only if all have one', { timeout: 30_000 }, async (t) => {
+    const full = new Set<number | undefined>();
+    const { endpoints } = await startMembers(
+      t,
+      ({ socket }, answer) => answer.end(`${socket.localPort}`),
+      ({ socket, url = '' }, answer) =>
+        answer.writeHead(full.has(socket.localPort) && !url.includes('exclude=disk') ? 503 : 200).end(),
+    );
+    const haproxy = await startHaproxy(HAPROXY as string, endpoints);
+    t.after(() => haproxy.stop());
+    const ports = endpoints.map((url) => new URL(url).port);
+    const usedOnceFull = async (member: number) => {
+      full.add(Number(ports[member]));
+      while (!haproxy.log().includes(`muster/m${member + 1} is stopping`)) await fetch(`${haproxy.url}/v1/k`);
+      const used = new Set<string>();
+      for (const _ of ports) used.add(await (await fetch(`${haproxy.url}/v1/k`)).text());
+      return used;
+    };
+    assert.deepEqual(await usedOnceFull(0), new Set(ports.slice(1)));
+    assert.deepEqual(await usedOnceFull(1), new Set(ports.slice(2)));
+    assert.deepEqual(await usedOnceFull(2), new Set(ports));
   });
 
   test('nginx takes reads and renewals from a frozen member, and leaves it what may wait', async (t) => {

@@ -11,7 +11,7 @@ import { RawClient } from '../interop/raw-client.ts';
 import { buildDashboard } from '../support/dashboard.ts';
 import { debianProgram } from '../support/debian.ts';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
-import { type ProxyServer, startHaproxy, startNginx } from '../support/proxies.ts';
+import { grpcAnswer, type ProxyServer, startHaproxy, startNginx } from '../support/proxies.ts';
 
 const CHROMIUM = debianProgram('chromium', 'chromium');
 const NGINX = debianProgram('nginx', 'nginx-light');
@@ -110,6 +110,26 @@ describe('behind a proxy', { skip: isMissing }, () => {
       watch.on('error', () => {}).cancel();
       client.close();
     }
+  });
+
+  test('a page with a rebound name gains nothing by having HAProxy turn its request into HTTP/2', async () => {
+    const haproxy = proxies[1] as ProxyServer;
+    const call = { ':path': '/etcdserverpb.Maintenance/Status', ':authority': 'evil.example' };
+    const refused = await grpcAnswer(haproxy, { ...call, origin: 'http://evil.example' });
+    assert.match(String(refused?.['grpc-message']), /--host-whitelist/);
+    assert.equal((await grpcAnswer(haproxy, call))?.['grpc-status'], undefined);
+    // HAProxy takes this for gRPC, and the member does not. A page's own GET has no origin.
+    const read = { ':method': 'GET', ':path': '/v1/status', 'content-type': 'text/plain, application/grpc' };
+    assert.equal((await grpcAnswer(haproxy, { ...call, ...read }))?.[':status'], 421);
+  });
+
+  test('a bad gRPC request gets a status, which nginx does not count as a failure of the member', async () => {
+    const statusOf = async (headers: Record<string, string>) =>
+      (await grpcAnswer(proxies[0] as ProxyServer, { ':path': '/etcdserverpb.KV/Range', ...headers }))?.[
+        ':status'
+      ];
+    assert.equal(await statusOf({ ':method': 'GET' }), 405);
+    assert.equal(await statusOf({ a: 'a\x7f' }), 400);
   });
 
   test('the live page, at the root and below a path', async () => {

@@ -1,6 +1,7 @@
 /** nginx and HAProxy in front of three members, configured as the operator's guide has it. */
 import { readFileSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
+import { connect, type IncomingHttpHeaders, type OutgoingHttpHeaders } from 'node:http2';
 import { join } from 'node:path';
 import { temporaryDirectory } from './at-exit.ts';
 import { Child } from './child.ts';
@@ -20,27 +21,51 @@ export type ProxyServer = {
 };
 
 /** The page's block in this language, with addresses of this machine in place of its own. */
-function configOf(language: string, changes: readonly (readonly [from: string, to: string])[]): string {
+function configOf(
+  language: string,
+  changes: readonly (readonly [from: string | RegExp, to: string])[],
+): string {
   const [, block] =
     new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, 'm').exec(readFileSync(PAGE, 'utf8')) ?? [];
   return changes.reduce((text, [from, to]) => {
-    if (!text.includes(from)) throw new Error(`${PAGE.pathname}: no ${from} in the block for ${language}`);
-    return text.replaceAll(from, to);
+    const changed = text.replaceAll(from, to);
+    if (changed === text) throw new Error(`${PAGE.pathname}: no ${from} in the block for ${language}`);
+    return changed;
   }, block ?? '');
 }
 
-const memberChanges = (endpoints: readonly string[]) =>
-  endpoints.map((url, i) => [`10.0.0.1${i + 1}:2379`, new URL(url).host] as const);
+/** Stand-ins for members speak one protocol each, so the section `muster_grpc` can have its own `grpcEndpoints`. */
+const memberChanges = (endpoints: readonly string[], grpcEndpoints: readonly string[]) => [
+  ...grpcEndpoints.map((url, i) => {
+    const inSection = new RegExp(`(?<=^\\w+ muster_grpc.*\\n(?: .*\\n)* .*)10.0.0.1${i + 1}:2379`, 'gm');
+    return [inSection, new URL(url).host] as const;
+  }),
+  ...endpoints.map((url, i) => [`10.0.0.1${i + 1}:2379`, new URL(url).host] as const),
+];
+
+/** Sends an empty gRPC message through the proxy. Resolves to the response's headers, if there are any. */
+export function grpcAnswer({ grpc }: ProxyServer, headers: OutgoingHttpHeaders) {
+  const session = connect(`http://${grpc}`);
+  return new Promise<IncomingHttpHeaders | undefined>((resolve) => {
+    session
+      .request({ ':method': 'POST', 'content-type': 'application/grpc', ...headers }, { endStream: false })
+      .on('response', resolve)
+      .on('error', () => {})
+      .on('close', () => resolve(undefined))
+      .end(Buffer.alloc(5));
+  }).finally(() => session.destroy());
+}
 
 /** `bare` is the URL of a naive setup: one member under a path prefix, without WebSocket upgrades. */
 export async function startNginx(
   program: string,
   endpoints: readonly string[],
+  grpcEndpoints = endpoints,
 ): Promise<ProxyServer & { readonly bare: string }> {
   const directory = temporaryDirectory('nginx');
   const [http, grpc, bare] = await freePorts(3);
   const site = configOf('nginx', [
-    ...memberChanges(endpoints),
+    ...memberChanges(endpoints, grpcEndpoints),
     ['listen 80', `listen 127.0.0.1:${http}`],
     ['listen 2379', `listen 127.0.0.1:${grpc}`],
   ]);
@@ -68,10 +93,17 @@ export async function startNginx(
   return { ...proxy, bare: `http://127.0.0.1:${bare}/muster` };
 }
 
-export async function startHaproxy(program: string, endpoints: readonly string[]): Promise<ProxyServer> {
+export async function startHaproxy(
+  program: string,
+  endpoints: readonly string[],
+  grpcEndpoints = endpoints,
+): Promise<ProxyServer> {
   const directory = temporaryDirectory('haproxy');
   const [port] = await freePorts(1);
-  const config = configOf('haproxy', [...memberChanges(endpoints), ['bind :80', `bind 127.0.0.1:${port}`]]);
+  const config = configOf('haproxy', [
+    ...memberChanges(endpoints, grpcEndpoints),
+    ['bind :80', `bind 127.0.0.1:${port}`],
+  ]);
   const file = join(directory, 'haproxy.cfg');
   await writeFile(file, `global\n  log stderr format raw local0 notice\n\n${config}`);
   const child = new Child(program, ['-db', '-f', file]);
