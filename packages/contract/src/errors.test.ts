@@ -28,3 +28,7 @@ test('a lack of space or of descriptors is said as such, wherever in a chain of 
   assert.equal(KvError.from(lack('EACCES')).code, 'INTERNAL');
   assert.equal(new KvError('DISK_FULL').isFault, false);
 });
+
+test('a defragmentation without free inodes reports a full disk, not an internal error', () => {
+  assert.equal(KvError.from(new Error('No space left on device')).code, 'DISK_FULL');
+});

@@ -252,7 +252,8 @@ export class KvError extends Error {
     if (thrown instanceof KvError) return thrown;
     for (let error = thrown; error instanceof Error; error = error.cause) {
       const { code } = error as { readonly code?: unknown };
-      if (FULL_DISK_CODES.has(code)) return diskFull(error.message, thrown);
+      if (FULL_DISK_CODES.has(code) || error.message === FULL_DISK_TEXT)
+        return diskFull(error.message, thrown);
       if (DESCRIPTOR_CODES.has(code)) return new KvError('TOO_MANY_OPEN_FILES', { cause: thrown });
     }
     const detail = thrown instanceof Error ? thrown.message : String(thrown);
@@ -271,6 +272,8 @@ export class KvError extends Error {
 
 /** Node reports these errors by name, LMDB by their Linux errno. */
 const FULL_DISK_CODES: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT', 'EFBIG', 28, 122, 27]);
+/** A copy that LMDB cannot create fails with this text and no code. */
+const FULL_DISK_TEXT = 'No space left on device';
 const DESCRIPTOR_CODES: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 24, 23]);
 
 /** Every error message about a full disk starts with this. */

@@ -406,7 +406,7 @@ export class Store {
     const { path } = this.#environment;
     const error = new StoreError(
       retryable
-        ? `cannot write ${path} at the moment (${reason}): make room; writes stay in the log and are tried again`
+        ? `cannot write ${path} at the moment (${reason}): make room; a running member then writes it from its log, and a restore must be repeated`
         : `writing ${path} failed: ${reason}. Nothing is lost, the log has it; stop this member and check the disk`,
       { retryable, cause },
     );
