@@ -65,7 +65,7 @@ export class SocketServer {
     const refusal = this.#refusal(req, known) ?? (etcdPath === undefined ? undefined : this.#named(req));
     if (refusal !== undefined) {
       this.#deps.log.debug({ url: req.url, origin: req.headers.origin, ...refusal }, 'socket refused');
-      return refuse(socket, refusal);
+      return refuse(socket, refusal, this.#deps.clock);
     }
     if (etcdPath !== undefined) {
       this.#etcd.handleUpgrade(req, socket, head, (ws) => this.#acceptEtcd(ws, req, etcdPath));
@@ -184,10 +184,17 @@ function pathOf(req: IncomingMessage): string {
 
 type Refusal = { readonly status: string; readonly text: string };
 
-function refuse(socket: Duplex, { status, text }: Refusal): void {
+/** A refused client has this long to read the response and close. */
+const REFUSED_MS = 1000;
+
+function refuse(socket: Duplex, { status, text }: Refusal, clock: Clock): void {
   const retry = /^(?:429|503)/.test(status) ? 'Retry-After: 1\r\n' : '';
   socket.end(
     `HTTP/1.1 ${status}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n${retry}` +
       `Content-Length: ${Buffer.byteLength(text)}\r\n\r\n${text}`,
   );
+  // After an upgrade request, Node neither reads the socket nor times it out.
+  socket.resume();
+  const timer = clock.schedule(REFUSED_MS, () => socket.destroy());
+  socket.once('close', () => clock.cancel(timer));
 }
