@@ -162,6 +162,7 @@ export class BudgetShare {
   /** @internal */
   bytes = 0;
   readonly #budget: ByteBudget;
+  #isClosed = false;
 
   /** @internal */
   constructor(budget: ByteBudget, holder: Holder, cut: () => void) {
@@ -174,9 +175,15 @@ export class BudgetShare {
     return this.#budget.crowded;
   }
 
-  /** Sets the total that this share holds. Returns false if that exceeded the budget and the share was evicted. */
+  /** Sets the total that this share holds. Returns false if the share was evicted for it, or is closed. */
   hold(bytes: number): boolean {
-    if (bytes !== this.bytes) this.#budget.move(this, bytes);
+    if (bytes !== this.bytes && !this.#isClosed) this.#budget.move(this, bytes);
     return this.bytes === bytes;
+  }
+
+  /** Releases the share for good. Eviction can end an owner in the middle of its work, which may then charge again. */
+  close(): void {
+    this.hold(0);
+    this.#isClosed = true;
   }
 }

@@ -9,6 +9,7 @@ import { watchBatchLine, watchFragmentLines } from '../../../etcd/src/json/respo
 import { ask, RawStream, startServer, type TestServer } from '../../test/gateway-harness.ts';
 import { StoreApi } from '../../test/store-api.ts';
 import { gatewayLimits } from '../limits.ts';
+import { JsonStream } from './streams.ts';
 
 let server: TestServer | undefined;
 const streams: RawStream[] = [];
@@ -395,4 +396,16 @@ test('three megabytes in one revision come in parts to a watch that allows it', 
       [undefined, 1],
     ],
   );
+});
+
+test('a stream that has closed is not charged for what its session still retains', () => {
+  const budget = new ByteBudget();
+  const observer = { grpcStarted() {}, grpcHandled() {} };
+  const deps = { clock: new RealClock(), limits: gatewayLimits(), budget, observer };
+  const route = { open: () => ({ close() {} }) };
+  const start = { route, options: {}, holder: { address: '', connection: {} } };
+  const stream = new JsonStream(deps as never, start as never, () => {});
+  stream.close();
+  assert.equal(stream.retain(100_000), false);
+  assert.equal(budget.used, 0);
 });

@@ -156,7 +156,7 @@ export class JsonStream implements CallStream<JsonLine> {
     if (this.#closed) return;
     this.#closed = true;
     this.#input.clear();
-    this.#retained.hold(0);
+    this.#retained.close();
     this.#session.close();
     this.#onClose();
     const { observer, clock } = this.#deps;

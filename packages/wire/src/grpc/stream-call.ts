@@ -45,6 +45,7 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
   }
 
   retain(bytes: number): boolean {
+    if (this.over) return false;
     const total = (this.#requestBytes ?? 0) + bytes;
     if (total > 0) this.#retained ??= this.share();
     this.#retained?.hold(total);

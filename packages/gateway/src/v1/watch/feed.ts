@@ -194,10 +194,10 @@ export class Feed {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#retained?.hold(0);
+    this.#retained?.close();
     this.#pending = undefined;
     this.#encoding = undefined;
-    this.#held.hold(0);
+    this.#held.close();
     this.#handle?.cancel();
     this.#abort.abort();
     this.#wake();
@@ -282,7 +282,7 @@ export class Feed {
 
   #chargeEncoding(bytes: number): void {
     this.#encodingBytes += bytes;
-    if (this.#encodingBytes > SMALL_BYTES && !this.#closed) this.#held.hold(this.#encodingBytes);
+    if (this.#encodingBytes > SMALL_BYTES) this.#held.hold(this.#encodingBytes);
   }
 
   #created(startRevision: number, header: ResponseHeader): void {

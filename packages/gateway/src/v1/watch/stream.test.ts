@@ -295,3 +295,14 @@ test('a stream whose last frame exceeds the budget is cut, and the server goes o
   await lines.close();
   assert.equal(budget.used, 50_000 - unread);
 });
+
+test('a stream that the budget cuts in the middle of a batch is not charged for the rest of it', async () => {
+  const budget = new ByteBudget(25_000);
+  const made = testV1({ deps: { budget } });
+  // Each character takes three bytes, so the encoded batch fits in the budget and its first frame does not.
+  for (const key of ['k1', 'k2']) await put(made, key, '€'.repeat(10_000));
+  const lines = new Lines(await made.ask(`/v1/watch?prefix=k&since=${EPOCH}.1`));
+  while (made.v1.stats().streams > 0) await new Promise(setImmediate);
+  await lines.close();
+  assert.equal(budget.used, 0);
+});

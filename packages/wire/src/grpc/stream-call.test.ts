@@ -1,0 +1,16 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ByteBudget, ManualClock, Shares } from '@muster/base';
+import { StreamCall } from './stream-call.ts';
+
+test('a call that is over is not charged for what its session still retains', () => {
+  const budget = new ByteBudget();
+  const host = { clock: new ManualClock(), budget, limits: {}, calls: new Set(), shares: new Shares(1) };
+  const route = { method: {}, open: () => ({ close() {} }) };
+  const connection = { holder: { address: '', connection: {} }, callOpened() {}, callClosed() {} };
+  const start = { stream: { resume() {} }, connection, options: {} };
+  const call = new StreamCall(host as never, route as never, start as never);
+  call.onClose();
+  assert.equal(call.retain(100_000), false);
+  assert.equal(budget.used, 0);
+});
