@@ -5,6 +5,7 @@ import type { KvError } from '@muster/contract';
 import type { WatchResponse } from '@muster/kv';
 import { standIn } from '../../test/stand-in.ts';
 import { revokeWatches } from '../apply/watch-rights.ts';
+import { Proposer } from '../requests/proposer.ts';
 import type { AuthPorts } from './auth-ports.ts';
 import { Calls } from './calls.ts';
 import { kvService } from './kv.ts';
@@ -93,4 +94,15 @@ test('the token of a watch that was canceled while it waited is not checked', as
   handles[1]?.cancel();
   await new Promise((resolve) => setImmediate(resolve));
   assert.deepEqual(checked, ['first', 'last']);
+});
+
+test('a command that cannot be encoded does not keep a place of the pending writes', async () => {
+  const member = standIn({ limits: { pendingMax: 1 } });
+  Object.assign(member, { proposer: new Proposer(member, { beforeChange: () => {} }) });
+  const calls = new Calls(member, {} as AuthPorts);
+  const command = { type: 'leaseCheckpoint', checkpoints: [{ id: 1n, remainingTtlSeconds: -1 }] } as const;
+  for (let i = 0; i < 2; i++) {
+    const write = calls.replicate(command, { source: '10.0.0.1', internal: true }, 'alarm');
+    await assert.rejects(write, /-1 is not a non-negative safe integer/);
+  }
 });

@@ -341,7 +341,13 @@ export class Calls {
       };
       const wantsLate = options.tookPlace !== undefined;
       const owner = options.caller;
-      this.member.proposer.submit(command, options.timeoutMs, done, { origin, owner, wantsLate, keptBytes });
+      const write = { origin, owner, wantsLate, keptBytes };
+      try {
+        this.member.proposer.submit(command, options.timeoutMs, done, write);
+      } catch (error) {
+        // A command that cannot be encoded must free its place too.
+        done(undefined, error as KvError);
+      }
     });
   }
 
