@@ -30,7 +30,7 @@ type InboundHost = {
   acquaint(stranger: NodeId, urls: readonly string[]): boolean;
   /** Called when a sender's message connection has been accepted. */
   onSender(hello: Hello, address: string | undefined): void;
-  /** Called when a sender's message connection has ended, and no other has replaced it. */
+  /** Called when a sender is left without a message connection: it has ended, or a hello has not led to one. */
   onSenderGone(sender: NodeId): void;
   /** Encodes the response to a membership query. */
   clusterInfo(): Uint8Array;
@@ -162,6 +162,7 @@ export class Inbound {
     if (refusal) {
       this.#logRefusal(idText(hello.from), refusal);
       link.endWith(encodeRefusal(refusal));
+      this.#noteIfGone(hello.from);
       return;
     }
     this.#refused.delete(idText(hello.from));
@@ -217,7 +218,10 @@ export class Inbound {
   }
 
   #receiveImage(link: FramedSocket, from: NodeId): void {
-    const receiver = new ImageReceiver(this.#host.env, from, link, () => this.#receivers.delete(from));
+    const receiver = new ImageReceiver(this.#host.env, from, link, () => {
+      this.#receivers.delete(from);
+      this.#noteIfGone(from);
+    });
     this.#receivers.set(from, receiver);
   }
 
@@ -279,6 +283,11 @@ export class Inbound {
     this.#bySender.delete(sender);
     this.#received += link.bytesRead;
     this.#host.onSenderGone(sender);
+  }
+
+  /** Every hello can register a stranger, so one that leads to no message connection must release it too. */
+  #noteIfGone(sender: NodeId): void {
+    if (!this.#bySender.has(sender) && !this.#receivers.has(sender)) this.#host.onSenderGone(sender);
   }
 
   #logRefusal(who: string, refusal: Refusal): void {

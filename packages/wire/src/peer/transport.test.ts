@@ -196,6 +196,23 @@ describe('the peer transport', () => {
     });
   });
 
+  for (const [what, kind, epoch] of [
+    ['that is refused', 'messages', 5n],
+    ['whose image has ended', 'snapshot', 6n],
+  ] as const) {
+    it(`frees the place of a stranger ${what}`, async () => {
+      await withStations([await Station.open(1n, { epochs: [6n] })], async (a) => {
+        a.transport.setPeers(new Map());
+        const socket = connect(a.port, '127.0.0.1').resume();
+        const self = { serverVersion: 'x', urls: ['http://127.0.0.1:1'], epochs: [epoch], from: 2n };
+        socket.write(encodeHello({ ...self, versionMin: 1, versionMax: 1, kind, clusterId: 7n, to: 1n }));
+        socket.write(frameOf(FRAME.imageEnd));
+        await once(socket, 'close');
+        assert.deepEqual(a.transport.peerStats(), []);
+      });
+    });
+  }
+
   it('drops a sender whose message claims to come from another, and only that', async () => {
     await withStations(
       [await Station.open(1n), await Station.open(2n), await Station.open(3n)],
