@@ -366,3 +366,18 @@ test('defragmentations that wait together run once, so that a flood of them does
   assert.equal(held.callCount(), 2);
   await close();
 });
+
+test('an image whose new data file could not be opened is closed again, and can be pruned', async (t) => {
+  const a = await site();
+  t.after(a.close);
+  fill(a.engine, 1, 42);
+  const { name } = await create(a.store);
+  Object.defineProperty(a.engine, 'mapBytes', {
+    get: () => {
+      throw Object.assign(new Error('too many open files'), { code: 'EMFILE' });
+    },
+  });
+  await assert.rejects(install(a.store, name), { retryable: true });
+  await a.store.clear();
+  assert.deepEqual(readdirSync(`${a.root}/snap`), []);
+});

@@ -282,13 +282,14 @@ export class DiskImageStore implements ImageStore {
   /** Reads the image, checks it and writes it to a new data file. */
   async #build(name: string, path: string): Promise<void> {
     const reader = await this.openRead(name);
+    let environment: Environment;
     try {
       await ensureRoom(this.#engine.directory, 2 * reader.size);
+      environment = openEnvironment(path, this.#engine.mapBytes);
     } catch (error) {
       await reader.close();
       throw error;
     }
-    const environment = openEnvironment(path, this.#engine.mapBytes);
     try {
       const parser = new SnapshotParser(name);
       for (;;) {
