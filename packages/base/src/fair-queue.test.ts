@@ -23,10 +23,22 @@ test("an owner's items keep their order while some are added, taken and removed"
 });
 
 test('taking an item costs the same however many its owner has', () => {
+  const count = 5000;
   const queue = new FairQueue<object>();
-  for (let i = 0; i < 200_000; i++) queue.push('owner', {});
-  const before = process.cpuUsage();
-  while (queue.size > 0) queue.shift();
-  const ms = process.cpuUsage(before).user / 1000;
-  assert.ok(ms < 1500, `it took ${ms} ms of CPU time`);
+  for (let i = 0; i < count; i++) queue.push('owner', {});
+  let moved = 0;
+  const { shift, splice, slice, copyWithin } = Array.prototype;
+  const movers = { shift, splice, slice, copyWithin };
+  for (const [name, move] of Object.entries(movers)) {
+    Reflect.set(Array.prototype, name, function (this: unknown[], ...args: unknown[]) {
+      moved += this.length;
+      return Reflect.apply(move, this, args);
+    });
+  }
+  try {
+    while (queue.size > 0) queue.shift();
+  } finally {
+    Object.assign(Array.prototype, movers);
+  }
+  assert.ok(moved < 3 * count, `${moved} moves for ${count} items`);
 });

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { expectMarks, ManualClock } from '@muster/base';
+import { expectMarks, IntegerMap, ManualClock } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Command } from '@muster/kv';
+import { collectionWorkOf } from '../../../../test/support/collection-work.ts';
 import { standIn } from '../../test/stand-in.ts';
 import { DEFAULT_LIMITS } from '../limits.ts';
 import { Lessor } from './lessor.ts';
@@ -71,16 +72,18 @@ describe('lessor', () => {
     assert.deepEqual(leases.list(), []);
   });
 
-  test('very many leases cost nothing while none of them has anything to do', () => {
+  test('very many leases cost nothing while none of them has anything to do', (t) => {
     const { lessor, pass, counters } = harness();
     lessor.promote();
-    for (let id = 1n; id <= 200_000n; id++) lessor.onGranted(id, 1_000_000);
+    const count = 2000;
+    for (let id = 1n; id <= count; id++) lessor.onGranted(id, 1_000_000);
     lessor.onGranted(0n, 5);
-    const before = process.cpuUsage();
-    pass(60_000);
-    const { user, system } = process.cpuUsage(before);
+    // Each look at a deadline begins by finding it among the current ones.
+    const { mock } = t.mock.method(IntegerMap.prototype, 'get');
+    const { visits } = collectionWorkOf(() => pass(60_000));
     assert.equal(counters.leasesExpired, 1);
-    assert.ok(user + system < 600_000, `600 looks took ${(user + system) / 1000} ms`);
+    const work = mock.callCount() + visits;
+    assert.ok(work < count, `600 ticks took ${work} steps for ${count} leases`);
   });
 
   test('a checkpoint never lands behind the renewal that undoes the one before', (t) => {
