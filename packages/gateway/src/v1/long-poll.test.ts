@@ -293,3 +293,11 @@ test('a waiting poll is not charged for the listing that it has read and dropped
   await api.deleteRange({ key: utf8('a/0') });
   assert.equal((await json<{ items: unknown[] }>(waiting)).items.length, 19);
 });
+
+test('a long poll whose client has left during its first read takes no place', async () => {
+  const { clock, ask, v1 } = held();
+  await put(ask, 'k');
+  void ask('/v1/kv/k?wait=10m', { signal: AbortSignal.abort() }).catch(() => {});
+  await settle(clock);
+  assert.equal(v1.stats().streams, 0);
+});

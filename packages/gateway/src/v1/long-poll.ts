@@ -166,6 +166,8 @@ class NextChange {
     });
     this.#forget = context.onRelease(() => this.#end('timeout'));
     this.#signal?.addEventListener('abort', this.#onAbort);
+    // The client may have left during the first read.
+    if (this.#signal?.aborted) this.#onAbort();
   }
 
   /** Yields `changed` at least once after every change, and `timeout` at the deadline or on disconnect. */

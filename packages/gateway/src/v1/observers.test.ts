@@ -382,3 +382,12 @@ test('many questions about a service with many subscriptions look at each of the
   for (let before = 0; !steps.next().done; before = looks) assert.ok(looks - before <= 512);
   assert.equal(looks, 8000);
 });
+
+test('a wait for observers ends if its client has left during the first read', {
+  timeout: 30_000,
+}, async () => {
+  const { server } = await serve();
+  await calling(server, 'shop');
+  const url = 'http://test/v1/services/orders/observers?wait=10m';
+  assert.equal((await server.v1.app.request(url, { signal: AbortSignal.abort() })).status, 200);
+});

@@ -97,6 +97,7 @@ export class ObserversRoute {
     const timer = clock.schedule(Math.min(waitMs, limits.longPollSeconds * 1000), end);
     const forget = this.#context.onRelease(end);
     request.signal()?.addEventListener('abort', end, { once: true });
+    if (request.signal()?.aborted) end();
     try {
       let chances = SILENT_CHANCES;
       for (let pauseMs = LOOK_AGAIN_MS.first; ; pauseMs = Math.min(2 * pauseMs, LOOK_AGAIN_MS.most)) {
