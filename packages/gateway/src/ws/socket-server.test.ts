@@ -3,28 +3,38 @@ import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
-import { ManualClock } from '@muster/base';
+import { ByteBudget, ManualClock } from '@muster/base';
 import type { EtcdJson } from '../etcd-json/etcd-json.ts';
 import { gatewayLimits } from '../limits.ts';
 import { PageGuard } from '../middleware/page-guard.ts';
+import type { SocketRoute } from '../v1/index.ts';
 import { SocketServer } from './socket-server.ts';
 
-/** Asks for a socket on a path that is not served. */
-function refused() {
+/** Asks for a socket on a path that is not served, unless a route is given for it. */
+function refused(routes: SocketRoute[] = []) {
   const clock = new ManualClock();
   const server = new SocketServer({
     clock,
-    json: {} as EtcdJson,
+    json: { bodies: { budget: new ByteBudget() } } as EtcdJson,
     etcdJson: false,
     limits: gatewayLimits(),
     pages: new PageGuard(),
     rate: undefined,
     checkName: () => undefined,
-    routes: [],
+    routes,
     log: { debug: () => {} },
   });
   const socket = new Duplex({ read() {}, write: (_piece, _encoding, done) => done() });
-  server.upgrade({ url: '/nothing', headers: {}, socket } as unknown as IncomingMessage, socket, Buffer.of());
+  const headers = {
+    upgrade: 'websocket',
+    'sec-websocket-version': '13',
+    'sec-websocket-key': `${'A'.repeat(22)}==`,
+  };
+  server.upgrade(
+    { method: 'GET', url: '/nothing', headers, rawHeaders: [], socket } as unknown as IncomingMessage,
+    socket,
+    Buffer.of(),
+  );
   return { clock, socket };
 }
 
@@ -39,4 +49,10 @@ test('a refused upgrade gives up its connection although the client stays', () =
   const { clock, socket } = refused();
   clock.advance(1000);
   assert.ok(socket.destroyed);
+});
+
+test('a bad frame on a socket that its route has turned away does not end the process', async () => {
+  const { socket } = refused([{ path: '/nothing', protocols: [], accept: (ws) => ws.close(1013) }]);
+  socket.push(Buffer.of(0xff, 0xff));
+  await once(socket, 'finish');
 });

@@ -126,6 +126,8 @@ export class SocketServer {
 
   #track(ws: WebSocket, req: IncomingMessage): void {
     const { remoteAddress } = req.socket;
+    // `ws` closes a socket after a bad frame, and reports it even if the route has turned the socket away.
+    ws.on('error', () => {});
     this.#sockets.add(ws);
     this.#shares.take(remoteAddress);
     ws.on('close', () => {

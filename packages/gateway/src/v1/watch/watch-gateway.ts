@@ -155,7 +155,6 @@ export class WatchGateway implements StreamOwner {
 /** Browsers hide the reason for a refused upgrade, so the error is sent over the socket. */
 function refuseParameters(ws: WebSocket, names: readonly string[]): void {
   const detail = `query: a socket takes no parameters, and got ${names.join(', ').slice(0, 200)}: sub frames say what to watch`;
-  ws.on('error', () => {});
   ws.send(encodeFrame({ t: 'err', problem: problemOf(badRequest(detail)) }));
   ws.close(CloseCode.BAD_FRAME, 'query parameters');
 }
