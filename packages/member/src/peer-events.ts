@@ -1,5 +1,5 @@
 import { mark } from '@muster/base';
-import { decodeConfChange, type Message, type NodeId } from '@muster/raft';
+import { type ConfChangeStep, decodeConfChange, type Message, type NodeId } from '@muster/raft';
 import type { Member } from './member.ts';
 import type { PeerEvent, PeerMessage } from './ports.ts';
 
@@ -48,7 +48,16 @@ function onRaftMessage(member: Member, message: Message): void {
   // Responses carry the store's epoch, so reads wait for it. The follower will ask again.
   if (message.type === 'readIndex' && !member.epoch.settled) return;
   if (message.type === 'propose' && message.entries[0]?.type === 'config') {
-    member.leadership.beforeChange(decodeConfChange(message.entries[0].data).steps);
+    member.leadership.beforeChange(stepsOf(message.entries[0].data));
   }
   member.raft.step(message);
+}
+
+/** A change that cannot be decoded has no steps. Raft refuses it. */
+function stepsOf(change: Uint8Array): readonly ConfChangeStep[] {
+  try {
+    return decodeConfChange(change).steps;
+  } catch {
+    return [];
+  }
 }
