@@ -296,6 +296,7 @@ function makeListener(
   // Health checks over HTTP/1.0 name no host.
   const rest = getRequestListener(app.fetch, { hostname: 'localhost' });
   const turns = new LoopTurns(clock);
+  const lineOptions = { budget, clock, stalledMs: limits.requestTimeoutMs };
   return oneAtATime((req, res) => {
     const target = plainTarget(req.url as string);
     if (target !== req.url) req.url = target;
@@ -337,7 +338,7 @@ function makeListener(
     );
     // A closed request counts against no limit, and clients can abandon them faster than their turns come.
     if (withdraw !== undefined) req.once('close', withdraw);
-  }, budget);
+  }, lineOptions);
 }
 
 /** Health checks do not wait behind the other requests of their address, because load balancers treat a slow server as a dead one. */

@@ -68,6 +68,23 @@ function stopTimers({ mock }: TestContext): (ms?: number) => void {
 }
 
 describe('the client port', () => {
+  it('closes a connection at a request that it refuses, even behind one that never ends', async () => {
+    const served: unknown[] = [];
+    const endless = { ...hello, request: (req: { url?: string | undefined }) => void served.push(req.url) };
+    await withPort(async (_, number) => {
+      for (const [headers, status] of [
+        ['Host: a\r\nExpect: more', 417],
+        ['X: y', 400],
+      ]) {
+        const socket = await dial(number);
+        const get = (path: string) => `GET ${path} HTTP/1.1\r\nHost: a\r\n\r\n`;
+        socket.write(`${get('/before')}GET / HTTP/1.1\r\n${headers}\r\n\r\n${get('/behind')}`);
+        assert.match(await answer(socket), new RegExp(`^HTTP/1.1 ${status} `));
+      }
+    }, endless);
+    assert.deepEqual(served, ['/before', '/before']);
+  });
+
   it('closes a connection whose client stops in the middle of its first words', async (t) => {
     const advance = stopTimers(t);
     const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';

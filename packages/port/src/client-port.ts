@@ -197,6 +197,10 @@ export class ClientPort {
       if (http === undefined) return void req.socket.destroy();
       if (this.#closing) res.setHeader('Connection', 'close');
       const { socket } = req;
+      if (req.httpVersion === '1.1' && req.headers.host === undefined)
+        return refuseBadRequest(NO_HOST, socket);
+      // A request behind a refused one would get no response. Counting it bounds how many more are read.
+      if (socket.writableEnded) return inputs.begin(socket);
       const place = places.of(socket);
       place?.begin();
       inputs.begin(socket);
@@ -211,6 +215,7 @@ export class ClientPort {
       if (http === undefined) socket.destroy();
       else http.upgrade(req, socket, inputs.behind(req.socket, head));
     });
+    server.on('checkExpectation', (req) => refuseBadRequest(BAD_EXPECT, req.socket));
     server.on('clientError', (error, socket) => refuseBadRequest(error, socket));
     return server;
   }
@@ -222,6 +227,8 @@ export class ClientPort {
       headersTimeout: limits.headersTimeoutMs,
       // A watch's request body stays open. The gateway enforces the deadline of other bodies.
       requestTimeout: 0,
+      // The port checks this itself: see `NO_HOST`.
+      requireHostHeader: false,
       keepAliveTimeout: KEEP_ALIVE_MS,
       connectionsCheckingInterval: Math.min(CHECK_MS, limits.headersTimeoutMs),
       noDelay: true,
@@ -248,7 +255,7 @@ export class ClientPort {
         if (what === 'http2' && !this.#options.http1Only) this.#serveHttp2(socket);
         else if (what === 'tls' && secure !== undefined) secure.emit('connection', socket);
         else if (what !== 'late') this.#inputs.serve(socket, serveHttp1);
-        else refuseBadRequest(Object.assign(new Error('late'), { code: 'ERR_HTTP_REQUEST_TIMEOUT' }), socket);
+        else refuseBadRequest({ code: 'ERR_HTTP_REQUEST_TIMEOUT' }, socket);
       });
     });
     return server;
@@ -370,9 +377,20 @@ function byAddress(urls: readonly string[]): readonly (readonly string[])[] {
 const STATUS_OF: Readonly<Record<string, string>> = {
   HPE_HEADER_OVERFLOW: '431 Request Header Fields Too Large',
   ERR_HTTP_REQUEST_TIMEOUT: '408 Request Timeout',
+  BAD_EXPECT: '417 Expectation Failed',
 };
 
-type ClientError = NodeJS.ErrnoException & { readonly rawPacket?: Buffer; readonly reason?: string };
+type ClientError = Partial<NodeJS.ErrnoException> & {
+  readonly rawPacket?: Buffer;
+  readonly reason?: string;
+};
+
+/**
+ * Node would refuse these two itself, but only in their turn. Behind an endless stream, their unread bodies would pause
+ * the connection for ever, and no handler would know.
+ */
+const NO_HOST: ClientError = { reason: 'a request of HTTP/1.1 needs a Host header' };
+const BAD_EXPECT: ClientError = { code: 'BAD_EXPECT', reason: 'Expect can only be 100-continue' };
 
 function refuseBadRequest(error: ClientError, socket: Duplex): void {
   // A client that does not speak HTTP would not understand a response. etcd just closes too.

@@ -1,17 +1,22 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
+import { on, once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { test } from 'node:test';
-import { ByteBudget } from '@muster/base';
+import { ByteBudget, ManualClock } from '@muster/base';
 import { oneAtATime } from './pipeline.ts';
 
 async function serve(budget: ByteBudget, listener: Parameters<typeof oneAtATime>[0]) {
-  const server = createServer(oneAtATime(listener, budget)).listen(0, '127.0.0.1');
+  const clock = new ManualClock();
+  const server = createServer(oneAtATime(listener, { budget, clock, stalledMs: 1000 })).listen(
+    0,
+    '127.0.0.1',
+  );
   await once(server, 'listening');
   const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
   socket.on('error', () => {});
   return {
+    clock,
     server,
     socket,
     /** Requests for `/0`, `/1`, … in one piece. */
@@ -108,3 +113,31 @@ for (const [name, rest] of [
     assert.equal(budget.used, 0);
   });
 }
+
+test('a connection that is not read because of the requests behind an endless one is closed', async (t) => {
+  const client = await serve(new ByteBudget(), () => {});
+  t.after(client.close);
+  const arrived = on(client.server, 'request');
+  client.send(2);
+  await arrived.next();
+  const { socket } = (await arrived.next()).value?.[0] ?? {};
+  client.clock.advance(5000);
+  assert.ok(!socket.destroyed, 'while it is read, its end would be noticed');
+  socket.pause();
+  client.clock.advance(1000);
+  assert.ok(socket.destroyed);
+});
+
+test('a connection that is not read stays open while its requests advance', async (t) => {
+  const responses: ServerResponse[] = [];
+  const client = await serve(new ByteBudget(), (_, res) => responses.push(res));
+  t.after(client.close);
+  client.send(5);
+  const [{ socket }] = await once(client.server, 'request');
+  for (let i = 0; i < 3; i++) {
+    await once((responses[i] as ServerResponse).end(), 'close');
+    socket.pause();
+    client.clock.advance(1000);
+    assert.ok(!socket.destroyed);
+  }
+});

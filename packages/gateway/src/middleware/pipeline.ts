@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { type BudgetShare, type ByteBudget, headerCharge } from '@muster/base';
+import { type BudgetShare, type ByteBudget, type Clock, headerCharge } from '@muster/base';
 import { holderOf } from './request-body.ts';
 import { gatherUnread } from './unread-body.ts';
 
@@ -16,6 +16,16 @@ type Line = {
   startedBytes: number;
   waitingBytes: number;
   share: BudgetShare | undefined;
+  /** How many requests have started. */
+  started: number;
+  isWatched: boolean;
+};
+
+type LineOptions = {
+  readonly budget: ByteBudget;
+  readonly clock: Clock;
+  /** A connection that is not read is closed if its queue has not moved for between one and two of these. */
+  readonly stalledMs: number;
 };
 
 /**
@@ -23,7 +33,8 @@ type Line = {
  * that reads nothing could make the server buffer hundreds of large responses per connection. It also
  * charges large headers to their client, and keeps bodies compact while they wait.
  */
-export function oneAtATime(listener: Listener, budget: ByteBudget): Listener {
+export function oneAtATime(listener: Listener, options: LineOptions): Listener {
+  const { budget } = options;
   const lines = new WeakMap<Socket, Line>();
   const account = (line: Line, req: IncomingMessage): boolean => {
     const bytes = line.startedBytes + line.waitingBytes;
@@ -31,6 +42,7 @@ export function oneAtATime(listener: Listener, budget: ByteBudget): Listener {
     return line.share?.hold(bytes) ?? true;
   };
   const start = (line: Line, req: IncomingMessage, res: ServerResponse, charge: number): void => {
+    line.started++;
     line.startedBytes = charge;
     if (account(line, req)) listener(req, res);
   };
@@ -42,7 +54,14 @@ export function oneAtATime(listener: Listener, budget: ByteBudget): Listener {
     const { socket } = req;
     const known = lines.get(socket);
     const before = known?.latest;
-    const line = known ?? { latest: res, startedBytes: 0, waitingBytes: 0, share: undefined };
+    const line = known ?? {
+      latest: res,
+      startedBytes: 0,
+      waitingBytes: 0,
+      share: undefined,
+      started: 0,
+      isWatched: false,
+    };
     if (known === undefined) lines.set(socket, line);
     line.latest = res;
     if (before === undefined || before.closed) return start(line, req, res, charge);
@@ -53,6 +72,7 @@ export function oneAtATime(listener: Listener, budget: ByteBudget): Listener {
       if (!socket.destroyed) account(line, req);
     };
     add(WAITING_BYTES + charge);
+    if (!line.isWatched && !socket.destroyed) closeIfStalled(line, socket, options);
     // Node goes on parsing, and keeps the body and the trailers of each queued request.
     const { push } = req;
     req.push = (piece: Buffer | null) => {
@@ -66,6 +86,22 @@ export function oneAtATime(listener: Listener, budget: ByteBudget): Listener {
       start(line, req, res, charge);
     });
   };
+}
+
+/**
+ * Queued requests can pause a connection, and the end of a paused connection goes unnoticed. A watch or a lock at the
+ * head of the queue would then outlive its client for ever.
+ */
+function closeIfStalled(line: Line, socket: Socket, { clock, stalledMs }: LineOptions): void {
+  line.isWatched = true;
+  let { started } = line;
+  const look = (): void => {
+    if (line.started === started && line.waitingBytes > 0 && socket.isPaused()) return void socket.destroy();
+    started = line.started;
+    timer = clock.schedule(stalledMs, look);
+  };
+  let timer = clock.schedule(stalledMs, look);
+  socket.once('close', () => clock.cancel(timer));
 }
 
 /** Accounts for a connection's requests until it closes. */
