@@ -45,7 +45,7 @@ const hello: Hello = {
   to: 2n,
   serverVersion: '0.1.0',
   urls: ['http://10.0.0.1:2380'],
-  epochs: [8n, 9n],
+  epochs: [9n, 8n],
 };
 
 describe('frames', () => {
@@ -132,6 +132,8 @@ describe('the handshake', () => {
       refusal({ epochs: [8n] })?.reason ?? '',
       /has the data of store 8, this member that of store a/,
     );
+    assert.equal(refusal({ epochs: [11n, 10n, 9n] }), undefined, 'it is ahead');
+    assert.equal(refusal({ epochs: [11n, 9n] })?.code, 'other-store', 'it has gone another way');
     assert.equal(refusal({ epochs: [] }), undefined, 'it has nothing yet');
     assert.match(refusal({}, false)?.reason ?? '', /member 1 is not in this member's cluster/);
   });
