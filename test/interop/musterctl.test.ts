@@ -404,7 +404,7 @@ describe('services', { timeout: 120_000 }, () => {
         JSON.stringify(forged).replace('{', '{"weight":1e400,'),
       ]);
       const shown = (await ctl('show', 'forged')).out;
-      assert.match(shown, /^INSTANCE.*\na, , up, unknown, x\\u000a\\u001b\[2K, , none\n$/);
+      assert.match(shown, /^INSTANCE.*\na, , down, unknown, x\\u000a\\u001b\[2K, , none\n$/);
       assert.match((await ctl('pick', 'forged')).err, /^Error: no instance of forged is up, /);
       const watcher = new Child(MUSTERCTL, [`--endpoints=${endpoint}`, 'service', 'watch', 'orders']);
       await watcher.ready(async () => assert.match(watcher.output, /added, a,[^\n]*\nadded, b,/));
