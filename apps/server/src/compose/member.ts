@@ -25,7 +25,7 @@ export async function openMember(startup: Startup, data: MemberData, gateway: Ga
   const { config, logger, runtime, undo } = startup;
   const authPorts = await openAuthPorts(config.auth, memberLog(logger), runtime.refusals);
   let member: Member | undefined;
-  const transport = await openTransport(startup, data, () => member?.machine.epochs ?? []);
+  const transport = await openTransport(startup, data, () => member);
   undo.push(() => new Promise((resolve) => transport.close(resolve)));
   member = createMember(startup, data, transport, gateway);
   await checkEnvironment(config, member.id, member.machine.members());
@@ -100,16 +100,17 @@ function createMember(
 async function openTransport(
   { config, logger, runtime, onTwin }: Startup,
   { identity, start, parts, tls }: MemberData,
-  epochs: () => readonly bigint[],
+  member: () => Member | undefined,
 ): Promise<TcpPeerTransport> {
-  const isNewcomer = parts.place.isCopy || start.joining !== undefined;
+  const isNewcomer = () =>
+    parts.place.isCopy || start.joining !== undefined || member()?.admission.admitted === false;
   const listen = config.listenPeerUrls.map((url) => ({ ...tcpAddress(url), tls: url.startsWith('https:') }));
   try {
     return await TcpPeerTransport.listen({
       clusterId: identity.clusterId,
       id: identity.memberId,
       serverVersion: MUSTER_VERSION,
-      epochs,
+      epochs: () => member()?.machine.epochs ?? [],
       listen,
       // A copy of a member's data must not draw that member's traffic to another address.
       advertised: parts.place.isCopy ? [] : config.advertisePeerUrls,
@@ -118,7 +119,7 @@ async function openTransport(
       snapshots: parts.imageFiles,
       ...(tls.peer && { tls: tls.peer }),
       // If two processes claim one id, only the newcomer exits. The one with the original data keeps running.
-      ...(isNewcomer && onTwin && { onTwin }),
+      onTwin: (reason) => isNewcomer() && onTwin?.(reason),
       onRoundTrip: (peer, ms) => runtime.metrics.observeRoundTrip(idText(peer), ms / 1000),
       log: logger,
     });

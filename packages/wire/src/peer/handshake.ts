@@ -37,7 +37,13 @@ export type Hello = {
   readonly processId?: bigint;
 };
 
-export type Welcome = { readonly version: number; readonly id: NodeId; readonly serverVersion: string };
+export type Welcome = {
+  readonly version: number;
+  readonly id: NodeId;
+  readonly serverVersion: string;
+  /** Identifies the process that answers at the dialled URL. Older versions omit it. */
+  readonly processId?: bigint;
+};
 
 const REFUSALS = [
   'protocol-version',
@@ -104,6 +110,7 @@ export function encodeWelcome(welcome: Welcome): Uint8Array {
     writer.varint(welcome.version);
     writer.u64le(welcome.id);
     writer.text(welcome.serverVersion);
+    if (welcome.processId !== undefined) writer.u64le(welcome.processId);
   });
 }
 
@@ -123,7 +130,9 @@ export function decodeAnswer(frame: Frame): HandshakeAnswer {
   if (frame.type === FRAME.welcome) {
     const version = reader.varint();
     const id = reader.u64le();
-    return { type: 'welcome', welcome: { version, id, serverVersion: readText(reader) } };
+    const serverVersion = readText(reader);
+    const process = reader.hasMore ? { processId: reader.u64le() } : {};
+    return { type: 'welcome', welcome: { version, id, serverVersion, ...process } };
   }
   if (frame.type !== FRAME.refuse) throw new MalformedFrame(`expected a welcome, got frame ${frame.type}`);
   const code = REFUSALS[reader.u8()] ?? 'malformed';

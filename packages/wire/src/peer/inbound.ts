@@ -32,6 +32,8 @@ type InboundHost = {
   onSender(hello: Hello, address: string | undefined): void;
   /** Called when a sender is left without a message connection: it has ended, or a hello has not led to one. */
   onSenderGone(sender: NodeId): void;
+  /** Returns the process that answers at a member's URL, if one does. */
+  processAt(member: NodeId): bigint | undefined;
   /** Encodes the response to a membership query. */
   clusterInfo(): Uint8Array;
   /** Called when the peer's connection ends without a goodbye, or because the peer is stopping. */
@@ -166,8 +168,8 @@ export class Inbound {
       return;
     }
     this.#refused.delete(idText(hello.from));
-    const { id, serverVersion } = env.self;
-    link.write(encodeWelcome({ version: versionSpokenWith(hello), id, serverVersion }));
+    const { id, serverVersion, processId } = env.self;
+    link.write(encodeWelcome({ version: versionSpokenWith(hello), id, serverVersion, processId }));
     link.trust();
     this.#hellos.set(link, hello);
     if (hello.kind === 'snapshot') this.#receiveImage(link, hello.from);
@@ -193,7 +195,8 @@ export class Inbound {
 
   /**
    * Refuses a second process that was started with a running member's data or flags. A restart is different: the old
-   * process's connection has then been silent for a while.
+   * process's connection has then been silent for a while. The process that answers at the member's URL always wins,
+   * because the other one may have connected while it was down.
    */
   #twin({ from, processId }: Hello): Refusal | undefined {
     const { clock, limits } = this.#host.env;
@@ -201,6 +204,7 @@ export class Inbound {
     const known = first && this.#hellos.get(first)?.processId;
     if (first === undefined || known === undefined || processId === undefined || known === processId)
       return undefined;
+    if (processId === this.#host.processAt(from)) return undefined;
     if (clock.nowMs() - first.lastHeardMs >= TWIN_PINGS * limits.pingMs) return undefined;
     const reason =
       `member ${idText(from)} is connected already, by another process at ${first.remoteText}: one of the two runs with ` +

@@ -47,6 +47,7 @@ type State =
       readonly queue: Queue;
       /** The newest protocol version that both sides support. */
       readonly protocol: number;
+      readonly processId: bigint | undefined;
     }
   | { readonly at: 'closed' };
 
@@ -111,6 +112,11 @@ export class Outbound {
 
   get address(): PeerAddress | string {
     return addressOf(this.#routes.usable[0]);
+  }
+
+  /** The process that answers at the peer's URL, if one does. */
+  get processId(): bigint | undefined {
+    return this.#state.at === 'up' ? this.#state.processId : undefined;
   }
 
   get connectedForMs(): number | undefined {
@@ -331,7 +337,8 @@ export class Outbound {
     this.#twinSinceMs = undefined;
     link.trust();
     const queue: Queue = { bytes: 0, messages: 0, batch: undefined, batchMessages: 0, flushing: false };
-    this.#state = { at: 'up', url, link, sinceMs: clock.nowMs(), queue, protocol: welcome.version };
+    const { version: protocol, processId } = welcome;
+    this.#state = { at: 'up', url, link, sinceMs: clock.nowMs(), queue, protocol, processId };
     this.#problem = '';
     log.info({ peer: idText(this.peer), version: welcome.serverVersion }, 'connected to peer');
     this.#report('connected');

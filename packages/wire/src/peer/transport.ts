@@ -92,6 +92,7 @@ export class TcpPeerTransport implements PeerTransport {
         if (this.#cluster.removed.has(sender)) return 'removed';
         return this.#outbound.has(sender) ? 'member' : 'unknown';
       },
+      processAt: (member) => this.#outbound.get(member)?.processId,
       clusterInfo: () => this.#clusterInfo(),
       acquaint: (stranger, urls) => this.#acquaint(stranger, urls.filter(this.#env.mayDial)),
       onSender: ({ from, urls }, address) => {
