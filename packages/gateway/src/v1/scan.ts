@@ -30,19 +30,23 @@ export type Slice = {
   readonly count: number;
 };
 
-/** Yields at least one slice. The number of keys per slice adapts to the size of the entries read so far. */
-export async function* scan(
+/**
+ * Yields at least one slice. The number of keys per slice adapts to the size of the entries read so far. This is no
+ * generator, because a suspended one keeps its last slice, and a scan may wait for its client without being charged.
+ */
+export function scan(
   api: EtcdApi,
   options: ScanOptions,
   limits: GatewayLimits,
   call: CallOptions,
-): AsyncGenerator<Slice, void, void> {
+): AsyncIterableIterator<Slice, undefined> {
   let { key, rangeEnd } = options.span;
   let revision = options.revision ?? 0;
   let left = options.limit ?? Number.POSITIVE_INFINITY;
   let items = 0;
   let bytes = 0;
-  for (;;) {
+  let isDone = false;
+  const read = async (): Promise<Slice> => {
     const size = options.keysOnly ? limits.scanItems : sliceItems(items, bytes, limits);
     const request: RangeRequest = {
       key,
@@ -57,15 +61,21 @@ export async function* scan(
     };
     const { header, kvs, more, count } = await api.range(request, call);
     if (revision === 0) revision = header.revision ?? 0;
-    yield { header, revision, kvs, more, count };
     items += kvs.length;
     left -= kvs.length;
     for (const kv of kvs) bytes += kv.key.length + kv.value.length;
     const last = kvs.at(-1);
-    if (!more || !last || left <= 0) return;
-    if (options.descending) rangeEnd = last.key;
+    if (!more || !last || left <= 0) isDone = true;
+    else if (options.descending) rangeEnd = last.key;
     else key = keyAfter(last.key);
-  }
+    return { header, revision, kvs, more, count };
+  };
+  return {
+    next: async () => (isDone ? { done: true, value: undefined } : { value: await read() }),
+    [Symbol.asyncIterator]() {
+      return this;
+    },
+  };
 }
 
 function sliceItems(items: number, bytes: number, limits: GatewayLimits): number {
