@@ -116,6 +116,16 @@ test('snapshots that match nothing give way to other work', async () => {
   for (const { told } of all) assert.deepEqual(new Set(told), new Set(['snapshot of 0']));
 });
 
+test('the slice of a snapshot is charged while it waits for its turn, also on a socket', async () => {
+  const { clock, context, write, crowd } = setup();
+  await write(120);
+  await crowd({ snapshot: true });
+  await nextIteration();
+  assert.ok(context.budget.used > 40 * 8 * 200, `${context.budget.used} bytes`);
+  await clock.settle();
+  assert.equal(context.budget.used, 0);
+});
+
 test('a subscription that waits for its turn claims no progress, and then misses nothing', async () => {
   const { clock, context, write, subscribe, crowd } = setup();
   const { feed, told } = await subscribe('eu', {}, 'b');

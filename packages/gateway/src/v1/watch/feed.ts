@@ -10,7 +10,7 @@ import {
   type Steps,
 } from '@muster/base';
 import { type GapReason, KvError } from '@muster/contract';
-import { chargeForEvents } from '@muster/etcd';
+import { bytesOf, chargeForEvents } from '@muster/etcd';
 import type {
   CallOptions,
   KeyValue,
@@ -393,14 +393,20 @@ export class Feed {
   async #sendSnapshot(replace: boolean, onSubscribed?: () => void): Promise<number> {
     const { api, limits, pace } = this.#context;
     const { span, keysOnly } = this.#selection;
-    const call: CallOptions = { ...this.#options.call, signal: this.#abort.signal };
+    // The feed pays for a slice while it is read and sent, because a socket has no request that could.
+    const hold = (bytes: number): void => void this.#held.hold(bytes);
+    const owner = Object.assign(
+      streamCaller(this.#outlet.holder, () => this.#closed),
+      { hold },
+    );
+    const call: CallOptions = { ...this.#options.call, caller: owner, signal: this.#abort.signal };
     const slices = scan(api, { span, keysOnly }, limits, call);
-    const owner = streamCaller(this.#outlet.holder, () => this.#closed);
     let revision = 0;
     const sendSlice = async (): Promise<boolean> => {
       await this.#room();
       if (this.#closed) return false;
       const { value: slice } = await slices.next();
+      if (slice) hold(bytesOf(slice.kvs));
       if (this.#closed || !slice) return false;
       revision = slice.revision;
       if (!this.#subscribed) {
@@ -411,9 +417,7 @@ export class Feed {
       await pace.run(owner, this.#sendItems(slice, replace));
       return slice.more && !this.#closed;
     };
-    // The store charges the caller for what it reads, and the request that would release it has long been answered.
-    const release = () => call.caller?.hold?.(0);
-    while (await this.#outlet.turns.run(undefined, () => sendSlice().finally(release))) {}
+    while (await this.#outlet.turns.run(undefined, () => sendSlice().finally(() => hold(0)))) {}
     return revision;
   }
 
