@@ -51,11 +51,16 @@ function setup() {
       event: (event) => look(selection.event(event)),
     };
   };
-  const subscribe = async (zone: string, options: Partial<FeedOptions> = {}, address = 'a') => {
+  const subscribe = async (
+    zone: string,
+    options: Partial<FeedOptions> = {},
+    address = 'a',
+    hasRoom = true,
+  ) => {
     const told: (string | number)[] = [];
     const outlet: Outlet = {
       readyForRevision: () => true,
-      hasRoom: true,
+      hasRoom,
       turns: new FairTurns(1),
       holder: { address, connection: {} },
       subscribed() {},
@@ -121,8 +126,17 @@ test('the slice of a snapshot is charged while it waits for its turn, also on a 
   await write(120);
   await crowd({ snapshot: true });
   await nextIteration();
-  assert.ok(context.budget.used > 40 * 8 * 200, `${context.budget.used} bytes`);
+  assert.ok(context.budget.used > 50 * 4096 + 40 * 8 * 200, `${context.budget.used} bytes`);
   await clock.settle();
+  assert.equal(context.budget.used, 0);
+});
+
+test('a snapshot that waits for its client is charged, because no limit on watches counts it yet', async () => {
+  const { clock, context, subscribe } = setup();
+  const { feed } = await subscribe('eu', { snapshot: true }, 'a', false);
+  await clock.settle();
+  assert.ok(context.budget.used > 0);
+  feed.close();
   assert.equal(context.budget.used, 0);
 });
 

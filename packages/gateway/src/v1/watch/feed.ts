@@ -62,6 +62,8 @@ type Pending = { readonly revisions: readonly EncodedRevision[]; readonly at: nu
 const GROUP_BYTES = 256 * 1024;
 /** An encoded batch of this size is sent without waiting for a turn, and is not charged while it waits for one. */
 const SMALL_BYTES = 16 * 1024;
+/** What an unfinished snapshot keeps besides its slice. It has no watch yet, so the limit on those does not bound it. */
+const SNAPSHOT_BYTES = 4096;
 
 /** Splits the entries into groups of about `GROUP_BYTES`. Returns at least one group. */
 function groupsOf(kvs: readonly KeyValue[]): KeyValue[][] {
@@ -394,7 +396,7 @@ export class Feed {
     const { api, limits, pace } = this.#context;
     const { span, keysOnly } = this.#selection;
     // The feed pays for a slice while it is read and sent, because a socket has no request that could.
-    const hold = (bytes: number): void => void this.#held.hold(bytes);
+    const hold = (bytes: number): void => void this.#held.hold(SNAPSHOT_BYTES + bytes);
     const owner = Object.assign(
       streamCaller(this.#outlet.holder, () => this.#closed),
       { hold },
@@ -417,7 +419,12 @@ export class Feed {
       await pace.run(owner, this.#sendItems(slice, replace));
       return slice.more && !this.#closed;
     };
-    while (await this.#outlet.turns.run(undefined, () => sendSlice().finally(() => hold(0)))) {}
+    hold(0);
+    try {
+      while (await this.#outlet.turns.run(undefined, () => sendSlice().finally(() => hold(0)))) {}
+    } finally {
+      this.#held.hold(0);
+    }
     return revision;
   }
 
