@@ -201,7 +201,8 @@ export class Feed {
     this.#encoding = undefined;
     this.#held.close();
     this.#handle?.cancel();
-    this.#abort.abort();
+    // Without a reason, `abort` builds an error and its stack trace, and very many feeds can close at once.
+    this.#abort.abort(0);
     this.#wake();
   }
 
