@@ -121,8 +121,13 @@ describe('a member fails behind a proxy', { skip: !NGINX || !HAPROXY }, () => {
       request.url === '/v1/reset' ? request.socket.destroy() : answer.end(),
     );
     const servers = [0, 1, 2].map(() =>
-      createHttp2Server(({ url, stream }, answer) =>
-        url === '/reset' ? stream.on('error', () => {}).close(1) : answer.end(),
+      // A body that arrives after its stream has ended could disturb the connection that the next call uses.
+      createHttp2Server((request, answer) =>
+        request
+          .resume()
+          .on('end', () =>
+            request.url === '/reset' ? request.stream.on('error', () => {}).close(1) : answer.end(),
+          ),
       ).listen(0, '127.0.0.1'),
     );
     await Promise.all(servers.map((server) => once(server, 'listening')));
@@ -138,8 +143,14 @@ describe('a member fails behind a proxy', { skip: !NGINX || !HAPROXY }, () => {
         await fetch(`${proxy.url}/v1/reset`).catch(() => {});
         await grpcAnswer(proxy, { ':path': '/reset' });
       }
-      assert.equal((await fetch(`${proxy.url}/v1/kv/k`)).status, 200, proxy.name);
-      assert.equal((await grpcAnswer(proxy, { ':path': '/call' }))?.[':status'], 200, proxy.name);
+      for (const call of [
+        async () => (await fetch(`${proxy.url}/v1/kv/k`).catch(() => undefined))?.status,
+        async () => (await grpcAnswer(proxy, { ':path': '/call' }))?.[':status'],
+      ]) {
+        // One call may meet a connection that a reset has broken. A proxy that has given up its members fails both.
+        const statuses = [await call(), await call()];
+        assert.ok(statuses.includes(200), `${proxy.name}: ${statuses}\n${proxy.log()}`);
+      }
     }
   });
 
