@@ -79,8 +79,9 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
   for (let i = prefix.length - 1; i >= 0; i--) {
     const byte = prefix[i] as number;
     if (byte < 0xff) {
-      // The `slice` of a Node Buffer would not copy.
-      const end = new Uint8Array(prefix.subarray(0, i + 1));
+      // The `slice` of a Node Buffer would not copy, and `subarray` would move a short array out of the heap.
+      const end = new Uint8Array(i + 1);
+      for (let at = 0; at < i; at++) end[at] = prefix[at] as number;
       end[i] = byte + 1;
       return end;
     }
