@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { FairTurns, ManualClock, Prng, utf8 } from '@muster/base';
+import { ByteBudget, FairTurns, ManualClock, Prng, utf8 } from '@muster/base';
 import { countParses } from '../../../test/parses.ts';
 import { StoreApi } from '../../../test/store-api.ts';
 import { gatewayLimits } from '../../limits.ts';
@@ -35,11 +35,11 @@ class WorkClock extends ManualClock {
   }
 }
 
-function setup() {
+function setup(budget = new ByteBudget()) {
   const clock = new WorkClock();
   const api = new StoreApi(clock);
   const log = { debug() {}, info() {}, warn() {} };
-  const context = new V1Context({ api, clock, prng: new Prng(1), limits: gatewayLimits(), log });
+  const context = new V1Context({ api, clock, prng: new Prng(1), limits: gatewayLimits(), log, budget });
   const counted = (selection: Selection): Selection => {
     const look = <T>(result: T): T => {
       clock.looks++;
@@ -126,7 +126,7 @@ test('the slice of a snapshot is charged while it waits for its turn, also on a 
   await write(120);
   await crowd({ snapshot: true });
   await nextIteration();
-  assert.ok(context.budget.used > 50 * 4096 + 40 * 8 * 200, `${context.budget.used} bytes`);
+  assert.ok(context.budget.used > 50 * 16_384 + 40 * 8 * 200, `${context.budget.used} bytes`);
   await clock.settle();
   assert.equal(context.budget.used, 0);
 });
@@ -138,6 +138,18 @@ test('a snapshot that waits for its client is charged, because no limit on watch
   assert.ok(context.budget.used > 0);
   feed.close();
   assert.equal(context.budget.used, 0);
+});
+
+test('waiting snapshots cannot fill the heap with small objects: 8 MiB of budget hold 512 of them', async () => {
+  const { clock, subscribe } = setup(new ByteBudget(8 * 1024 * 1024));
+  const flood = await Promise.all(
+    Array.from({ length: 2000 }, () => subscribe('eu', { snapshot: true }, 'a', false)),
+  );
+  const other = await subscribe('eu', { snapshot: true }, 'b');
+  await clock.settle();
+  const waiting = flood.filter(({ told }) => !told.includes('TOO_MANY_REQUESTS')).length;
+  assert.ok(waiting > 400 && waiting <= 512, `${waiting} wait`);
+  assert.deepEqual(other.told, ['snapshot of 0']);
 });
 
 test('a subscription that waits for its turn claims no progress, and then misses nothing', async () => {

@@ -62,8 +62,11 @@ type Pending = { readonly revisions: readonly EncodedRevision[]; readonly at: nu
 const GROUP_BYTES = 256 * 1024;
 /** An encoded batch of this size is sent without waiting for a turn, and is not charged while it waits for one. */
 const SMALL_BYTES = 16 * 1024;
-/** What an unfinished snapshot keeps besides its slice. It has no watch yet, so the limit on those does not bound it. */
-const SNAPSHOT_BYTES = 4096;
+/**
+ * The charge for an unfinished snapshot besides its slice. It has no watch yet, so the limit on those does not bound it.
+ * It keeps a quarter of this, but in many small objects, and a budget full of those makes garbage collections long.
+ */
+const SNAPSHOT_BYTES = 16 * 1024;
 
 /** Splits the entries into groups of about `GROUP_BYTES`. Returns at least one group. */
 function groupsOf(kvs: readonly KeyValue[]): KeyValue[][] {
@@ -81,6 +84,8 @@ function groupsOf(kvs: readonly KeyValue[]): KeyValue[][] {
 }
 
 const REPLACED = 'the store was replaced by another one: reconnect with the last cursor';
+/** One eviction can end thousands of feeds, and building an error for each would take most of its time. */
+const EVICTED = new KvError('TOO_MANY_REQUESTS');
 
 export class Feed {
   readonly #context: V1Context;
@@ -117,7 +122,7 @@ export class Feed {
     this.#selection = selection;
     this.#outlet = outlet;
     this.#options = options;
-    this.#held = context.budget.share(outlet.holder, () => this.#end(new KvError('TOO_MANY_REQUESTS')));
+    this.#held = context.budget.share(outlet.holder, () => this.#end(EVICTED));
   }
 
   /** All events up to this revision have reached the outlet. It is `undefined` during a snapshot. */
@@ -212,9 +217,7 @@ export class Feed {
     const length = span.key.length + (span.rangeEnd?.length ?? 0) + shape.length;
     const bytes = keyCharge(length) + headerCharge([this.#options.call.token ?? '']);
     if (bytes === 0 || this.#closed) return true;
-    this.#retained ??= this.#context.budget.share(this.#outlet.holder, () =>
-      this.#end(new KvError('TOO_MANY_REQUESTS')),
-    );
+    this.#retained ??= this.#context.budget.share(this.#outlet.holder, () => this.#end(EVICTED));
     return this.#retained.hold(bytes);
   }
 
