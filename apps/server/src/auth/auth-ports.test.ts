@@ -107,6 +107,13 @@ describe('signed tokens', () => {
     });
   }
 
+  test('a token with padding or spaces in its signature is refused, so its copies cannot fill the cache', async () => {
+    const tokens = await open(`jwt,priv-key=${file('padded', 'secret')},sign-method=HS256`);
+    const token = await tokens.sign({ username: 'ann', revision: 7 });
+    for (const copy of [token.padEnd(60_000), `${token}=`, `${token.slice(0, -3)}\t${token.slice(-3)}`])
+      assert.equal((await tokens.verify(copy)) ?? tokens.recall(copy), undefined);
+  });
+
   test('HS256: with the shared secret, and nobody signs with the public key of another method', async () => {
     const secret = file('secret', 'a shared secret of at least 32 bytes, says the standard');
     const tokens = await open(`jwt,priv-key=${secret},sign-method=HS256`);

@@ -8,6 +8,8 @@ import type { SignMethod, TokenOptions } from './token-options.ts';
 
 /** The size of the cache that saves verifying a token's signature on every call. */
 const VERIFIED_MAX = 8192;
+/** The library ignores spaces and padding in a signature, so one token could be sent in endless, long spellings. */
+const COMPACT_FORM = /^[\w-]+\.[\w-]+\.[\w-]+$/;
 
 type Verified = { readonly claims: TokenClaims; readonly endMs: number };
 type Keys = { readonly verifying: KeyObject; readonly signing: KeyObject | undefined };
@@ -68,6 +70,7 @@ export class JwtTokens implements SignedTokens {
   }
 
   async verify(token: string): Promise<TokenClaims | undefined> {
+    if (!COMPACT_FORM.test(token)) return undefined;
     try {
       const { payload } = await jwtVerify(token, this.#keys.verifying, { algorithms: [this.#method] });
       const { username, revision, exp, muster_epoch: epoch } = payload;
