@@ -22,6 +22,7 @@ export function tlsConfigOf(values: FlagValues, port: Port, warnings: string[]):
   const urls = settings.urls.filter(isSecure);
   const hasFiles = settings.files.cert !== undefined && settings.files.key !== undefined;
   const prefix = port === 'client' ? '' : 'peer-';
+  warnIfUnchecked(port, settings, hasFiles || settings.auto, warnings);
   if (!hasFiles && !settings.auto) {
     refuseHttps(port, settings.own, values['listen-metrics-urls']);
     if (settings.files.cert !== undefined || settings.files.key !== undefined) {
@@ -60,6 +61,20 @@ export function tlsConfigOf(values: FlagValues, port: Port, warnings: string[]):
     },
     selfSignedYears: !hasFiles && settings.auto ? values['self-signed-cert-validity'] : undefined,
   };
+}
+
+/** etcd starts with these flags too, but an operator must learn that they keep nobody out. */
+function warnIfUnchecked(port: Port, settings: Settings, hasTls: boolean, warnings: string[]): void {
+  const { requireCertificate, names, hosts } = settings;
+  const prefix = port === 'client' ? '' : 'peer-';
+  const open = `no ${port} is asked for a certificate, so anybody may connect`;
+  if (requireCertificate && !hasTls) {
+    warnings.push(
+      `${open}: checking certificates needs https URLs, --${prefix}cert-file and --${prefix}key-file`,
+    );
+  } else if (!requireCertificate && names.length + hosts.length > 0) {
+    warnings.push(`${open}: the allowed names keep others out only with --${prefix}trusted-ca-file`);
+  }
 }
 
 type Settings = {

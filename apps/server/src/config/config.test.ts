@@ -395,6 +395,19 @@ describe('TLS in the flags', () => {
     }
   });
 
+  it('warns of flags that seem to require certificates while none is asked for', () => {
+    const peers = '--listen-peer-urls=https://127.0.0.1:2 --peer-cert-file=c --peer-key-file=k';
+    for (const [flags, expected] of [
+      ['--client-cert-auth --trusted-ca-file=ca', /^no client is asked for a certificate.*--cert-file/],
+      ['--peer-client-cert-auth', /^no peer is asked for a certificate.*--peer-cert-file/],
+      [`${peers} --peer-cert-allowed-cn=a`, /^no peer is asked for a certificate.*--peer-trusted-ca-file/],
+    ] as const) {
+      const warnings: string[] = [];
+      configOf(readCommandLine(flags.split(' '), {}), warnings);
+      assert.match(warnings.join(), expected);
+    }
+  });
+
   it('warns of plain URLs beside certificates', () => {
     const warnings: string[] = [];
     configOf(readCommandLine(`${CLIENTS} ${pair}`.split(' '), {}), warnings);
