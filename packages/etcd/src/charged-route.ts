@@ -3,7 +3,7 @@ import type { UnaryRoute } from './routes.ts';
 import { tooManyRequests } from './status.ts';
 
 /** Shorter requests are bounded well enough by the limits on pending reads and writes. */
-const FREE_BYTES = 16 * 1024;
+export const FREE_BYTES = 16 * 1024;
 
 /** Returns a route that charges one request of `length` bytes to its client for as long as the store works on it. */
 export function chargedRoute(

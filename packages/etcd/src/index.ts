@@ -1,4 +1,4 @@
-export { chargedRoute } from './charged-route.ts';
+export { chargedRoute, FREE_BYTES } from './charged-route.ts';
 export { JSON_LINES, PROTOBUF_FRAMES } from './encoding.ts';
 export { chained } from './event-chain.ts';
 export { errorBody, streamErrorBody } from './json/errors.ts';

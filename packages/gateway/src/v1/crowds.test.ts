@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ByteBudget, ManualClock, utf8 } from '@muster/base';
+import { ByteBudget, deferred, ManualClock, utf8 } from '@muster/base';
 import { KvError, servicesPrefix } from '@muster/contract';
 import type { CallOptions, RangeRequest } from '@muster/kv';
 import { putJson, testV1 } from '../../test/v1-harness.ts';
@@ -100,15 +100,18 @@ test('large values that wait for their turn to be sent count against the budget'
   const key = '/muster/default/services/big/i';
   const value = utf8(JSON.stringify({ url: 'http://a', metadata: { a: 'x'.repeat(200_000) } }));
   await api.put({ key: utf8(key), value });
-  const statusesOf = async (path: string, init?: RequestInit) => {
-    const responses = await Promise.all(Array.from({ length: 20 }, () => ask(path, init)));
+  const statusesOf = async (path: string) => {
+    const responses = await Promise.all(Array.from({ length: 20 }, () => ask(path)));
     assert.equal(budget.used, 0);
     return [...new Set(responses.map(({ status }) => status))].sort();
   };
   for (const path of [`/v1/kv/${key}`, '/v1/services/big/instances/i'])
     assert.deepEqual(await statusesOf(path), [200, 429], path);
-  const put = { method: 'PUT', body: value as Uint8Array<ArrayBuffer> };
-  assert.deepEqual(await statusesOf(`/v1/kv/${key}?prev=true`, put), [200], 'a write has taken effect');
+  const keys = Array.from({ length: 20 }, (_, i) => `k${i}`);
+  for (const each of keys) await api.put({ key: utf8(each), value });
+  const puts = keys.map((each) => ask(`/v1/kv/${each}?prev=true`, { method: 'PUT', body: 'x' }));
+  for (const { status } of await Promise.all(puts)) assert.equal(status, 200, 'a write has taken effect');
+  assert.equal(budget.used, 0);
 });
 
 for (const [name, path, init] of [
@@ -187,4 +190,32 @@ test('a large value is sent as JSON in parts, because its escapes take six times
     const body = JSON.parse(Buffer.concat(parts).toString());
     assert.ok((body.items?.[0] ?? body.results?.[0].put.prev ?? body).value === value, path);
   }
+});
+
+test('a long body counts against the budget for as long as its call waits for the store', async () => {
+  const budget = new ByteBudget(8_000_000);
+  const [arrived, leader] = [deferred<void>(), deferred<void>()];
+  const { ask } = testV1({
+    deps: { budget },
+    wrap: (api) => {
+      const grant = api.leaseGrant.bind(api);
+      api.leaseGrant = async (...given) => {
+        arrived.resolve();
+        await leader.promise;
+        return grant(...given);
+      };
+      return api;
+    },
+  });
+  const init = { ...putJson({}, 'POST'), body: '{"ttl":5}'.padEnd(1_000_000) };
+  const grant = () => ask('/v1/leases', init);
+  const first = grant();
+  await arrived.promise;
+  assert.equal(budget.used, 1_000_000);
+  const others = Array.from({ length: 10 }, grant);
+  assert.equal((await Promise.race(others)).status, 429);
+  leader.resolve();
+  assert.ok((await first).ok);
+  await Promise.all(others);
+  assert.equal(budget.used, 0);
 });

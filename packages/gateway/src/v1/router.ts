@@ -1,6 +1,6 @@
 import { runSteps, type Steps, slicesOf, utf8 } from '@muster/base';
 import { KvError, type OpenApiOperations, parseDurationMs } from '@muster/contract';
-import { callWhenDecoded, LONG_REQUEST_BYTES } from '@muster/etcd';
+import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { Context, Hono } from 'hono';
 import { HttpCaller } from '../middleware/http-caller.ts';
@@ -42,6 +42,7 @@ export class V1Request<Op extends OperationId> {
   readonly #context: V1Context;
   readonly #validator: OperationValidator;
   readonly #caller: HttpCaller | undefined;
+  #releaseBody: (() => void) | undefined;
 
   constructor(hono: Context, context: V1Context, validator: OperationValidator) {
     this.hono = hono;
@@ -64,8 +65,9 @@ export class V1Request<Op extends OperationId> {
     this.call = this.#caller === undefined ? asked : { ...asked, caller: this.#caller };
   }
 
-  /** Releases the budget held for the request's reads. Called when the handler is done. */
+  /** Releases the budget held for the request's body and reads. Called when the handler is done. */
   over(): void {
+    this.#releaseBody?.();
     this.#caller?.hold(0);
   }
 
@@ -85,7 +87,14 @@ export class V1Request<Op extends OperationId> {
   /** Reads a body of up to `limit` bytes. Rejects as `readBody` does, or with 401 if a long one has no valid login. */
   async bytes(limit = this.#context.limits.bodyBytes): Promise<Uint8Array> {
     if (limit > ANONYMOUS_BYTES && this.#mayBeLong()) await this.#requireLogin();
-    return readBody(this.hono, { maxBytes: limit, budget: this.#context.budget, clock: this.#context.clock });
+    const { budget, clock } = this.#context;
+    const address = this.#caller?.address ?? '';
+    const body = await readBody(this.hono, { maxBytes: limit, budget, clock });
+    if (body.length <= FREE_BYTES) return body;
+    // The body stays in memory while its call waits for the store, even if the client leaves.
+    this.#releaseBody = budget.reserve(address, body.length);
+    if (this.#releaseBody === undefined) throw new KvError('TOO_MANY_REQUESTS');
+    return body;
   }
 
   /** A body without a content type is never parsed, and most such requests have none. */
