@@ -1,5 +1,6 @@
 /** Collects reports on observers from the other members' gateways. */
-import { type Slices, utf8, utf8Text } from '@muster/base';
+import { type Owner, OwnerQueue, type Slices, utf8, utf8Text } from '@muster/base';
+import { KvError } from '@muster/contract';
 import type { ObserverQuestion, ObserverReport, Observers } from './observers.ts';
 
 /** Asks all other members. `answer` is `undefined` if a member times out or does not understand the question. */
@@ -15,41 +16,55 @@ type Answers = readonly {
 /** Questions are keyed by kind, so that later versions can add others. */
 type Asked = { readonly observers?: readonly ObserverQuestion[] };
 
-type Message = { readonly questions: ObserverQuestion[]; readonly answers: Promise<Answers> };
+type Reports = readonly { readonly member: string; readonly report: ObserverReport | undefined }[];
+
+type Waiting = {
+  readonly question: ObserverQuestion;
+  readonly client: Owner;
+  readonly resolve: (reports: Reports) => void;
+  readonly reject: (error: unknown) => void;
+};
 
 /** Bounds one message, so that its answer comes before the member who asks gives up. */
 const QUESTIONS_MAX = 32;
 /** Each member has one message in flight, so only messages that it has given up can exceed this number. */
 const ANSWERING_MAX = 16;
 
-/** Keeps one message in flight. Questions that arrive meanwhile are batched into the next. */
+/** Keeps one message in flight. Questions that arrive meanwhile wait for the next ones, and their clients take turns. */
 export class OtherObservers {
   readonly #askOthers: AskOthers;
-  #next: Message | undefined;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #waiting = new OwnerQueue<Waiting>();
+  #isSending = false;
 
   constructor(askOthers: AskOthers) {
     this.#askOthers = askOthers;
   }
 
-  async ask(
-    question: ObserverQuestion,
-  ): Promise<readonly { readonly member: string; readonly report: ObserverReport | undefined }[]> {
-    const next = this.#next ?? this.#begin();
-    const at = next.questions.push(question) - 1;
-    if (next.questions.length === QUESTIONS_MAX) this.#next = undefined;
-    return (await next.answers).map(({ member, reports }) => ({ member, report: reports?.[at] }));
+  /** Rejects with CANCELED if the client leaves before its turn, so the open requests bound what waits. */
+  ask(question: ObserverQuestion, client: Owner): Promise<Reports> {
+    for (const { reject } of this.#waiting.sweep((one) => one.client.over === true))
+      reject(new KvError('CANCELED'));
+    return new Promise((resolve, reject) => {
+      this.#waiting.push(client, { question, client, resolve, reject });
+      if (this.#isSending) return;
+      this.#isSending = true;
+      queueMicrotask(() => void this.#sendAll());
+    });
   }
 
-  #begin(): Message {
-    const questions: ObserverQuestion[] = [];
-    const answers = this.#last.then(() => {
-      if (this.#next?.questions === questions) this.#next = undefined;
-      return this.#send(questions);
-    });
-    this.#last = answers.catch(() => {});
-    this.#next = { questions, answers };
-    return this.#next;
+  async #sendAll(): Promise<void> {
+    while (this.#waiting.size > 0) {
+      const length = Math.min(this.#waiting.size, QUESTIONS_MAX);
+      const batch = Array.from({ length }, () => this.#waiting.shift() as Waiting);
+      try {
+        const answers = await this.#send(batch.map(({ question }) => question));
+        for (const [at, { resolve }] of batch.entries())
+          resolve(answers.map(({ member, reports }) => ({ member, report: reports?.[at] })));
+      } catch (error) {
+        for (const { reject } of batch) reject(error);
+      }
+    }
+    this.#isSending = false;
   }
 
   async #send(observers: readonly ObserverQuestion[]): Promise<Answers> {

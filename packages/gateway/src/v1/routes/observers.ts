@@ -1,5 +1,5 @@
 /** `/v1/services/{name}/observers` lists a service's callers and whether they have seen its latest change. */
-import { deferred, type Holder, networkOf, Shares, slicesOf } from '@muster/base';
+import { deferred, networkOf, type Owner, Shares, slicesOf } from '@muster/base';
 import { KvError, type ObserverList } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
 import { holderIn } from '../../middleware/request-body.ts';
@@ -51,7 +51,7 @@ export class ObserversRoute {
     const { waitMs = 0 } = waitOf(request);
     const ns = namespaceOf(request);
     const service = request.path('name');
-    const holder = holderIn(request.hono);
+    const holder = request.call.caller ?? holderIn(request.hono);
     const first = await this.#newestChange(ns, service, request);
     const revision = request.query.revision ?? first.revision;
     let { header } = first;
@@ -86,7 +86,7 @@ export class ObserversRoute {
   /** Polls until all known clients have seen the change, the time is up, the client leaves or the server stops. */
   async #hold(
     question: ObserverQuestion,
-    holder: Holder,
+    holder: Owner,
     waitMs: number,
     request: ObserversRequest,
   ): Promise<void> {
@@ -117,7 +117,11 @@ export class ObserversRoute {
   }
 
   /** Returns the function that frees the place. It is not a stream's place, since anybody's watches can fill those. */
-  #takePlace({ ns, service }: ObserverQuestion, { address }: Holder, token: string | undefined): () => void {
+  #takePlace(
+    { ns, service }: ObserverQuestion,
+    { address = '' }: Owner,
+    token: string | undefined,
+  ): () => void {
     const name = `${ns}/${service}`;
     // A token whose user a member does not know may be invented. A stand-alone gateway takes each token for a user.
     const user = token && (this.#userOf ? this.#userOf(token) : token);
@@ -134,8 +138,8 @@ export class ObserversRoute {
     };
   }
 
-  async #look(question: ObserverQuestion, holder: Holder): Promise<Found> {
-    const others = await this.#others?.ask(question);
+  async #look(question: ObserverQuestion, holder: Owner): Promise<Found> {
+    const others = await this.#others?.ask(question, holder);
     const slices = slicesOf(this.#context.clock);
     await slices.turn(holder);
     const reports = await slices.run(this.#table.reports([question]), holder);
