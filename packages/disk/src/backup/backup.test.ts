@@ -524,3 +524,12 @@ test('a backup is written from one buffer, and sent in reads that each fit into 
   assert.equal(written.size, 1);
   assert.ok(longestRead <= 128 * 1024, `${longestRead} bytes were read at once`);
 });
+
+test('a restore does not hold thousands of large values in memory at once', async (t) => {
+  const from = site(t);
+  for (let i = 0; i < 20; i++) apply(from, put(`k${i}`, new Uint8Array(1024 * 1024)));
+  const flushed: number[] = [];
+  const options = restoreOptions(from, await save(from));
+  await restoreSnapshot({ ...options, onProgress: (records) => flushed.push(records) });
+  assert.ok((flushed[0] as number) < 20, `the first flush came after ${flushed[0]} records`);
+});

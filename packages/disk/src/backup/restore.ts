@@ -13,8 +13,9 @@ import { nodeFs } from '../node-fs.ts';
 import { openWal } from '../wal/open.ts';
 import { checkHash, openBolt, SnapshotRefused } from './status.ts';
 
-/** Records per flush. */
+/** The engine keeps records in memory until a flush, which comes when either limit is reached. */
 const BATCH_RECORDS = 2000;
+const BATCH_BYTES = 16 * 1024 * 1024;
 /** A restored member starts as in etcd: at term 1, with an index equal to the number of members. */
 const TERM = 1;
 
@@ -184,12 +185,16 @@ async function importBuckets(
   settle: () => Promise<void>,
 ): Promise<void> {
   let hasKeys = false;
+  let bytes = 0;
   for (const { name, entries } of file.buckets()) {
     const bucket = name.toString('latin1');
     hasKeys ||= bucket === 'key';
     for (const [key, value] of entries()) {
       into.add(bucket, key, value);
-      if (into.records % BATCH_RECORDS === 0) await settle();
+      bytes += key.length + value.length;
+      if (into.records % BATCH_RECORDS !== 0 && bytes < BATCH_BYTES) continue;
+      await settle();
+      bytes = 0;
     }
   }
   if (!hasKeys) throw new BackendDamaged('the database has no bucket "key": etcd has not written it');
