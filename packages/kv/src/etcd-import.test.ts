@@ -88,3 +88,15 @@ test('members restored from different backups do not know each other, at the sam
     'what the member was that wrote it counts for nothing',
   );
 });
+
+test('a counter that the next write would take beyond 2^53 is damage, since that write would end every member', () => {
+  const imported = (bucket: string, key: Uint8Array, value: Uint8Array) => () => {
+    const into = new BackendImport(new MemoryEngine());
+    into.add(bucket, key, value);
+    into.finish({ members: [] });
+  };
+  const kv = { key: utf8('k'), value: utf8('v'), createRevision: 2, modRevision: 2, lease: 0n };
+  const record = etcdKeyValue({ ...kv, version: Number.MAX_SAFE_INTEGER }, false);
+  assert.throws(imported('key', Uint8Array.of(...u64(2n), 0x5f, ...u64(0n)), record), BackendDamaged);
+  assert.throws(imported('auth', utf8('authRevision'), u64(2n ** 53n - 1n)), BackendDamaged);
+});

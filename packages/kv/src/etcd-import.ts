@@ -2,7 +2,7 @@
 import { concatBytes, crc32c, utf8Text } from '@muster/base';
 import type { Engine, Entry } from './engine.ts';
 import { authStateRecord, roleRecord, userRecord } from './etcd-auth.ts';
-import { BackendDamaged } from './etcd-proto.ts';
+import { BackendDamaged, COUNTER_MAX } from './etcd-proto.ts';
 import { parseAlarm, parseKeyValue, parseLease, parseRevisionKey } from './etcd-records.ts';
 import { attachmentKey, leaseOfAttachment } from './lease-table.ts';
 import { decodeHead, encodeChange, encodeHead, type KeyHead, nextHead } from './records.ts';
@@ -22,8 +22,6 @@ import {
 import type { KeyValue, MemberInfo } from './types.ts';
 
 const NOTHING = new Uint8Array(0);
-/** A larger revision means a damaged file. Further writes would also come close to unsafe integers. */
-const REVISION_MAX = 2 ** 52;
 /** The buckets that identify a store's content. The others describe the member that wrote the file. */
 const CONTENT: readonly string[] = ['key', 'lease', 'auth', 'authUsers', 'authRoles'];
 /** Attachments collected before they are removed. */
@@ -98,7 +96,7 @@ export class BackendImport {
         `compacted at revision ${target}, but the newest revision is ${currentRevision}`,
       );
     }
-    if (currentRevision > REVISION_MAX) {
+    if (currentRevision > COUNTER_MAX) {
       throw new BackendDamaged(`revision ${currentRevision} is too large`);
     }
     const isDone = target === this.#finished;
@@ -136,6 +134,11 @@ export class BackendImport {
   #change(at: Revision & { readonly deleted: boolean }, kv: KeyValue): void {
     if (!at.deleted && kv.modRevision !== at.main) {
       throw new BackendDamaged(`the record of revision ${at.main} has mod revision ${kv.modRevision}`);
+    }
+    if (kv.version > COUNTER_MAX) {
+      throw new BackendDamaged(
+        `the record of revision ${at.main} has version ${kv.version}, which is too large`,
+      );
     }
     const engine = this.#engine;
     const record = engine.get('keys', kv.key);

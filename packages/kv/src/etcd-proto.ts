@@ -6,6 +6,9 @@ const FIXED64 = 1;
 const BYTES = 2;
 const FIXED32 = 5;
 
+/** A larger revision or version means a damaged file. Further writes would also come close to unsafe integers. */
+export const COUNTER_MAX = 2 ** 52;
+
 /** The bytes are not a valid etcd record. The message says what is wrong. */
 export class BackendDamaged extends Error {
   override readonly name = 'BackendDamaged';

@@ -147,3 +147,23 @@ test('the meta page of the other transaction serves when one is damaged', () => 
     assert.deepEqual(read(file), content);
   }
 });
+
+test('entries or pages that overlap are refused, since a small file could stand for any amount of data', () => {
+  const whole = write([['a', some(new Prng(3), 900)]]);
+  const leaf = [...Array(whole.length / PAGE_BYTES).keys()].find(
+    (id) =>
+      id > 2 && whole.readUInt16LE(id * PAGE_BYTES + 8) === 2 && whole.readUInt16LE(id * PAGE_BYTES + 10) > 1,
+  ) as number;
+  const grown = (offset: number) => {
+    const file = Buffer.from(whole);
+    const at = leaf * PAGE_BYTES + offset;
+    file.writeUInt32LE(file.readUInt32LE(at) + 1, at);
+    return file;
+  };
+  const [overflow, firstValueLength] = [12, 28];
+  assert.throws(() => void read(grown(firstValueLength)), {
+    name: 'BoltDamaged',
+    message: /entry 1 overlaps/,
+  });
+  assert.throws(() => void read(grown(overflow)), { name: 'BoltDamaged', message: /is used twice/ });
+});

@@ -98,6 +98,9 @@ export class BoltFile {
     if (header.id !== id) throw new BoltDamaged(`page ${id} says that it is page ${header.id}`);
     if (id + header.overflow >= pages)
       throw new BoltDamaged(`page ${id} has ${header.overflow} overflow pages, past the end of the file`);
+    for (let next = id + 1; next <= id + header.overflow; next++) {
+      if (!seen.add(next)) throw new BoltDamaged(`page ${next} is used twice`);
+    }
     const bytes =
       header.overflow === 0 ? first : this.#source.read(id * pageSize, (header.overflow + 1) * pageSize);
     return { header, bytes, where: `page ${id}` };
@@ -132,6 +135,8 @@ function inlinePage(value: Buffer, where: string): Page {
 }
 
 function* leafElements({ header, bytes, where }: Page): Generator<Element> {
+  // bbolt stores entries one after another. If they could overlap, a small file could stand for any amount of data.
+  let free = 0;
   for (let i = 0; i < header.count; i++) {
     const at = elementAt(bytes, i, where);
     const flags = bytes.readUInt32LE(at);
@@ -139,6 +144,8 @@ function* leafElements({ header, bytes, where }: Page): Generator<Element> {
     const middle = start + bytes.readUInt32LE(at + 8);
     const end = middle + bytes.readUInt32LE(at + 12);
     if (end > bytes.length) throw new BoltDamaged(`${where}: entry ${i} extends past its page`);
+    if (start < free) throw new BoltDamaged(`${where}: entry ${i} overlaps the one before it`);
+    free = end;
     yield {
       key: bytes.subarray(start, middle),
       value: bytes.subarray(middle, end),
