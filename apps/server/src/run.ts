@@ -8,6 +8,7 @@ import { createLogger, type Logger } from '@muster/daemon/logger';
 import { refuseEtcdData } from './bootstrap/etcd-data.ts';
 import { LostMember } from './bootstrap/lost-member.ts';
 import type { Server } from './compose/server.ts';
+import type { ServerOptions } from './compose/startup.ts';
 import { readCommandLine, refusalText } from './config/command-line.ts';
 import { type Config, configOf } from './config/config.ts';
 import { discovered } from './config/discovery.ts';
@@ -25,6 +26,7 @@ type RunOptions = {
   /** Runs first. If it throws, the start fails. */
   readonly prepare?: () => void;
   readonly place?: (arrival: Arrival) => Promise<Config>;
+  readonly isAboutToEnable?: ServerOptions['isAboutToEnable'];
   readonly onStarted?: (server: Server, log: Logger) => void;
   /** Called with the addresses for clients once linearizable requests are answered. */
   readonly onServing?: (addresses: readonly string[], server: Server, log: Logger) => void;
@@ -40,15 +42,11 @@ export function runMember(argv: readonly string[], options: RunOptions): Promise
 }
 
 async function start(argv: readonly string[], options: RunOptions): Promise<void> {
-  const { program, place, onStarted, onServing, onUseless } = options;
+  const { program, place, isAboutToEnable, onStarted, onServing, onUseless } = options;
   options.prepare?.();
   const line = readCommandLine(argv, process.env);
-  if (line.values.help) {
-    process.stdout.write(helpText(program));
-    return;
-  }
-  if (line.values.version) {
-    process.stdout.write(versionText());
+  if (line.values.help || line.values.version) {
+    process.stdout.write(line.values.help ? helpText(program) : versionText());
     return;
   }
   const warnings: string[] = [...line.warnings];
@@ -83,6 +81,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
       logger,
       openStorage,
       place,
+      isAboutToEnable,
       onFatal: lifecycle.fatal,
       // Exit with status 0, as etcd does, so that no supervisor restarts the member.
       onRemoved: () => leave(0),

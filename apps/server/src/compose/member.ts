@@ -34,7 +34,7 @@ export async function openMember(startup: Startup, data: MemberData, gateway: Ga
     storageVersion: ETCD_STORAGE_VERSION,
     quotaBytes: config.quotaBytes,
     upkeep: data.parts.upkeep,
-    auth: authPorts,
+    auth: { ...authPorts, isAboutToEnable: startup.isAboutToEnable },
   });
   const corruption = new CorruptionMonitor(member, {
     periodicMs: config.corruptCheckMs,

@@ -1,5 +1,6 @@
 import type { Runtime } from '@muster/daemon/frontend';
 import type { Logger } from '@muster/daemon/logger';
+import type { AuthPorts } from '@muster/member';
 import type { Config } from '../config/config.ts';
 import type { Arrival } from '../container/place.ts';
 import type { OpenStorage } from './storage.ts';
@@ -14,6 +15,7 @@ export type ServerOptions = {
   readonly onTwin?: (reason: string) => void;
   /** Called when the member is removed from the cluster. It should then be stopped for good. */
   readonly onRemoved: () => void;
+  readonly isAboutToEnable?: AuthPorts['isAboutToEnable'];
   /** Adjusts the bootstrap configuration to the running cluster. By default the flags apply unchanged. */
   readonly place?: ((arrival: Arrival) => Promise<Config>) | undefined;
 };

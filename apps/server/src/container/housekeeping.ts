@@ -1,4 +1,5 @@
 /** Automates an operator's steps after the first start, and after a new member has caught up. */
+import { setTimeout as delay } from 'node:timers/promises';
 import { KvError } from '@muster/contract';
 import type { Logger } from '@muster/daemon/logger';
 import type { EtcdApi } from '@muster/kv';
@@ -7,10 +8,30 @@ const INTERNAL = { internal: true } as const;
 const ROOT = 'root';
 const LOOK_EVERY_MS = 1_000;
 
-/** Creates root and enables authentication, unless an operator has already set up users. */
+/** A root alone may be left from an attempt that was interrupted. */
+export const isUnconfigured = (users: readonly string[]): boolean => users.every((name) => name === ROOT);
+
+/** Creates root and enables authentication, unless an operator has already set up users. It retries until it succeeds. */
 export async function secure(api: EtcdApi, password: string, log: Logger): Promise<void> {
+  for (;;) {
+    try {
+      return await trySecuring(api, password, log);
+    } catch (error) {
+      log.error({ err: error }, 'root could not be given its password: clients are refused until that works');
+    }
+    await delay(LOOK_EVERY_MS, undefined, { ref: false });
+  }
+}
+
+async function trySecuring(api: EtcdApi, password: string, log: Logger): Promise<void> {
   const [{ enabled }, { users }] = await Promise.all([api.authStatus(INTERNAL), api.userList(INTERNAL)]);
-  if (enabled || users.some((name) => name !== ROOT)) return;
+  if (enabled) return;
+  if (!isUnconfigured(users)) {
+    return log.warn(
+      {},
+      'ETCD_ROOT_PASSWORD is ignored because there are users: authentication is off until `auth enable`',
+    );
+  }
   // Members that start together race through these steps.
   await unless('USER_EXISTS', api.userAdd({ name: ROOT, password }, INTERNAL));
   await unless('ROLE_EXISTS', api.roleAdd({ name: ROOT }, INTERNAL));

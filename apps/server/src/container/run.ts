@@ -4,7 +4,7 @@ import { readCommandLine } from '../config/command-line.ts';
 import { configOf } from '../config/config.ts';
 import { runMember } from '../run.ts';
 import { bitnamiDataDir, takeBitnamiVariables } from './bitnami.ts';
-import { promoteLearners, secure } from './housekeeping.ts';
+import { isUnconfigured, promoteLearners, secure } from './housekeeping.ts';
 import { leaveWhenShrunk } from './leave.ts';
 import { isReady } from './ready.ts';
 import { setAside } from './set-aside.ts';
@@ -17,6 +17,7 @@ export async function runContainer(argv: readonly string[], program: string): Pr
   const flags = argv.filter((flag) => flag !== JOIN);
   const joins = flags.length < argv.length;
   let password: string | undefined;
+  let isSecured = false;
   await runMember(flags, {
     program,
     prepare: () => {
@@ -25,10 +26,13 @@ export async function runContainer(argv: readonly string[], program: string): Pr
     },
     onServing: (_, { inside }, log) => {
       if (password === undefined) return;
-      secure(inside.api, password, log).catch((error) =>
-        log.error({ err: error }, 'root could not be given its password'),
-      );
+      void secure(inside.api, password, log).then(() => {
+        isSecured = true;
+      });
     },
+    // A client that came first could add a user, which would keep authentication off, or choose root's password.
+    isAboutToEnable: (auth) =>
+      password !== undefined && !isSecured && isUnconfigured(auth.users().map(({ name }) => name)),
     ...(joins && {
       place: async (arrival) => {
         const { placed } = await import('./place.ts');

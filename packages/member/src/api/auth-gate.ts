@@ -2,7 +2,7 @@ import { mark } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
 import { type CallOptions, changesRights, type Origin } from '@muster/kv';
 import type { Member } from '../member.ts';
-import type { SignedTokens, TokenClaims } from './auth-ports.ts';
+import type { AuthPorts, SignedTokens, TokenClaims } from './auth-ports.ts';
 import { TokenGuard } from './token-guard.ts';
 
 const SIMPLE_TOKEN = /^[A-Za-z]{16}\.(\d{1,15})$/;
@@ -13,6 +13,7 @@ export class AuthGate {
   readonly signed: TokenGuard | undefined;
   readonly #member: Member;
   readonly #barrier: (options: CallOptions) => Promise<void>;
+  readonly #isAboutToEnable: AuthPorts['isAboutToEnable'];
   /** The last entry about rights that was in the log at the start. A client may have had a response for it. */
   readonly #rightsIndex: number;
   #knowsRights = false;
@@ -21,10 +22,12 @@ export class AuthGate {
     member: Member,
     signed: SignedTokens | undefined,
     barrier: (options: CallOptions) => Promise<void>,
+    isAboutToEnable?: AuthPorts['isAboutToEnable'],
   ) {
     this.#member = member;
     this.signed = signed && new TokenGuard(member, signed);
     this.#barrier = barrier;
+    this.#isAboutToEnable = isAboutToEnable;
     this.#rightsIndex = lastChangeOfRights(member);
   }
 
@@ -55,10 +58,15 @@ export class AuthGate {
   }
 
   #ofCredentials(options: CallOptions): Origin | Promise<Origin> {
-    if (!this.enabled) return 'anonymous';
+    if (!this.enabled) return this.#anonymous();
     if (options.token !== undefined) return this.#ofToken(options.token, options);
     if (options.certificateName !== undefined) return this.#user(options.certificateName);
     throw new KvError('USER_EMPTY');
+  }
+
+  #anonymous(): Origin {
+    if (!this.#isAboutToEnable?.(this.#member.machine.auth)) return 'anonymous';
+    throw new KvError('UNAVAILABLE', { detail: 'authentication is being enabled: try again, with a login' });
   }
 
   /** Identifies the client again if users or roles have changed since `origin` was found. Throws as `identify` does. */

@@ -1,4 +1,5 @@
 import type { Refusals } from '@muster/base';
+import type { AuthStore } from '@muster/kv';
 import type { MemberLog } from '../ports.ts';
 
 /** A token's signed content. */
@@ -39,6 +40,8 @@ export type AuthPorts = {
   readonly log?: MemberLog;
   /** Lets clients without a login list members and renew leases, as etcd did before 3.6. The default is false. */
   readonly legacy?: boolean;
+  /** Whether this member is about to enable authentication itself. Until it has, clients are told to try again. */
+  readonly isAboutToEnable?: ((auth: AuthStore) => boolean) | undefined;
   /** Counts logins that were refused before their password was checked. */
   readonly refusals?: Pick<Refusals, 'add'>;
 };

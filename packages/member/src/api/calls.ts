@@ -57,7 +57,12 @@ export class Calls {
     this.#reads = new Shares(member.limits.pendingReadsMax);
     this.#writes = new Shares(member.limits.pendingMax);
     this.#memberCalls = new Shares(member.limits.forwardedMax);
-    this.gate = new AuthGate(member, ports.signedTokens, (options) => this.barrier(options));
+    this.gate = new AuthGate(
+      member,
+      ports.signedTokens,
+      (options) => this.barrier(options),
+      ports.isAboutToEnable,
+    );
   }
 
   /**
