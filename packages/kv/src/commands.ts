@@ -154,6 +154,13 @@ export function revokedLease(bytes: Uint8Array): bigint | undefined {
   return command.type === kind ? command.id : undefined;
 }
 
+/** Returns the member whose name and client URLs an encoded command publishes, if it is of that kind. */
+export function publishedMemberOf(bytes: Uint8Array): bigint | undefined {
+  if (KINDS[(bytes[1] ?? 0) & KIND_BITS] !== 'memberAttributes') return undefined;
+  const { command } = decodeCommand(bytes);
+  return command.type === 'memberAttributes' ? command.id : undefined;
+}
+
 /** Whether an encoded command changes users, roles, or whether authentication is on. */
 export function changesRights(bytes: Uint8Array): boolean {
   const kind = KINDS[(bytes[1] ?? 0) & KIND_BITS];

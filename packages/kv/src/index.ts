@@ -21,6 +21,7 @@ export {
   changesRights,
   decodeCommand,
   encodeCommand,
+  publishedMemberOf,
   type RequestId,
   revokedLease,
 } from './commands.ts';

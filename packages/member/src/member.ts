@@ -114,7 +114,7 @@ export class Member extends MemberState {
     const { raft, installer, proposer, publisher, applyLoop } = this;
     if (installer.busy) return;
     this.epoch.run();
-    if (publisher.fresh) publisher.run();
+    if (publisher.fresh && !this.admission.isWary) publisher.run();
     this.lessor.revokeExpired();
     if (this.soft.leader !== NONE) proposer.proposeQueued();
     const startedMs = this.clock.nowMs();
@@ -175,7 +175,7 @@ export class Member extends MemberState {
     this.#lastTickMs = now;
     this.counters.onTick(since, this.isLeader);
     if (this.admission.admitted) this.raft.tick();
-    else this.admission.ask();
+    this.admission.ask();
     this.proposer.expire(now);
     this.proposer.retryUnsent();
     this.reads.sweep(now);
@@ -188,7 +188,7 @@ export class Member extends MemberState {
     this.persister.retry();
     this.installer.onTick(now);
     this.epoch.tick();
-    if (!this.installer.busy) this.publisher.run();
+    if (!this.installer.busy && !this.admission.isWary) this.publisher.run();
     this.wake();
     this.#scheduleTick();
   }

@@ -1,6 +1,6 @@
 import { mark } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { checkLease, checkUser, type HashKvResult } from '@muster/kv';
+import { checkLease, checkUser, type HashKvResult, publishedMemberOf } from '@muster/kv';
 import type { NodeId } from '@muster/raft';
 import type { Member } from './member.ts';
 import { isCaughtUp } from './membership/checks.ts';
@@ -99,10 +99,19 @@ export class PeerAnswers {
   #isKnown(asker: bigint): MemberAnswer {
     const members = this.#member.machine.members();
     const member = members.find(({ id }) => id === asker);
-    if (member === undefined) return { type: 'isKnown', known: false, index: 0, voters: [] };
+    const known = Boolean(member?.clientUrls.length) || this.#isPublishedInLog(asker);
+    if (member === undefined) return { type: 'isKnown', known, index: 0, voters: [] };
     const voters = members.filter(({ isLearner }) => !isLearner).map(({ id }) => id);
     const index = this.#member.raft.status().applied;
-    return { type: 'isKnown', known: member.clientUrls.length > 0, index, voters };
+    return { type: 'isKnown', known, index, voters };
+  }
+
+  /** After a crash, a member may not apply its log again until it has a leader. An entry is proof even if uncommitted. */
+  #isPublishedInLog(asker: bigint): boolean {
+    const { memoryLog: log, applied } = this.#member;
+    if (log.lastIndex <= applied) return false;
+    const entries = log.entries(applied + 1, log.lastIndex + 1, Number.POSITIVE_INFINITY);
+    return entries.some(({ type, data }) => type !== 'config' && publishedMemberOf(data) === asker);
   }
 
   #timeToLive(id: bigint): MemberAnswer {

@@ -12,7 +12,7 @@ export function onPeerEvent(member: Member, event: PeerEvent): void {
       onMessage(member, event.from, event.message);
       break;
     case 'imageReceived':
-      if (!admission.admitted) break;
+      if (!admission.heeds(event.from)) break;
       member.installer.onReceived(event.message.snapshot.index, event.name);
       raft.step(event.message);
       break;
@@ -40,7 +40,7 @@ function onMessage(member: Member, from: NodeId, message: PeerMessage): void {
 
 function onRaftMessage(member: Member, message: Message): void {
   const { admission, memoryLog, limits } = member;
-  if (!admission.admitted) return mark('member: raft-message-before-admission');
+  if (!admission.heeds(message.from)) return mark('member: raft-message-before-admission');
   // Dropping the entries is the backpressure: the leader waits for an acknowledgement.
   if (message.type === 'append' && message.entries.length > 0 && memoryLog.byteSize > limits.logBytesMax) {
     return mark('member: append-dropped-for-a-full-log');

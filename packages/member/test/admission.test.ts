@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, ManualClock, utf8 } from '@muster/base';
+import { BackendImport } from '@muster/kv';
 import type { NodeId } from '@muster/raft';
 import { Admission } from '../src/membership/admission.ts';
+import { encodeRaftMeta, RAFT_META_KEY } from '../src/replication/raft-meta.ts';
 import { encodeAnswer } from '../src/requests/member-call-codec.ts';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';
 import { standIn } from './stand-in.ts';
@@ -92,5 +94,54 @@ for (let seed = 1; seed <= 20; seed++) {
     assert.match(fatal.join(), new RegExp(`^${lost.id}: .*already been bootstrapped`));
     const { kvs } = await cluster.wait(kept.api.range({ key: utf8('acknowledged') }));
     assert.equal(kvs.length, 1, 'what was acknowledged is there');
+  });
+}
+
+/** Gives a member the disk that a restore of an empty backup leaves. */
+function restore(cluster: SimCluster, m: SimMember): void {
+  cluster.crash(m);
+  m.disk.wipe();
+  const voters = cluster.members.map(({ id }) => id);
+  const members = voters.map((id) => ({ id, name: '', peerUrls: [], clientUrls: [], isLearner: false }));
+  const { engine } = m.disk;
+  new BackendImport(engine).finish({ members });
+  const confState = { voters, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+  engine.put('meta', RAFT_META_KEY, encodeRaftMeta({ index: 3, term: 1, confState }));
+  engine.commit(3);
+  engine.flush(() => {});
+  m.disk.log = {
+    entries: [],
+    hardState: { term: 1, vote: 0n, commit: 3 },
+    compactedIndex: 3,
+    compactedTerm: 1,
+  };
+  cluster.start(m);
+}
+
+for (let seed = 1; seed <= 10; seed++) {
+  test(`a member of an earlier restore that connects before the first election is ignored, seed ${seed}`, async () => {
+    const cluster = new SimCluster(3, `restored twice ${seed}`);
+    const [a, b, missed] = cluster.members as [SimMember, SimMember, SimMember];
+    for (const m of cluster.members) cluster.crash(m);
+    for (const m of cluster.members) restore(cluster, m);
+    await cluster.wait(put(a, 'first', 'x'));
+    await cluster.run(500);
+    for (const m of cluster.members) cluster.crash(m);
+    for (const m of [a, b]) restore(cluster, m);
+    assert.ok(await cluster.run(5000, () => [a, b].every((m) => m.member?.admission.admitted)));
+    cluster.start(missed);
+    // The real transport delivers nothing from another store once the receiver has an epoch of its own.
+    for (const { member, transport } of [a, b]) {
+      assert.ok(member && transport);
+      const deliver = transport.deliver.bind(transport);
+      transport.deliver = (event) => {
+        const { epoch } = member.machine;
+        const isForeign = epoch !== undefined && epoch !== missed.member?.machine.epoch;
+        if (!(isForeign && 'from' in event && event.from === missed.id)) deliver(event);
+      };
+    }
+    assert.ok(await cluster.run(20_000, () => [a, b].every((m) => m.member?.machine.epoch !== undefined)));
+    for (const m of [a, b])
+      assert.deepEqual((await cluster.wait(m.api.range({ key: utf8('first') }))).kvs, []);
   });
 }

@@ -6,6 +6,8 @@ import type { MemberState } from '../state.ts';
 /** The voters of the cluster as of a log index. */
 type View = { readonly index: number; readonly voters: readonly NodeId[] };
 
+type Host = MemberState & { readonly epoch: { readonly settled: boolean } };
+
 /** The cluster knows this member, but its data directory is empty or was restored again. */
 class DataLost extends Error {
   override readonly name = 'DataLost';
@@ -23,7 +25,7 @@ class DataLost extends Error {
  * changed since this member was configured: the newest answer that lists it as a member decides.
  */
 export class Admission {
-  readonly #member: MemberState;
+  readonly #member: Host;
   readonly #requestId: number;
   /** The configured voters, and every peer that has connected since. */
   readonly #asked: Set<NodeId>;
@@ -31,8 +33,10 @@ export class Admission {
   #view: View;
   #sinceMs: number | undefined;
   #state: 'asking' | 'admitted' | 'refused';
+  #wary: boolean;
+  #hasWarned = false;
 
-  constructor(member: MemberState) {
+  constructor(member: Host) {
     this.#member = member;
     const joined = member.options.joining?.filter(({ isLearner }) => !isLearner).map(({ id }) => id);
     const voters = joined ?? member.meta.confState.voters;
@@ -41,10 +45,24 @@ export class Admission {
     this.#requestId = member.firstRequestId();
     const isEmpty = member.isBlankAt(member.memoryLog.lastIndex);
     this.#state = isEmpty && this.#asked.size > 0 ? 'asking' : 'admitted';
+    this.#wary = isEmpty && member.machine.epochs.length > 0;
   }
 
   get admitted(): boolean {
     return this.#state === 'admitted';
+  }
+
+  /**
+   * A restored member has only the epoch that it shares with an earlier restore, until it applies a new one. So long it
+   * goes on asking the peers that connect. It must not publish its URLs meanwhile, or its own cluster would know it too.
+   */
+  get isWary(): boolean {
+    return (this.#wary &&= !this.#member.epoch.settled);
+  }
+
+  /** Whether raft may hear from this peer. */
+  heeds(peer: NodeId): boolean {
+    return this.admitted && (!this.isWary || this.#strangerTo.has(peer));
   }
 
   /** Takes part in raft if the member is admitted, and asks the others if not. A lone voter campaigns at once. */
@@ -57,9 +75,11 @@ export class Admission {
 
   /** Asks the peers that have not answered. It runs when a peer connects, and every tick because messages get lost. */
   ask(connected?: NodeId): void {
-    if (this.#state !== 'asking') return;
+    if (!this.#isAsking) return;
     this.#sinceMs ??= this.#member.clock.nowMs();
     if (connected !== undefined) this.#asked.add(connected);
+    // Another process may have taken the peer's place.
+    if (connected !== undefined && this.admitted) this.#strangerTo.delete(connected);
     const body = encodeCall({ type: 'isKnown', id: this.#member.id });
     for (const peer of this.#asked) {
       if (this.#strangerTo.has(peer)) continue;
@@ -71,8 +91,12 @@ export class Admission {
   /** Returns whether the response belongs to the admission request. */
   onResponse(from: NodeId, id: number, body: Uint8Array): boolean {
     if (id !== this.#requestId) return false;
-    const answer = this.#state === 'asking' ? decoded(body) : undefined;
+    const answer = this.#isAsking ? decoded(body) : undefined;
     if (answer?.type !== 'isKnown') return true;
+    if (answer.known && this.admitted) {
+      this.#ignore(from);
+      return true;
+    }
     if (answer.known) {
       mark('member: wiped-member-refused');
       this.#state = 'refused';
@@ -88,7 +112,21 @@ export class Admission {
     return true;
   }
 
+  get #isAsking(): boolean {
+    return this.#state === 'asking' || (this.admitted && this.isWary);
+  }
+
+  /** This member may have voted in the new cluster by now, so it stays. The transport will soon refuse the peer. */
+  #ignore(peer: NodeId): void {
+    this.#strangerTo.delete(peer);
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const text = 'a peer from an earlier restore of the same backup is ignored: stop it, and restore it too';
+    this.#member.options.log('warn', text, { peer: peer.toString(16) });
+  }
+
   #judge(): void {
+    if (this.admitted) return;
     const others = this.#view.voters.filter((id) => id !== this.#member.id);
     const heard = others.filter((id) => this.#strangerTo.has(id)).length;
     if (heard < Math.ceil(others.length / 2)) return;

@@ -106,16 +106,22 @@ export class Inbound {
 
   /** Runs every `pingMs`. Closes connections that have been silent for too long or belong to another store. */
   tick(nowMs: number): void {
-    const { limits, self } = this.#host.env;
+    const { limits } = this.#host.env;
     for (const [sender, link] of this.#bySender) {
       if (nowMs - link.lastHeardMs >= limits.silenceMs) this.#drop(sender, link, 'silent');
-      const hello = this.#hellos.get(link);
-      const refusal = hello && otherStore(hello, self);
-      if (refusal === undefined) continue;
-      this.#logRefusal(idText(sender), refusal);
-      this.#drop(sender, link, 'reconnect');
-      this.#host.onOtherStore(sender, refusal.reason);
+      this.#dropIfOtherStore(sender, link);
     }
+  }
+
+  /** Returns whether the connection was dropped. This member's epoch may have changed since the handshake. */
+  #dropIfOtherStore(sender: NodeId, link: FramedSocket): boolean {
+    const hello = this.#hellos.get(link);
+    const refusal = hello && otherStore(hello, this.#host.env.self);
+    if (refusal === undefined) return false;
+    this.#logRefusal(idText(sender), refusal);
+    this.#drop(sender, link, 'reconnect');
+    this.#host.onOtherStore(sender, refusal.reason);
+    return true;
   }
 
   forgiveSilence(nowMs: number): void {
@@ -245,6 +251,7 @@ export class Inbound {
 
   #onFrame(link: FramedSocket, from: NodeId, frame: Frame): void {
     if (frame.type === FRAME.batch) {
+      if (this.#dropIfOtherStore(from, link)) return;
       for (const bytes of batchMessages(frame)) {
         const message = this.#checked(decodePeerMessage(bytes), from);
         this.#host.env.emit({ type: 'message', from, message });

@@ -166,6 +166,18 @@ describe('the peer transport', () => {
     });
   });
 
+  it("delivers no message once the sender's store has turned out to be another", async () => {
+    const given: { epochs: readonly bigint[] } = { epochs: [4n] };
+    const stations = [await Station.open(1n, { epochs: [6n, 4n] }), await Station.open(2n, given)];
+    await withStations(stations, async (a, b) => {
+      await introduce(a as Station, b as Station);
+      given.epochs = [5n, 4n];
+      assert.equal(a?.transport.send(2n, heartbeat(1n, 2n, 0)), true);
+      await b?.event((event) => event.type === 'disconnected');
+      assert.ok(b?.events.every(({ type }) => type !== 'message'));
+    });
+  });
+
   it('closes only the connection that sends garbage', async () => {
     await withStations([await Station.open(1n), await Station.open(2n)], async (a, b) => {
       await introduce(a as Station, b as Station);
