@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import type { Clock, Timer } from '@muster/base';
 import type { Logger } from '@muster/daemon/logger';
-import { asksForRights, type VersionInfo } from '@muster/gateway';
+import { asksForRights, turnsAtMember, type VersionInfo } from '@muster/gateway';
 import { tlsReason } from '@muster/port';
 import { StartRefused } from '@muster/port/start-refused';
 import { type ClientTls, type ConnectOptions, connectEtcd, type RemoteEtcd } from '@muster/wire';
@@ -34,7 +34,7 @@ export class Upstream {
     this.#log = log;
     this.#values = values;
     this.#pems = pemsOf(values);
-    const options = { ...connectOptions(values, this.#pems), clock, log };
+    const options = { ...connectOptions(values, this.#pems), clock, log, turns: () => turnsAtMember(clock) };
     try {
       this.remote = connectEtcd(options);
     } catch (error) {

@@ -22,6 +22,6 @@ export type { VersionInfo } from './ops/routes.ts';
 export { openRateLimit } from './rate/open.ts';
 export type { RateLimit } from './rate/rate-limit.ts';
 export { isRedisUrl } from './rate/redis-url.ts';
-export { withUpstreamTurns } from './upstream-turns.ts';
+export { turnsAtMember, withUpstreamTurns } from './upstream-turns.ts';
 export { createV1, type SocketRoute, type V1, type V1Deps } from './v1/index.ts';
 export { asksForSocket } from './ws/socket-server.ts';

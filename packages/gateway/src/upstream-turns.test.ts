@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock, utf8 } from '@muster/base';
+import { METHODS, type Method } from '@muster/etcd';
 import type { CallOptions, EtcdApi } from '@muster/kv';
 import { collectionWorkOf, HASHED_CHARS_MAX } from '../../../test/support/collection-work.ts';
-import { withUpstreamTurns } from './upstream-turns.ts';
+import { turnsAtMember, withUpstreamTurns } from './upstream-turns.ts';
 
 test("a client's ranges wait for its earlier ones, within their deadlines, and nothing else does", async () => {
   const clock = new ManualClock();
@@ -31,24 +32,69 @@ test("a client's ranges wait for its earlier ones, within their deadlines, and n
   assert.equal(underWay.length, 12);
 });
 
-test('reads of single keys take turns too, but one that hangs gives its turn up', async () => {
+function member() {
   const clock = new ManualClock();
-  let begun = 0;
-  const call = () => new Promise(() => begun++);
-  const api = withUpstreamTurns({ range: call, txn: call } as unknown as EtcdApi, clock);
-  const range = { key: utf8('a') };
-  const as = (address: string) => ({ caller: { address, connection: {}, over: false } });
-  for (let i = 0; i < 100; i++) void api.range(range, as('many'));
-  assert.equal(begun, 32);
-  void api.range(range, as('other'));
-  void api.range({ ...range, serializable: true }, as('many'));
-  assert.equal(begun, 34);
-  clock.advance(250);
+  const turns = turnsAtMember(clock);
+  const sent: ((bytes: number) => void)[] = [];
+  const ask = (times: number, method: Method, request: object, address: string): void => {
+    const send = () =>
+      new Promise((resolve) => sent.push((bytes) => resolve({ kvs: [{ value: new Uint8Array(bytes) }] })));
+    for (let i = 0; i < times; i++)
+      void turns(method, request, { caller: { address, connection: {}, over: false } }, send);
+  };
+  return { clock, sent, ask };
+}
+
+const key = utf8('a');
+const reading = (count: number) => ({
+  compare: [],
+  success: Array(count).fill({ type: 'range', range: { key } }),
+  failure: [],
+});
+
+test('reads that are slow to arrive do not pile up at a member, whatever call or address they come by', async () => {
+  for (const [method, request] of [
+    [METHODS.range, { key }],
+    [METHODS.range, { key, rangeEnd: utf8('b') }],
+    [METHODS.txn, reading(1)],
+    [METHODS.leader, { name: key }],
+    [METHODS.put, { key, prevKv: true, ignoreValue: true }],
+    [METHODS.leaseTimeToLive, { id: 1n, keys: true }],
+  ] as const) {
+    const { clock, sent, ask } = member();
+    ask(100, method, request, 'many');
+    clock.advance(10_000);
+    await nextTurn();
+    assert.equal(sent.length, 32, method.path);
+    for (let i = 0; i < 20; i++) ask(10, method, request, `other ${i}`);
+    assert.equal(sent.length, 48, method.path);
+    ask(1, METHODS.range, { key, serializable: true }, 'many');
+    ask(100, METHODS.put, { key, prevKv: true }, 'many');
+    assert.equal(sent.length, 149, 'other kinds of calls do not wait');
+  }
+});
+
+test('a flood of reads of a large value leaves the turns to small reads, even of the same address', async () => {
+  const { sent, ask } = member();
+  ask(500, METHODS.range, { key }, 'proxy');
+  ask(1, METHODS.range, { key: utf8('small') }, 'proxy');
+  for (const answer of sent.splice(0)) answer(200_000);
   await nextTurn();
-  assert.equal(begun, 66);
-  const success = Array(5).fill({ type: 'range', range });
-  for (let i = 0; i < 100; i++) void api.txn({ compare: [], success, failure: [] }, as('many'));
-  assert.equal(begun, 74, 'a transaction of many keys counts as a range');
+  assert.equal(sent.length, 8 + 1);
+  for (const answer of sent.splice(0, 8)) answer(1);
+  await nextTurn();
+  sent.length = 0;
+  ask(20, METHODS.range, { key }, 'other');
+  assert.equal(sent.length, 20, 'the value has become small');
+});
+
+test('a transaction of many keys counts as a range', () => {
+  let begun = 0;
+  const txn = () => new Promise(() => begun++);
+  const api = withUpstreamTurns({ txn } as unknown as EtcdApi, new ManualClock());
+  const caller = { address: 'one', connection: {}, over: false };
+  for (let i = 0; i < 100; i++) void api.txn(reading(5), { caller });
+  assert.equal(begun, 8);
 });
 
 test('invented tokens give an address only so many ranges, and its other connections get their turn', async () => {

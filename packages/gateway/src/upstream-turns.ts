@@ -1,28 +1,41 @@
-import { type Clock, FairTurns, networkOf, TextMap } from '@muster/base';
+import { binaryString, type Clock, FairTurns, networkOf, TextMap } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions, EtcdApi, RangeRequest, TxnRequest } from '@muster/kv';
+import { METHODS, type Method } from '@muster/etcd';
+import type {
+  CallOptions,
+  EtcdApi,
+  PutRequest,
+  RangeRequest,
+  RangeResult,
+  RequestOp,
+  TxnRequest,
+} from '@muster/kv';
 
 const RANGES_OF_CLIENT = 8;
 /** Tokens can be invented while authentication is off, and had for a login otherwise, so an address has a limit too. */
 const RANGES_OF_ADDRESS = 16;
 /** Any read may return a value of megabytes. This many still keep a gateway busy if the cluster is near. */
-const KEY_READS_OF_ADDRESS = 32;
-/** Such a read gives up its turn after this long, so that those at a frozen member do not stop the others. */
-const KEY_TURN_MS = 250;
+const READS_OF_ADDRESS = 32;
+/** This many calls of one kind are under way at a member for all addresses together. No one address can have all. */
+const READS_AT_MEMBER = 48;
+/** Reads of a key whose value had this size last time have fewer turns, and leave the others to small reads. */
+const LARGE_BYTES = 128 * 1024;
+const LARGE_READS_AT_MEMBER = 8;
 /** A transaction that returns more values than this counts as a range. */
 const NARROW_VALUES_MAX = 4;
 /** A member checks this many passwords in about a second. */
 const LOGINS_OF_ADDRESS = 16;
-/** This many pairs of address and user are remembered as having logged in. Longer names are not. */
+/** This many large keys are remembered, and this many pairs of address and user as having logged in. Longer names are not. */
 const KNOWN_MAX = 4096;
 const KNOWN_NAME_CHARS_MAX = 256;
 
-type Call<T> = (options: CallOptions) => Promise<T>;
+type Waiting = { readonly [Name in 'caller' | 'timeoutMs']?: CallOptions[Name] | undefined };
+type Call<T, O = CallOptions> = (options: O) => Promise<T>;
 
 /** Returns a function that runs a call when its name has a free turn. The wait counts against the call's timeout. */
 function turnsByName(atOnce: number, clock: Clock) {
   const named = new TextMap<{ readonly turns: FairTurns; calls: number }>();
-  return async <T>(name: string, options: CallOptions, call: Call<T>): Promise<T> => {
+  return async <T, O extends Waiting>(name: string, options: O, call: Call<T, O>): Promise<T> => {
     const { caller, timeoutMs } = options;
     if (caller === undefined) return call(options);
     const giveUp = (): never => {
@@ -41,11 +54,11 @@ function turnsByName(atOnce: number, clock: Clock) {
   };
 }
 
-const networkIn = ({ caller }: CallOptions): string => networkOf(caller?.address ?? '');
+const networkIn = ({ caller }: Waiting): string => networkOf(caller?.address ?? '');
 
 /**
- * Limits the reads and logins that one client has under way at a remote cluster. The cluster sees all clients of a
- * gateway as one, and their responses share a connection, so it cannot be fair to them itself.
+ * Limits the ranges and logins that one client has under way at a remote cluster. The cluster sees all clients of a
+ * gateway as one, so it cannot be fair to them itself.
  */
 export function withUpstreamTurns(api: EtcdApi, clock: Clock): EtcdApi {
   const ofClient = turnsByName(RANGES_OF_CLIENT, clock);
@@ -54,22 +67,13 @@ export function withUpstreamTurns(api: EtcdApi, clock: Clock): EtcdApi {
     const network = networkIn(options);
     return ofClient(`${network} ${options.token ?? ''}`, options, (left) => ofAddress(network, left, call));
   };
-  const ofKeys = turnsByName(KEY_READS_OF_ADDRESS, clock);
-  /** Each kind has its own turns, because some go on while others wait for a leader or a slow write. */
-  const read = <T>(values: number, kind: string, options: CallOptions, call: Call<T>): Promise<T> => {
-    if (values === 0) return call(options);
-    if (values > NARROW_VALUES_MAX) return inTurn(options, call);
-    const briefly = (left: CallOptions) => awaitAtMost(call(left), KEY_TURN_MS, clock);
-    return ofKeys(`${networkIn(options)} ${kind}`, options, briefly).then(({ result }) => result);
-  };
+  const read = <T>(values: number, options: CallOptions, call: Call<T>): Promise<T> =>
+    values > NARROW_VALUES_MAX ? inTurn(options, call) : call(options);
   return {
     ...api,
     range: (request, options = {}) =>
-      read(valuesOfRange(request), request.serializable ? 'local' : 'linearizable', options, (left) =>
-        api.range(request, left),
-      ),
-    txn: (request, options = {}) =>
-      read(valuesOfTxn(request), 'txn', options, (left) => api.txn(request, left)),
+      read(valuesOfRange(request), options, (left) => api.range(request, left)),
+    txn: (request, options = {}) => read(valuesOfTxn(request), options, (left) => api.txn(request, left)),
     leaseLeases: (options = {}) => inTurn(options, (left) => api.leaseLeases(left)),
     leaseTimeToLive: (request, options = {}) =>
       request.keys
@@ -79,16 +83,74 @@ export function withUpstreamTurns(api: EtcdApi, clock: Clock): EtcdApi {
   };
 }
 
-/** Resolves when `result` has settled or `ms` have passed. */
-function awaitAtMost<T>(result: Promise<T>, ms: number, clock: Clock): Promise<{ result: Promise<T> }> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      clock.cancel(timer);
-      resolve({ result });
+/**
+ * Returns the turns of one connection to a member, for calls that can have a large response. Responses share the
+ * connection, and their size is unknown until they have arrived, so only their number can bound the memory that they take
+ * and the wait of other calls. A frozen member keeps only its own turns.
+ */
+export function turnsAtMember(clock: Clock) {
+  const ofAddress = turnsByName(READS_OF_ADDRESS, clock);
+  const ofAll = turnsByName(READS_AT_MEMBER, clock);
+  const ofLarge = turnsByName(LARGE_READS_AT_MEMBER, clock);
+  const large = new Set<string>();
+  return async <T, O extends Waiting>(
+    method: Method,
+    request: unknown,
+    options: O,
+    call: Call<T, O>,
+  ): Promise<T> => {
+    const kind = kindOf(method, request);
+    if (kind === undefined) return call(options);
+    const key = keyOf(method, request);
+    const read = async (left: O): Promise<T> => {
+      const response = await call(left);
+      if (key === undefined) return response;
+      if (((response as RangeResult).kvs[0]?.value.length ?? 0) >= LARGE_BYTES) remember(large, key);
+      else large.delete(key);
+      return response;
     };
-    const timer = clock.schedule(ms, end);
-    result.then(end, end);
-  });
+    // The size is looked up when the turn comes, because a flood has arrived before its first response.
+    const begin = async (left: O) => ({
+      result: key !== undefined && large.has(key) ? ofLarge(kind, left, read) : await read(left),
+    });
+    return (await ofAddress(`${networkIn(options)} ${kind}`, options, (left) => ofAll(kind, left, begin)))
+      .result;
+  };
+}
+
+/** Each kind has its own turns, because some go on while others wait for a leader, a slow write or a long range. */
+function kindOf(method: Method, request: unknown): string | undefined {
+  const values = valuesOf(method, request);
+  if (values === 0) return undefined;
+  if (values > NARROW_VALUES_MAX) return 'range';
+  if (method.path !== METHODS.range.path) return method.path;
+  return (request as RangeRequest).serializable ? 'local' : 'linearizable';
+}
+
+/** The key whose value the call reads, if it is a plain read of one. */
+function keyOf({ path }: Method, request: unknown): string | undefined {
+  if (path !== METHODS.range.path) return undefined;
+  const { key, rangeEnd, keysOnly } = request as RangeRequest;
+  return rangeEnd?.length || keysOnly || key.length > KNOWN_NAME_CHARS_MAX ? undefined : binaryString(key);
+}
+
+function valuesOf({ path }: Method, request: unknown): number {
+  switch (path) {
+    case METHODS.range.path:
+      return valuesOfRange(request as RangeRequest);
+    case METHODS.txn.path:
+      return valuesOfTxn(request as TxnRequest);
+    case METHODS.put.path:
+      return valuesOfPut(request as PutRequest);
+    case METHODS.leader.path:
+      return 1;
+    case METHODS.leaseTimeToLive.path:
+      return (request as { readonly keys?: boolean }).keys ? Number.POSITIVE_INFINITY : 0;
+    case METHODS.leaseLeases.path:
+      return Number.POSITIVE_INFINITY;
+    default:
+      return 0;
+  }
 }
 
 /** A user who has logged in from an address before does not wait here, because members protect such logins themselves. */
@@ -102,14 +164,16 @@ function loginsInTurn(api: EtcdApi, clock: Clock): EtcdApi['authenticate'] {
     const result = await (pair !== undefined && known.has(pair)
       ? logIn(options)
       : ofAddress(network, options, logIn));
-    if (pair !== undefined) {
-      known.delete(pair);
-      known.add(pair);
-    }
-    const [oldest] = known;
-    if (known.size > KNOWN_MAX) known.delete(oldest as string);
+    if (pair !== undefined) remember(known, pair);
     return result;
   };
+}
+
+function remember(known: Set<string>, name: string): void {
+  known.delete(name);
+  known.add(name);
+  const [oldest] = known;
+  if (known.size > KNOWN_MAX) known.delete(oldest as string);
 }
 
 /** The most pairs that the response can have. */
@@ -118,12 +182,16 @@ function valuesOfRange({ rangeEnd, countOnly, limit }: RangeRequest): number {
   return rangeEnd?.length && limit !== 1 ? Number.POSITIVE_INFINITY : 1;
 }
 
+/** Other writes return a stored value only once, because they replace or delete it. */
+const valuesOfPut = ({ prevKv, ignoreValue }: PutRequest): number => (prevKv && ignoreValue ? 1 : 0);
+
+function valuesOfOp(op: RequestOp): number {
+  if (op.type === 'range') return valuesOfRange(op.range);
+  if (op.type === 'put') return valuesOfPut(op.put);
+  return op.type === 'txn' ? valuesOfTxn(op.txn) : 0;
+}
+
 function valuesOfTxn({ success, failure }: TxnRequest): number {
-  const sum = (ops: TxnRequest['success']) =>
-    ops.reduce(
-      (all, op) =>
-        all + (op.type === 'range' ? valuesOfRange(op.range) : op.type === 'txn' ? valuesOfTxn(op.txn) : 0),
-      0,
-    );
+  const sum = (ops: TxnRequest['success']) => ops.reduce((all, op) => all + valuesOfOp(op), 0);
   return Math.max(sum(success), sum(failure));
 }

@@ -116,7 +116,7 @@ export function judge(channel: EndpointChannel, failure: CallFailure, signal: Ab
   if (signal?.aborted || failure.isLoginRefusal) return;
   const late = failure.code === GrpcCode.DEADLINE_EXCEEDED && !failure.notSent;
   if (failure.unavailable || failure.byLearner || late) channel.failed();
-  else if (failure.code !== GrpcCode.CANCELLED) channel.succeeded();
+  else if (failure.code !== GrpcCode.CANCELLED && !failure.notSent) channel.succeeded();
 }
 
 export function asFailure(thrown: unknown): CallFailure {

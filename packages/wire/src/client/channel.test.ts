@@ -5,8 +5,15 @@ import { createSecureServer, createServer } from 'node:http2';
 import { type AddressInfo, isIP } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
+import { deferred } from '@muster/base';
+import { KvError } from '@muster/contract';
 import { encodeFramed, METHODS } from '@muster/etcd';
+import { NodeClock } from '@muster/port/clock';
 import { CertificateAuthority } from '../../../../test/support/certificates.ts';
+import { judge } from './call-sender.ts';
+import { Certificates } from './certificates.ts';
+import { type CallTurns, EndpointChannel } from './channel.ts';
+import { parseEndpoint } from './endpoint.ts';
 import type { ClientTls } from './options.ts';
 import { connectEtcd } from './remote-etcd.ts';
 
@@ -84,4 +91,45 @@ test('a timeout that is too long for the eight digits of grpc-timeout is shorten
   t.after(() => remote.close());
   await assert.rejects(remote.api.put({ key: Uint8Array.of(1) }, { timeoutMs: 1e8 * 3_600_000 }));
   assert.match(timeouts.join(), /^\d{1,8}[HMS]$/);
+});
+
+test('a write that waits for its turn at a frozen member may go to another, and its deadline clears no suspicion', async (t) => {
+  const server = createServer();
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close());
+  const [connected, turn] = [deferred<void>(), deferred<void>()];
+  const turns: CallTurns = async (_method, _request, sending, send) => {
+    if (sending.timeoutMs === 0) throw new KvError('DEADLINE');
+    await turn.promise;
+    return send(sending);
+  };
+  const channel = new EndpointChannel(
+    parseEndpoint(`127.0.0.1:${(server.address() as AddressInfo).port}`),
+    {
+      clock: new NodeClock(),
+      certificates: new Certificates({}),
+      serverName: undefined,
+      keepaliveTimeMs: 0,
+      keepaliveTimeoutMs: 0,
+      turns: () => turns,
+    },
+    () => connected.resolve(),
+  );
+  t.after(() => channel.close());
+  await connected.promise;
+  const put = (timeoutMs?: number) =>
+    channel.unary(
+      METHODS.put,
+      { key: Uint8Array.of(1) },
+      { token: undefined, requireLeader: false, timeoutMs, caller: { connection: {}, over: false } },
+    );
+  const waiting = put();
+  channel.failed();
+  channel.abandonReads();
+  turn.resolve();
+  await assert.rejects(waiting, { unavailable: true, notSent: true });
+  const late = await put(0).catch((failure) => failure);
+  assert.equal(late.toKvError().code, 'DEADLINE');
+  judge(channel, late, undefined);
+  assert.deepEqual([channel.ready, channel.healthy], [true, false]);
 });

@@ -10,7 +10,7 @@ import {
   Metadata,
 } from '@grpc/grpc-js';
 import { type Clock, type Steps, slicesOf, type Timer, whileWanted } from '@muster/base';
-import { GrpcCode } from '@muster/contract';
+import { GrpcCode, KvError } from '@muster/contract';
 import { type Codec, encode, type Method } from '@muster/etcd';
 import type { Caller, ResponseHeader } from '@muster/kv';
 import { ANY_EPOCH, EPOCH_METADATA } from '../grpc/metadata.ts';
@@ -45,7 +45,16 @@ type OpenCall = {
   giveUp(failure: CallFailure): void;
 };
 
+/** Runs `send` when it is the call's turn, with what is left of its timeout. Throws a `KvError` if it gives up before. */
+export type CallTurns = <A>(
+  method: Method,
+  request: unknown,
+  sending: Sending,
+  send: (sending: Sending) => Promise<A>,
+) => Promise<A>;
+
 export type ChannelSettings = {
+  readonly turns?: (() => CallTurns) | undefined;
   readonly clock: Clock;
   readonly certificates: Certificates;
   /** The name that the servers' certificates are checked against, instead of the endpoint's own. */
@@ -69,6 +78,9 @@ export class EndpointChannel {
   readonly #client: Client;
   readonly #clock: Clock;
   readonly #onChange: () => void;
+  readonly #turns: CallTurns | undefined;
+  /** How often the reads have been abandoned. */
+  #abandoned = 0;
   #ready = false;
   #closed = false;
   #hasFailed = false;
@@ -85,6 +97,7 @@ export class EndpointChannel {
     this.endpoint = endpoint;
     this.#clock = settings.clock;
     this.#onChange = onChange;
+    this.#turns = settings.turns?.();
     const name = settings.serverName ?? endpoint.host ?? '';
     const address = endpoint.secure && isIP(name) !== 0 ? name : undefined;
     this.#client = new Client(
@@ -141,8 +154,9 @@ export class EndpointChannel {
     return isSilent;
   }
 
-  /** Fails the reads of keys, so that they move to another endpoint. */
+  /** Fails the reads of keys and the calls that wait for their turns, so that they move to another endpoint. */
   abandonReads(): void {
+    this.#abandoned++;
     for (const call of this.#calls) {
       if (!call.readsKeys) continue;
       call.giveUp(new CallFailure(GrpcCode.UNAVAILABLE, `${this.endpoint.url} does not answer`, false));
@@ -178,6 +192,22 @@ export class EndpointChannel {
 
   /** Rejects with a `CallFailure`. Once `isUnwanted` is true, the call is not sent, or is canceled soon. */
   unary<Q, A>(method: Method<Q, A>, request: Q, sending: Sending, isUnwanted?: () => boolean): Promise<A> {
+    if (this.#turns === undefined || sending.caller === undefined)
+      return this.#send(method, request, sending, isUnwanted);
+    const abandoned = this.#abandoned;
+    const connection = this.#connection;
+    const send = async (left: Sending): Promise<A> => {
+      // A new connection may lead to another cluster, which the balancer has to check first.
+      if (!this.#ready || connection !== this.#connection || abandoned !== this.#abandoned)
+        throw new CallFailure(GrpcCode.UNAVAILABLE, `${this.endpoint.url} does not answer`, true);
+      return this.#send(method, request, left, isUnwanted);
+    };
+    return this.#turns(method, request, sending, send).catch((thrown) => {
+      throw thrown instanceof KvError ? new CallFailure(thrown.row.grpc, thrown.message, true) : thrown;
+    });
+  }
+
+  #send<Q, A>(method: Method<Q, A>, request: Q, sending: Sending, isUnwanted?: () => boolean): Promise<A> {
     return new Promise((resolve, reject) => {
       const { signal } = sending;
       if (signal?.aborted || isUnwanted?.()) return reject(canceled());

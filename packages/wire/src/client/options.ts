@@ -1,4 +1,5 @@
 import type { Clock, Prng } from '@muster/base';
+import type { CallTurns } from './channel.ts';
 
 /** Certificates and keys are in PEM format. */
 export type ClientTls = {
@@ -46,6 +47,8 @@ export type ConnectOptions = {
   readonly autoSyncMs?: number;
   /** Reports each endpoint that is left out because it serves another cluster. Default: a warning in `log`. */
   readonly onForeignEndpoint?: (text: string) => void;
+  /** Creates the turns of one connection, for a client that serves many callers. By default no call waits. */
+  readonly turns?: () => CallTurns;
   readonly clock?: Clock;
   readonly prng?: Prng;
   readonly log?: ClientLog;

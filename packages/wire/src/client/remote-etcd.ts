@@ -80,6 +80,7 @@ class RemoteCluster implements RemoteEtcd {
       clock: this.#clock,
       certificates: this.#certificates,
       serverName: options.tls?.serverName,
+      turns: options.turns,
       keepaliveTimeMs: options.keepaliveTimeMs ?? CLIENT_LIMITS.keepaliveTimeMs,
       keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? CLIENT_LIMITS.keepaliveTimeoutMs,
     };
