@@ -165,7 +165,7 @@ export class Feed {
     this.#epoch = epoch;
     const { from, snapshot } = this.#options;
     if (from && from.epoch !== epoch) {
-      this.#repair('epoch', formatCursor(from.epoch, from.revision), 0);
+      this.#repair('epoch', formatCursor(from.epoch, from.revision));
     } else if (from) {
       this.#watch(from.revision + 1);
     } else if (snapshot) {
@@ -360,23 +360,27 @@ export class Feed {
     this.#held.hold(rest.reduce((sum, { bytes }) => sum + bytes, 0));
   }
 
-  #canceled({ compactRevision, reason, header }: WatchResponse & { type: 'canceled' }): void {
+  #canceled({ compactRevision, reason }: WatchResponse & { type: 'canceled' }): void {
     this.#heldCancel = undefined;
     this.#handle = undefined;
     this.#stalled = false;
     if (compactRevision > 0) {
-      this.#repair('compacted', formatCursor(this.#epoch, this.#delivered), revisionOf(header));
+      // Over etcd's protocol, this response has no revision in its header.
+      this.#newest = Math.max(this.#newest, compactRevision);
+      this.#repair('compacted', formatCursor(this.#epoch, this.#delivered));
     } else {
       this.#end(cancelReason(0, reason));
     }
   }
 
-  #repair(reason: GapReason, from: string, to: number): void {
-    if (this.#subscribed) this.#outlet.gap(reason, from, to);
-    void this.#snapshot(true, this.#subscribed ? undefined : () => this.#outlet.gap(reason, from, to));
+  /** By default the gap ends at the newest known revision, which for a new feed is that of its snapshot. */
+  #repair(reason: GapReason, from: string, to?: number): void {
+    const tell = (revision: number) => this.#outlet.gap(reason, from, to ?? revision);
+    if (this.#subscribed) tell(this.#newest);
+    void this.#snapshot(true, this.#subscribed ? undefined : tell);
   }
 
-  async #snapshot(replace: boolean, onSubscribed?: () => void): Promise<void> {
+  async #snapshot(replace: boolean, onSubscribed?: (revision: number) => void): Promise<void> {
     this.#snapshotting = true;
     for (let attempt = 1; !this.#closed; attempt++) {
       try {
@@ -396,7 +400,7 @@ export class Feed {
     }
   }
 
-  async #sendSnapshot(replace: boolean, onSubscribed?: () => void): Promise<number> {
+  async #sendSnapshot(replace: boolean, onSubscribed?: (revision: number) => void): Promise<number> {
     const { api, limits, pace } = this.#context;
     const { span, keysOnly } = this.#selection;
     // The feed pays for a slice while it is read and sent, because a socket has no request that could.
@@ -418,7 +422,7 @@ export class Feed {
       if (!this.#subscribed) {
         this.#subscribed = true;
         this.#outlet.subscribed('snapshot', revision);
-        onSubscribed?.();
+        onSubscribed?.(revision);
       }
       await pace.run(owner, this.#sendItems(slice, replace));
       return slice.more && !this.#closed;

@@ -77,3 +77,27 @@ test('a socket that was welcomed to the store before is closed, so that its clie
     await server.stop();
   }
 });
+
+test("a gap names the store's revision, although etcd's protocol omits it from a compacted watch", async () => {
+  const { api, ask } = testV1({
+    wrap: (store) =>
+      new Proxy(store, {
+        get(target, name) {
+          if (name !== 'watch') return Reflect.get(target, name).bind?.(target) ?? Reflect.get(target, name);
+          return (request: Parameters<StoreApi['watch']>[0], sink: WatchSink) =>
+            target.watch(request, (response) =>
+              sink(response.type === 'canceled' ? { ...response, header: target.header(0) } : response),
+            );
+        },
+      }),
+  });
+  for (let i = 0; i < 9; i++) await ask('/v1/kv/k', { method: 'PUT', body: String(i) });
+  await api.compact({ revision: 8 });
+  for (const [reason, from] of [
+    ['compacted', `${EPOCH}.3`],
+    ['epoch', '0000000000000001.3'],
+  ]) {
+    const [, gap] = await frames(await ask(`/v1/watch?prefix=k&snapshot=true&since=${from}`), 2);
+    assert.deepEqual(gap, { t: 'gap', reason, from, to: 10 });
+  }
+});
