@@ -1,5 +1,5 @@
 /** A cursor is `<epoch>.<revision>`; a page's cursor adds `.<position>[.<skip>]`. Clients treat it as opaque. */
-import { compareBytes } from '@muster/base';
+import { compareBytes, concatBytes, crc32c, equalBytes, utf8 } from '@muster/base';
 import { fromBase64, KvError, toBase64Url } from '@muster/contract';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
 import { revisionOf, type V1Context } from './context.ts';
@@ -47,6 +47,26 @@ export async function pagePosition(
     });
   }
   return { position, skip: count };
+}
+
+/** Four bytes that tell selections apart. `rest` is whatever else decides which keys a listing has, and their order. */
+export function selectionMark(span: Required<KeySpan>, rest: readonly unknown[]): Uint8Array {
+  const sum = crc32c(span.rangeEnd, crc32c(span.key, crc32c(utf8(JSON.stringify([span.key.length, rest])))));
+  return Uint8Array.of(sum >>> 24, sum >>> 16, sum >>> 8, sum);
+}
+
+/** A position means nothing in another selection, so a cursor's position begins with the mark of its own. */
+export function marked(page: PagePosition, mark: Uint8Array): PagePosition {
+  return { ...page, position: concatBytes(mark, page.position) };
+}
+
+/** The inverse of `marked`. Throws BAD_REQUEST if the position has another mark. */
+export function unmarked(page: PagePosition, mark: Uint8Array): PagePosition {
+  if (equalBytes(page.position.subarray(0, mark.length), mark))
+    return { ...page, position: page.position.subarray(mark.length) };
+  throw badRequest(
+    'the cursor belongs to another selection: repeat the prefix or range, order, delimiter and filters of the first page, or omit the cursor',
+  );
 }
 
 /** The inverse of `pagePosition`. */

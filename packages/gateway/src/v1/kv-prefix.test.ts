@@ -282,3 +282,21 @@ for (const grouping of ['', '&delimiter=:']) {
     assert.equal(budget.used, 0);
   });
 }
+
+test("a page's cursor is refused with another selection, but not with another size or form of page", async () => {
+  const { ask } = testV1();
+  await fill(ask, ['a/1', 'a/2', 'b/1', 'c/1', 'c/2', 'c/3']);
+  const { nextCursor } = await json<KeyPage>(ask('/v1/kv?prefix=c/&order=desc&limit=1'));
+  for (const query of [
+    'prefix=a/&order=desc',
+    'order=desc',
+    'prefix=c/',
+    'prefix=c/&order=desc&minModRevision=2',
+  ]) {
+    const response = await ask(`/v1/kv?${query}&cursor=${nextCursor}`);
+    assert.equal(response.status, 400, query);
+    assert.match(String((await json(response)).detail), /belongs to another selection/);
+  }
+  const rest = await pages(ask, `/v1/kv?start=c/&end=c0&order=desc&keysOnly=true&cursor=${nextCursor}`);
+  assert.deepEqual(keysOf(rest), ['c/2', 'c/1']);
+});

@@ -9,10 +9,13 @@ import {
   foreignCursor,
   formatCursor,
   isOfStore,
+  marked,
   type PagePosition,
   pagePosition,
   parseCursor,
   placeOf,
+  selectionMark,
+  unmarked,
 } from '../cursors.ts';
 import { entryOf, keyName } from '../entries.ts';
 import { badRequest } from '../errors.ts';
@@ -132,9 +135,21 @@ async function look(
   });
   request.call.caller?.hold?.(bytesOfPage(page));
   const tag = (await context.inSlices(request.call, etagOf(page))).text(context.epochOf(page.header));
-  const next =
+  const place =
     page.next && (await pagePosition(context, span, page.revision, page.next, isLocal, request.call));
+  const next = place && marked(place, markOf(request, span));
   return { header: page.header, etag: tag, respond: () => pageResponse(context, request, page, next, tag) };
+}
+
+function markOf({ query }: ListRequest, span: Required<KeySpan>): Uint8Array {
+  const { order, delimiter, minModRevision, minCreateRevision, maxCreateRevision } = query;
+  return selectionMark(span, [
+    order === 'desc',
+    delimiter,
+    minModRevision,
+    minCreateRevision,
+    maxCreateRevision,
+  ]);
 }
 
 /** A sorted page is limited by its number of keys only, and each may be very long. */
@@ -231,8 +246,8 @@ async function readPage(
 ): Promise<Page> {
   const { query } = request;
   const descending = query.order === 'desc';
-  const from =
-    cursor?.page && (await placeOf(context, span, cursor.revision, cursor.page, serializable, call));
+  const place = cursor?.page && unmarked(cursor.page, markOf(request, span));
+  const from = place && (await placeOf(context, span, cursor.revision, place, serializable, call));
   const rest = from === undefined ? span : descending ? { ...span, rangeEnd: from } : { ...span, key: from };
   const revision = cursor?.revision ?? query.at ?? 0;
   const limit = query.limit ?? context.limits.pageItemsDefault;
