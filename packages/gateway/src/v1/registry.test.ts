@@ -142,3 +142,13 @@ test('concurrent picks and patches do not each read the whole service', async ()
   await Promise.all(paths.map((path) => ask(path, putJson({ weight: 2 }, 'PATCH'))));
   assert.equal(scans, 4);
 });
+
+test('an instance on a shorter lease than it asked for is listed with the TTL that it has', async () => {
+  const { api, ask, put } = registry();
+  await api.leaseGrant({ id: 0x77n, ttlSeconds: 2 });
+  assert.equal((await json(put({ leaseId: '77', ttl: 60 }))).ttl, 2);
+  const listed = await json(ask(AT));
+  assert.equal(listed.ttl, 2);
+  assert.equal((await put({ leaseId: '77', ttl: 60 })).status, 200);
+  assert.deepEqual(await json(ask(AT)), listed, 'a repetition writes nothing');
+});

@@ -92,24 +92,19 @@ export class Registry {
         const before = withOverride(current.kv && decodeStored(current.kv.value), lasting);
         const own = isOwner(put, wanted, current.kv, before) ? current.kv : undefined;
         const health = put.health ?? (own && before?.health) ?? 'unknown';
-        const stored = storedFromPut(
-          name,
-          { ...put, health },
-          ttlSeconds,
-          before,
-          this.#context.clock.wallMs(),
-        );
-        const value = encodeStored(stored);
-        const kept = await this.#keptLease(own, before, ttlSeconds, call);
-        const refused = (error: unknown) => this.#removeIfMisleading(error, name, own, stored, call);
+        const nowMs = this.#context.clock.wallMs();
+        const asked = storedFromPut(name, { ...put, health }, ttlSeconds, before, nowMs);
+        const kept = await this.#keptLease(own, before, wanted, ttlSeconds, call);
+        const refused = (error: unknown) => this.#removeIfMisleading(error, name, own, asked, call);
         const grant = () => this.#grant(name, wanted, ttlSeconds, call);
         const held = kept ?? (granted ??= await grant().catch(refused));
+        // A lease that the caller named may exist already with a shorter TTL.
+        const stored = { ...asked, ttl: Math.min(ttlSeconds, held.ttlSeconds) };
+        const value = encodeStored(stored);
         const former = { kv: current.kv, stored: before };
         const mirror = await mirrored(this.#context, name, true, former, { lease: held.lease, stored }, call);
-        if (kept && current.kv && equalBytes(current.kv.value, value) && mirror.with.length === 0) {
-          const { modRevision } = current.kv;
-          return { header: current.header, created: false, ...kept, modRevision };
-        }
+        if (kept && own && equalBytes(own.value, value) && mirror.with.length === 0)
+          return { header: current.header, created: false, ...kept, modRevision: own.modRevision };
         const write = { value, lease: held.lease };
         const more = { ...mirror, also: [...mirror.also, ...lasting.unchanged] };
         const header = await this.#putIf(name, current.kv, write, call, more).catch(refused);
@@ -381,12 +376,13 @@ export class Registry {
   async #keptLease(
     kv: KeyValue | undefined,
     before: StoredInstance | undefined,
+    wanted: bigint | undefined,
     ttlSeconds: number,
     call: CallOptions,
   ): Promise<Held | undefined> {
-    if (!kv) return undefined;
-    // A lease's TTL is fixed, so a new TTL needs a new lease. If the caller names this one, `#grant` judges it.
-    if (before?.ttl !== ttlSeconds) return undefined;
+    // A lease's TTL is fixed, so a new TTL needs a new lease. If the caller names a longer one, `#grant` judges it.
+    const isNamedAndShort = wanted !== undefined && (before?.ttl ?? ttlSeconds) < ttlSeconds;
+    if (!kv || (before?.ttl !== ttlSeconds && !isNamedAndShort)) return undefined;
     const renewed = await this.#context.api.leaseKeepAlive({ id: kv.lease }, call);
     return renewed.ttlSeconds > 0 ? { lease: kv.lease, ttlSeconds: renewed.ttlSeconds } : undefined;
   }
