@@ -68,6 +68,31 @@ function stopTimers({ mock }: TestContext): (ms?: number) => void {
 }
 
 describe('the client port', () => {
+  it('does not answer an upgrade before the response that it is pipelined behind', async () => {
+    const responses: ServerResponse[] = [];
+    let upgrades = 0;
+    const http: HttpHandler = {
+      ...hello,
+      request: (_, res) => void responses.push(res),
+      upgrade(_, socket) {
+        upgrades++;
+        socket.end('upgraded');
+      },
+    };
+    await withPort(async (_, number) => {
+      const socket = await dial(number);
+      const upgrade = 'GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n';
+      const text = answer(socket);
+      socket.write(`GET / HTTP/1.1\r\nHost: a\r\n\r\n${upgrade}`);
+      await until(() => responses.length + upgrades === 2);
+      assert.equal(upgrades, 0);
+      for (const [i, res] of responses.entries()) res.end(`body ${i}`);
+      await until(() => responses.every((res) => res.closed));
+      socket.write(upgrade);
+      assert.match(await text, /body 0.*body 1upgraded$/s);
+    }, http);
+  });
+
   it('closes a connection at a request that it refuses, even behind one that never ends', async () => {
     const served: unknown[] = [];
     const endless = { ...hello, request: (req: { url?: string | undefined }) => void served.push(req.url) };

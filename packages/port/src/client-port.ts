@@ -212,7 +212,8 @@ export class ClientPort {
     });
     server.on('upgrade', (req, socket, head) => {
       places.of(req.socket)?.begin();
-      if (http === undefined) socket.destroy();
+      // Older versions of Node do not call `shouldUpgradeCallback`.
+      if (http === undefined || inputs.hasUnanswered(req.socket)) socket.destroy();
       else http.upgrade(req, socket, inputs.behind(req.socket, head));
     });
     server.on('checkExpectation', (req) => refuseBadRequest(BAD_EXPECT, req.socket));
@@ -235,7 +236,9 @@ export class ClientPort {
       // HTTP/2 has no idle timeout, so only TCP keepalive detects a vanished client.
       keepAlive: true,
       keepAliveInitialDelay: PROBE_MS,
-      shouldUpgradeCallback: this.#options.http?.shouldUpgrade ?? (() => false),
+      // An upgrade would overtake the responses before it. Behind one, it is served as an ordinary request, as HTTP allows.
+      shouldUpgradeCallback: (req: IncomingMessage) =>
+        !this.#inputs.hasUnanswered(req.socket) && (this.#options.http?.shouldUpgrade(req) ?? false),
     };
   }
 

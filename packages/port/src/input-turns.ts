@@ -121,6 +121,10 @@ export class InputTurns {
     this.#known.get(socket)?.end();
   }
 
+  hasUnanswered(socket: Socket): boolean {
+    return this.#known.get(socket)?.hasUnanswered ?? false;
+  }
+
   /** Returns an upgrade's `head` together with any input that is buffered behind it. */
   behind(socket: Socket, head: Buffer): Buffer {
     const rest = this.#known.get(socket)?.takeRest() ?? [];
@@ -188,6 +192,10 @@ class PacedInput {
 
   end(): void {
     if (this.#open-- === OPEN_MAX) this.#goOn();
+  }
+
+  get hasUnanswered(): boolean {
+    return this.#open > 0;
   }
 
   takeRest(): readonly Buffer[] {
