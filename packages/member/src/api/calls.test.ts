@@ -106,3 +106,13 @@ test('a command that cannot be encoded does not keep a place of the pending writ
     await assert.rejects(write, /-1 is not a non-negative safe integer/);
   }
 });
+
+test('a watch whose signal is already aborted does not start', () => {
+  const clock = new ManualClock();
+  const { watch } = watchService(new Calls(standIn({ clock }), {} as AuthPorts));
+  const told: string[] = [];
+  watch({ key }, ({ type }) => told.push(`aborted: ${type}`) > 0, { signal: AbortSignal.abort() });
+  watch({ key }, ({ type }) => told.push(`wanted: ${type}`) > 0);
+  clock.advance(1);
+  assert.deepEqual(told, ['wanted: created']);
+});

@@ -19,7 +19,8 @@ export function watchService(calls: Calls) {
   return {
     watch(request, sink, options = {}) {
       const handle = open(calls, request, sink, options);
-      options.signal?.addEventListener('abort', () => handle.cancel(), { once: true });
+      if (options.signal?.aborted) handle.cancel();
+      else options.signal?.addEventListener('abort', () => handle.cancel(), { once: true });
       return handle;
     },
   } satisfies Partial<EtcdApi>;
