@@ -2,12 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import { FakeTransport } from '../../test/fake-transport.ts';
+import { type RawValue, rawCodec } from './codec.ts';
 import { Connection } from './connection.ts';
 import { Endpoints } from './endpoints.ts';
 import { SILENT_LOGGER } from './status.ts';
-import { KvWatch } from './watcher.ts';
+import { KvWatch, type WatchOptions } from './watcher.ts';
 
-test('a bookmark that overtakes a waiting change moves the cursor, not the revision of the change', async () => {
+function watching(options: WatchOptions<RawValue> = {}) {
   const clock = new ManualClock();
   const prng = new Prng(1);
   const transport = new FakeTransport();
@@ -23,11 +24,16 @@ test('a bookmark that overtakes a waiting change moves the cursor, not the revis
     headers,
     clientName: 't',
   });
-  const watch = new KvWatch({ prefix: 'k' }, { snapshot: false }, { connection, clock });
+  const watch = new KvWatch({ prefix: 'k' }, { ...options, snapshot: false }, { connection, clock });
   const { socket } = transport;
   socket.welcome();
   const id = socket.subs.at(-1)?.id ?? '';
   socket.say({ t: 'subd', id, mode: 'resume', rev: 4 });
+  return { watch, socket, id };
+}
+
+test('a bookmark that overtakes a waiting change moves the cursor, not the revision of the change', async () => {
+  const { watch, socket, id } = watching();
   socket.say({ t: 'ev', id, rev: 5, events: [{ type: 'delete', key: 'k1', modRevision: 5 }] });
   socket.say({ t: 'bm', rev: 9 });
   const seen: [number, string | undefined, readonly string[]][] = [];
@@ -36,4 +42,16 @@ test('a bookmark that overtakes a waiting change moves the cursor, not the revis
     if (changes.some(({ type }) => type === 'delete')) break;
   }
   assert.deepEqual(seen.at(-1), [5, '9', ['delete']]);
+});
+
+test('a value that is not text ends a watch of its prefix, unless the watch has rawCodec', async () => {
+  const first = async (options: WatchOptions<RawValue>) => {
+    const { watch, socket, id } = watching(options);
+    const entry = { key: 'k1', valueBase64: '/w==', createRevision: 5, modRevision: 5, version: 1 };
+    socket.say({ t: 'ev', id, rev: 5, events: [{ type: 'put', entry }] });
+    for await (const change of watch) if (change.type === 'put') return change.entry.value;
+    return undefined;
+  };
+  await assert.rejects(first({}), { code: 'BAD_RESPONSE', message: /k1 is not UTF-8 text/ });
+  assert.deepEqual(await first({ codec: rawCodec }), Uint8Array.of(255));
 });
