@@ -57,14 +57,14 @@ type MusterErrorOptions = {
  */
 export class MusterError extends Error {
   override readonly name = 'MusterError';
-  readonly code: MusterErrorCode;
+  declare readonly code: MusterErrorCode;
   /** The HTTP status, or `undefined` if no response arrived. */
-  readonly status: number | undefined;
-  readonly retryable: boolean;
-  readonly ambiguous: boolean;
+  declare readonly status: number | undefined;
+  declare readonly retryable: boolean;
+  declare readonly ambiguous: boolean;
   /** The full problem document, with fields such as `current` or `compactRevision`. */
-  readonly problem: ProblemLike | undefined;
-  readonly endpoint: string | undefined;
+  declare readonly problem: ProblemLike | undefined;
+  declare readonly endpoint: string | undefined;
 
   constructor(code: MusterErrorCode, message: string, options: MusterErrorOptions = {}) {
     super(message, options);

@@ -1,4 +1,4 @@
-import { type Clock, deferred } from '@muster/base';
+import { deferred } from '@muster/base';
 import type { InstancePut } from '@muster/contract';
 import { type Duration, durationMs } from './duration.ts';
 import { abortedError, MusterError } from './errors.ts';
@@ -161,7 +161,7 @@ async function register(
       // An id, like a name, has at most 128 characters.
       id: id ?? `${name.slice(0, 119)}-${options.randomId().toString(16).padStart(16, '0').slice(-8)}`,
       ttlSeconds: ttlSeconds(ttl),
-      document: documentOf(description),
+      document: { status: 'up', ...documentOf(description) },
       ...(health && { health }),
       ...(healthEvery && { healthEveryMs: durationMs(healthEvery, 'healthEvery') }),
     },
@@ -191,7 +191,7 @@ async function register(
 function documentOf(what: InstanceDescription): Omit<InstancePut, 'ttl' | 'leaseId'> {
   const { url, address, port, version, zone, weight, tags, metadata, etcdNaming, status } = what;
   return {
-    status: status ?? 'up',
+    ...(status !== undefined && { status }),
     ...(url !== undefined && { url }),
     ...(address !== undefined && { address }),
     ...(port !== undefined && { port }),
@@ -206,19 +206,15 @@ function documentOf(what: InstanceDescription): Omit<InstancePut, 'ttl' | 'lease
 
 class ReconciledRegistration implements OwnRegistration {
   readonly #reconciler: Reconciler;
-  readonly #clock: Clock;
-  readonly #closers: Set<() => Promise<void>>;
-  readonly #waits: Waits;
+  readonly #options: ServicesOptions;
   readonly #close = () => this.close();
   #leaving: Promise<void> | undefined;
   readonly #cut = new AbortController();
 
   constructor(reconciler: Reconciler, options: ServicesOptions) {
     this.#reconciler = reconciler;
-    this.#clock = options.clock;
-    this.#closers = options.closers;
-    this.#waits = options.waits;
-    this.#closers.add(this.#close);
+    this.#options = options;
+    options.closers.add(this.#close);
   }
 
   get name(): string {
@@ -248,12 +244,9 @@ class ReconciledRegistration implements OwnRegistration {
 
   async update(part: InstanceDescription): Promise<void> {
     checkOptions('update', part, DESCRIPTION);
-    const { status: _status, ...rest } = documentOf(part);
-    const changed = this.#reconciler.change(
-      part.status === undefined ? rest : { ...rest, status: part.status },
-    );
+    const changed = this.#reconciler.change(documentOf(part));
     const call = `update of ${this.name}/${this.id}`;
-    return this.#waits.follow(call, changed, () => this.#reconciler.lastError);
+    return this.#options.waits.follow(call, changed, () => this.#reconciler.lastError);
   }
 
   drain(meanwhile?: (cut: AbortSignal) => Promise<void>): Promise<void> {
@@ -273,12 +266,13 @@ class ReconciledRegistration implements OwnRegistration {
   }
 
   async #leave(meanwhile?: (cut: AbortSignal) => Promise<void>): Promise<void> {
-    const sinceMs = this.#clock.nowMs();
+    const { clock, closers } = this.#options;
+    const sinceMs = clock.nowMs();
     await this.#mark();
-    const leftMs = DEREGISTER_TIMEOUT_MS - (this.#clock.nowMs() - sinceMs);
+    const leftMs = DEREGISTER_TIMEOUT_MS - (clock.nowMs() - sinceMs);
     await meanwhile?.(this.#cut.signal);
     await this.#reconciler.leave(leftMs);
-    this.#closers.delete(this.#close);
+    closers.delete(this.#close);
   }
 
   /** Sets the status to `draining`, which tells watchers that the coming deletion is deliberate. */
@@ -291,6 +285,6 @@ class ReconciledRegistration implements OwnRegistration {
       .catch(() => {})
       .finally(() => marked.abort());
     // A lost registration must not come back as `up`, but its confirmation is not worth waiting for.
-    if (state === 'registered') await pause(this.#clock, LEAVE_WAIT_MS, marked.signal);
+    if (state === 'registered') await pause(this.#options.clock, LEAVE_WAIT_MS, marked.signal);
   }
 }
