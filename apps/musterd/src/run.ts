@@ -29,8 +29,8 @@ const LOOK_EVERY_MS = 100;
 const REGISTRY_SLOW_MS = 3_000;
 /** The program gets longer before such a notice, since it may be slow to load. */
 const PROGRAM_SLOW_MS = 10_000;
-/** How long deregistering may delay the exit. */
-const LEAVE_TIMEOUT_MS = 3_000;
+/** How long deregistering may delay the exit. The SDK gives up after 3 s, and must have time to say so. */
+const LEAVE_TIMEOUT_MS = 3_500;
 /** That limit after a second Ctrl-C. */
 const HURRIED_LEAVE_MS = 500;
 /** The delay from the first Ctrl-C to a hint about the second, and from the second to SIGKILL. */

@@ -143,6 +143,14 @@ test('a member that does not answer costs a part of the deadline, not all of it'
   assert.equal(once.failed?.ambiguous, true);
 });
 
+test('silent members do not use up a short deadline while another one is healthy', async () => {
+  for (const timeout of [600, 3_000, 5_000]) {
+    for (const repeat of ['safe', 'conditional'] as const) {
+      assert.equal((await call(repeat, [silence, silence, FINE], { timeout })).result?.status, 200);
+    }
+  }
+});
+
 test('a single endpoint may be a load balancer, so it is asked again while a frozen member has the call', async () => {
   const through = (repeat: Repeat, answers: Parameters<typeof call>[1], options = {}) =>
     call(repeat, answers, options, ['proxy:1']);

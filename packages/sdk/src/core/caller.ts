@@ -48,10 +48,11 @@ type CallSpec = {
   readonly body?: string | Uint8Array;
   readonly repeat: Repeat;
   /**
-   * After this long without a response, the request also goes to another member. Default: `PATIENCE_MS`. A call that
-   * sets it is in a hurry, so its further attempts do not queue behind other calls.
+   * After this long without a response, the request also goes to another member. Default: `PATIENCE_MS`. It is cut
+   * to a third of the call's timeout, so that two silent members leave time for a third. A call that sets it is in a
+   * hurry, so its further attempts do not queue behind other calls.
    */
-  readonly patienceMs?: number;
+  readonly patienceMs?: number | undefined;
   /** Statuses besides 2xx that are returned instead of thrown. */
   readonly accept?: readonly number[];
 };
@@ -155,9 +156,10 @@ export class RestCaller {
 
   async #run(course: Course): Promise<CallResult> {
     const { clock, endpoints } = this.#options;
-    const { spec, repeat, deadlineMs, over } = course;
+    const { spec, repeat, timeoutMs, deadlineMs, over } = course;
     const { length: members } = endpoints.urls;
-    const patienceMs = repeat === 'once' ? Number.POSITIVE_INFINITY : (spec.patienceMs ?? PATIENCE_MS);
+    const patienceMs =
+      repeat === 'once' ? Number.POSITIVE_INFINITY : Math.min(spec.patienceMs ?? PATIENCE_MS, timeoutMs / 3);
     const asked = new Map<Flight, string>();
     const tried = new Set<string>();
     let failures = 0;
@@ -182,7 +184,7 @@ export class RestCaller {
           throw (ambiguous || asked.size > 0) && repeat !== 'safe' ? inDoubtAfter(failed) : failed;
         }
         // If the deadline cuts a late retry short, the error before it says more than that there was no answer.
-        if (asked.size > 0 || deadlineMs - clock.nowMs() > course.timeoutMs / 2) failed = undefined;
+        if (deadlineMs - clock.nowMs() > timeoutMs / 2) failed = undefined;
         latest = endpoints.pick(tried);
         tried.add(latest);
         const urgent = asked.size > 0 && spec.patienceMs !== undefined;
@@ -288,7 +290,8 @@ export class RestCaller {
       endpoint,
       error,
       maybeSent: response.status !== REQUEST_TIMEOUT,
-      pauseMs: error.retryable ? retryAfterOf(error, response) : 0,
+      // Only a 429 sets the pause. A 503 during an election is retried sooner, with the normal backoff.
+      pauseMs: error.retryable && error.status === 429 ? retryAfterMs(response) : 0,
     };
   }
 
@@ -355,11 +358,6 @@ function answer({ endpoint, response }: Attempt & { readonly ok: true }, repeate
     endpoint,
     repeated,
   };
-}
-
-/** Honours `Retry-After` only for 429. A 503 during an election is retried sooner, with the normal backoff. */
-function retryAfterOf(error: MusterError, response: HttpResponse): number {
-  return error.status === 429 ? retryAfterMs(response) : 0;
 }
 
 /** Derives an error code for a response that has none, such as one from a proxy. */

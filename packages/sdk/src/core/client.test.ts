@@ -90,7 +90,7 @@ test('closing deregisters at once where the registry answers, and past a member 
   some.transport.respond = (request) => (request.url.startsWith(frozen) ? silence() : some.serve(request));
   const tookMs = await some.time(some.client.close());
   assert(tookMs < 8_000, `${tookMs} ms`);
-  assert.deepEqual(past, ['gone: deregistered']);
+  assert.deepEqual(past, ['draining: confirmed by the registry', 'gone: deregistered']);
 });
 
 /** Creates a client whose only member refuses connections, and records its log. */
@@ -271,4 +271,28 @@ test('an instance that drains while its registration is lost comes back as drain
   assert.equal(registration.state, 'draining');
   finished.resolve();
   await time(drained);
+});
+
+test('a drain is announced past a frozen member, and the put that it holds cannot bring the instance back', async () => {
+  const { clock, transport, client, serve, time, register } = setup();
+  const events = await register();
+  const deletedAtMs: number[] = [];
+  transport.respond = (request) => {
+    if (request.url.startsWith('http://a:1')) return silence();
+    if (request.method === 'DELETE') deletedAtMs.push(clock.nowMs());
+    return serve(request);
+  };
+  await time(client.close());
+  assert.deepEqual(events, ['draining: confirmed by the registry', 'gone: deregistered']);
+  assert.deepEqual(deletedAtMs, [500, 3_500]);
+});
+
+test('a short lease is not used up by a frozen member before it is granted', async () => {
+  const { transport, client, time, pass } = setup();
+  transport.respond = ({ url }) =>
+    url.startsWith('http://a:1') ? silence() : { status: 200, body: { grantedTtl: 2, results: [] } };
+  const granted = client.leases.grant('2s');
+  await time(granted);
+  await pass(100);
+  assert.equal((await granted).signal.aborted, false);
 });

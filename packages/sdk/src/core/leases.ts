@@ -5,7 +5,7 @@ import { type Duration, durationMs } from './duration.ts';
 import { MusterError } from './errors.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
 import { LeaseSession, type LossReason } from './lease-session.ts';
-import { LEASE_TTL_MIN_MS } from './limits.ts';
+import { LEASE_TTL_MIN_MS, PATIENCE_MS } from './limits.ts';
 import { checkOptions } from './options.ts';
 
 /** A lease that is kept alive until it is revoked or lost. */
@@ -69,6 +69,7 @@ export async function requestLease(
   const id = idToHex(randomId());
   const seconds = ttlSeconds(ttl);
   const sentAtMs = clock.nowMs();
+  const renewMs = (seconds * 1000) / 3;
   const response = await caller.call(
     {
       method: 'POST',
@@ -77,6 +78,8 @@ export async function requestLease(
       body: JSON.stringify({ id, ttl: seconds }),
       repeat: 'safe',
       accept: [409],
+      // The ttl counts from now, so a silent member must not use up a short one.
+      patienceMs: renewMs < PATIENCE_MS ? renewMs : undefined,
     },
     callOptions,
   );
@@ -131,9 +134,14 @@ class KeptAliveLease implements Lease {
   }
 }
 
-export async function revokeLease(caller: RestCaller, id: string, options: CallOptions): Promise<void> {
+export async function revokeLease(
+  caller: RestCaller,
+  id: string,
+  options: CallOptions,
+  patienceMs?: number,
+): Promise<void> {
   await caller.call(
-    { method: 'DELETE', path: `/v1/leases/${id}`, repeat: 'safe', accept: [404, 410] },
+    { method: 'DELETE', path: `/v1/leases/${id}`, repeat: 'safe', accept: [404, 410], patienceMs },
     options,
   );
 }

@@ -5,7 +5,7 @@ import { CALLER_RETURN_MS } from '@muster/contract';
 
 /** The default deadline of a call, including its retries. */
 export const CALL_TIMEOUT_MS = 10_000;
-/** A retryable call without a response after this long also goes to another member. */
+/** A retryable call without a response after this long, or a third of its timeout, also goes to another member. */
 export const PATIENCE_MS = 3_000;
 /** A single endpoint may be a load balancer, so a call can have this many attempts in flight there. */
 export const ATTEMPTS_AT_ONE_MAX = 4;
@@ -146,6 +146,8 @@ export const NAMES_IN_VIEW_MAX = 4_096;
 export const NAMES_ALONE_MAX = 128;
 /** The delay before watching a configuration again after the registry has refused it. */
 export const CONFIG_RETRY_MS = 10_000;
+/** The first call to a name waits this long for the registry, and then for the shared view, before it finds nobody. */
+export const NAME_CHECK_MS = 1_000;
 /** The list of service names in error messages is cached for this long. */
 export const NAMES_KNOWN_MS = 1_000;
 
@@ -157,7 +159,7 @@ export const NAMES_KNOWN_MS = 1_000;
   'there must be time left for event streams',
 );
 /* @__PURE__ */ assert(
-  OBSERVERS_HELD_MS + OBSERVERS_LATE_MS < PATIENCE_MS,
+  3 * OBSERVERS_HELD_MS < OBSERVERS_HELD_MS + OBSERVERS_LATE_MS,
   'a long poll ends before it would be hedged',
 );
 /* @__PURE__ */ assert(SOCKET_BACKOFF.maxMs < CALLER_RETURN_MS, 'a caller reconnects while drains expect it');

@@ -68,7 +68,7 @@ type Put = { readonly version: number; readonly leaseId: string; readonly sentAt
 type Leaving = {
   readonly sinceMs: number;
   readonly timeoutMs: number;
-  /** `first-delete` and `pause` occur only after a put was abandoned, which a member may still apply. */
+  /** `first-delete` and `pause` occur only after an attempt at a put was abandoned, which a member may still apply. */
   step: 'await-put' | 'first-delete' | 'pause' | 'last-delete';
 };
 
@@ -102,6 +102,8 @@ export class RegistrationSession {
   #needsPut = false;
   /** Some attempt at a put went unanswered, and a member may still apply it. */
   #mayComeLate = false;
+  /** Until this time, a member may apply another attempt of a put that has succeeded. */
+  #copyUntilMs = 0;
   #isBackingOff = false;
   #failures = 0;
   #repairs = 0;
@@ -134,6 +136,7 @@ export class RegistrationSession {
   /** Returns the actions to perform, in order. */
   handle(input: RegistrationInput, nowMs: number): RegistrationAction[] {
     this.#nowMs = nowMs;
+    if (input.type === 'put-done' && input.repeated) this.#copyUntilMs = nowMs + REGISTER_TIMEOUT_MS;
     if (this.#leaving) this.#whileLeaving(input, this.#leaving);
     else this.#whileStaying(input);
     if (this.#needsPut && !this.#put && !this.#isBackingOff && !this.#leaving) this.#sendPut();
@@ -308,7 +311,7 @@ export class RegistrationSession {
   }
 
   #delete(leaving: Leaving, step: Leaving['step']): void {
-    leaving.step = step;
+    leaving.step = this.#nowMs < this.#copyUntilMs ? 'first-delete' : step;
     // A process that was paused past its deadline still gets one attempt.
     const timeoutMs = Math.max(LEAVE_WAIT_MS, leaving.timeoutMs - (this.#nowMs - leaving.sinceMs));
     this.#actions.push({ type: 'timer' }, { type: 'delete', timeoutMs });

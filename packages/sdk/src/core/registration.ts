@@ -15,7 +15,7 @@ import { closedError, errorOf, type MusterError } from './errors.ts';
 import { KV_SHAPE } from './kv-shape.ts';
 import type { KeptLease, LeaseKeeper } from './lease-keeper.ts';
 import { LeaseSession } from './lease-session.ts';
-import { DEREGISTER_TIMEOUT_MS, FIRST_HEALTH_MS, REGISTER_TIMEOUT_MS } from './limits.ts';
+import { DEREGISTER_TIMEOUT_MS, FIRST_HEALTH_MS, LEAVE_WAIT_MS, REGISTER_TIMEOUT_MS } from './limits.ts';
 import {
   type InstanceDocument,
   type RegistrationAction,
@@ -175,6 +175,8 @@ export class Reconciler {
           },
           body: JSON.stringify(body),
           repeat: 'safe',
+          // A drain waits only briefly for this put.
+          patienceMs: body.status === 'draining' ? LEAVE_WAIT_MS / 2 : undefined,
         },
         { signal: this.#noMorePuts.signal },
       );
@@ -197,7 +199,6 @@ export class Reconciler {
 
   async #delete(timeoutMs: number): Promise<void> {
     this.#noMorePuts.abort();
-    let error: MusterError | undefined;
     try {
       await this.#options.caller.call(
         {
@@ -211,10 +212,9 @@ export class Reconciler {
         { timeout: timeoutMs },
       );
     } catch (thrown) {
-      error = errorOf(thrown);
-      this.#warn('deregistering failed: the lease will end it', error);
+      return this.#handle({ type: 'delete-done', error: errorOf(thrown) });
     }
-    this.#handle({ type: 'delete-done', ...(error && { error }) });
+    this.#handle({ type: 'delete-done' });
   }
 
   #keep(id: string, ttlMs: number, sentAtMs: number): void {

@@ -6,6 +6,7 @@ import type { LossReason } from '../core/lease-session.ts';
 import { revokeLease } from '../core/leases.ts';
 import { CALL_TIMEOUT_MS, LOCK_CALL_MS, LOCK_RELEASE_MS } from '../core/limits.ts';
 import { pause } from '../core/pause.ts';
+import type { Logger } from '../core/status.ts';
 import type { Contender, LockRegistry } from './lock-registry.ts';
 import { type LockAction, type LockEvent, LockSession } from './lock-session.ts';
 
@@ -24,7 +25,7 @@ export interface Lock extends AsyncDisposable {
    * pause of the process, `signal.aborted` is correct even before any timer has run.
    */
   readonly signal: AbortSignal;
-  /** Releases the lock. It never rejects: if the registry is unreachable, the lock expires after its ttl. */
+  /** Releases the lock. It never rejects: if the registry is unreachable, it warns, and the lock expires after its ttl. */
   release(): Promise<void>;
 }
 
@@ -33,6 +34,7 @@ export type AttemptParts = {
   readonly caller: RestCaller;
   readonly keeper: LeaseKeeper;
   readonly clock: Clock;
+  readonly logger: Logger;
 };
 
 /** How a wait ended: the lock was acquired, the deadline passed, or the position in the queue was lost. */
@@ -130,6 +132,15 @@ export class Attempt implements Lock {
     return this.#ended.promise;
   }
 
+  /** Warns that the lock stays taken, unless it was never held or is about to expire. */
+  warnUnreleased(why: string): void {
+    const { clock, logger } = this.#parts;
+    const { ttlMs, deadlineMs } = this.#session.lease;
+    if (this.fence === 0 || clock.nowMs() >= deadlineMs) return;
+    const result = `others may have to wait for its ttl of ${ttlMs / 1000} s`;
+    logger.warn(`Muster: the lock ${this.name} was not released, so ${result}: ${why}`);
+  }
+
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
   }
@@ -206,10 +217,18 @@ export class Attempt implements Lock {
     this.#endPatience();
     this.#over.abort(0);
     const isDone = new AbortController();
-    void pause(clock, LOCK_RELEASE_MS, isDone.signal).then(this.#ended.resolve);
-    const { ttlMs } = this.#session.lease;
-    await revokeLease(caller, this.#contender.leaseId, { timeout: ttlMs }).catch(() => {});
-    isDone.abort(0);
+    let failure: string | undefined = `no member answered within ${LOCK_RELEASE_MS / 1000} s`;
+    const timeout = this.#session.lease.ttlMs;
+    // The process may exit when the wait below ends, so other members must be asked well before that.
+    void revokeLease(caller, this.#contender.leaseId, { timeout }, LOCK_RELEASE_MS / 3)
+      .then(
+        () => (failure = undefined),
+        (error) => (failure = errorOf(error).message),
+      )
+      .then(() => isDone.abort(0));
+    await pause(clock, LOCK_RELEASE_MS, isDone.signal);
+    this.#ended.resolve();
+    if (failure) this.warnUnreleased(failure);
   }
 }
 

@@ -66,15 +66,16 @@ export class Competition {
   /** The deadlock warning is suppressed until this time. */
   #silentUntilMs = 0;
   #isClosed = false;
+  #closing: Promise<void> | undefined;
 
   constructor(options: CompetitionOptions) {
-    const { client, caller, prng, open } = options;
+    const { client, caller, prng, open, logger } = options;
     const clock = steadyClock(options.clock);
     const keeper = new LeaseKeeper({ caller, clock, prng, logger: SILENT_LOGGER });
     this.options = options;
     this.#watchers = new Watchers(client, open);
     const registry = new LockRegistry(client.kv, caller, this.#watchers);
-    this.#parts = { registry, caller, keeper, clock };
+    this.#parts = { registry, caller, keeper, clock, logger };
     this.#line = new LocalLine(clock);
   }
 
@@ -143,8 +144,12 @@ export class Competition {
    * Fires all signals and gives running functions a moment to return. Locks that are still held then expire after their
    * ttl.
    */
-  async close(why = 'the client was closed'): Promise<void> {
-    if (this.#isClosed) return;
+  close(why = 'the client was closed'): Promise<void> {
+    this.#closing ??= this.#close(why);
+    return this.#closing;
+  }
+
+  async #close(why: string): Promise<void> {
     this.#isClosed = true;
     const { clock, keeper } = this.#parts;
     for (const over of this.#waiting.keys()) over.abort(closedError('the client'));
@@ -155,6 +160,16 @@ export class Competition {
     const isDone = new AbortController();
     void Promise.all([...this.#attempts].map(({ ended }) => ended)).then(() => isDone.abort(0));
     await pause(clock, LOCK_RELEASE_MS, isDone.signal);
+    const releases: Promise<void>[] = [];
+    for (const attempt of this.#attempts) {
+      if (this.#running.has(attempt)) {
+        attempt.warnUnreleased(
+          `its function did not return within ${LOCK_RELEASE_MS / 1000} s of its \`signal\``,
+        );
+      } else releases.push(attempt.ended);
+    }
+    // A function that has returned late still gets the whole time for its release.
+    await Promise.all(releases);
     keeper.close();
     await this.#watchers.close();
     if (this.#tick) clock.cancel(this.#tick);

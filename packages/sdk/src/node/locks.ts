@@ -1,5 +1,4 @@
-import { LOCK_RELEASE_MS } from '../core/limits.ts';
-import { pause } from '../core/pause.ts';
+import { once } from 'node:events';
 import type { CompetitionOptions } from '../locks/competition.ts';
 import { createLocks, type LeaderOptions, type Locks, optionsAndRun, type Run } from '../locks/locks.ts';
 import type { Client as CallingClient } from './calls/calls.ts';
@@ -19,9 +18,7 @@ export function withLocks(client: CallingClient, options: Options): Client {
   // Locks are released before the process exits, so that others need not wait for the ttl.
   const whileBusy = () =>
     beforeEnd(SIGNALS, async (cut) => {
-      const isOver = new AbortController();
-      void closeLocks(TOLD_TO_STOP).then(() => isOver.abort(0));
-      await pause(nodeClock, LOCK_RELEASE_MS, AbortSignal.any([cut, isOver.signal]));
+      await Promise.race([closeLocks(TOLD_TO_STOP), cut.aborted || once(cut, 'abort')]);
     });
   const { close: closeLocks, ...locks } = createLocks({ ...options, client, clock: nodeClock, whileBusy });
   const { close } = client;

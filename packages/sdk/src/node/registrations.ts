@@ -86,6 +86,10 @@ export function registrar(services: OwnServices, caller: RestCaller, logger: Log
         departure = departing(begun, { caller, shutdown, leaving, own });
       },
     );
+    registration.on('state', ({ state, cause }) => {
+      if (state !== 'gone' || cause === 'deregistered') return;
+      logger.warn(`Muster: ${registration.name}/${registration.id} was ${cause}`);
+    });
     const update = registration.update.bind(registration);
     return Object.assign(registration, {
       update: async (part: InstanceDescription) => {

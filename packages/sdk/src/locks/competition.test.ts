@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { deferred, ManualClock, Prng } from '@muster/base';
+import { type Answer, FakeTransport, settle } from '../../test/fake-transport.ts';
+import { RestCaller } from '../core/caller.ts';
+import { Endpoints } from '../core/endpoints.ts';
+import { pause } from '../core/pause.ts';
+import { Competition, type CompetitionOptions } from './competition.ts';
+import { LockRegistry } from './lock-registry.ts';
+
+/** Holds a lock through member `a`, and then freezes the given members. */
+async function holding(t: TestContext, frozen: string, work: (clock: ManualClock) => Promise<void>) {
+  t.mock.method(LockRegistry.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
+  const clock = new ManualClock();
+  const prng = new Prng(1);
+  const transport = new FakeTransport();
+  const endpoints = new Endpoints(['a:1', 'b:1', 'c:1'], clock, prng);
+  const caller = new RestCaller({ endpoints, transport, clock, prng, headers: {} });
+  const warnings: string[] = [];
+  const competition = new Competition({
+    client: {} as CompetitionOptions['client'],
+    open: () => assert.fail('no socket is needed'),
+    caller,
+    clock,
+    prng,
+    randomId: () => 1n,
+    logger: { info() {}, warn: (line) => warnings.push(line) },
+    self: 'test',
+    whileBusy: () => () => {},
+  });
+  transport.respond = () => ({ status: 201, body: { grantedTtl: 15 } });
+  void competition.hold({ name: 'job' }, () => work(clock));
+  await settle();
+  let isRevoked = false;
+  transport.respond = ({ url, method }) => {
+    if (frozen.includes(new URL(url).hostname)) return deferred<Answer>().promise;
+    isRevoked ||= method === 'DELETE';
+    return { status: 204 };
+  };
+  /** Returns what is known at the moment at which the process would exit. */
+  const close = async () => {
+    let known: { isRevoked: boolean; warnings: string[] } | undefined;
+    void competition.close().then(() => (known = { isRevoked, warnings: [...warnings] }));
+    for (await settle(); !known; await settle()) clock.advance(100);
+    return known;
+  };
+  return { competition, close };
+}
+
+test('closing releases a lock past frozen members, also if its function takes most of its time', async (t) => {
+  for (const frozen of ['a', 'ab', 'ac']) {
+    for (const workMs of [100, 2_900]) {
+      const { close } = await holding(t, frozen, (clock) => pause(clock, workMs));
+      assert.deepEqual(await close(), { isRevoked: true, warnings: [] }, `${frozen}, ${workMs} ms`);
+    }
+  }
+});
+
+test('a signal during the closing waits for the release too', async (t) => {
+  const { competition, close } = await holding(t, 'a', (clock) => pause(clock, 100));
+  void competition.close();
+  assert.equal((await close()).isRevoked, true);
+});
+
+test('a lock that could not be released is reported', async (t) => {
+  const unreachable = await holding(t, 'abc', (clock) => pause(clock, 100));
+  assert.deepEqual((await unreachable.close()).warnings, [
+    'Muster: the lock job was not released, so others may have to wait for its ttl of 15 s: no member answered within 3 s',
+  ]);
+  const stubborn = await holding(t, '', () => deferred<void>().promise);
+  const { isRevoked, warnings } = await stubborn.close();
+  assert.equal(isRevoked, false);
+  assert.match(warnings.join(), /^Muster: the lock job was not released.*: its function .* `signal`/);
+});
