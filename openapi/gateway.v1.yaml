@@ -1753,6 +1753,11 @@ components:
           description: |
             True if callers may be on their way back, as in the first 8 s after a member has restarted, joined or been
             removed. `unknown` then says so too, and a request with `wait` goes on waiting. Otherwise it is absent.
+        memberSilent:
+          type: boolean
+          description: |
+            True if a member did not report. Its callers may not have seen the change, and need some seconds to move to
+            another member. A request with `wait` does not wait for that, so ask again. Otherwise it is absent.
         observers:
           type: array
           items: { $ref: "#/components/schemas/Observer" }

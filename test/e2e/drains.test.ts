@@ -87,7 +87,7 @@ test('a member that stands still hides nobody who is connected to the others', a
   frozen?.kill('SIGSTOP');
   slow.process.kill('SIGSTOP');
   try {
-    const drained = registration.drain({ waitForObservers: true, timeout: '20s' });
+    const drained = registration.drain({ waitForObservers: true, timeout: '8s' });
     await delay(2_500);
     assert.equal(registration.state, 'draining');
     slow.process.kill('SIGCONT');
@@ -105,8 +105,8 @@ test('a member that stands still hides nobody who is connected to the others', a
 test('a drain does not claim that all have seen it where a member does not answer', async () => {
   const registration = await register('parcels');
   await cluster.members[2]?.stop('SIGKILL');
-  const report = await registration.drain({ waitForObservers: true });
-  assert.deepEqual([report.allSeen, report.waiting], [false, 0]);
+  const report = await registration.drain({ waitForObservers: true, timeout: '1s' });
+  assert.deepEqual([report.allSeen, report.waiting, report.memberSilent], [false, 0, true]);
   assert.deepEqual(report.unknown, ['the clients of member m3, which did not report']);
 });
 

@@ -893,6 +893,11 @@ export interface components {
              *     removed. `unknown` then says so too, and a request with `wait` goes on waiting. Otherwise it is absent.
              */
             reconnecting?: boolean;
+            /**
+             * @description True if a member did not report. Its callers may not have seen the change, and need some seconds to move to
+             *     another member. A request with `wait` does not wait for that, so ask again. Otherwise it is absent.
+             */
+            memberSilent?: boolean;
             /** @description At most 100 per member. Those that have not seen the change come first. */
             observers: components["schemas"]["Observer"][];
         };

@@ -135,7 +135,10 @@ export class Departure {
       } catch (error) {
         return { ...report, allSeen: false, unknown: [...report.unknown, errorOf(error).message] };
       }
-      if (report.waiting === 0 && !report.reconnecting) break;
+      if (report.waiting > 0 || report.reconnecting) continue;
+      if (!report.memberSilent) break;
+      // The callers of that member go on calling until they have moved, and the registry does not hold a poll for them.
+      await pause(nodeClock, Math.min(OBSERVERS_HELD_MS, endMs - nodeClock.nowMs()), cut);
     }
     return report;
   }

@@ -5,7 +5,8 @@ import type { AddressInfo } from 'node:net';
 import os from 'node:os';
 import { after, before, test } from 'node:test';
 import { serveV1, type TestServer } from '../../../gateway/test/v1-harness.ts';
-import { type Client, connect, type ServiceView, textCodec } from './index.ts';
+import { RestCaller } from '../core/caller.ts';
+import { type Client, connect, MusterError, type ServiceView, textCodec } from './index.ts';
 
 let registry: TestServer;
 let muster: Client;
@@ -207,4 +208,29 @@ test('kv.update keeps the lease of the key', async () => {
   const updated = await muster.kv.update('session', () => 'two');
   assert.equal(updated?.leaseId, lease.id);
   assert.deepEqual(await muster.kv.get('session'), updated);
+});
+
+test('a failed deregistration is reported without a logger too', async (t) => {
+  const warn = t.mock.method(console, 'warn', () => {});
+  await using client = connect({ endpoints: `127.0.0.1:${registry.port}` });
+  const register = (id: string) => client.services.register({ name: 'stuck', id, url: 'http://a/' });
+  await (await register('a')).close();
+  const registration = await register('b');
+  t.mock.method(RestCaller.prototype, 'call', () => Promise.reject(new MusterError('BAD_REQUEST', 'no')));
+  await registration.close();
+  assert.deepEqual(
+    warn.mock.calls.map((call) => call.arguments[0]),
+    ['Muster: stuck/b was not deregistered, its lease will end it within 15 s: no'],
+  );
+});
+
+test('a drain does not give up on the callers of a member that is silent for a while', async (t) => {
+  let asked = 0;
+  const askOthers = async () => (++asked < 5 ? [{ member: 'cut off', answer: undefined }] : []);
+  const own = await serveV1({ deps: { askOthers } });
+  t.after(() => own.stop());
+  await using client = connect({ endpoints: `127.0.0.1:${own.port}` });
+  const registration = await client.services.register({ name: 'patient', url: 'http://a/' });
+  const { allSeen, unknown } = await registration.drain({ waitForObservers: true, timeout: '1m' });
+  assert.deepEqual([allSeen, unknown], [true, []]);
 });

@@ -14,8 +14,7 @@ import { namespaceOf } from './services.ts';
 import { waitOf } from './waits.ts';
 
 type ObserversRequest = V1Request<'listObservers'>;
-/** `isSilent`: a member has not answered. */
-type Found = Omit<ObserverList, 'service' | 'revision'> & { readonly isSilent: boolean };
+type Found = Omit<ObserverList, 'service' | 'revision'>;
 
 /** The polling backoff starts low, because most clients acknowledge within milliseconds. */
 const LOOK_AGAIN_MS = { first: 5, most: 1_000 };
@@ -60,7 +59,7 @@ export class ObserversRoute {
       // The caller may have lost the permission while waiting.
       ({ header } = await this.#newestChange(ns, service, request));
     }
-    const { isSilent: _, ...list } = await this.#look({ ns, service, revision, named: true }, holder);
+    const list = await this.#look({ ns, service, revision, named: true }, holder);
     return json({ service, revision, ...list }, 200, storeHeaders(this.#context, header));
   }
 
@@ -101,8 +100,8 @@ export class ObserversRoute {
     try {
       let chances = SILENT_CHANCES;
       for (let pauseMs = LOOK_AGAIN_MS.first; ; pauseMs = Math.min(2 * pauseMs, LOOK_AGAIN_MS.most)) {
-        const { waiting, reconnecting, isSilent } = await this.#look(question, holder);
-        if (waiting === 0 && !reconnecting && (!isSilent || --chances === 0)) return;
+        const { waiting, reconnecting, memberSilent } = await this.#look(question, holder);
+        if (waiting === 0 && !reconnecting && (!memberSilent || --chances === 0)) return;
         const again = deferred<false>();
         const pause = clock.schedule(pauseMs, () => again.resolve(false));
         const isOver = await Promise.race([over.promise, again.promise]);
@@ -155,9 +154,9 @@ export class ObserversRoute {
       allSeen: waiting === 0 && unknown.length === 0,
       seen: reports.reduce((sum, report) => sum + report.seen, 0),
       waiting,
-      isSilent: others?.some(({ report }) => report === undefined) === true,
       unknown,
       ...(reconnecting && { reconnecting }),
+      ...(others?.some(({ report }) => report === undefined) && { memberSilent: true }),
       observers: reports
         .flatMap(({ observers }) => observers)
         .sort((a, b) => Number(a.seen) - Number(b.seen)),
