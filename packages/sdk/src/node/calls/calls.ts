@@ -96,6 +96,7 @@ export function withCalls(client: OwnClient, { caller, prng, zone, tlsOf, logger
       if (all === opened) all = undefined;
       throw error;
     });
+    await shared.catchUp(name, caller);
     return new ServiceCalls(name, shared.of(name), options);
   };
   const trouble = () => {

@@ -1,5 +1,10 @@
+import type { InstanceList } from '@muster/contract';
+import { jsonOf, type RestCaller } from '../../core/caller.ts';
+import { NAME_CHECK_MS } from '../../core/limits.ts';
+import { pause } from '../../core/pause.ts';
 import type { Diff, Instance, ServiceView } from '../../core/service-view.ts';
 import type { Off } from '../../core/status.ts';
+import { nodeClock } from '../node-clock.ts';
 
 type Change = Pick<Diff, 'changed' | 'removed'>;
 
@@ -14,8 +19,10 @@ export type Shown = Pick<ServiceView, 'all' | 'close'> & {
  */
 export class SharedView {
   readonly #services = new Map<string, Part>();
+  readonly #view: Pick<ServiceView, 'on'>;
 
   constructor(view: Pick<ServiceView, 'all' | 'on'>) {
+    this.#view = view;
     for (const instance of view.all) this.#partOf(instance.service).put(instance);
     view.on('change', ({ added, changed, removed }) => {
       for (const instance of added) this.#partOf(instance.service).put(instance);
@@ -25,6 +32,25 @@ export class SharedView {
         this.#forgetUnused(one.instance.service);
       }
     });
+  }
+
+  /**
+   * A subscription of its own would start with all instances that are registered by now, but this view may lag. So if it
+   * has none, this asks the registry, and waits for the view if there are some. It never rejects.
+   */
+  async catchUp(service: string, caller: RestCaller): Promise<void> {
+    const isShown = () => (this.#services.get(service)?.all.length ?? 0) > 0;
+    if (isShown()) return;
+    const path = `/v1/services/${encodeURIComponent(service)}/instances`;
+    const isRegistered = await caller
+      .call({ method: 'GET', path, repeat: 'safe' }, { timeout: NAME_CHECK_MS })
+      .then((answer) => jsonOf<InstanceList>(answer).instances.length > 0)
+      .catch(() => false);
+    if (!isRegistered || isShown()) return;
+    const shown = new AbortController();
+    const off = this.#view.on('change', () => isShown() && shown.abort(0));
+    await pause(nodeClock, NAME_CHECK_MS, shown.signal);
+    off();
   }
 
   of(service: string): Shown {
