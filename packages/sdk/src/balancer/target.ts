@@ -7,9 +7,9 @@ import { hashOf } from './rendezvous.ts';
 export type Outcome =
   /** Headers arrived with a status below 500. Another outcome follows when the response ends. */
   | 'began'
-  /** A response with a status below 400 was complete, or went on for as long as the application wanted it. */
+  /** A response with a status below 300, or 304, was complete, or went on for as long as the application wanted it. */
   | 'answered'
-  /** The same with a status from 400 to 499. */
+  /** The same with a redirect, or a status from 400 to 499. */
   | 'refused'
   /** The instance cut or stalled a response that had begun. */
   | 'broken'

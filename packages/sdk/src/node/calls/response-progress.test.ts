@@ -33,3 +33,8 @@ for (const [what, [headers, dataMs, endMs, how, expected]] of Object.entries(CAS
     assert.equal(progress.incomplete(ending, ending !== how, endMs), expected);
   });
 }
+
+test('a quick redirect does not make an instance count as fast', () => {
+  const outcomes = [200, 302, 304, 308, 404].map((status) => new ResponseProgress(status, {}, 0, 1).complete);
+  assert.deepEqual(outcomes, ['answered', 'refused', 'answered', 'refused', 'refused']);
+});

@@ -31,7 +31,7 @@ export class ResponseProgress {
   }
 
   get complete(): Outcome {
-    return this.status < 400 ? 'answered' : 'refused';
+    return this.status < 300 || this.status === 304 ? 'answered' : 'refused';
   }
 
   get isWebSocket(): boolean {
