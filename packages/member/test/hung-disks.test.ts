@@ -89,3 +89,19 @@ test('a single member keeps its watches while its data file pauses, since they h
   await cluster.run(1000);
   assert.deepEqual(told, ['created', 'events']);
 });
+
+test('a follower that hears its leader again takes no watches until it has caught up', async () => {
+  const { cluster, leader, follower } = await three(85);
+  for (const m of cluster.members) if (m !== follower) cluster.network.cut(m.id, follower.id);
+  await cluster.wait(put(leader, 'a', '1'));
+  assert.ok(await cluster.run(10_000, () => follower.member?.watchdog.lost === true));
+  follower.disk.hangs = true;
+  cluster.network.heal();
+  assert.ok(await cluster.run(5000, () => follower.member?.watchdog.lost === false));
+  const early = watchAt(follower);
+  follower.disk.hangs = false;
+  await cluster.wait(follower.api.range({ key: utf8('a') }));
+  const again = watchAt(follower);
+  await cluster.run(10_000);
+  assert.deepEqual({ early, again }, { early: ['etcdserver: no leader'], again: ['created'] });
+});

@@ -1,4 +1,5 @@
 import { mark } from '@muster/base';
+import { NONE } from '@muster/raft';
 import type { ReadBarrier } from '../requests/read-barrier.ts';
 import type { MemberState } from '../state.ts';
 
@@ -27,6 +28,8 @@ export class LeaderWatchdog {
   #nextMs = 0;
   #lateReads = 0;
   #isReading = false;
+  /** The leader was lost, and no read has succeeded since. Hearing it again says nothing about how late that is. */
+  #isUnproven = false;
 
   constructor(member: Parts) {
     this.#member = member;
@@ -37,9 +40,9 @@ export class LeaderWatchdog {
     return this.#missed >= MISSED_MAX;
   }
 
-  /** The member has not caught up with the cluster for as long as a request may take. */
+  /** The member has not caught up with the cluster for as long as a request may take, or since it lost its leader. */
   get isBehind(): boolean {
-    return this.#lateReads >= LATE_READS_MAX;
+    return this.#isUnproven || this.#lateReads >= LATE_READS_MAX;
   }
 
   /** The member has been in touch with a majority since it started, and has not lost it. */
@@ -55,8 +58,11 @@ export class LeaderWatchdog {
       this.#nextMs = nowMs + this.#member.options.electionMs;
       this.#missed = this.#member.isFollowing ? 0 : this.#missed + 1;
       if (this.#missed === 0) this.#hasFollowed = true;
-      this.#read();
+      if (this.lost && this.#member.soft.leader === NONE) this.#isUnproven = true;
+      if (this.watches.size > 0 || this.#lateReads > 0) this.#read();
     }
+    // A read is then always waiting, so that it ends no later than a client's first one.
+    if (this.#isUnproven && this.#member.diskFull === undefined) this.#read();
     const isCutOff = this.isBehind || (this.lost && !this.#member.isFollowing);
     if (!isCutOff || this.watches.size === 0) return;
     mark('member: watches-end-without-a-leader');
@@ -68,14 +74,19 @@ export class LeaderWatchdog {
 
   #read(): void {
     const member = this.#member;
-    if (this.#isReading || (this.watches.size === 0 && this.#lateReads === 0)) return;
+    if (this.#isReading) return;
     this.#isReading = true;
     member.reads.wait(member.timeoutMs() / LATE_READS_MAX, (error) => {
       this.#isReading = false;
-      if (error === undefined) this.#lateReads = 0;
+      if (error === undefined) this.#onTime();
       // A long command holds up every member alike, and a missing leader is counted by `#missed`.
       else if (error.code === 'TIMEOUT' && !member.applyLoop.busy && member.isFollowing) this.#onLate();
     });
+  }
+
+  #onTime(): void {
+    this.#lateReads = 0;
+    this.#isUnproven = false;
   }
 
   #onLate(): void {
