@@ -74,6 +74,21 @@ test('reads that are slow to arrive do not pile up at a member, whatever call or
   }
 });
 
+test('serializable ranges and transactions do not wait behind calls that wait for a leader', () => {
+  const txnOf = (range: object) => ({ compare: [], success: [{ type: 'range', range }], failure: [] });
+  const wide = { key, rangeEnd: utf8('b') };
+  for (const [method, waiting, local] of [
+    [METHODS.range, wide, { ...wide, serializable: true }],
+    [METHODS.txn, txnOf({ key }), txnOf({ key, serializable: true })],
+    [METHODS.txn, txnOf(wide), txnOf({ ...wide, serializable: true })],
+  ] as const) {
+    const { sent, ask } = member();
+    for (let i = 0; i < 100; i++) ask(1, method, waiting, `address ${i}`);
+    ask(1, method, local, 'another');
+    assert.equal(sent.length, 48 + 1, method.path);
+  }
+});
+
 test('a flood of reads of a large value leaves the turns to small reads, even of the same address', async () => {
   const { sent, ask } = member();
   ask(500, METHODS.range, { key }, 'proxy');

@@ -122,10 +122,21 @@ export function turnsAtMember(clock: Clock) {
 function kindOf(method: Method, request: unknown): string | undefined {
   const values = valuesOf(method, request);
   if (values === 0) return undefined;
-  if (values > NARROW_VALUES_MAX) return 'range';
-  if (method.path !== METHODS.range.path) return method.path;
-  return (request as RangeRequest).serializable ? 'local' : 'linearizable';
+  const kind = values > NARROW_VALUES_MAX ? 'range' : method.path;
+  return isLocal(method, request) ? `local ${kind}` : kind;
 }
+
+/** Whether a member answers these reads without a leader. */
+function isLocal({ path }: Method, request: unknown): boolean {
+  if (path === METHODS.txn.path) return isLocalTxn(request as TxnRequest);
+  return path === METHODS.range.path && (request as RangeRequest).serializable === true;
+}
+
+const isLocalTxn = ({ success, failure }: TxnRequest): boolean =>
+  success.every(isLocalOp) && failure.every(isLocalOp);
+
+const isLocalOp = (op: RequestOp): boolean =>
+  op.type === 'txn' ? isLocalTxn(op.txn) : op.type === 'range' && op.range.serializable === true;
 
 /** The key whose value the call reads, if it is a plain read of one. */
 function keyOf({ path }: Method, request: unknown): string | undefined {
