@@ -185,6 +185,13 @@ test('a write over a revision that won slowly is not taken for lost because the 
   assert(silent.tookMs < 6_200, `${silent.tookMs} ms`);
 });
 
+test('a write over a revision that wins within its short timeout is not given up for the refusal of its copy', async () => {
+  const { result } = await call('conditional', [after(2_500, FINE), CONFLICT], { timeout: '3s' });
+  assert.equal(result?.status, 200);
+  const silent = await call('conditional', [silence, CONFLICT], { timeout: '3s' });
+  assert.deepEqual([silent.failed?.code, silent.failed?.ambiguous], ['PRECONDITION_FAILED', true]);
+});
+
 test('who asked is told which members did not answer, and every attempt ends with the call', async () => {
   const { failed, tookMs, requests } = await call('safe', [silence], { timeout: '7s' });
   assert.match(failed?.message ?? '', /^no answer from (http:..[abc]:1(, )?){3} within 7000 ms$/);

@@ -205,7 +205,7 @@ export class RestCaller {
       if (asked.size > 0 && (refusal || late || verdict === 'fail-ambiguous')) {
         // An earlier attempt may still succeed.
         if (verdict === 'fail-ambiguous') refusal ??= error;
-        waitMs = refusal ? patienceMs : Number.POSITIVE_INFINITY;
+        waitMs = refusal ? PATIENCE_MS : Number.POSITIVE_INFINITY;
       } else if (refusal) {
         throw inDoubtAfter(refusal);
       } else if (verdict === 'again' && !late) {
