@@ -8,9 +8,7 @@ import { pause } from '../core/pause.ts';
 import { Competition, type CompetitionOptions } from './competition.ts';
 import { LockRegistry } from './lock-registry.ts';
 
-/** Holds a lock through member `a`, and then freezes the given members. */
-async function holding(t: TestContext, frozen: string, work: (clock: ManualClock) => Promise<void>) {
-  t.mock.method(LockRegistry.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
+function setup() {
   const clock = new ManualClock();
   const prng = new Prng(1);
   const transport = new FakeTransport();
@@ -29,6 +27,13 @@ async function holding(t: TestContext, frozen: string, work: (clock: ManualClock
     whileBusy: () => () => {},
   });
   transport.respond = () => ({ status: 201, body: { grantedTtl: 15 } });
+  return { clock, transport, competition, warnings };
+}
+
+/** Holds a lock through member `a`, and then freezes the given members. */
+async function holding(t: TestContext, frozen: string, work: (clock: ManualClock) => Promise<void>) {
+  t.mock.method(LockRegistry.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
+  const { clock, transport, competition, warnings } = setup();
   void competition.hold({ name: 'job' }, () => work(clock));
   await settle();
   let isRevoked = false;
@@ -71,4 +76,17 @@ test('a lock that could not be released is reported', async (t) => {
   const { isRevoked, warnings } = await stubborn.close();
   assert.equal(isRevoked, false);
   assert.match(warnings.join(), /^Muster: the lock job was not released.*: its function .* `signal`/);
+});
+
+test('closing just as the lease for a lock arrives does not wait for the holder of that lock', async (t) => {
+  t.mock.method(LockRegistry.prototype, 'enter', () => deferred<never>().promise);
+  for (let steps = 0; steps < 60; steps++) {
+    const { competition } = setup();
+    const ended: string[] = [];
+    competition.hold({ name: 'job' }).catch((error) => ended.push(error.code));
+    for (let i = 0; i < steps; i++) await Promise.resolve();
+    void competition.close().then(() => ended.push('done'));
+    await settle();
+    assert.deepEqual(ended.sort(), ['CLOSED', 'done'], `after ${steps} steps`);
+  }
 });

@@ -190,6 +190,8 @@ export class Competition {
       over.addEventListener('abort', stop, { once: true });
       let isHeld = false;
       try {
+        // The listener misses an abort that came just after the lease was granted.
+        over.throwIfAborted();
         const outcome = await attempt.wait();
         over.throwIfAborted();
         isHeld = outcome === 'held';
