@@ -33,7 +33,7 @@ export { LoopTurns } from './loop-turns.ts';
 export { expectMarks, listenToMarks, mark } from './marks.ts';
 export { nearest } from './nearest.ts';
 export { networkOf } from './network.ts';
-export { passwordOf } from './password.ts';
+export { PASSWORD_BYTES_MAX, passwordOf } from './password.ts';
 export { printable, printableLines } from './printable.ts';
 export { type Chance, Prng } from './prng.ts';
 export { type RefusalReason, Refusals } from './refusals.ts';

@@ -24,3 +24,6 @@ export function passwordOf(
   if (password === '') throw refusal(`${variable}: ${path} is empty: expected a password`);
   return password;
 }
+
+/** bcrypt silently ignores anything beyond this length. */
+export const PASSWORD_BYTES_MAX = 72;

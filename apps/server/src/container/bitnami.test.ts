@@ -31,6 +31,15 @@ test('a compose file for Bitnami’s image means the same here, or is refused by
   }
 });
 
+test('a password that root could never be given prevents the start', () => {
+  const longest = 'é'.repeat(36);
+  assert.equal(takeBitnamiVariables({ ETCD_ROOT_PASSWORD: longest }), longest);
+  assert.throws(
+    () => takeBitnamiVariables({ ETCD_ROOT_PASSWORD: `${longest}a` }),
+    /ETCD_ROOT_PASSWORD has 73 bytes: expected at most 72/,
+  );
+});
+
 test('a volume where Bitnami’s image has its data takes the data', () => {
   const mounts = (...points: readonly string[]) =>
     ['/', '/proc', ...points]

@@ -1,6 +1,6 @@
 /** Supports the variables and the volume of Bitnami's etcd image, so that existing deployments work. */
 import { readFileSync } from 'node:fs';
-import { passwordOf } from '@muster/base';
+import { PASSWORD_BYTES_MAX, passwordOf } from '@muster/base';
 import { StartRefused } from '@muster/port/start-refused';
 
 type Environment = Record<string, string | undefined>;
@@ -23,6 +23,12 @@ export function takeBitnamiVariables(env: Environment): string | undefined {
     delete env[name];
   }
   const password = passwordOf(env, 'ETCD_ROOT_PASSWORD', readFileSync, (text) => new StartRefused(text));
+  const bytes = Buffer.byteLength(password ?? '');
+  if (bytes > PASSWORD_BYTES_MAX) {
+    throw new StartRefused(
+      `the password in ETCD_ROOT_PASSWORD has ${bytes} bytes: expected at most ${PASSWORD_BYTES_MAX}, which is bcrypt's limit`,
+    );
+  }
   const { ALLOW_NONE_AUTHENTICATION: isOpen } = env;
   if (!password && isOpen && !isYes(isOpen)) {
     throw new StartRefused(

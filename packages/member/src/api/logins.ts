@@ -1,4 +1,4 @@
-import { mark, utf8 } from '@muster/base';
+import { mark, PASSWORD_BYTES_MAX, utf8 } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
 import type { AuthStore, CallOptions } from '@muster/kv';
 import type { Calls } from './calls.ts';
@@ -9,8 +9,6 @@ const TOKEN_LETTERS = 16;
 const SHARED_MS = 1000;
 /** How often a login starts over because users or roles changed while its password was checked. */
 const LOGIN_RETRIES = 8;
-/** bcrypt silently ignores anything beyond this length. */
-const PASSWORD_BYTES_MAX = 72;
 const BCRYPT_TEXT = /^\$2[abxy]\$\d\d\$[./A-Za-z0-9]{53}$/;
 const TOO_LATE =
   'a password was not checked in time: this member is overloaded, or --bcrypt-cost is too high for it';
