@@ -2,6 +2,8 @@ import type { Steps } from './slices.ts';
 
 /** Items sorted at a time: a fraction of a millisecond. */
 const RUN = 512;
+/** A run or a step of a merge also ends at this size, because comparing two items can take as long as reading them. */
+const RUN_BYTES = 512 * 1024;
 /** Fewer bytes than this are not worth pruning for. */
 const SPARE_BYTES = 1024 * 1024;
 
@@ -16,6 +18,7 @@ export class Sorter<T> {
   #bytes = 0;
   #bytesWhenPruned = 0;
   #run: T[] = [];
+  #runBytes = 0;
   #runs: T[][] = [];
   /** The number of items in `#runs`. */
   #size = 0;
@@ -32,9 +35,11 @@ export class Sorter<T> {
   }
 
   push(item: T): void {
-    this.#bytes += this.#bytesOf(item);
+    const bytes = this.#bytesOf(item);
+    this.#bytes += bytes;
+    this.#runBytes += bytes;
     this.#run.push(item);
-    if (this.#run.length === RUN) this.#closeRun();
+    if (this.#run.length === RUN || this.#runBytes >= RUN_BYTES) this.#closeRun();
   }
 
   /** Whether `prune` would drop most of the items, or may drop most of the bytes. */
@@ -69,8 +74,9 @@ export class Sorter<T> {
   #closeRun(): void {
     const run = this.#run;
     this.#run = [];
-    const last = this.#runs.at(-1);
-    if (last !== undefined && last.length + run.length <= 2 * RUN && this.#limit <= RUN) {
+    this.#runBytes = 0;
+    const last = this.#limit <= RUN && this.#bytes <= 2 * RUN_BYTES ? this.#runs.at(-1) : undefined;
+    if (last !== undefined && last.length + run.length <= 2 * RUN) {
       // Earlier items go first, to keep the sort stable.
       run.unshift(...last);
       this.#runs.pop();
@@ -85,7 +91,7 @@ export class Sorter<T> {
   *#merge(first: readonly T[], second: readonly T[]): Steps<T[]> {
     const out: T[] = [];
     const length = Math.min(this.#limit, first.length + second.length);
-    let [i, k] = [0, 0];
+    let [i, k, stepBytes] = [0, 0, 0];
     while (out.length < length) {
       const [a, b] = [first[i], second[k]];
       if (b === undefined || (a !== undefined && this.#compare(a, b) <= 0)) {
@@ -95,7 +101,10 @@ export class Sorter<T> {
         out.push(b);
         k++;
       }
-      if (out.length % RUN === 0) yield;
+      stepBytes += this.#bytesOf(out.at(-1) as T);
+      if (out.length % RUN !== 0 && stepBytes < RUN_BYTES) continue;
+      stepBytes = 0;
+      yield;
     }
     yield* this.#drop(first, i);
     yield* this.#drop(second, k);
