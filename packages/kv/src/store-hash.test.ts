@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks } from '@muster/base';
 import { errorCode, Harness, op } from '../test/store-harness.ts';
+import { hashKvSteps } from './store-hash.ts';
 
 /** The numbers are what `etcdctl endpoint hashkv` of etcd 3.4.23 printed after the same operations. */
 const hashes = (h: Harness, ...revisions: number[]): number[] =>
@@ -104,4 +105,15 @@ test('storeHash is equal for equal state, however far compaction is, and sees ev
     change(h);
     assert.notEqual(h.machine.storeHash(), same, String(change));
   }
+});
+
+test('a step of a hash ends after one large value or key, however few records it has seen', () => {
+  const h = new Harness();
+  const large = 'x'.repeat(600_000);
+  for (let i = 0; i < 10; i++) h.put(`value ${i}`, large);
+  for (let i = 0; i < 10; i++) h.put(`${i}${large}`, '');
+  for (let i = 0; i < 10; i++) h.delete(`${i}${large}`);
+  const meta = { currentRevision: h.machine.currentRevision, compactRevision: -1 };
+  // The search for a live key passes the ten deleted ones, and then all thirty changes are hashed.
+  assert.ok([...hashKvSteps(h.engine, meta, 0)].length >= 40);
 });

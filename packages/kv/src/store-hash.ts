@@ -13,9 +13,10 @@ import {
   STORE_META_KEY,
   type StoreMeta,
 } from './state-records.ts';
+import { WorkMeter } from './work-meter.ts';
 
-/** Records looked at between two yields: well below a millisecond of work. */
-const RECORDS_PER_STEP = 64;
+/** Small records looked at between two yields: well below a millisecond of work. Large ones weigh more. */
+const STEP_WEIGHT = 64;
 const PREFIX = utf8('key');
 
 const writer = new ByteWriter();
@@ -52,14 +53,13 @@ function* hashChanges(
   { compactRevision, at }: { readonly compactRevision: number; readonly at: number },
   take: TakeRecord,
 ): Steps<number> {
-  const store = new MvccReader(reader);
+  const store = new MvccReader(reader, STEP_WEIGHT);
   const isAlive = yield* anyAlive(store, at);
   if (!isAlive) mark('kv: hash-of-a-store-with-nothing-alive');
   const keptAt = isAlive ? at : compactRevision;
   let hash = crc32c(PREFIX);
-  let looked = 0;
   for (const [key, record] of reader.iterate('revisions', { to: revisionKey(at + 1, 0) })) {
-    if (++looked % RECORDS_PER_STEP === 0) yield;
+    if (endsStep(store.meter, key, record)) yield;
     if (revisionMain(key) <= compactRevision && !isKept(store, key, record, keptAt)) continue;
     hash = take(hash, key, record);
   }
@@ -95,10 +95,10 @@ export function* storeHashSteps(reader: EngineReader, meta: StoreMeta): Steps<nu
   );
   const epoch = reader.get('meta', EPOCH_KEY);
   if (epoch !== undefined) all = withRecord(all, EPOCH_KEY, epoch);
-  let looked = 0;
+  const meter = new WorkMeter(STEP_WEIGHT);
   for (const table of ['leases', 'members', 'alarms', 'auth'] as const) {
     for (const [key, value] of reader.iterate(table)) {
-      if (++looked % RECORDS_PER_STEP === 0) yield;
+      if (endsStep(meter, key, value)) yield;
       all = withRecord(all, key, value);
     }
   }
@@ -109,6 +109,11 @@ export function storeHashOfView(view: EngineReader): Steps<number> {
   return storeHashSteps(view, readStoreMeta(view));
 }
 
+function endsStep(meter: WorkMeter, key: Uint8Array, record: Uint8Array): boolean {
+  meter.bytes += key.length + record.length;
+  return meter.spend();
+}
+
 function withRecord(hash: number, key: Uint8Array, value: Uint8Array): number {
   writer.bytes(key);
   writer.bytes(value);
@@ -116,9 +121,8 @@ function withRecord(hash: number, key: Uint8Array, value: Uint8Array): number {
 }
 
 function* anyAlive(store: MvccReader, revision: number): Steps<boolean> {
-  let looked = 0;
-  for (const [, record] of store.engine.iterate('keys')) {
-    if (++looked % RECORDS_PER_STEP === 0) yield;
+  for (const [key, record] of store.engine.iterate('keys')) {
+    if (endsStep(store.meter, key, record)) yield;
     if (store.stateAt(decodeHead(record), revision) !== undefined) return true;
   }
   return false;

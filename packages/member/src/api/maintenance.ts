@@ -1,3 +1,4 @@
+import { FairTurns } from '@muster/base';
 import { KvError } from '@muster/contract';
 import {
   type Alarm,
@@ -78,19 +79,29 @@ export function maintenanceService(calls: Calls, settings: MaintenanceOptions) {
   } satisfies Partial<EtcdApi>;
 }
 
+/** Each hash keeps a view of the engine open, and those that get theirs together would all begin in one turn. */
+const HASHES_AT_ONCE = 2;
+
 /** These calls go through the whole store. */
 function storageCalls(calls: Calls, upkeep: StorageUpkeep | undefined) {
+  const hashes = new FairTurns(HASHES_AT_ONCE);
+  const inTurn = async <T>(options: CallOptions, hash: () => Promise<T>): Promise<T> => {
+    await calls.permit(options, checkRoot);
+    calls.admit(options);
+    const { caller, timeoutMs } = options;
+    const giveUp = (): never => {
+      throw new KvError(caller?.over ? 'CANCELED' : 'TIMEOUT');
+    };
+    return hashes.run(caller, hash, { clock: calls.member.clock, timeoutMs, giveUp });
+  };
   return {
     async hash(options = {}) {
-      await calls.permit(options, checkRoot);
-      calls.admit(options);
-      return calls.withHeader({ hash: await hashView(calls.member, storeHashOfView, options) });
+      const hash = await inTurn(options, () => hashView(calls.member, storeHashOfView, options));
+      return calls.withHeader({ hash });
     },
 
     async hashKv({ revision }, options = {}) {
-      await calls.permit(options, checkRoot);
-      calls.admit(options);
-      return calls.withHeader(await hashKeys(calls.member, revision, options));
+      return calls.withHeader(await inTurn(options, () => hashKeys(calls.member, revision, options)));
     },
 
     async defragment(options = {}) {
