@@ -10,6 +10,8 @@ type Stoppable = { stop(): Promise<void> };
  * every local user, and the others end the process.
  */
 const IGNORED = ['SIGUSR1', 'SIGUSR2', 'SIGALRM'] as const;
+/** A stop that is still under way says so this often. */
+const SLOW_STOP_MS = 15_000;
 
 /** Ends the process: gracefully on the first signal, at once on a second signal or an unexpected error. */
 export class Lifecycle {
@@ -40,6 +42,8 @@ export class Lifecycle {
   stop(status: number, beforeExit?: () => void): void {
     if (this.#stopping || !this.server) return;
     this.#stopping = true;
+    const text = 'still stopping, perhaps because the disk hangs: SIGKILL loses no acknowledged write';
+    setInterval(() => this.#log.warn({}, text), SLOW_STOP_MS).unref();
     this.server.stop().then(() => {
       beforeExit?.();
       process.exit(status);
