@@ -141,22 +141,29 @@ describe('gRPC by name', { timeout: 60_000 }, () => {
   test('fails no call while one instance after the other is replaced', async () => {
     const instances = [await instance('rolled', 'a'), await instance('rolled', 'b')];
     const { slow } = client('muster:///rolled');
-    const calls: Promise<string>[] = [];
-    const calling = setInterval(() => calls.push(slow()), 2);
+    const outcomes = new Set<string>();
+    const call = async () => outcomes.add(await slow().catch(String));
+    let isOver = false;
+    // A fixed number of callers cannot swamp a busy machine, as calls at a fixed rate would.
+    const callers = Array.from({ length: 25 }, async () => {
+      while (!isOver) await call();
+    });
     try {
       for (const id of ['c', 'd', 'e', 'f']) {
-        await calls.at(-1);
-        instances.push(await instance('rolled', id));
         const old = instances.shift() as Instance;
-        const { allSeen } = await old.registration.drain({ waitForObservers: true });
-        assert.ok(allSeen);
+        // Otherwise an instance could drain before the channel has connected to it.
+        while (!outcomes.has(old.registration.id)) await call();
+        instances.push(await instance('rolled', id));
+        const report = await old.registration.drain({ waitForObservers: true });
+        assert.ok(report.allSeen, JSON.stringify(report));
         await new Promise((resolve) => old.server.tryShutdown(resolve));
       }
+      while (!outcomes.has('e') || !outcomes.has('f')) await call();
     } finally {
-      clearInterval(calling);
+      isOver = true;
+      await Promise.all(callers);
     }
-    const served = new Set(await Promise.all(calls));
-    assert.ok(served.has('a') && served.has('e'), [...served].join());
+    assert.deepEqual([...outcomes].sort(), ['a', 'b', 'c', 'd', 'e', 'f']);
   });
 
   test('with pick_first stays with one, until that leaves', async () => {
