@@ -200,6 +200,48 @@ describe('gRPC by name', { timeout: 60_000 }, () => {
     });
   }
 
+  test('with pick_first keeps its instance and its call under way when another instance leaves', async () => {
+    const b = await instance('kept', 'b');
+    const { who, wait } = client('muster:///kept', PICK_FIRST);
+    const long = wait();
+    await b.waiting;
+    const a = await instance('kept', 'a');
+    await instance('kept', 'c');
+    await a.registration.drain({ waitForObservers: true });
+    for (let i = 0; i < 20; i++) assert.equal(await who(), 'b');
+    b.letGo();
+    assert.equal(await long, 'b');
+  });
+
+  const nested = { outlier_detection: { child_policy: [{ pick_first: {} }] } };
+  for (const [policy, config] of Object.entries({
+    round_robin: { loadBalancingConfig: [{ round_robin: {} }] },
+    weighted_round_robin: { loadBalancingConfig: [{ weighted_round_robin: {} }] },
+    pick_first: { loadBalancingConfig: [{ pick_first: {} }] },
+    nested_pick_first: { loadBalancingConfig: [nested] },
+    no_policy: { methodConfig: [{ name: [{}], timeout: '50s' }] },
+  })) {
+    for (const rest of ['nobody', 'an unreachable one']) {
+      test(`with ${policy} stops calling a running instance that leaves ${rest} behind`, async () => {
+        const name = `left-${policy}-${rest.length}`;
+        const { registration } = await instance(name, 'a');
+        const { who } = client(`muster:///${name}`, { 'grpc.service_config': JSON.stringify(config) });
+        assert.equal(await who(), 'a');
+        if (rest !== 'nobody')
+          await muster.services.register({ name, url: 'http://127.0.0.1:1', shutdown: false });
+        await using view = await muster.services.discover(name);
+        await registration.drain();
+        while (view.all.some(({ id }) => id === 'a'))
+          await new Promise<unknown>((done) => view.on('change', done));
+        let failure: ServiceError | undefined;
+        for (let i = 0; i < 500 && !failure; i++) await who().catch((error) => (failure = error));
+        assert.equal(failure?.code, status.UNAVAILABLE);
+        await instance(name, 'b');
+        while ((await who().catch(() => '')) !== 'b') await new Promise(setImmediate);
+      });
+    }
+  }
+
   test('takes the name of the service for that of the certificate', async () => {
     const authority = new CertificateAuthority();
     const { cert, key } = authority.issue({ name: 'orders', addresses: [], hosts: ['safe'] });

@@ -20,8 +20,7 @@ export function registerResolver(
       listener: experimental.ResolverListener,
       options: ChannelOptions,
     ) {
-      const hasOwnConfig = options['grpc.service_config'] !== undefined;
-      super({ registry: muster, views }, serviceIn(target), listener, hasOwnConfig);
+      super({ registry: muster, views }, serviceIn(target), listener, options);
     }
 
     /** With TLS, the certificate must contain this name. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { experimental } from '@grpc/grpc-js';
-import type { Instance, ServiceView } from '@muster/sdk';
+import type { Diff, Instance, ServiceView } from '@muster/sdk';
 import { type Registry, ServiceResolver } from './service-resolver.ts';
 import { SharedViews } from './shared-views.ts';
 
@@ -22,15 +22,15 @@ const instance = (id: string): Instance => ({
 class ShownView {
   all: readonly Instance[] = [];
   stale: ServiceView['stale'] = false;
-  readonly #listeners = new Map<string, () => void>();
+  readonly #listeners = new Map<string, (diff: Diff) => void>();
 
-  on(event: string, listener: () => void) {
+  on(event: string, listener: (diff: Diff) => void) {
     this.#listeners.set(event, listener);
     return () => this.#listeners.delete(event);
   }
 
-  emit(event: 'change' | 'stale') {
-    this.#listeners.get(event)?.();
+  emit(event: 'change' | 'stale', changed: Diff['changed'] = []) {
+    this.#listeners.get(event)?.({ added: [], changed, removed: [], revision: 1 });
   }
 
   explain() {
@@ -46,19 +46,19 @@ class ShownView {
 type Told = experimental.StatusOr<experimental.Endpoint[]>;
 
 /** Starts a resolver on the view and records its updates. */
-async function resolving(t: TestContext, view: ShownView) {
+async function resolving(t: TestContext, view: ShownView, names = async () => ['billing']) {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const told: Told[] = [];
-  const registry = { services: { names: async () => ['billing'] } } as unknown as Registry;
+  const registry = { services: { names } } as unknown as Registry;
   const views = new SharedViews(async () => view as unknown as ServiceView);
   const listener: experimental.ResolverListener = (endpoints) => {
     told.push(endpoints);
     return true;
   };
-  new ServiceResolver({ registry, views }, 'orders', listener, false).updateResolution();
-  const settled = async () => {
+  new ServiceResolver({ registry, views }, 'orders', listener, {}).updateResolution();
+  const settled = async (ms = 1_000) => {
     await new Promise(setImmediate);
-    t.mock.timers.tick(1_000);
+    t.mock.timers.tick(ms);
     await new Promise(setImmediate);
     return told.splice(0);
   };
@@ -82,7 +82,7 @@ test('a view that is stale and empty leaves the channel with those that were the
   view.emit('stale');
   assert.deepEqual(
     (await settled()).map((one) => (one.ok ? one.value : one.error.details)),
-    [[], 'nobody; there are billing'],
+    [[], [], 'nobody; there are billing'],
   );
 });
 
@@ -99,6 +99,32 @@ test('instances that come at once make few lists, of which the last has all', as
   assert.deepEqual(lists, [2, 100]);
 });
 
+test('the last instance is taken from the channel although the registry is slow to list the names', async (t) => {
+  const view = new ShownView();
+  view.all = [instance('a')];
+  const settled = await resolving(t, view, () => new Promise(() => {}));
+  await settled();
+  view.all = [];
+  view.emit('change');
+  assert.deepEqual(await settled(0), [{ ok: true, value: [] }]);
+});
+
+test('a drain does not wait for the rest after a slow update', async (t) => {
+  const view = new ShownView();
+  const [a, b] = [instance('a'), instance('b')];
+  view.all = [a];
+  const settled = await resolving(t, view);
+  await settled();
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => (nowMs += 100));
+  view.all = [a, b];
+  view.emit('change');
+  view.all = [b];
+  view.emit('change', [{ before: a, after: { ...a, status: 'draining' } }]);
+  const lists = (await settled(1)).map((one) => (one.ok ? one.value.length : 0));
+  assert.deepEqual(lists, [2, 1]);
+});
+
 test('a registry that refuses is asked again, and nothing is said to a channel that has gone', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   let asked = 0;
@@ -112,7 +138,7 @@ test('a registry that refuses is asked again, and nothing is said to a channel t
     told.push(endpoints.ok ? '' : endpoints.error.details);
     return true;
   };
-  const resolver = new ServiceResolver({ registry, views }, 'orders', listener, false);
+  const resolver = new ServiceResolver({ registry, views }, 'orders', listener, {});
   resolver.updateResolution();
   await new Promise(setImmediate);
   assert.deepEqual([asked, told], [1, ['wrong password']]);

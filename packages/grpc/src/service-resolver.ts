@@ -1,6 +1,7 @@
-import { experimental, status } from '@grpc/grpc-js';
+import { type ChannelOptions, experimental, status } from '@grpc/grpc-js';
 import type { Client, ServiceView } from '@muster/sdk';
 import { endpointsOf } from './endpoints.ts';
+import { holding, picksFirst } from './holding-policy.ts';
 import type { SharedViews } from './shared-views.ts';
 
 /** Without this timeout, calls that have no deadline would wait forever for an unreachable registry. */
@@ -24,11 +25,14 @@ export class ServiceResolver implements experimental.Resolver {
   readonly #service: string;
   readonly #listener: experimental.ResolverListener;
   readonly #hasOwnConfig: boolean;
+  readonly #picksFirst: boolean;
   #view: Promise<ServiceView> | undefined;
   #timer: NodeJS.Timeout | undefined;
   #off = () => {};
   /** The last endpoint list sent to the channel, as JSON. */
   #told = '';
+  /** The addresses that the channel may be connected to. */
+  #addresses: readonly string[] = [];
   #isResting = false;
   #isBehind = false;
 
@@ -36,13 +40,14 @@ export class ServiceResolver implements experimental.Resolver {
     { registry, views }: { readonly registry: Registry; readonly views: SharedViews },
     service: string,
     listener: experimental.ResolverListener,
-    hasOwnConfig: boolean,
+    options: ChannelOptions,
   ) {
     this.#registry = registry;
     this.#views = views;
     this.#service = service;
     this.#listener = listener;
-    this.#hasOwnConfig = hasOwnConfig;
+    this.#hasOwnConfig = options['grpc.service_config'] !== undefined;
+    this.#picksFirst = picksFirst(options);
   }
 
   /** The channel calls this whenever it loses a connection. An open view pushes its changes, so only the first call matters. */
@@ -72,6 +77,7 @@ export class ServiceResolver implements experimental.Resolver {
     clearTimeout(this.#timer);
     this.#off();
     this.#told = '';
+    this.#addresses = [];
     this.#isResting = false;
     const view = this.#view;
     this.#view = undefined;
@@ -84,7 +90,14 @@ export class ServiceResolver implements experimental.Resolver {
   }
 
   #follow(view: ServiceView): void {
-    const offChange = view.on('change', () => this.#changed(view));
+    const offChange = view.on('change', ({ changed }) => {
+      // The view has acknowledged the drain, so the instance is about to stop. Drains of one turn still share an update.
+      const drains = changed.some(
+        ({ before, after }) => after.status === 'draining' && before.status !== 'draining',
+      );
+      if (drains && this.#isResting) this.#rest(0, view);
+      this.#changed(view);
+    });
     const offStale = view.on('stale', () => this.#changed(view));
     this.#off = () => {
       offChange();
@@ -98,8 +111,12 @@ export class ServiceResolver implements experimental.Resolver {
     if (this.#isResting) return;
     const sinceMs = performance.now();
     this.#tell(view);
+    this.#rest(REST * (performance.now() - sinceMs), view);
+  }
+
+  #rest(ms: number, view: ServiceView): void {
     this.#isResting = true;
-    this.#later(REST * (performance.now() - sinceMs), () => {
+    this.#later(ms, () => {
       this.#isResting = false;
       if (this.#isBehind) this.#changed(view);
     });
@@ -113,8 +130,22 @@ export class ServiceResolver implements experimental.Resolver {
     // Many changes to an instance leave its endpoint as it is, and every update costs the channel work.
     if (text === this.#told) return;
     this.#told = text;
+    this.#dropRemoved(endpoints);
     if (endpoints.length === 0) void this.#tellNobody(view);
     else this.#answer(experimental.statusOrFromValue([...endpoints]));
+  }
+
+  /**
+   * `pick_first` keeps its connection to a removed address until it has another one, which may be never. Any policy
+   * would keep the last instance while `#tellNobody` asks the registry.
+   */
+  #dropRemoved(endpoints: readonly experimental.Endpoint[]): void {
+    const before = this.#addresses;
+    this.#addresses = endpoints.map(experimental.endpointToString);
+    if (!this.#picksFirst && endpoints.length > 0) return;
+    const left = new Set(this.#addresses);
+    if (before.some((address) => !left.has(address)))
+      this.#listener(experimental.statusOrFromValue([]), {}, holding(), '');
   }
 
   async #tellNobody(view: ServiceView): Promise<void> {
