@@ -278,6 +278,7 @@ describe('gRPC by name', { timeout: 60_000 }, () => {
   test('refuses an address that names no service', () => {
     const expected = /muster:\/\/orders: expected muster:\/\/\/orders, with the name of a service/;
     assert.throws(() => client('muster://orders'), expected);
+    assert.throws(() => client('muster:///*'), /with the name of a service/);
   });
 
   test('goes on while the registry is away, and says who is away where it knows nobody', async () => {

@@ -33,7 +33,7 @@ export function registerResolver(
 
 function serviceIn(target: experimental.GrpcUri): string {
   const { scheme, authority = '', path } = target;
-  if (authority === '' && /^[^/]+$/.test(path)) return path;
+  if (authority === '' && /^[^/*]+$/.test(path)) return path;
   throw new Error(
     `${experimental.uriToString(target)}: expected ${scheme}:///orders, with the name of a service`,
   );
