@@ -1,4 +1,4 @@
-import { mark } from '@muster/base';
+import { mark, Shares } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { checkLease, checkUser, type HashKvResult, publishedMemberOf } from '@muster/kv';
 import type { NodeId } from '@muster/raft';
@@ -6,6 +6,9 @@ import type { Member } from './member.ts';
 import { isCaughtUp } from './membership/checks.ts';
 import type { LeaseCall, MemberAnswer, MemberCall } from './requests/member-call-codec.ts';
 import { hashKeys } from './upkeep/hashing.ts';
+
+type Done = (answer: MemberAnswer) => void;
+type LeaderCall = LeaseCall | Extract<MemberCall, { type: 'learnerReady' }>;
 
 /**
  * Answers calls from members, including this one. Only the leader answers about leases. Like etcd 3.6 it first confirms
@@ -16,11 +19,15 @@ export class PeerAnswers {
   /** The running hashes by revision. A peer that repeats its call shares the running one. */
   readonly #hashes = new Map<number, Promise<HashKvResult>>();
 
+  /** Counts the renewals that wait for a slice, by user. */
+  readonly #waiting: Shares;
+
   constructor(member: Member) {
     this.#member = member;
+    this.#waiting = new Shares(member.limits.forwardedMax, (username) => username);
   }
 
-  answer(call: MemberCall, done: (answer: MemberAnswer) => void): void {
+  answer(call: MemberCall, done: Done): void {
     if (call.type === 'isKnown') {
       return done(this.#isKnown(call.id));
     }
@@ -37,26 +44,65 @@ export class PeerAnswers {
       );
       return;
     }
-    const notLeader = () => done({ type: 'error', code: 'NOT_LEADER' });
-    if (!this.#member.lessor.primary) return notLeader();
-    if (call.type === 'keepAlive' && !this.#refusal(call)) this.#member.lessor.holdForRenewal(call.id);
+    this.#inTurn(call, done, () => this.#confirm(call, done));
+  }
+
+  /**
+   * A user's right to a lease is read from its keys, and calls arrive and are confirmed by the hundred. Such checks
+   * therefore share the thread's slices, in which users take turns as addresses do.
+   */
+  #inTurn(call: LeaderCall, done: Done, work: () => void): void {
+    const { slices } = this.#member;
+    if (call.type !== 'keepAlive' || typeof call.origin !== 'object' || !slices.spent) return work();
+    const { username } = call.origin;
+    if (!this.#waiting.hasRoom(username)) return done({ type: 'error', code: 'TOO_MANY_REQUESTS' });
+    this.#waiting.take(username);
+    void slices.turn({ address: `user ${username}`, connection: undefined }).then(() => {
+      this.#waiting.leave(username);
+      if (this.#member.isServing) work();
+      else done({ type: 'error', code: 'NOT_LEADER' });
+    });
+  }
+
+  #confirm(call: LeaderCall, done: Done): void {
+    if (!this.#member.lessor.primary) return done({ type: 'error', code: 'NOT_LEADER' });
+    const isPermitted = call.type === 'keepAlive' && !this.#refusal(call);
+    if (isPermitted) this.#member.lessor.holdForRenewal(call.id);
+    const isUnchanged = this.#sinceNow();
     const confirmed = (error: KvError | undefined): void => {
-      if (error) return done({ type: 'error', code: error.code });
-      if (!this.#member.lessor.primary) {
-        mark('member: leadership-lost-while-it-was-confirmed');
-        return notLeader();
-      }
-      if (call.type === 'learnerReady')
-        return done({ type: 'learnerReady', ready: this.#learnerReady(call.id) });
-      const refusal = this.#refusal(call);
-      if (refusal) return done(refusal);
-      if (call.type === 'timeToLive') return done(this.#timeToLive(call.id));
-      this.#member.lessor.renew(call.id, (ttlSeconds, failure) =>
-        done(failure ? { type: 'error', code: failure.code } : { type: 'keepAlive', ttlSeconds }),
-      );
+      if (error) done({ type: 'error', code: error.code });
+      else if (isPermitted && isUnchanged()) this.#answerAsLeader(call, done, true);
+      else this.#inTurn(call, done, () => this.#answerAsLeader(call, done, false));
     };
     const isUnaffected = call.type === 'keepAlive' ? () => this.#outlastsQueue(call.id) : undefined;
     this.#member.reads.wait(undefined, confirmed, isUnaffected);
+  }
+
+  /** Returns a function that tells whether all keys and rights are still as they are now. */
+  #sinceNow(): () => boolean {
+    const { machine } = this.#member;
+    const { currentRevision } = machine;
+    const { revision, enabled } = machine.auth;
+    return () =>
+      this.#member.machine === machine &&
+      machine.currentRevision === currentRevision &&
+      machine.auth.revision === revision &&
+      machine.auth.enabled === enabled;
+  }
+
+  #answerAsLeader(call: LeaderCall, done: Done, isChecked: boolean): void {
+    if (!this.#member.lessor.primary) {
+      mark('member: leadership-lost-while-it-was-confirmed');
+      return done({ type: 'error', code: 'NOT_LEADER' });
+    }
+    if (call.type === 'learnerReady')
+      return done({ type: 'learnerReady', ready: this.#learnerReady(call.id) });
+    const refusal = isChecked ? undefined : this.#refusal(call);
+    if (refusal) return done(refusal);
+    if (call.type === 'timeToLive') return done(this.#timeToLive(call.id));
+    this.#member.lessor.renew(call.id, (ttlSeconds, failure) =>
+      done(failure ? { type: 'error', code: failure.code } : { type: 'keepAlive', ttlSeconds }),
+    );
   }
 
   /** Refuses a client that was identified by other rights than the leader's, or that may not renew the lease. */

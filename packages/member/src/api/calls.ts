@@ -18,6 +18,7 @@ import type { MemberAnswer, MemberCall } from '../requests/member-call-codec.ts'
 import type { WriteDone } from '../requests/pending.ts';
 import { AuthGate } from './auth-gate.ts';
 import type { AuthPorts } from './auth-ports.ts';
+import { LeaderTurns, type Period } from './leader-turns.ts';
 
 /** How often a write is proposed again because rights changed between its check and its apply. */
 const OLD_REVISION_RETRIES = 3;
@@ -50,6 +51,7 @@ export class Calls {
   readonly #reads: Shares;
   readonly #writes: Shares;
   readonly #memberCalls: Shares;
+  readonly #forwarded: LeaderTurns;
 
   constructor(member: Member, ports: AuthPorts) {
     this.ports = ports;
@@ -57,6 +59,7 @@ export class Calls {
     this.#reads = new Shares(member.limits.pendingReadsMax);
     this.#writes = new Shares(member.limits.pendingMax);
     this.#memberCalls = new Shares(member.limits.forwardedMax);
+    this.#forwarded = new LeaderTurns(member.clock);
     this.gate = new AuthGate(
       member,
       ports.signedTokens,
@@ -82,6 +85,7 @@ export class Calls {
     }
     mark('member: refusal-checked-against-the-newest-rights');
     await this.barrier(options);
+    if (this.member.slices.spent) await this.#turn(options);
     return this.#checked(options, origin, check);
   }
 
@@ -380,17 +384,35 @@ export class Calls {
     }
   }
 
+  /** Runs `call`, which checks a right and asks the leader, in the client's turn. The wait counts against its timeout. */
+  async forward<T>(options: CallOptions, call: (deadlineMs: number) => Promise<T>): Promise<T> {
+    const { clock, slices } = this.member;
+    const deadlineMs = clock.nowMs() + this.member.timeoutMs(options.timeoutMs);
+    const leave = takePlace(this.#memberCalls, options);
+    let period: Period | undefined;
+    try {
+      const turn = this.#forwarded.begin(options.caller, deadlineMs);
+      period = turn instanceof Promise ? await turn : turn;
+      // Only the check of a right can take long.
+      if (this.member.machine.auth.enabled && slices.spent) await slices.turn(options.caller);
+      return await call(deadlineMs);
+    } finally {
+      leave();
+      if (period) this.#forwarded.end(period);
+    }
+  }
+
   async callLeader<T extends 'keepAlive' | 'timeToLive' | 'learnerReady'>(
     call: MemberCall,
     options: CallOptions,
     type: T,
+    deadlineMs?: number,
   ): Promise<Extract<MemberAnswer, { type: T }>> {
     this.admit(options);
     return new Promise((resolve, reject) => {
-      const leave = takePlace(this.#memberCalls, options);
       const stop = onAbort(options.signal, reject);
-      this.member.memberCalls.callLeader(call, options.timeoutMs, (answer, error) => {
-        leave();
+      const timeoutMs = deadlineMs === undefined ? options.timeoutMs : deadlineMs - this.member.clock.nowMs();
+      this.member.memberCalls.callLeader(call, timeoutMs, (answer, error) => {
         stop();
         if (error) reject(error);
         else if (answer?.type !== type)

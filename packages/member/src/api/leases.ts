@@ -63,8 +63,10 @@ export function leaseService(calls: Calls) {
 
     async leaseKeepAlive({ id }, options = {}) {
       const permit = () => permitRenewal(calls, id, options);
-      const { ttlSeconds } = await byCurrentRights(calls, options, permit, (client) =>
-        calls.callLeader({ type: 'keepAlive', id, ...client }, options, 'keepAlive'),
+      const { ttlSeconds } = await calls.forward(options, (deadlineMs) =>
+        byCurrentRights(calls, options, permit, (client) =>
+          calls.callLeader({ type: 'keepAlive', id, ...client }, options, 'keepAlive', deadlineMs),
+        ),
       );
       return calls.withHeader({ id, ttlSeconds });
     },
@@ -75,8 +77,10 @@ export function leaseService(calls: Calls) {
       if (listed === undefined)
         return calls.withHeader({ id, ttlSeconds: -1, grantedTtlSeconds: 0, keys: [] });
       const permit = () => calls.permit(options, checkUser);
-      const { ttlSeconds, grantedTtlSeconds } = await byCurrentRights(calls, options, permit, (client) =>
-        calls.callLeader({ type: 'timeToLive', id, ...client }, options, 'timeToLive'),
+      const { ttlSeconds, grantedTtlSeconds } = await calls.forward(options, (deadlineMs) =>
+        byCurrentRights(calls, options, permit, (client) =>
+          calls.callLeader({ type: 'timeToLive', id, ...client }, options, 'timeToLive', deadlineMs),
+        ),
       );
       const keys = grantedTtlSeconds === 0 ? [] : listed;
       return calls.withHeader({ id, ttlSeconds, grantedTtlSeconds, keys });
