@@ -32,6 +32,20 @@ test("a client's ranges wait for its earlier ones, within their deadlines, and n
   assert.equal(underWay.length, 12);
 });
 
+test("a client's renewals do not pile up on the stream that other addresses share", async () => {
+  const underWay: (() => void)[] = [];
+  const leaseKeepAlive = () => new Promise<void>((resolve) => underWay.push(resolve));
+  const api = withUpstreamTurns({ leaseKeepAlive } as unknown as EtcdApi, new ManualClock());
+  const renew = (address: string) =>
+    void api.leaseKeepAlive({ id: 1n }, { caller: { address, connection: {}, over: false } });
+  for (let i = 0; i < 100; i++) renew('many');
+  renew('other');
+  assert.equal(underWay.length, 17);
+  underWay[0]?.();
+  await nextTurn();
+  assert.equal(underWay.length, 18);
+});
+
 function member() {
   const clock = new ManualClock();
   const turns = turnsAtMember(clock);

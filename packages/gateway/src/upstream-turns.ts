@@ -23,6 +23,8 @@ const LARGE_BYTES = 128 * 1024;
 const LARGE_READS_AT_MEMBER = 8;
 /** A transaction that returns more values than this counts as a range. */
 const NARROW_VALUES_MAX = 4;
+/** Renewals with one token share a stream, which a member answers one by one, so more would only delay other addresses. */
+const RENEWALS_OF_CLIENT = 16;
 /** A member checks this many passwords in about a second. */
 const LOGINS_OF_ADDRESS = 16;
 /** This many large keys are remembered, and this many pairs of address and user as having logged in. Longer names are not. */
@@ -33,7 +35,7 @@ type Waiting = { readonly [Name in 'caller' | 'timeoutMs']?: CallOptions[Name] |
 type Call<T, O = CallOptions> = (options: O) => Promise<T>;
 
 /** Returns a function that runs a call when its name has a free turn. The wait counts against the call's timeout. */
-function turnsByName(atOnce: number, clock: Clock) {
+export function turnsByName(atOnce: number, clock: Clock) {
   const named = new TextMap<{ readonly turns: FairTurns; calls: number }>();
   return async <T, O extends Waiting>(name: string, options: O, call: Call<T, O>): Promise<T> => {
     const { caller, timeoutMs } = options;
@@ -54,15 +56,16 @@ function turnsByName(atOnce: number, clock: Clock) {
   };
 }
 
-const networkIn = ({ caller }: Waiting): string => networkOf(caller?.address ?? '');
+export const networkIn = ({ caller }: Waiting): string => networkOf(caller?.address ?? '');
 
 /**
- * Limits the ranges and logins that one client has under way at a remote cluster. The cluster sees all clients of a
+ * Limits the ranges, renewals and logins that one client has under way at a remote cluster. The cluster sees all clients of a
  * gateway as one, so it cannot be fair to them itself.
  */
 export function withUpstreamTurns(api: EtcdApi, clock: Clock): EtcdApi {
   const ofClient = turnsByName(RANGES_OF_CLIENT, clock);
   const ofAddress = turnsByName(RANGES_OF_ADDRESS, clock);
+  const renewals = turnsByName(RENEWALS_OF_CLIENT, clock);
   const inTurn = <T>(options: CallOptions, call: Call<T>): Promise<T> => {
     const network = networkIn(options);
     return ofClient(`${network} ${options.token ?? ''}`, options, (left) => ofAddress(network, left, call));
@@ -74,6 +77,10 @@ export function withUpstreamTurns(api: EtcdApi, clock: Clock): EtcdApi {
     range: (request, options = {}) =>
       read(valuesOfRange(request), options, (left) => api.range(request, left)),
     txn: (request, options = {}) => read(valuesOfTxn(request), options, (left) => api.txn(request, left)),
+    leaseKeepAlive: (request, options = {}) =>
+      renewals(`${networkIn(options)} ${options.token ?? ''}`, options, (left) =>
+        api.leaseKeepAlive(request, left),
+      ),
     leaseLeases: (options = {}) => inTurn(options, (left) => api.leaseLeases(left)),
     leaseTimeToLive: (request, options = {}) =>
       request.keys

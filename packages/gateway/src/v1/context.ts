@@ -12,6 +12,7 @@ import {
 import { epochOf, KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
 import type { GatewayLimits } from '../limits.ts';
+import { turnsByName } from '../upstream-turns.ts';
 import type { AskOthers } from './other-observers.ts';
 import { Pace } from './pace.ts';
 import { SharedReads } from './shared-reads.ts';
@@ -38,6 +39,8 @@ export type V1Deps = {
 const LARGE_BYTES = 64 * 1024;
 
 const RENEWING_MAX = 100;
+/** The turns of a flood end late and together, so neither one address nor two may have them all. */
+const RENEWING_OF_ADDRESS = 48;
 
 const UNKNOWN: ResponseHeader = { clusterId: -1n, memberId: 0n, raftTerm: 0 };
 
@@ -53,6 +56,7 @@ export class V1Context {
   readonly pace: Pace;
   /** Batches of renewals take turns, because a few would fill the store's queue of reads for everybody. */
   readonly renewals = new FairTurns(RENEWING_MAX);
+  readonly renewalsOfAddress: ReturnType<typeof turnsByName>;
   readonly #held = new Set<() => void>();
   readonly #shares: Shares;
   #streams = 0;
@@ -69,6 +73,7 @@ export class V1Context {
     this.#shares = new Shares(deps.limits.streams);
     this.budget = deps.budget ?? new ByteBudget();
     this.log = deps.log;
+    this.renewalsOfAddress = turnsByName(RENEWING_OF_ADDRESS, this.clock);
   }
 
   /** Returns the epoch of the store that produced `header`, and remembers it. */

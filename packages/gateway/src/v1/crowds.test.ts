@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ByteBudget, deferred, ManualClock, utf8 } from '@muster/base';
 import { KvError, servicesPrefix } from '@muster/contract';
 import type { CallOptions, RangeRequest } from '@muster/kv';
-import { putJson, testV1 } from '../../test/v1-harness.ts';
+import { putJson, serveV1, testV1 } from '../../test/v1-harness.ts';
 
 test('a list of instances is charged while it is read, and a pick keeps only one of them', async () => {
   const budget = new ByteBudget(8_000_000);
@@ -39,6 +39,28 @@ test('batches of renewals leave room in the store for other calls', async () => 
   };
   for (const renewed of await Promise.all(Array.from({ length: 120 }, batch))) assert.deepEqual(renewed, ids);
   assert.ok(most <= 5000, `${most} renewals were open at once`);
+});
+
+test('one address cannot take every turn for batches of renewals', async (t) => {
+  const [full, released] = [deferred<void>(), deferred<void>()];
+  let begun = 0;
+  const leaseKeepAlive = async () => {
+    if (++begun === 48) full.resolve();
+    if (begun <= 48) await released.promise;
+    return { ttlSeconds: 5 };
+  };
+  const { port, stop } = await serveV1({ wrap: (api) => Object.assign(api, { leaseKeepAlive }) });
+  t.after(stop);
+  const batch = async (timeout: string) => {
+    const init = putJson({ ids: ['0000000000000001'] }, 'POST', { 'x-timeout': timeout });
+    return (await fetch(`http://127.0.0.1:${port}/v1/leases/keepalive`, init)).text();
+  };
+  const first = Array.from({ length: 48 }, () => batch('30s'));
+  await full.promise;
+  const last = await batch('100ms');
+  released.resolve();
+  await Promise.all(first);
+  assert.match(last, /"code":"TIMEOUT"/);
 });
 
 test('all renewals of a batch share one deadline', async () => {

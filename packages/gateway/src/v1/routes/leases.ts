@@ -2,7 +2,8 @@
 import { sortInSteps } from '@muster/base';
 import { idToHex, KvError, leaseIdFromHex, parseSeconds } from '@muster/contract';
 import { ITEM_BYTES, LEASE_ID_BYTES } from '@muster/etcd';
-import type { ResponseHeader } from '@muster/kv';
+import type { CallOptions, ResponseHeader } from '@muster/kv';
+import { networkIn } from '../../upstream-turns.ts';
 import type { V1Context } from '../context.ts';
 import { keyName } from '../entries.ts';
 import { badRequest, problemOf } from '../errors.ts';
@@ -107,8 +108,7 @@ export async function keepAliveLeases(
     return Promise.all(some.map((text) => one(text, timeoutMs)));
   };
   while (results.length < ids.length && !caller?.over && leftMs() > 0) {
-    const patience = { clock: context.clock, timeoutMs: leftMs(), giveUp: () => [] };
-    results.push(...(await context.renewals.run(caller, renew, patience)));
+    results.push(...(await inTurn(context, { caller, timeoutMs: leftMs() }, renew)));
   }
   // Batches that arrive together also run out of time together.
   if (results.length < ids.length) await context.turn(request.call);
@@ -118,6 +118,22 @@ export async function keepAliveLeases(
   const body = { results: laterEach(results, (each) => ({ ...each, id: idToHex(each.id) })) };
   const headers = new Headers({ 'cache-control': 'no-store' });
   return jsonOfParts(context, request.hono, jsonParts(body), results.length * ITEM_BYTES, headers);
+}
+
+/** Renews nothing if the time is up or the client has left before its turn. */
+async function inTurn(
+  { clock, renewals, renewalsOfAddress }: V1Context,
+  waiting: { readonly caller: CallOptions['caller']; readonly timeoutMs: number },
+  renew: () => Promise<Renewal[]>,
+): Promise<Renewal[]> {
+  try {
+    return await renewalsOfAddress(networkIn(waiting), waiting, ({ caller, timeoutMs }) =>
+      renewals.run(caller, renew, { clock, timeoutMs, giveUp: () => [] }),
+    );
+  } catch (error) {
+    if (error instanceof KvError && (error.code === 'DEADLINE' || error.code === 'CANCELED')) return [];
+    throw error;
+  }
 }
 
 function leaseId(text: string): bigint {
