@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { expectMarks, Prng, utf8 } from '@muster/base';
 import { type Entry, TABLES } from '@muster/kv';
+import { called } from './fs.ts';
 import { type Fs, type LmdbEngine, nodeFs, openEngine, openImageStore, SnapshotDamaged } from './index.ts';
 import type { DiskImageStore } from './snapshot.ts';
 import { canLimitFiles, limitFiles } from './testing/limit-files.ts';
@@ -365,6 +366,17 @@ test('defragmentations that wait together run once, so that a flood of them does
   await store.defragment();
   assert.equal(held.callCount(), 2);
   await close();
+});
+
+test('a defragmented file has a list of free pages before it is written to', async (t) => {
+  const { engine, store, close } = await site();
+  t.after(close);
+  fill(engine, 1, 42);
+  await called((done) => engine.flush(done));
+  await store.defragment();
+  engine.environment.root.resetReadTxn();
+  const { free } = engine.environment.root.getStats() as { readonly free: { readonly entryCount: number } };
+  assert.ok(free.entryCount > 0);
 });
 
 test('an image whose new data file could not be opened is closed again, and can be pruned', async (t) => {

@@ -76,10 +76,19 @@ export function openEnvironment(path: string, mapBytes: number = MAP_BYTES_DEFAU
     const system = tables[tableNumber('system')] as StoreDatabase;
     const stored = system.get(FORMAT_KEY);
     const version = stored && decodeNumber(stored);
-    if (version === undefined || version === 1) system.putSync(FORMAT_KEY, encodeNumber(FORMAT_VERSION));
-    else checkVersion(path, version);
+    if (version !== undefined && version !== 1) checkVersion(path, version);
+    if (version !== FORMAT_VERSION || !listsFreePages(root))
+      system.putSync(FORMAT_KEY, encodeNumber(FORMAT_VERSION));
   });
   return { root, tables, path };
+}
+
+/**
+ * A defragmented file has no list of free pages, and lmdb 3.5 is not reliable without one. Any small write creates it, so
+ * one is made when such a file is opened.
+ */
+function listsFreePages(root: Environment['root']): boolean {
+  return (root.getStats() as { readonly free: { readonly entryCount: number } }).free.entryCount > 0;
 }
 
 function checkVersion(path: string, version: number): void {
