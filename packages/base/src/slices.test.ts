@@ -189,3 +189,12 @@ test('a sweep keeps the order of the other items, and searches a long queue only
     [1, 2, 4, 5, undefined],
   );
 });
+
+test('many tasks that start in one turn do not each get a whole first slice', async () => {
+  const loop = new Loop();
+  const all = Array.from({ length: 200 }, () => loop.slices.run(loop.work('a', 3)));
+  assert.ok(loop.nowMs() < 250, `the turn took ${loop.nowMs()} steps`);
+  while (loop.slices.size > 0) await loop.turn();
+  assert.equal((await Promise.all(all)).join(''), 'a'.repeat(200));
+  assert.equal(loop.slices.run(loop.work('b', 3)), 'b');
+});

@@ -37,6 +37,8 @@ export function* whileWanted<T>(steps: Steps<T>, client: Client | undefined, gon
 
 /** The length of a slice. Each event-loop turn has one slice for new tasks and one for unfinished tasks. */
 const SLICE_MS = 3;
+/** Once the first slices of one turn have taken as long as this many slices, the rest are cut to one step. */
+const FIRST_SLICES_MAX = 8;
 /** A task counts as long once it has used this many slices. */
 const MEDIUM_SLICES = 4;
 /** The most long tasks that advance at a time, since each holds its partial result in memory. */
@@ -82,6 +84,8 @@ export class Slices {
   readonly #sliceMs: number;
   /** When this turn's slice began; `undefined` until work is done in it. */
   #sinceMs: number | undefined;
+  /** How long the first slices of this turn have taken. */
+  #firstMs = 0;
   #scheduled = false;
   readonly #waiting = new OwnerQueue<Waiter>();
   readonly #abandoned = new FairQueue<() => void>();
@@ -130,7 +134,7 @@ export class Slices {
    * In that case it throws `refusal()`, if given, when too many tasks are unfinished already.
    */
   run<T>(steps: Steps<T>, owner?: Owner, refusal?: () => Error): T | Promise<T> {
-    const first = this.#slice(steps);
+    const first = refusal === undefined ? this.#firstSlice(steps) : this.#slice(steps);
     if (first !== undefined) return first.value;
     if (refusal !== undefined && !this.#shares.hasRoom(owner?.address)) {
       steps.return(undefined as never);
@@ -141,6 +145,18 @@ export class Slices {
       this.#medium.push(owner, { steps, owner, slices: 1, resolve, reject });
       this.#schedule();
     });
+  }
+
+  /**
+   * Hundreds of calls can resume in one turn, for example behind one read index, and each starts a task. A task that can
+   * be refused does not come here, because a short one would then be refused for the others' work.
+   */
+  #firstSlice<T>(steps: Steps<T>): { readonly value: T } | undefined {
+    const beganMs = this.#clock.nowMs();
+    const first = this.#slice(steps, this.#firstMs < FIRST_SLICES_MAX * this.#sliceMs ? this.#sliceMs : 0);
+    this.#firstMs += this.#clock.nowMs() - beganMs;
+    if (this.#firstMs > 0) this.#schedule();
+    return first;
   }
 
   /** Runs one slice. Returns the result if the task finished. */
@@ -158,6 +174,7 @@ export class Slices {
     this.#scheduled = true;
     this.#clock.defer(() => {
       this.#scheduled = false;
+      this.#firstMs = 0;
       this.#sinceMs = this.size > 0 ? this.#clock.nowMs() : undefined;
       if (this.size === 0) return;
       this.#sweep();
