@@ -7,14 +7,15 @@ import { numberOfName } from './enums.ts';
 import type { ResponseHeader as HeaderMessage } from './gen/rpc_pb.js';
 import { encodeBase64 } from './json/base64.ts';
 import { goString } from './json/errors.ts';
-import type { TextParts } from './json/long-responses.ts';
+import { longListJson, type TextParts } from './json/long-responses.ts';
 import { decodeMessage, type JsonValue } from './json/requests.ts';
 import { openWithHeader } from './json/responses.ts';
-import { type FieldType, type Layout, layoutOf, nearestSafe } from './layout.ts';
-import type { Codec } from './protobuf/codec.ts';
+import { type Field, type FieldType, type Layout, layoutOf, nearestSafe } from './layout.ts';
+import { type Codec, encode } from './protobuf/codec.ts';
 import { NO_HEADER, writeHeader } from './protobuf/header.ts';
 import { ProtoError, ProtoReader } from './protobuf/reader.ts';
 import { Wire } from './protobuf/writer.ts';
+import { SHORT_BYTES, SHORT_ITEMS, sum } from './sizes.ts';
 
 /** `fromJson` throws a `GrpcStatus` for JSON that is no such message, and a `KvError` for invalid content. */
 export type RequestCodec<T> = Codec<T> & {
@@ -34,6 +35,9 @@ type Reshape<T, Derived> = { toApi(derived: Derived): T; fromApi(value: T): Deri
 
 type Fields = Record<string, unknown>;
 
+/** The generated encoder is slow, so a step takes fewer items than one of a hand-written codec. */
+const STEP_ITEMS = 64;
+
 /** `T` must be the type that the rules of `layout.ts` give the message, unless `reshape` converts to it. */
 export function derivedCodec<T, Derived = T>(
   schema: DescMessage,
@@ -43,7 +47,7 @@ export function derivedCodec<T, Derived = T>(
   const isResponse = 'header' in schema.field;
   const toApi = (fields: Fields) => (reshape?.toApi(fields as Derived) ?? fields) as T;
   const fromApi = (value: T) => (reshape?.fromApi(value) ?? value) as Fields & { header?: ResponseHeader };
-  return {
+  const codec: RequestCodec<T> & ResponseCodec<T> = {
     write(writer, value) {
       const fields = fromApi(value);
       if (layout.length > 0) writer.raw(toBinary(schema, create(schema, toMessage(layout, fields))));
@@ -64,6 +68,43 @@ export function derivedCodec<T, Derived = T>(
         : `${openWithHeader(fields.header)}${members}}`;
     },
   };
+  const last = layout.at(-1);
+  return isResponse && !reshape && last?.repeated ? { ...codec, ...inParts(codec, last) } : codec;
+}
+
+/** Encodes a response in parts if the list in its last field is long, such as the permissions of a role. */
+function inParts<T>(codec: ResponseCodec<T>, { name, property, type }: Field): Partial<ResponseCodec<T>> {
+  const itemsOf = (value: T) => (value as Fields)[property] as readonly unknown[];
+  const isShort = (items: readonly unknown[]) =>
+    items.length <= SHORT_ITEMS && sum(items, lengthOf) <= SHORT_BYTES;
+  function* buffers(value: T): Steps<Buffer[]> {
+    const parts = [encode(codec, { ...value, [property]: [] })];
+    const items = itemsOf(value);
+    for (let from = 0, to = 0; from < items.length; from = to) {
+      for (let bytes = 0; to < items.length && to - from < STEP_ITEMS && bytes < SHORT_BYTES; to++)
+        bytes += lengthOf(items[to]);
+      // Hundreds of responses can start in one turn, and each has its first step at once.
+      yield;
+      const part = encode(codec, { [property]: items.slice(from, to) } as T);
+      parts.push(part);
+      yield part.length;
+    }
+    return parts;
+  }
+  return {
+    inSteps: (value) => (isShort(itemsOf(value)) ? undefined : buffers(value)),
+    toJsonParts(value) {
+      if (isShort(itemsOf(value))) return undefined;
+      const before = codec.toJson({ ...value, [property]: [] });
+      return longListJson(before, name, itemsOf(value), (item) => jsonItem(type, item));
+    },
+  };
+}
+
+/** Roughly the length of an item's encoding. */
+function lengthOf(item: unknown): number {
+  if (typeof item === 'string' || item instanceof Uint8Array) return item.length;
+  return typeof item === 'object' && item !== null ? sum(Object.values(item), lengthOf) : 1;
 }
 
 /** The generated decoder has no limit on fields, so they are counted first. No derived request has a packed list. */

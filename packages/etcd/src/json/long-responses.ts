@@ -30,6 +30,7 @@ export type TextParts = {
 };
 
 const PART_CHARS = 32 * 1024;
+const POINTER_BYTES = 8;
 
 export function longRangeJson(result: WithHeader<RangeResult>): TextParts | undefined {
   if (isShort(result.kvs)) return undefined;
@@ -64,6 +65,16 @@ export function longLeasesJson({
   if (leases.length <= SHORT_ITEMS) return undefined;
   const ids = list('leases', leases, (id) => `{"ID":"${id}"}`);
   return inParts(enclose(openWithHeader(header), ids), leases.length * LEASE_ID_BYTES);
+}
+
+/** Adds a list to the JSON object `before`. The store holds the items anyway, so only the list is charged. */
+export function longListJson<T>(
+  before: string,
+  name: string,
+  items: readonly T[],
+  json: (item: T) => string,
+): TextParts {
+  return inParts(enclose(before.slice(0, -1), list(name, items, json)), items.length * POINTER_BYTES);
 }
 
 function isShort(kvs: readonly KeyValue[]): boolean {
