@@ -4,6 +4,7 @@ import { runSteps, type Steps, utf8 } from '@muster/base';
 import type { KeyValue, RangeResult, TxnResult } from '@muster/kv';
 import { METHODS } from '../methods.ts';
 import { type Codec, encode, encodeFramed, framed } from './codec.ts';
+import { longWatchFrame } from './watch.ts';
 
 const header = { clusterId: 1n, memberId: 2n, revision: 7, raftTerm: 3 };
 const { range, deleteRange, txn, leaseLeases, leaseTimeToLive } = METHODS;
@@ -105,4 +106,16 @@ test('the previous values of puts make a transaction long, and are charged while
   const parts = txn.response.toJsonParts?.(answer);
   assert.ok(parts !== undefined && parts.heldBytes > 360_000);
   assert.equal([...parts.texts].join(''), txn.response.toJson(answer));
+});
+
+test('the parts of a long watch response are joined in steps', () => {
+  const events = keyValues(40, 300_000).map((kv) => ({ type: 'put' as const, kv }));
+  const message = { header, watchId: 1n, events };
+  runSteps(longWatchFrame({ ...message, watchId: 2n }));
+  // The events are encoded by now, so only the joining is left.
+  const steps = longWatchFrame(message);
+  let count = 0;
+  while (!steps.next().done) count++;
+  assert.ok(count >= 10, `12 MB were joined in ${count} steps`);
+  assert.ok(runSteps(longWatchFrame(message)).equals(encodeFramed(METHODS.watch.response, message)));
 });

@@ -202,19 +202,28 @@ const eventParts = partEncoder((events) => {
   writeEvents(scratch, events);
   return scratch.take();
 });
-const lastLongFrame = new WeakMap<readonly Event[], { readonly head: Buffer; readonly frame: Buffer }>();
+/** A frame that holds its first `parts` parts, which end at `bytes`. Every stream that waits for it helps to fill it. */
+type LongFrame = { readonly head: Buffer; readonly frame: Buffer; parts: number; bytes: number };
+
+const lastLongFrame = new WeakMap<readonly Event[], LongFrame>();
 
 /** Encodes a message in steps. Consecutive streams with the same events, watch id and header get the same buffer. */
 export function* longWatchFrame({ events = [], ...rest }: WatchMessage): Steps<Buffer> {
   const parts = yield* eventParts(events);
   const head = encodeFramed(watchResponse, rest);
   const size = parts.reduce((sum, part) => sum + part.length, head.length);
-  const last = lastLongFrame.get(events);
-  if (last?.head.equals(head)) return last.frame;
-  const frame = Buffer.concat([head, ...parts], size);
-  frame.writeUInt32BE(size - FRAME_BYTES, 1);
-  lastLongFrame.set(events, { head, frame });
-  return frame;
+  let long = lastLongFrame.get(events);
+  if (!long?.head.equals(head)) {
+    const frame = Buffer.allocUnsafe(size);
+    long = { head, frame, parts: 0, bytes: head.copy(frame) };
+    frame.writeUInt32BE(size - FRAME_BYTES, 1);
+    lastLongFrame.set(events, long);
+  }
+  while (long.parts < parts.length) {
+    long.bytes += (parts[long.parts++] as Buffer).copy(long.frame, long.bytes);
+    yield;
+  }
+  return long.frame;
 }
 
 export function sameHeader(a: ResponseHeader, b: ResponseHeader): boolean {
