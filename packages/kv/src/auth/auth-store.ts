@@ -88,7 +88,7 @@ export class AuthStore {
     if (known !== undefined) return known;
     const user = this.#users.get(username);
     if (user === undefined) return undefined;
-    const granted = user.roles.flatMap((role) => this.#roles.get(role)?.permissions ?? []);
+    const granted = user.roles.map((role) => this.#roles.get(role)?.permissions ?? []);
     const rights = user.roles.includes(ROOT) ? EVERY_RIGHT : new GrantedRights(granted);
     this.#rights.set(username, rights);
     return rights;
