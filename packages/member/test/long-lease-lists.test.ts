@@ -85,3 +85,23 @@ test('long lists of leases are charged, and only a few grow at a time', async ()
   await cluster.wait(Promise.all(Array.from({ length: 20 }, list)));
   assert.ok(mostAtOnce <= 4, `${mostAtOnce} at once`);
 });
+
+test('the writes of a user with many permissions wait for a turn before their leases are checked', async (t) => {
+  const cluster = new SimCluster(1, 1);
+  const m = await cluster.elect();
+  await cluster.wait(m.api.leaseGrant({ id: 1n, ttlSeconds: 600 }));
+  await withUsers(
+    cluster,
+    Array.from({ length: 100 }, (_, i) => ['readwrite', `a${i}`] as const),
+  );
+  const ann = await login(cluster, m, 'ann');
+  const { machine, slices } = m.member as Member;
+  t.mock.getter(slices, 'spent', () => true);
+  const turns = t.mock.method(slices, 'turn').mock;
+  const checks = t.mock.method(machine, 'refusalFor').mock;
+  const puts = Array.from({ length: 10 }, (_, i) => m.api.put({ key: utf8(`a${i}`), lease: 1n }, ann));
+  assert.equal(checks.callCount(), 0);
+  const revisions = (await cluster.wait(Promise.all(puts))).map(({ revision }) => revision);
+  assert.equal(turns.callCount(), 10);
+  assert.deepEqual(revisions, [2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
+});

@@ -167,10 +167,16 @@ export class Calls {
   }
 
   async #checked(options: CallOptions, before: Origin, check: Check): Promise<Origin> {
+    if (this.#isSlowToCheck(before) && this.member.slices.spent) await this.#turn(options);
     let now = this.gate.again(before, options);
     while (now instanceof Promise) now = this.gate.again(await now, options);
     check(this.member.machine.auth, now);
     return now;
+  }
+
+  /** The check of a lease may visit one key for each of the user's permissions, so such a user's checks take turns. */
+  #isSlowToCheck(origin: Origin): boolean {
+    return typeof origin === 'object' && this.member.machine.auth.rightsOf(origin.username)?.areMany === true;
   }
 
   /**
@@ -313,7 +319,8 @@ export class Calls {
   #writer(command: Command, options: CallOptions): Origin | Promise<Origin> {
     const { machine } = this.member;
     const origin = this.gate.identify(options);
-    if (!(origin instanceof Promise) && machine.refusalFor(command, origin) === undefined) return origin;
+    const isQuick = !(origin instanceof Promise) && !this.#isSlowToCheck(origin);
+    if (isQuick && machine.refusalFor(command, origin) === undefined) return origin;
     const check: Check = (_, now) => {
       const refusal = this.member.machine.refusalFor(command, now);
       if (refusal) throw refusal;
