@@ -409,16 +409,17 @@ export class Calls {
     }
   }
 
+  /** Call this inside `forward`, which bounds how many such calls wait. */
   async callLeader<T extends 'keepAlive' | 'timeToLive' | 'learnerReady'>(
     call: MemberCall,
     options: CallOptions,
     type: T,
-    deadlineMs?: number,
+    deadlineMs: number,
   ): Promise<Extract<MemberAnswer, { type: T }>> {
     this.admit(options);
     return new Promise((resolve, reject) => {
       const stop = onAbort(options.signal, reject);
-      const timeoutMs = deadlineMs === undefined ? options.timeoutMs : deadlineMs - this.member.clock.nowMs();
+      const timeoutMs = deadlineMs - this.member.clock.nowMs();
       this.member.memberCalls.callLeader(call, timeoutMs, (answer, error) => {
         stop();
         if (error) reject(error);
