@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { expectMarks, Prng, utf8 } from '@muster/base';
@@ -269,33 +269,36 @@ test('nobody sees the new state before the one who asked is told of it', async (
   await here.close();
 });
 
-test('where the copy cannot be opened once it has taken the place of the data, flushes fail instead of waiting', async (t) => {
-  expectMarks(t, 'disk: store-fails-for-good');
-  const fs: Fs = new Proxy(nodeFs, {
-    get(target, property) {
-      const method = (target as unknown as Record<PropertyKey, unknown>)[property] as (
-        ...args: unknown[]
-      ) => void;
-      return (...args: unknown[]) => {
-        const path = String(args[0]);
-        if (property === 'syncDirectory' && path.endsWith('/kv')) {
-          rmSync(`${path}/data.mdb`);
-          mkdirSync(`${path}/data.mdb`);
-        }
-        method.apply(target, args);
-      };
-    },
+for (const what of ['a defragmented file', 'an installed file'] as const) {
+  test(`if ${what} cannot be opened, later writes go to a file that the next start finds`, async (t) => {
+    const root = mkdtempSync(`${tmpdir()}/muster-snap-`);
+    t.after(() => rmSync(root, { recursive: true }));
+    let holds = (): number => 0;
+    const engine = openEngine(`${root}/kv`, {
+      get mapBytes() {
+        if (holds() > 0) throw Object.assign(new Error('no space left'), { code: 'ENOSPC' });
+        return 2 ** 30;
+      },
+    });
+    const { mock } = t.mock.method(engine, 'hold');
+    holds = () => mock.callCount();
+    const store = await openImageStore(`${root}/snap`, engine);
+    fill(engine, 31, 7);
+    const { name } = await create(store);
+    if (what === 'a defragmented file') await assert.rejects(store.defragment(), /no space left/);
+    else await assert.rejects(install(store, name), { retryable: true });
+    engine.put('keys', utf8('late'), utf8('1'));
+    engine.commit(8);
+    await flush(engine);
+    await engine.close();
+    const left = readdirSync(`${root}/kv`).sort();
+    const again = openEngine(`${root}/kv`);
+    const tag = again.flushedTag;
+    await again.close();
+    assert.equal(tag, 8);
+    assert.deepEqual(left, ['data.mdb', 'data.mdb-lock']);
   });
-  const here = await site(fs);
-  fill(here.engine, 31, 7);
-  await assert.rejects(here.store.defragment());
-  here.engine.put('keys', utf8('late'), utf8('1'));
-  here.engine.commit(8);
-  await assert.rejects(flush(here.engine), /stop this member/);
-  assert.equal(Buffer.from(here.engine.get('keys', utf8('late')) as Uint8Array).toString(), '1');
-  assert.equal(here.engine.flushedTag, 7);
-  await here.close();
-});
+}
 
 test('an image for which there is no room is installed once there is', { skip: !canLimitFiles }, async () => {
   const [a, b] = [await site(), await site()];

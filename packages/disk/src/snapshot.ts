@@ -210,16 +210,22 @@ export class DiskImageStore implements ImageStore {
     } catch (error) {
       mark('disk: image-cannot-be-installed');
       await this.#removeFiles(built, built + LOCK_SUFFIX);
-      if (!isPassing(error)) throw error;
-      const reason = `no room to install image ${name} in ${directory}: ${(error as Error).message}`;
-      throw new StoreError(reason, { retryable: true, cause: error });
+      throw this.#notInstalled(name, error);
     }
     await called((done) => this.#engine.hold(done));
-    const { replaced, error } = await this.#replaceData(built);
-    const old = this.#engine.resume(replaced);
+    const { replacement, error } = await this.#replaceData(built);
+    const old = this.#engine.resume(replacement);
     if (!error) return old;
-    if (old) void this.#engine.retire(old);
+    if (!old) throw this.#notInstalled(name, error);
+    void this.#engine.retire(old);
     throw error;
+  }
+
+  /** The error of an installation that has changed nothing. */
+  #notInstalled(name: string, error: unknown): unknown {
+    if (!isPassing(error)) return error;
+    const reason = `no room to install image ${name} in ${this.#engine.directory}: ${(error as Error).message}`;
+    return new StoreError(reason, { retryable: true, cause: error });
   }
 
   async #defragment(): Promise<void> {
@@ -238,17 +244,17 @@ export class DiskImageStore implements ImageStore {
         await called((done) => file.close(done));
       }
     } catch (error) {
-      this.#engine.resume(false);
+      this.#engine.resume();
       await this.#removeFiles(built, built + LOCK_SUFFIX);
       throw error;
     }
-    const { replaced, error } = await this.#replaceData(built);
-    if (replaced) void this.#engine.retire(this.#engine.exchange());
-    else this.#engine.resume(false);
+    const { replacement, error } = await this.#replaceData(built);
+    if (replacement) void this.#engine.retire(this.#engine.exchange(replacement));
+    else this.#engine.resume();
     if (error) throw error;
   }
 
-  /** Checks that enough descriptors are free, because once the data file is replaced the new one must be opened. */
+  /** Checks that enough descriptors are free, so that the work is not done for a file that cannot be opened. */
   async #descriptors(): Promise<void> {
     const path = `${this.#engine.directory}/${DATA_FILE}`;
     const files: FsFile[] = [];
@@ -261,21 +267,32 @@ export class DiskImageStore implements ImageStore {
     }
   }
 
-  /** Renames the built file to the data file. An error can occur even after the rename has succeeded. */
-  async #replaceData(built: string): Promise<{ readonly replaced: boolean; readonly error?: unknown }> {
+  /**
+   * Opens the built file and renames it to the data file, in this order: opening needs room and descriptors, and what is
+   * written to the old file after the rename is lost. An error can occur even after the rename has succeeded.
+   */
+  async #replaceData(
+    built: string,
+  ): Promise<{ readonly replacement?: Environment; readonly error?: unknown }> {
     const { directory } = this.#engine;
-    let replaced = false;
+    const path = `${directory}/${DATA_FILE}`;
+    let opened: Environment | undefined;
+    let replacement: Environment | undefined;
     try {
-      const data = `${directory}/${DATA_FILE}`;
-      await called((done) => this.#fs.rename(built, data, done));
-      replaced = true;
-      // The lock file's reader table belongs to the old data file. The old environment keeps it open.
-      await this.#removeFiles(data + LOCK_SUFFIX, built + LOCK_SUFFIX);
+      opened = openEnvironment(built, this.#engine.mapBytes);
+      await called((done) => this.#fs.rename(built, path, done));
+      replacement = { ...opened, path };
+      // A lock file's reader table belongs to its data file. The old environment keeps its own open.
+      await called((done) => this.#fs.rename(built + LOCK_SUFFIX, path + LOCK_SUFFIX, done));
       await called((done) => this.#fs.syncDirectory(directory, done));
-      return { replaced };
+      return { replacement };
     } catch (error) {
       mark('disk: putting-a-file-in-place-failed');
-      return { replaced, error };
+      if (replacement) return { replacement, error };
+      await opened?.root.close();
+      // What cannot be removed now is removed before the next attempt.
+      await this.#removeFiles(built, built + LOCK_SUFFIX).catch(() => {});
+      return { error };
     }
   }
 

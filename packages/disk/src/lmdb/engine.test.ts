@@ -98,7 +98,7 @@ test('closed while a file is put in its place, it is closed once that is over', 
   });
   await new Promise((resolve) => setImmediate(resolve));
   assert.equal(closed, false);
-  engine.resume(false);
+  engine.resume();
   await closing;
   rmSync(root, { recursive: true });
 });

@@ -193,21 +193,13 @@ export class LmdbEngine implements Engine {
     this.#store.hold(done);
   }
 
-  /** For the image store: ends `hold`. If the data file was replaced, opens the new one and returns the old. */
-  resume(replaced: boolean): Environment | undefined {
-    if (!replaced) return this.#store.resume();
-    return this.#store.resume(openEnvironment(this.#store.environment.path, this.#options.mapBytes));
+  /** For the image store: ends `hold`. A `replacement` takes the place of the state, and the old one is returned. */
+  resume(replacement?: Environment): Environment | undefined {
+    return this.#store.resume(replacement);
   }
 
-  /** For the image store: ends `hold` after the data file was replaced by a copy of itself. */
-  exchange(): Environment {
-    let copy: Environment;
-    try {
-      copy = openEnvironment(this.#store.environment.path, this.#options.mapBytes);
-    } catch (cause) {
-      this.#store.abandon(cause);
-      throw cause;
-    }
+  /** For the image store: ends `hold` after the data file was replaced by a copy of itself. Returns the old one. */
+  exchange(copy: Environment): Environment {
     return this.#store.exchange(copy);
   }
 

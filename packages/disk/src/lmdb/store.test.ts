@@ -160,6 +160,20 @@ test('LMDB is not let into a full disk: what waits is in the way of nothing, and
   });
 });
 
+test('after a failure that will not pass, flushes fail instead of waiting and reads go on', (t) => {
+  expectMarks(t, 'disk: store-fails-for-good');
+  return withEngine({}, async (engine) => {
+    t.mock.method(engine.environment.root, 'batch', () => Promise.reject(new Error('broken')), { times: 1 });
+    for (const tag of [1, 2]) {
+      engine.put('keys', number(tag), utf8('1'));
+      engine.commit(tag);
+      assert.match(String(await flush(engine)), /stop this member/);
+    }
+    assert.equal([...engine.iterate('keys')].length, 2);
+    assert.equal(engine.flushedTag, 0);
+  });
+});
+
 test('a very large unit is written while the loop turns, and reads meanwhile see it whole', (t) => {
   expectMarks(t, 'disk: layer-written-in-slices');
   return withEngine({}, async (engine) => {

@@ -265,14 +265,6 @@ export class Store {
     return old;
   }
 
-  /** Ends a `hold` with a failure, because the file that replaced the data file could not be opened. */
-  abandon(cause: unknown): void {
-    assert(this.#held && !this.#flushing, 'the store is not held');
-    this.#held = false;
-    this.#failed(cause);
-    this.#onReleased?.();
-  }
-
   /** Restarts flushing after a hold. */
   #goOn(): void {
     this.#onReleased?.();
