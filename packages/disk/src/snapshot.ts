@@ -2,12 +2,13 @@ import { assert, mark, utf8 } from '@muster/base';
 import type { ImageStore } from '@muster/member';
 import { called, type Fs, type FsFile, isFull } from './fs.ts';
 import { inTransaction } from './lmdb/commit.ts';
-import { DATA_FILE, INSTALL_FILE, type LmdbEngine, LOCK_SUFFIX } from './lmdb/engine.ts';
+import { DATA_FILE, INSTALL_FILE, type LmdbEngine } from './lmdb/engine.ts';
 import {
   decodeNumber,
   type Environment,
   encodeNumber,
   ensureRoom,
+  LOCK_SUFFIX,
   openEnvironment,
   STORE_TABLES,
   type StoreDatabase,

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+import fs, { mkdtempSync, rmSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { expectMarks, utf8, utf8Text } from '@muster/base';
@@ -126,4 +127,20 @@ test('closed at any moment of a defragmentation, it is closed once that is over'
     await again.close();
     rmSync(root, { recursive: true });
   }
+});
+
+test('no new file is opened on a full disk, but one that was in use is, even after a defragmentation', async (t) => {
+  const root = mkdtempSync(`${tmpdir()}/muster-engine-`);
+  t.after(() => rmSync(root, { recursive: true }));
+  const engine = openEngine(`${root}/used`);
+  await (await openImageStore(`${root}/snap`, engine)).defragment();
+  await engine.close();
+  const full = t.mock.method(fs, 'statfsSync', () => ({ blocks: 100, bavail: 1, bsize: 4096 }));
+  syncBuiltinESMExports();
+  t.after(() => {
+    full.mock.restore();
+    syncBuiltinESMExports();
+  });
+  assert.throws(() => openEngine(`${root}/new`), { code: 'ENOSPC' });
+  await openEngine(`${root}/used`).close();
 });

@@ -3,14 +3,13 @@ import { assert, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Bounds, Engine, EngineView, Entry, Table } from '@muster/kv';
 import { deleteLong, getLong, isLong, iterateWithLong, putLong } from './long-keys.ts';
-import { type Environment, openEnvironment, tableNumber } from './schema.ts';
+import { type Environment, LOCK_SUFFIX, openEnvironment, tableNumber } from './schema.ts';
 import { closedError, Store, type StoreOptions } from './store.ts';
 import { LmdbView, type ReadTransaction } from './view.ts';
 
 export const DATA_FILE = 'data.mdb';
 /** A new data file is built under this name and then renamed. */
 export const INSTALL_FILE = 'install.mdb';
-export const LOCK_SUFFIX = '-lock';
 /**
  * The most views open at a time. Each keeps freed pages from being reused and takes one of LMDB's 126 reader slots. If
  * those ran out, every read would fail.

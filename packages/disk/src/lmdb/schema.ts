@@ -1,5 +1,5 @@
 /** The layout of the LMDB file, and how it is opened. */
-import { mkdirSync, statSync } from 'node:fs';
+import { mkdirSync, type StatsFs, statfsSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { assert, binaryString } from '@muster/base';
 import { TABLES, type Table } from '@muster/kv';
@@ -17,6 +17,7 @@ const FORMAT_KEY = 'format';
 export const TAG_KEY = 'flushedTag';
 /** The maximum file size. It reserves address space, not memory or disk, so that the map never has to move. */
 const MAP_BYTES_DEFAULT: number = 1024 ** 4;
+export const LOCK_SUFFIX = '-lock';
 const PAGE_BYTES = 4096;
 
 /** Keys go to LMDB as binary strings or bytes, values as bytes. */
@@ -53,7 +54,10 @@ const keyEncoder = {
  * a power cut leaves the newest commit or an older one, never a mixture.
  */
 export function openEnvironment(path: string, mapBytes: number = MAP_BYTES_DEFAULT): Environment {
-  mkdirSync(path.slice(0, path.lastIndexOf('/')), { recursive: true, mode: 0o700 });
+  const directory = path.slice(0, path.lastIndexOf('/'));
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  // Only the first opening of a file needs room, and it leaves a lock file behind. Later ones must work on a full disk.
+  if (!statSync(path + LOCK_SUFFIX, { throwIfNoEntry: false })?.blocks) checkRoom(statfsSync(directory), 0);
   const options = { keyEncoder, encoding: 'binary' as const, encoder: new ValueCodec() };
   const root = open<Uint8Array, StoreKey>({
     path,
@@ -107,8 +111,11 @@ const SPARE_BYTES = 256 * 1024;
  * corrupt the process's memory afterwards.
  */
 export async function ensureRoom(path: string, bytes: number, pages = 0): Promise<void> {
-  const { blocks, bavail, bsize } = await statfs(path);
-  const needed = bytes + pages * PAGE_BYTES + SPARE_BYTES;
+  checkRoom(await statfs(path), bytes + pages * PAGE_BYTES);
+}
+
+function checkRoom({ blocks, bavail, bsize }: StatsFs, bytes: number): void {
+  const needed = bytes + SPARE_BYTES;
   // Some file systems do not say how large they are.
   if (blocks === 0 || bavail * bsize >= needed) return;
   const reason = `the disk is full: ${bavail * bsize} bytes are free, ${needed} may be needed`;
