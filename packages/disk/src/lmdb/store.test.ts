@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { expectMarks, Prng, utf8 } from '@muster/base';
 import { canLimitFiles, limitFiles } from '../testing/limit-files.ts';
 import { type LmdbEngine, type OpenEngineOptions, openEngine } from './engine.ts';
+import { openEnvironment } from './schema.ts';
 import { LAYER_BYTES_MAX, StoreError } from './store.ts';
 
 const flush = (engine: LmdbEngine): Promise<Error | undefined> =>
@@ -173,6 +174,31 @@ test('after a failure that will not pass, flushes fail instead of waiting and re
     assert.equal(engine.flushedTag, 0);
   });
 });
+
+// lmdb commits a waiting transaction early when this thread starts one in another file, as images and copies do.
+for (const count of [5000, 12_000]) {
+  test(`a layer of ${count} changes is one commit although another file is written meanwhile`, () =>
+    withEngine({}, async (engine, directory) => {
+      const { root, tables } = engine.environment;
+      const other = openEnvironment(`${directory}/other.mdb`).root;
+      const commits = () => (root.getStats() as { readonly lastTxnId: number }).lastTxnId;
+      let puts = 0;
+      for (const table of tables) {
+        const put = table.put.bind(table);
+        table.put = (key, value) => {
+          if (++puts % 500 === 0) other.putSync('a', number(puts));
+          return put(key, value);
+        };
+      }
+      const before = commits();
+      for (let i = 0; i < count; i++) engine.put('keys', number(i), utf8('1'));
+      engine.commit(1);
+      assert.equal(await flush(engine), undefined);
+      await other.close();
+      assert.equal(puts, count + 1);
+      assert.equal(commits(), before + 1);
+    }));
+}
 
 test('a very large unit is written while the loop turns, and reads meanwhile see it whole', (t) => {
   expectMarks(t, 'disk: layer-written-in-slices');
