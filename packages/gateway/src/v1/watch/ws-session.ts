@@ -30,6 +30,8 @@ import { makeSubscription, type SessionHooks, type SocketSubscription } from './
 const SILENT_HEARTBEATS = 2.5;
 /** How long a bookmark waits for all subscriptions to report their progress. */
 const BOOKMARK_WAIT_MS = 1000;
+/** A client that was never welcomed may have no login, and has only this long to answer a close. */
+const REFUSED_MS = 1000;
 
 /** The client's name in `hello` is truncated to this length. */
 const CLIENT_CHARS_MAX = 200;
@@ -387,9 +389,14 @@ export class WsSession {
 
   #close(code: number, reason: string): void {
     if (this.#state === 'closed') return;
+    const wasWelcomed = this.#state === 'open';
     this.#release(true);
     this.#outbox.flush();
     this.#ws.close(code, reason);
+    if (wasWelcomed) return;
+    const { clock } = this.#context;
+    const timer = clock.schedule(REFUSED_MS, () => this.#ws.terminate());
+    this.#ws.once('close', () => clock.cancel(timer));
   }
 
   #onClosed(code: number, reason: string): void {

@@ -295,6 +295,17 @@ test('bookmarks come by themselves, and a silent client is closed', async () => 
   assert.equal(watcher.ws.readyState, WebSocket.OPEN, 'the one that answers pings stays');
 });
 
+test('a socket that is refused before its welcome cannot keep its place by ignoring the close', async () => {
+  const server = await serve();
+  const ws = new WebSocket(`ws://127.0.0.1:${server.port}/v1/watch`, ['watch.v1+json']);
+  await once(ws, 'open');
+  // `ws` answers a close frame by calling this method.
+  ws.close = () => {};
+  ws.send(JSON.stringify({ t: 'hello', v: 99 }));
+  // The library itself would wait 30 s.
+  await once(ws, 'close', { signal: AbortSignal.timeout(15_000) });
+});
+
 test('services: items are instances, filters make leaving ones deletes, and nothing else is told', async () => {
   const server = await serve();
   const ask = (id: string, body: object, method = 'PUT') =>
