@@ -53,8 +53,8 @@ export class Admission {
   }
 
   /**
-   * A restored member has only the epoch that it shares with an earlier restore, until it applies a new one. So long it
-   * goes on asking the peers that connect. It must not publish its URLs meanwhile, or its own cluster would know it too.
+   * A restored member has only the epoch that it shares with an earlier restore, until it applies a new one. Until then
+   * it asks every peer that connects. It must not publish its URLs meanwhile, or its own cluster would know it too.
    */
   get isWary(): boolean {
     return (this.#wary &&= !this.#member.epoch.settled);

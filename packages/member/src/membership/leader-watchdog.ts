@@ -61,7 +61,7 @@ export class LeaderWatchdog {
       if (this.lost && this.#member.soft.leader === NONE) this.#isUnproven = true;
       if (this.watches.size > 0 || this.#lateReads > 0) this.#read();
     }
-    // A read is then always waiting, so that it ends no later than a client's first one.
+    // An unproven member always has a read waiting, so that it takes watches again as soon as it can serve a client's read.
     if (this.#isUnproven && this.#member.diskFull === undefined) this.#read();
     const isCutOff = this.isBehind || (this.lost && !this.#member.isFollowing);
     if (!isCutOff || this.watches.size === 0) return;
