@@ -13,9 +13,9 @@ export const STORE: readonly Planted[] = [
     edits: [
       {
         file: 'packages/kv/src/applier.ts',
-        find: '      result = yield* runTxn(store, writer, command);\n',
+        find: '      result = yield* runTxn(store, writer, command, limit);\n',
         replace:
-          '      try {\n        result = yield* runTxn(store, writer, command);\n      } catch (error) {\n        writer.finish();\n        throw error;\n      }\n',
+          '      try {\n        result = yield* runTxn(store, writer, command, limit);\n      } catch (error) {\n        writer.finish();\n        throw error;\n      }\n',
       },
       {
         file: TXN,

@@ -187,6 +187,16 @@ export const ERRORS = {
     503,
     true,
   ),
+  DELETE_TOO_LARGE: row(
+    'etcdserver: the range has over 32 MiB of keys, at 160 bytes or more each: delete it in parts, or as root',
+    G.INVALID_ARGUMENT,
+    422,
+  ),
+  LEASE_FULL: row(
+    'etcdserver: the lease would have over 32 MiB of keys, at 160 bytes or more each: use another lease',
+    G.FAILED_PRECONDITION,
+    409,
+  ),
   SNAPSHOT_TOO_SLOW: row(
     'etcdserver: the snapshot was read too slowly, at less than 32 KiB/s: save it nearer to the member',
     G.ABORTED,

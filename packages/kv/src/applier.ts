@@ -5,10 +5,11 @@ import { isAuthCommand } from './auth/auth-commands.ts';
 import type { AuthResult, AuthStore } from './auth/auth-store.ts';
 import type { ClusterTable } from './cluster-table.ts';
 import type { Command } from './commands.ts';
+import { DeleteLimit } from './delete-limit.ts';
 import { checkKept, keptBy } from './kept-values.ts';
 import type { LateRead } from './late-reads.ts';
 import { type MvccStore, RevisionWriter } from './mvcc-store.ts';
-import { executeDeleteRange, executePut, executeTxn, isLongTxn, planTxn } from './txn.ts';
+import { executeDeleteRange, executePut, executeTxn, isLongTxn, limitTxn, planTxn } from './txn.ts';
 import type { Alarm, DeleteRangeResult, Event, MemberInfo, PutResult, TxnResult } from './types.ts';
 
 /** The result of a command, tagged with the command's type. */
@@ -65,15 +66,15 @@ export class Applier {
     this.#onEpoch = options.onEpoch;
   }
 
-  /** `index` is the command's place in the log. */
-  *run(command: Command, index: number): Steps<Applied> {
+  /** `index` is the command's place in the log. `deleteBytesMax` is the limit of its user, if there is one. */
+  *run(command: Command, index: number, deleteBytesMax: number | undefined): Steps<Applied> {
     this.#store.meter.beginStep();
     if (isAuthCommand(command)) return { result: this.#auth.apply(command, index), events: NO_EVENTS };
     switch (command.type) {
       case 'put':
       case 'deleteRange':
       case 'txn':
-        return yield* this.#write(command);
+        return yield* this.#write(command, deleteBytesMax);
       case 'compact':
         checkCompact(this.#store, command.revision);
         this.#onCompact(command.revision);
@@ -109,20 +110,32 @@ export class Applier {
     }
   }
 
-  *#write(command: Extract<Command, { readonly type: 'put' | 'deleteRange' | 'txn' }>): Steps<Applied> {
+  *#write(
+    command: Extract<Command, { readonly type: 'put' | 'deleteRange' | 'txn' }>,
+    deleteBytesMax: number | undefined,
+  ): Steps<Applied> {
     const store = this.#store;
+    const limit = deleteBytesMax === undefined ? undefined : new DeleteLimit(store, deleteBytesMax);
     const writer = new RevisionWriter(store);
     let result: ApplyResult;
     if (command.type === 'put') {
       checkPut(store, command.put, () => store.liveHead(command.put.key) !== undefined);
       checkKept(store, keptBy(store, command.put), command.putTotalMax);
+      if (limit) yield* limit.put(command.put);
       result = { type: 'put', put: executePut(store, writer, command.put) };
     } else if (command.type === 'deleteRange') {
       const lateReads: LateRead[] = [];
-      const deleteRange = yield* executeDeleteRange(store, writer, command.deleteRange, lateReads);
+      if (limit) yield* limit.deleteRange(command.deleteRange);
+      const deleteRange = yield* executeDeleteRange(
+        store,
+        writer,
+        command.deleteRange,
+        lateReads,
+        limit?.vacant,
+      );
       result = { type: 'deleteRange', deleteRange, lateReads };
     } else {
-      result = yield* runTxn(store, writer, command);
+      result = yield* runTxn(store, writer, command, limit);
     }
     if (writer.lacksEvents && store.wantPrevValues) yield* tellAudience(store, writer);
     writer.finish();
@@ -176,11 +189,13 @@ function* runTxn(
   store: MvccStore,
   writer: RevisionWriter,
   { txn, putTotalMax }: Extract<Command, { readonly type: 'txn' }>,
+  limit: DeleteLimit | undefined,
 ): Steps<Extract<ApplyResult, { readonly type: 'txn' }>> {
   store.counters.txns++;
   const planned = yield* planTxn(store, txn, putTotalMax);
+  if (limit) yield* limitTxn(store, planned, limit);
   if (isLongTxn(store, planned)) yield* writer.pause();
   const lateReads: LateRead[] = [];
-  const result = yield* executeTxn(store, writer, planned, lateReads);
+  const result = yield* executeTxn(store, writer, planned, lateReads, limit?.vacant);
   return { type: 'txn', txn: { ...result, revision: writer.visibleRevision }, lateReads };
 }

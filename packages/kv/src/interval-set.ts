@@ -1,3 +1,6 @@
+/** Sorts after the binary string of every key. */
+export const AFTER_ALL_KEYS = '\u0100';
+
 /** A set of strings, stored as sorted, disjoint, half-open intervals. */
 export class IntervalSet {
   readonly #starts: string[] = [];

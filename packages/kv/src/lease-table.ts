@@ -17,6 +17,15 @@ const STEP_LEASES = 1024;
 /** Roughly the memory of one lease id in a list and in the response. */
 const LISTED_BYTES = 32;
 const NOTHING = new Uint8Array(0);
+/** The size of a lease is remembered if it has this many keys or their weight. Fewer are quickly counted again. */
+const REMEMBERED_KEYS = 8;
+/** Deleting a key costs at least as much as storing this many bytes of it again. */
+const DELETION_BYTES_MIN = 160;
+
+/** What a key counts towards the limit of delete-limit.ts. */
+export function deletionBytesOf(key: Uint8Array): number {
+  return Math.max(key.length, DELETION_BYTES_MIN);
+}
 
 export type Lease = {
   readonly id: bigint;
@@ -37,6 +46,8 @@ export class LeaseTable {
   readonly #leases = new IntegerMap<bigint, Lease>();
   /** Numbers the leases that were granted while a listing was under way, so that it can leave them out. */
   readonly #recent = new IntegerMap<bigint, number>();
+  /** The results of `deletionBytes` for large leases, kept up to date. */
+  readonly #sizes = new IntegerMap<bigint, number>();
   #grants = 0;
   #listings = 0;
 
@@ -106,6 +117,22 @@ export class LeaseTable {
       if (batch.next === undefined) return keys;
       from = batch.next;
       yield batch.keys.reduce((sum, key) => sum + PAIR_BYTES + key.length, 0);
+    }
+  }
+
+  /** Returns the sum of `deletionBytesOf` over a lease's keys. The state must not change between the steps. */
+  *deletionBytes(id: bigint): Steps<number> {
+    const known = this.#sizes.get(id);
+    if (known !== undefined) return known;
+    let bytes = 0;
+    for (let from: Uint8Array | undefined; ; yield) {
+      const { keys, next } = this.keyBatch(id, from ? STEP_KEYS : REMEMBERED_KEYS, from);
+      for (const key of keys) bytes += deletionBytesOf(key);
+      if (next === undefined) {
+        if (from !== undefined) this.#sizes.set(id, bytes);
+        return bytes;
+      }
+      from = next;
     }
   }
 
@@ -219,15 +246,23 @@ export class LeaseTable {
   remove(id: bigint): void {
     assert(this.#leases.delete(id), () => `lease ${id} removed, but there is none`);
     this.#recent.delete(id);
+    this.#sizes.delete(id);
     this.#engine.delete('leases', idKey(id));
   }
 
   attach(id: bigint, key: Uint8Array): void {
     this.#engine.put('leaseKeys', attachmentKey(id, key), NOTHING);
+    this.#resize(id, deletionBytesOf(key));
   }
 
   detach(id: bigint, key: Uint8Array): void {
     this.#engine.delete('leaseKeys', attachmentKey(id, key));
+    this.#resize(id, -deletionBytesOf(key));
+  }
+
+  #resize(id: bigint, by: number): void {
+    const bytes = this.#sizes.size === 0 ? undefined : this.#sizes.get(id);
+    if (bytes !== undefined) this.#sizes.set(id, bytes + by);
   }
 
   #store(lease: Lease): Lease {

@@ -10,6 +10,7 @@ import { ClusterTable } from './cluster-table.ts';
 import { type OpenRead, weighReads } from './command-work.ts';
 import type { Command } from './commands.ts';
 import { Compactor } from './compaction.ts';
+import { DELETE_BYTES_MAX } from './delete-limit.ts';
 import type { Engine } from './engine.ts';
 import { type EventsOptions, eventsBetween } from './history.ts';
 import { keptBytesOf } from './kept-values.ts';
@@ -41,6 +42,8 @@ export type StateMachineOptions = {
   readonly minLeaseTtlSeconds: number;
   /** Writes are refused at this many bytes in use; 0 or absent is no quota. It affects the state only via `withRoom`. */
   readonly quotaBytes?: number;
+  /** For tests: replaces the limit of delete-limit.ts. All members must agree on it. */
+  readonly deleteBytesMax?: number;
   readonly compactionBatch?: number;
   /** Roughly how many records one step of a read visits. */
   readonly readStepWeight?: number;
@@ -77,6 +80,7 @@ export class StateMachine {
   readonly #compactor: Compactor;
   readonly #applier: Applier;
   readonly #quotaBytes: number;
+  readonly #deleteBytesMax: number;
   #metaChanged = false;
   /** The epochs that this store has had, the current one first. */
   #names: readonly bigint[];
@@ -96,6 +100,7 @@ export class StateMachine {
     this.#store.compactRevision = meta.compactRevision;
     this.#store.putTotal = meta.putTotal;
     this.#compactor = new Compactor(this.#store, options.compactionBatch ?? COMPACTION_BATCH, meta);
+    this.#deleteBytesMax = options.deleteBytesMax ?? DELETE_BYTES_MAX;
     this.#quotaBytes = options.quotaBytes ?? 0;
     this.#applier = new Applier({
       store: this.#store,
@@ -179,7 +184,7 @@ export class StateMachine {
     const { counters } = this.#store;
     const putBytesBefore = counters.putBytes;
     try {
-      const { result, events } = yield* this.#applier.run(command, index);
+      const { result, events } = yield* this.#applier.run(command, index, this.#deleteLimitOf(origin));
       const revision = this.currentRevision;
       if (events.length > 0) assert(revision === before + 1, () => `revision ${before} -> ${revision}`);
       if (revision !== before) this.#metaChanged = true;
@@ -195,6 +200,12 @@ export class StateMachine {
       if (!(thrown instanceof KvError)) throw thrown;
       return { revision: this.currentRevision, events: [], error: thrown };
     }
+  }
+
+  /** Root has no limit, and without authentication everybody is root: either could delete the whole store anyway. */
+  #deleteLimitOf(origin: Origin): number | undefined {
+    const isLimited = this.auth.enabled && typeof origin === 'object' && !this.auth.isRoot(origin.username);
+    return isLimited ? this.#deleteBytesMax : undefined;
   }
 
   /**

@@ -1,7 +1,8 @@
 import { assert, binaryString, compareBytes, fromBinaryString, mark, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { checkTxnPut } from './apply-guards.ts';
-import { IntervalSet } from './interval-set.ts';
+import type { DeleteLimit } from './delete-limit.ts';
+import { AFTER_ALL_KEYS, IntervalSet } from './interval-set.ts';
 import { checkKept, keptBy } from './kept-values.ts';
 import { type KeyRange, keyRange } from './key-range.ts';
 import { type LateRead, leaveRead } from './late-reads.ts';
@@ -31,8 +32,6 @@ const SHORT_OPS_MAX = 128;
  * and outside any client's budget. More become late reads.
  */
 const PREV_BYTES_MAX = 64 * 1024;
-/** Sorts after the binary string of every key. */
-const AFTER_ALL_KEYS = '\u0100';
 
 /** The most keys that one transaction's compares may visit, because all other writes wait meanwhile. */
 const COMPARED_MAX = 200_000;
@@ -138,6 +137,16 @@ function checkRanges(store: MvccStore, { ops }: PlannedTxn): void {
  */
 function checkRange(store: MvccStore, { revision = 0 }: RangeRequest): void {
   if (revision !== 0) store.checkReadable(revision);
+}
+
+/** Passes the writes of the chosen path to `limit`, which throws if they exceed it. */
+export function* limitTxn(store: MvccStore, { ops }: PlannedTxn, limit: DeleteLimit): Steps<void> {
+  for (const op of ops) {
+    if (store.meter.spend()) yield;
+    if (op.type === 'put') yield* limit.put(op.put);
+    else if (op.type === 'deleteRange') yield* limit.deleteRange(op.deleteRange);
+    else if (op.type === 'txn') yield* limitTxn(store, op.txn, limit);
+  }
 }
 
 // --- compares ---
