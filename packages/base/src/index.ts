@@ -37,7 +37,7 @@ export { PASSWORD_BYTES_MAX, passwordOf } from './password.ts';
 export { printable, printableLines } from './printable.ts';
 export { type Chance, Prng } from './prng.ts';
 export { type RefusalReason, Refusals } from './refusals.ts';
-export { Shares } from './shares.ts';
+export { Shares, UNDIVIDED_RESERVE, withheldFrom } from './shares.ts';
 export { runSteps, Slices, type Steps, slicesOf, whileWanted } from './slices.ts';
 export { Sorter, sortInSteps } from './sorter.ts';
 export { TextMap } from './text-map.ts';

@@ -16,3 +16,14 @@ test('whoever takes all that he can get leaves a tenth to others', () => {
   for (let i = 0; i < 90; i++) shares.leave('2001:db8::1');
   assert.equal(takeAll(), 80);
 });
+
+test('a few addresses cannot take all slots together', () => {
+  const shares = new Shares(10_000);
+  const taken = Array.from({ length: 20 }, (_, i) => {
+    let count = 0;
+    for (; shares.hasRoom(`10.0.0.${i}`); count++) shares.take(`10.0.0.${i}`);
+    return count;
+  });
+  assert.deepEqual(taken.slice(0, 3), [9000, 250, 188]);
+  assert.equal(shares.hasRoom('10.0.1.1'), true);
+});

@@ -1,12 +1,22 @@
 import { networkOf } from './network.ts';
 
-/** The last tenth of the slots is denied to an address that already holds more than half of all. */
+/** This share of the slots is a reserve for clients that hold few. */
 const KEPT_SHARE = 0.1;
 const LARGE_SHARE = 0.5;
+/** A client must leave this many times as many slots of the reserve as it holds, so it gets a quarter of what is left. */
+const LEFT_FOR_EACH = 3;
+/** A reserve up to this size is not divided, because one client's concurrent requests may need all of it. */
+export const UNDIVIDED_RESERVE = 32;
+
+/** Returns how many free slots a client that holds `own` of `max` must leave to others. At most it is the `reserve`. */
+export function withheldFrom(own: number, max: number, reserve: number): number {
+  if (own > max * LARGE_SHARE) return reserve;
+  return reserve > UNDIVIDED_RESERVE ? Math.min(reserve, LEFT_FOR_EACH * own) : 0;
+}
 
 /**
- * Counts the slots that clients hold, by address. A greedy client must leave the last tenth to others, while a proxy,
- * whose clients all share one address, can still use nine tenths.
+ * Counts the slots that clients hold, by address. Greedy clients must leave most of the last tenth to others, while a
+ * proxy, whose clients all share one address, can still use nine tenths.
  */
 export class Shares {
   readonly max: number;
@@ -23,8 +33,7 @@ export class Shares {
   /** Whether this address may take another slot. All Unix socket clients share the empty address. */
   hasRoom(address = ''): boolean {
     const own = this.#byGroup.get(this.#groupOf(address)) ?? 0;
-    const kept = own > this.max * LARGE_SHARE ? Math.floor(this.max * KEPT_SHARE) : 0;
-    return this.#taken + kept < this.max;
+    return this.#taken + withheldFrom(own, this.max, Math.floor(this.max * KEPT_SHARE)) < this.max;
   }
 
   take(address = ''): void {

@@ -53,6 +53,12 @@ test('one address cannot shut out the health check of another, and a proxy has n
   );
 });
 
+test('a few addresses cannot shut out the health check of another together', () => {
+  const places = new Places(20_000);
+  for (let i = 0; i < 20; i++) while (open(places, `10.1.1.${i}`, true));
+  assert.ok(open(places, '10.1.2.1', true));
+});
+
 test('of few places a client finds room for requests that come at once', () => {
   const places = new Places(60);
   while (open(places, '10.1.1.1', true));

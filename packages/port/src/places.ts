@@ -1,11 +1,10 @@
 import type { Socket } from 'node:net';
-import { networkOf, type Refusals } from '@muster/base';
+import { networkOf, type Refusals, UNDIVIDED_RESERVE, withheldFrom } from '@muster/base';
 import { connectionCame } from './arrivals.ts';
 
-/** This share of the places is withheld from an address that holds more than half of them. */
+/** This share of the places is a reserve for addresses that hold few. */
 const KEPT_SHARE = 0.1;
 /** A small limit reserves a larger share, enough for one client's concurrent requests. */
-const KEPT_MIN = 32;
 const KEPT_SHARE_MAX = 0.25;
 const LARGE_SHARE = 0.5;
 /** Idle connections are closed in batches, because finding them scans all addresses. */
@@ -53,8 +52,8 @@ export class Place {
 
 /**
  * Limits the open connections: each takes one place. When none is free, the address with the most idle connections
- * loses its oldest ones. Busy connections are never closed. The last tenth of the places, or 32, is withheld from an
- * address that holds more than half, so that a health check still gets in beside a proxy.
+ * loses its oldest ones. Busy connections are never closed. The last tenth of the places, or 32, is withheld from
+ * addresses that hold many, so that a health check still gets in beside a proxy or a few attackers.
  */
 export class Places {
   readonly max: number;
@@ -111,16 +110,16 @@ export class Places {
   #hasRoom(holder: Holder | undefined, from: string): boolean {
     const free = this.max - this.#places.size;
     const isLarge = holder !== undefined && holder.size > this.max * LARGE_SHARE;
-    if (free > (isLarge ? this.#kept : 0)) return true;
+    if (free > withheldFrom(holder?.size ?? 0, this.max, this.#kept)) return true;
     const fields = { from, limit: this.max };
     if (this.#closeIdle(isLarge && free > 0 ? holder : this.#mostIdle())) {
       this.#refusals?.add('connections', `idle connections were closed to make room: ${REMEDY}`, fields);
       return true;
     }
-    if (isLarge && free > 0) {
+    if (free > 0) {
       this.#refusals?.add(
         'address',
-        `a connection was refused, its address holds most of the connections: ${REMEDY}`,
+        `a connection was refused, its address holds its share of the connections: ${REMEDY}`,
         fields,
       );
     } else {
@@ -134,7 +133,7 @@ export class Places {
   }
 
   get #kept(): number {
-    const least = Math.min(KEPT_MIN, this.max * KEPT_SHARE_MAX);
+    const least = Math.min(UNDIVIDED_RESERVE, this.max * KEPT_SHARE_MAX);
     return Math.floor(Math.max(this.max * KEPT_SHARE, least));
   }
 

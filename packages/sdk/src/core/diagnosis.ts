@@ -27,7 +27,7 @@ export type Explain = (error: unknown, endpoint: string) => Diagnosis;
 const QUOTED_MAX = 300;
 
 export const PASS_UPGRADES =
-  'The proxy must forward upgrades (nginx: proxy_http_version 1.1 and the headers Upgrade and Connection)';
+  'A proxy must forward upgrades (nginx: proxy_http_version 1.1 and the headers Upgrade and Connection)';
 
 const MAJORITY = 'A majority of the members must be running and connected.';
 
