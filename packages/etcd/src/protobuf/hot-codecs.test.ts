@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
-import type { Compare, Event, KeyValue, RequestOp, ResponseHeader, ResponseOp } from '@muster/kv';
+import type { Compare, Event, KeyValue, RequestOp, ResponseHeader, ResponseOp, TxnResult } from '@muster/kv';
 import fc from 'fast-check';
 import { COMPARE_RESULTS, COMPARE_TARGETS, SORT_ORDERS, SORT_TARGETS, WATCH_FILTERS } from '../enums.ts';
 import * as rpc from '../gen/rpc_pb.js';
@@ -328,8 +328,16 @@ describe('what the codecs do beyond the fields', () => {
       const op = Buffer.concat([Buffer.from([0x22]), varint(inner.length), inner]);
       return Buffer.concat([Buffer.from([0x12]), varint(op.length), op]);
     };
-    for (let i = 0; i < 100; i++) nested = wrap(nested);
-    assert.throws(() => txnRequest.read(nested), /nested too deep/);
+    for (let i = 0; i < 128; i++) nested = wrap(nested);
+    assert.deepEqual(encode(txnRequest, txnRequest.read(nested)), nested);
+    assert.throws(() => txnRequest.read(wrap(nested)), { code: 'TOO_MANY_OPS' });
+  });
+
+  test('the response to the deepest transaction that JSON admits can be read', () => {
+    let txn: TxnResult = { revision: 0, succeeded: true, responses: [] };
+    for (let i = 0; i < 500; i++) txn = { ...txn, responses: [{ type: 'txn', txn }] };
+    const bytes = encode(txnResponse, { ...txn, header: { clusterId: 1n, memberId: 2n, raftTerm: 3 } });
+    assert.deepEqual(encode(txnResponse, txnResponse.read(bytes)), bytes);
   });
 
   test('an unknown sort order is INVALID_SORT_OPTION, without a key EMPTY_KEY', () => {

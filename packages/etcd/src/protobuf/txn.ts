@@ -1,4 +1,5 @@
 import { EMPTY_BYTES, runSteps, type Steps } from '@muster/base';
+import { KvError } from '@muster/contract';
 import type {
   Compare,
   RequestOp,
@@ -32,8 +33,10 @@ import {
 import { ProtoError, ProtoReader } from './reader.ts';
 import type { ProtoWriter } from './writer.ts';
 
-/** Limits the nesting of transactions, and with it the depth of recursion. */
-const DEPTH_MAX = 64;
+/** Limits the depth of recursion. Each level uses up one of `--max-txn-ops`, so its default admits no more. */
+const DEPTH_MAX = 128;
+/** A gateway passes on up to 500 levels of JSON, and an etcd may have executed them. */
+const RESPONSE_DEPTH_MAX = 512;
 
 function writeCompare(writer: ProtoWriter, field: number, compare: Compare): void {
   const mark = writer.size;
@@ -159,7 +162,7 @@ function writeTxn(writer: ProtoWriter, request: TxnRequest): void {
 }
 
 function* readTxn(reader: ProtoReader, end: number, depth: number, count: ItemCount): Steps<TxnRequest> {
-  if (depth > DEPTH_MAX) throw new ProtoError('transactions nested too deep');
+  if (depth > DEPTH_MAX) throw new KvError('TOO_MANY_OPS');
   const compare: Compare[] = [];
   const success: RequestOp[] = [];
   const failure: RequestOp[] = [];
@@ -251,7 +254,7 @@ function writeTxnResult(writer: ProtoWriter, result: TxnResult): void {
 }
 
 export function checkDepth(depth: number): void {
-  if (depth > DEPTH_MAX) throw new ProtoError('transactions nested too deep');
+  if (depth > RESPONSE_DEPTH_MAX) throw new ProtoError('transactions nested too deep');
 }
 
 function readTxnResult(reader: ProtoReader, end: number, depth: number): WithHeader<TxnResult> {

@@ -78,6 +78,9 @@ const BY_CODE: readonly ErrorCode[] = [
 /** grpc-js reports RESOURCE_EXHAUSTED with these texts when a response is lost, which is after the call has run. */
 const RESPONSE_LOST = /^(Bandwidth exhausted|Received message)/;
 
+/** gRPC calls this an internal error. But this client encodes correctly, so the content of the request was refused. */
+const NOT_DECODED = 'grpc: error unmarshalling request: ';
+
 /** Returns the known error with this text, or else an error that preserves the server's code and text. */
 export function kvErrorOf(code: number, text: string, cause?: unknown): KvError {
   const known = KvError.fromText(text);
@@ -86,6 +89,8 @@ export function kvErrorOf(code: number, text: string, cause?: unknown): KvError 
   if (code === GrpcCode.DEADLINE_EXCEEDED) return new KvError('DEADLINE', { detail: text });
   if (code === GrpcCode.RESOURCE_EXHAUSTED && RESPONSE_LOST.test(text))
     return new KvError('RESPONSE_DROPPED', { detail: text, cause });
+  if (code === GrpcCode.INTERNAL && text.startsWith(NOT_DECODED))
+    return new KvError('BAD_REQUEST', { detail: text, remote: { code: GrpcCode.INVALID_ARGUMENT, text } });
   const row = text.startsWith(DISK_FULL_PREFIX) ? 'DISK_FULL' : (known?.code ?? BY_CODE[code] ?? 'INTERNAL');
   return new KvError(row, { remote: { code, text }, ...(cause === undefined ? {} : { cause }) });
 }

@@ -56,6 +56,12 @@ test('statuses become rows of the table, or keep their code and text', () => {
   assert.equal(failure(13, 'Received RST_STREAM with code 2 (Internal server error)').code, 14);
 });
 
+test('a request that the server will not decode is a bad request, and no fault of the gateway', () => {
+  const text = 'grpc: error unmarshalling request: a request has more than 256 fields and list items';
+  const { row, isFault, message } = kvErrorOf(13, text);
+  assert.deepEqual([row.http, row.grpc, isFault, message], [400, 3, false, text]);
+});
+
 /** A server that answers `answers` to each call of one method, in turn; empty bytes are an empty message. */
 async function serve(
   path: string,
