@@ -174,6 +174,12 @@ export const ERRORS = {
     507,
     true,
   ),
+  DISK_FAILED: row(
+    'etcdserver: the member cannot write to its disk: read its log, and check the disk for faults and free space',
+    G.UNAVAILABLE,
+    503,
+    true,
+  ),
   TOO_MANY_OPEN_FILES: row(
     'etcdserver: too many files and connections are open: raise the limit (ulimit -n) or close some, and try again',
     G.RESOURCE_EXHAUSTED,

@@ -311,7 +311,7 @@ test('an image for which there is no room is installed once there is', { skip: !
   try {
     for (let i = 0; i < 3; i++) {
       await assert.rejects(install(b.store, name), (error: Error & { retryable?: boolean }) => {
-        assert.match(error.message, /^no room to install image/);
+        assert.match(error.message, /^cannot install image .*make room/);
         return error.retryable === true;
       });
     }

@@ -15,7 +15,7 @@ import {
   TAG_KEY,
   tableNumber,
 } from './lmdb/schema.ts';
-import { isPassing, StoreError } from './lmdb/store.ts';
+import { isPassing, remedyOf, StoreError } from './lmdb/store.ts';
 import { nodeFs } from './node-fs.ts';
 import {
   BlockWriter,
@@ -225,7 +225,7 @@ export class DiskImageStore implements ImageStore {
   /** The error of an installation that has changed nothing. */
   #notInstalled(name: string, error: unknown): unknown {
     if (!isPassing(error)) return error;
-    const reason = `no room to install image ${name} in ${this.#engine.directory}: ${(error as Error).message}`;
+    const reason = `cannot install image ${name} in ${this.#engine.directory} (${(error as Error).message}): ${remedyOf(error)}`;
     return new StoreError(reason, { retryable: true, cause: error });
   }
 

@@ -139,8 +139,13 @@ export abstract class MemberState {
   }
 
   /** The disk error for which writes are refused, if there is one. */
+  get writeFailure(): Error | undefined {
+    return this.logFailure ?? this.engineFailure;
+  }
+
+  /** The text of `writeFailure`. A full disk is its usual cause, but not the only one. */
   get diskFull(): string | undefined {
-    return (this.logFailure ?? this.engineFailure)?.message;
+    return this.writeFailure?.message;
   }
 
   /** Any current disk error, including one that does not stop writes yet because the backlog fits in memory. */

@@ -6,6 +6,7 @@ import type { WatchResponse } from '@muster/kv';
 import type { PeerMessage } from '../src/index.ts';
 import { chosenSeeds, FaultRun } from './fault-run.ts';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';
+import { systemError } from './sim-ports.ts';
 
 async function get(
   cluster: SimCluster,
@@ -72,7 +73,7 @@ describe('one member', () => {
     const [m] = cluster.members as [SimMember];
     await cluster.elect();
     const { engine } = m.disk;
-    engine.flush = (done) => cluster.clock.defer(() => done(new Error('no space')));
+    engine.flush = (done) => cluster.clock.defer(() => done(systemError('ENOSPC')));
     let acked = 0;
     let refused = 'none';
     for (let i = 0; i < 1000 && refused === 'none'; i++) {
@@ -287,7 +288,7 @@ describe('three members', () => {
     const leader = await cluster.elect();
     const [follower, other] = cluster.members.filter((m) => m !== leader) as [SimMember, SimMember];
     const { engine } = follower.disk;
-    engine.flush = (done) => cluster.clock.defer(() => done(new Error('no space')));
+    engine.flush = (done) => cluster.clock.defer(() => done(systemError('ENOSPC')));
     // An image would replace the stuck state.
     const { transport } = leader;
     assert.ok(transport);

@@ -97,7 +97,8 @@ export class SimWal implements Wal {
       if (this.#disk.full) {
         const failed = [...round, ...this.#waiting];
         this.#waiting = [];
-        for (const { done } of failed) done(new WalError('no space left on device', { retryable: true }));
+        for (const { done } of failed)
+          done(new WalError('no space left on device', { retryable: true, cause: systemError('ENOSPC') }));
         return;
       }
       for (const { batch } of round) this.#write(batch);
@@ -313,3 +314,5 @@ export class SimTransport implements PeerTransport {
     this.#clock.defer(done);
   }
 }
+
+export const systemError = (code: string): Error => Object.assign(new Error(code), { code });

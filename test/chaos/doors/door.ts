@@ -23,6 +23,8 @@ const WITHOUT_EFFECT: ReadonlySet<string> = new Set([
   'RATE_LIMITED',
   'LEARNER_UNSUPPORTED',
   'DISK_FULL',
+  'DISK_FAILED',
+  'TOO_MANY_OPEN_FILES',
 ]);
 
 export function isWithoutEffect(code: string | undefined): boolean {

@@ -161,6 +161,15 @@ test('LMDB is not let into a full disk: what waits is in the way of nothing, and
   });
 });
 
+test('an I/O error, which LMDB also reports for a full disk, is not blamed on a lack of room alone', (t) =>
+  withEngine({}, async (engine) => {
+    const failure = Object.assign(new Error('Input/output error'), { code: 5 });
+    t.mock.method(engine.environment.root, 'batch', () => Promise.reject(failure), { times: 1 });
+    engine.put('keys', number(1), utf8('1'));
+    engine.commit(1);
+    assert.match(String(await flush(engine)), /check the disk for faults/);
+  }));
+
 test('after a failure that will not pass, flushes fail instead of waiting and reads go on', (t) => {
   expectMarks(t, 'disk: store-fails-for-good');
   return withEngine({}, async (engine) => {

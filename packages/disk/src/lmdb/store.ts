@@ -1,4 +1,5 @@
 import { assert, mark } from '@muster/base';
+import { KvError } from '@muster/contract';
 import type { Bounds, Entry } from '@muster/kv';
 import { isFull, lacksDescriptors } from '../fs.ts';
 import { SLICED_CHANGES_MIN, storedTag, writeLayer } from './commit.ts';
@@ -44,6 +45,13 @@ export class StoreError extends Error {
 export function isPassing(error: unknown): boolean {
   const { code } = error as { readonly code?: unknown };
   return RETRYABLE_CODES.includes(code) || isFull(error) || lacksDescriptors(error);
+}
+
+/** What an operator can do about an error that `isPassing`. */
+export function remedyOf(error: unknown): string {
+  const { code } = KvError.from(error);
+  if (code === 'TOO_MANY_OPEN_FILES') return 'raise ulimit -n';
+  return code === 'DISK_FULL' ? 'make room' : 'check the disk for faults, and make room if it is full';
 }
 
 type Waiter = { readonly unit: number; readonly done: (error?: Error) => void };
@@ -398,7 +406,7 @@ export class Store {
     const { path } = this.#environment;
     const error = new StoreError(
       retryable
-        ? `cannot write ${path} at the moment (${reason}): make room; a running member then writes it from its log, and a restore must be repeated`
+        ? `cannot write ${path} at the moment (${reason}): ${remedyOf(cause)}; a running member then writes it from its log, and a restore must be repeated`
         : `writing ${path} failed: ${reason}. Nothing is lost, the log has it; stop this member and check the disk`,
       { retryable, cause },
     );

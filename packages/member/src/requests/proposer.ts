@@ -252,9 +252,9 @@ export class Proposer {
   }
 
   #refusal(bytes: number, isExpiry: boolean): KvError | undefined {
-    const { isServing, diskFull, committed, applied, limits } = this.#member;
+    const { isServing, writeFailure, committed, applied, limits } = this.#member;
     if (!isServing) return new KvError('STOPPED');
-    if (diskFull !== undefined) return new KvError('DISK_FULL', { detail: diskFull });
+    if (writeFailure) return diskRefusal(writeFailure);
     // Clients must not be able to crowd out the expiry of leases, which `Expiries` bounds instead.
     if (isExpiry) return undefined;
     if (committed - applied > limits.applyLagMax) return new KvError('TOO_MANY_REQUESTS');
@@ -276,4 +276,10 @@ export function confChangeSteps(command: Command): readonly ConfChangeStep[] | u
     default:
       return undefined;
   }
+}
+
+/** The refusal has no cause, because the failure was logged when it began. */
+function diskRefusal(failure: Error): KvError {
+  const { code } = KvError.from(failure);
+  return new KvError(code === 'INTERNAL' ? 'DISK_FAILED' : code, { detail: failure.message });
 }

@@ -22,6 +22,7 @@ const REFUSED_UNTOUCHED: ReadonlySet<string> = new Set([
   'RATE_LIMITED',
   'LEARNER_UNSUPPORTED',
   'DISK_FULL',
+  'DISK_FAILED',
   'TOO_MANY_OPEN_FILES',
   'AUTH_OLD_REVISION',
 ]);
