@@ -1,5 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { deferred } from '@muster/base';
+import { localApi } from '../src/index.ts';
+import type { Member } from '../src/member.ts';
+import { codeOf, login, withUsers } from './auth-harness.ts';
 import { put, SimCluster } from './sim-cluster.ts';
 
 test('a burst of hashes opens few views at a time, and another address does not wait for all of it', async (t) => {
@@ -26,4 +30,35 @@ test('a burst of hashes opens few views at a time, and another address does not 
   await cluster.wait(Promise.all([...flood.flat(), other]));
   assert.equal(most, 2);
   assert.ok(finished.indexOf('other') < 6, `it came after ${finished.indexOf('other')} others`);
+});
+
+test('hashes and defragmentations that wait for a turn are refused if their user has lost the right meanwhile', async (t) => {
+  const cluster = new SimCluster(1, 92);
+  await withUsers(cluster);
+  const leader = await cluster.elect();
+  const disk = deferred<void>();
+  const { engine } = leader.disk;
+  const view = engine.view.bind(engine);
+  t.mock.method(
+    engine,
+    'view',
+    (done: Parameters<typeof view>[0]) => void disk.promise.then(() => view(done)),
+  );
+  const upkeep = { async *backup() {}, defragment: () => disk.promise };
+  const api = localApi(leader.member as Member, {
+    version: '3.6.5',
+    quotaBytes: 0,
+    auth: cluster.auth,
+    upkeep,
+  });
+  await cluster.wait(api.userGrantRole({ user: 'ann', role: 'root' }, { internal: true }));
+  const ann = await login(cluster, leader, 'ann');
+  const ask = () => [api.hash(ann), api.hashKv({ revision: 0 }, ann), api.defragment(ann)].map(codeOf);
+  const running = ask();
+  await cluster.run(10);
+  const waiting = ask();
+  await cluster.wait(api.userRevokeRole({ name: 'ann', role: 'root' }, { internal: true }));
+  disk.resolve();
+  assert.deepEqual(await cluster.wait(Promise.all(running)), Array(3).fill('ok'));
+  assert.deepEqual(await cluster.wait(Promise.all(waiting)), Array(3).fill('PERMISSION_DENIED'));
 });

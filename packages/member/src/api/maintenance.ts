@@ -82,17 +82,19 @@ export function maintenanceService(calls: Calls, settings: MaintenanceOptions) {
 /** Each hash keeps a view of the engine open, and those that get theirs together would all begin in one turn. */
 const HASHES_AT_ONCE = 2;
 
-/** These calls go through the whole store. */
+/** These calls go through the whole store. Rights can change while they wait, so each checks them again afterwards. */
 function storageCalls(calls: Calls, upkeep: StorageUpkeep | undefined) {
   const hashes = new FairTurns(HASHES_AT_ONCE);
+  let defragmenting: Promise<unknown> | undefined;
   const inTurn = async <T>(options: CallOptions, hash: () => Promise<T>): Promise<T> => {
-    await calls.permit(options, checkRoot);
+    const origin = await calls.permit(options, checkRoot);
     calls.admit(options);
     const { caller, timeoutMs } = options;
     const giveUp = (): never => {
       throw new KvError(caller?.over ? 'CANCELED' : 'TIMEOUT');
     };
-    return hashes.run(caller, hash, { clock: calls.member.clock, timeoutMs, giveUp });
+    const permitted = () => calls.permit(options, checkRoot, origin).then(hash);
+    return hashes.run(caller, permitted, { clock: calls.member.clock, timeoutMs, giveUp });
   };
   return {
     async hash(options = {}) {
@@ -105,11 +107,15 @@ function storageCalls(calls: Calls, upkeep: StorageUpkeep | undefined) {
     },
 
     async defragment(options = {}) {
-      await calls.permit(options, checkRoot);
+      const origin = await calls.permit(options, checkRoot);
       calls.admit(options);
       if (!upkeep) throw new KvError('UNIMPLEMENTED');
+      await defragmenting;
+      await calls.permit(options, checkRoot, origin);
       try {
-        await upkeep.defragment();
+        const run = upkeep.defragment();
+        defragmenting = run.catch(() => {});
+        await run;
       } catch (error) {
         throw KvError.from(error);
       }
