@@ -13,7 +13,7 @@ async function main(): Promise<void> {
   if (line.action === 'version') return void process.stdout.write(`Muster Version: ${manifest.version}\n`);
   const { values } = line;
   const log = createLogger({ level: values['log-level'], format: 'json', outputs: ['stderr'] });
-  const lifecycle = new Lifecycle(log);
+  const lifecycle = new Lifecycle(log, 'gateway');
   const server = await startGateway(values, log);
   lifecycle.server = server;
   limitHeapGrowth();

@@ -58,7 +58,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
     outputs: config.logOutputs,
   });
   for (const warning of warnings) logger.warn(warning);
-  const lifecycle = new Lifecycle(logger, (error) => {
+  const lifecycle = new Lifecycle(logger, 'member', (error) => {
     // Importing the class would load the whole member even for a start that is refused.
     if (error instanceof Error && error.name === 'DataLost') onUseless?.(config);
   });

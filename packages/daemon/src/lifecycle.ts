@@ -12,17 +12,24 @@ type Stoppable = { stop(): Promise<void> };
 const IGNORED = ['SIGUSR1', 'SIGUSR2', 'SIGALRM'] as const;
 /** A stop that is still under way says so this often. */
 const SLOW_STOP_MS = 15_000;
+const SLOW_STOP_TEXTS = {
+  member: 'still stopping, perhaps because the disk hangs: SIGKILL loses no acknowledged write',
+  gateway:
+    'still stopping, which can take --shutdown-delay plus --shutdown-timeout: a second signal ends the gateway at once',
+};
 
 /** Ends the process: gracefully on the first signal, at once on a second signal or an unexpected error. */
 export class Lifecycle {
   /** Set this when the start is complete. Until then a signal ends the process at once. */
   server: Stoppable | undefined;
   readonly #log: Logger;
+  readonly #slowStopText: string;
   readonly #onFatal: ((error: unknown) => void) | undefined;
   #stopping = false;
 
-  constructor(log: Logger, onFatal?: (error: unknown) => void) {
+  constructor(log: Logger, role: 'member' | 'gateway', onFatal?: (error: unknown) => void) {
     this.#log = log;
+    this.#slowStopText = SLOW_STOP_TEXTS[role];
     this.#onFatal = onFatal;
     process.on('uncaughtException', this.fatal);
     process.on('unhandledRejection', this.fatal);
@@ -42,8 +49,7 @@ export class Lifecycle {
   stop(status: number, beforeExit?: () => void): void {
     if (this.#stopping || !this.server) return;
     this.#stopping = true;
-    const text = 'still stopping, perhaps because the disk hangs: SIGKILL loses no acknowledged write';
-    setInterval(() => this.#log.warn({}, text), SLOW_STOP_MS).unref();
+    setInterval(() => this.#log.warn({}, this.#slowStopText), SLOW_STOP_MS).unref();
     this.server.stop().then(() => {
       beforeExit?.();
       process.exit(status);
