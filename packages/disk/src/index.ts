@@ -15,7 +15,7 @@ export { BoltDamaged } from './bolt/format.ts';
 export { type DataDir, type MemberIdentity, openDataDir } from './data-dir.ts';
 export type { Done, DoneWith, Fs, FsFile, OpenMode } from './fs.ts';
 export { type LmdbEngine, type OpenEngineOptions, openEngine } from './lmdb/engine.ts';
-export { StoreError } from './lmdb/store.ts';
+export { NameNotDurable, StoreError } from './lmdb/store.ts';
 export { DataDirLocked } from './lock.ts';
 export { clusterIdOf, memberIdOf } from './member-ids.ts';
 export { nodeFs } from './node-fs.ts';

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert, mark, utf8 } from '@muster/base';
 import type { ImageStore } from '@muster/member';
 import { called, type Fs, type FsFile, isFull } from './fs.ts';
@@ -15,7 +16,7 @@ import {
   TAG_KEY,
   tableNumber,
 } from './lmdb/schema.ts';
-import { isPassing, remedyOf, StoreError } from './lmdb/store.ts';
+import { isPassing, NameNotDurable, remedyOf, StoreError } from './lmdb/store.ts';
 import { nodeFs } from './node-fs.ts';
 import {
   BlockWriter,
@@ -252,7 +253,7 @@ export class DiskImageStore implements ImageStore {
     const { replacement, error } = await this.#replaceData(built);
     if (replacement) void this.#engine.retire(this.#engine.exchange(replacement));
     else this.#engine.resume();
-    if (error) throw error;
+    if (error) throw replacement ? new NameNotDurable(replacement.path, error) : error;
   }
 
   /** Checks that enough descriptors are free, so that the work is not done for a file that cannot be opened. */
@@ -467,10 +468,6 @@ async function putRecords(
       database.put(key, value);
     }
   });
-}
-
-function nextTurn(): Promise<void> {
-  return new Promise((resolve) => setImmediate(resolve));
 }
 
 function asError(error: unknown): Error {

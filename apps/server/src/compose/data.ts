@@ -9,7 +9,7 @@ import { openTls } from './tls-identities.ts';
 export type MemberData = Readonly<Awaited<ReturnType<typeof openData>>>;
 
 /** Opens the data directory and the certificates, and determines which member of which cluster this is. */
-export async function openData({ config, logger, runtime, undo, openStorage, place }: Startup) {
+export async function openData({ config, logger, runtime, undo, openStorage, place, onFatal }: Startup) {
   const { clock, metrics } = runtime;
   let logBytes = 0;
   const storage = await openStorage(config, logger, {
@@ -19,6 +19,7 @@ export async function openData({ config, logger, runtime, undo, openStorage, pla
     },
     onEngineCommit: (seconds) => metrics.observe('etcd_disk_backend_commit_duration_seconds', seconds),
     onImageSync: (seconds) => metrics.observe('etcd_snap_fsync_duration_seconds', seconds),
+    onFatal,
   });
   undo.push(() => storage.close());
   const tls = openTls(config, logger);

@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { AssertionFailed } from '@muster/base';
 import type { Logger } from '@muster/daemon/logger';
 import {
+  NameNotDurable,
   openBackups,
   openDataDir,
   openEngine,
@@ -38,21 +39,23 @@ export type Storage = {
   close(): Promise<void>;
 };
 
-/** These callbacks receive the durations of writes, in seconds. */
-type StorageTimings = {
+/** Durations of writes are in seconds. */
+type StorageHooks = {
   readonly onLogSync: (seconds: number, bytes: number) => void;
   readonly onEngineCommit: (seconds: number) => void;
   readonly onImageSync: (seconds: number) => void;
+  /** Must end the process. */
+  readonly onFatal: (error: Error) => void;
 };
 
 export type OpenStorage = (
   places: { readonly dataDir: string; readonly walDir: string | undefined },
   logger: Logger,
-  timings: StorageTimings,
+  hooks: StorageHooks,
 ) => Promise<Storage>;
 
 /** Locks the directory, creating it when there is none. Throws `StartRefused` when it cannot be used. */
-export const openStorage: OpenStorage = async (places, logger, timings) => {
+export const openStorage: OpenStorage = async (places, logger, hooks) => {
   const directory = await refusing(openDataDir(resolve(places.dataDir)));
   const walPath = await refusing(walPathOf(directory.walPath, places.walDir));
   const closers: (() => Promise<void>)[] = [() => directory.close()];
@@ -75,18 +78,18 @@ export const openStorage: OpenStorage = async (places, logger, timings) => {
       onCommit: (seconds) => {
         if (failing) logger.info({}, 'the engine writes again');
         failing = false;
-        timings.onEngineCommit(seconds);
+        hooks.onEngineCommit(seconds);
       },
     });
     closers.push(() => engine.close());
     const { wal, contents } = await openWal(walPath, {
-      onSync: timings.onLogSync,
+      onSync: hooks.onLogSync,
       // The identity is recorded only after the WAL has been created.
       mustExist: directory.identity !== undefined,
     });
     closers.push(() => new Promise((done) => wal.close(done)));
     const snapshots = await openImageStore(directory.snapPath, engine, {
-      onSync: timings.onImageSync,
+      onSync: hooks.onImageSync,
     });
     await snapshots.clear();
     const backups = await openBackups({
@@ -97,7 +100,11 @@ export const openStorage: OpenStorage = async (places, logger, timings) => {
     });
     const upkeep: StorageUpkeep = {
       backup: (signal) => backups.snapshot(signal),
-      defragment: () => snapshots.defragment(),
+      defragment: () =>
+        snapshots.defragment().catch((error) => {
+          if (error instanceof NameNotDurable) hooks.onFatal(error);
+          throw error;
+        }),
     };
     if (directory.identity === undefined) {
       const { memberId, clusterId } = identity;

@@ -41,6 +41,21 @@ export class StoreError extends Error {
   }
 }
 
+/**
+ * A new data file is in use, but a power cut could bring the old one back. The process must end, because the log would
+ * otherwise drop entries that only the new file has.
+ */
+export class NameNotDurable extends Error {
+  override readonly name = 'NameNotDurable';
+
+  constructor(path: string, cause: unknown) {
+    super(
+      `replacing ${path} could not be made durable (${cause}). Nothing is lost: check the disk and start again`,
+      { cause },
+    );
+  }
+}
+
 /** Whether an error from LMDB or the file system is temporary, so that a retry may succeed. */
 export function isPassing(error: unknown): boolean {
   const { code } = error as { readonly code?: unknown };

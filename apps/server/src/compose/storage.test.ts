@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { test } from 'node:test';
+import { createLogger } from '@muster/daemon/logger';
+import { type Done, nodeFs } from '@muster/disk';
+import { openStorage } from './storage.ts';
+
+test('a defragmentation ends the member if it fails after the data file was replaced, and only then', async (t) => {
+  const dataDir = mkdtempSync(`${tmpdir()}/muster-storage-`);
+  const fatal: Error[] = [];
+  const logger = createLogger({ level: 'fatal', format: 'json', outputs: ['stderr'] });
+  const storage = await openStorage({ dataDir, walDir: undefined }, logger, {
+    onLogSync() {},
+    onEngineCommit() {},
+    onImageSync() {},
+    onFatal: (error) => void fatal.push(error),
+  });
+  t.after(() => storage.close().then(() => rmSync(dataDir, { recursive: true })));
+  const { upkeep } = await storage.open({ memberId: 1n, clusterId: 2n }, 'a');
+  const fail = (...args: unknown[]) => (args.at(-1) as Done)(new Error('EIO'));
+
+  t.mock.method(nodeFs, 'rename', fail, { times: 1 });
+  await assert.rejects(upkeep.defragment(), /EIO/);
+  assert.equal(fatal.length, 0);
+
+  t.mock.method(nodeFs, 'syncDirectory', fail, { times: 1 });
+  await assert.rejects(upkeep.defragment(), /EIO/);
+  assert.match(String(fatal), /EIO.*check the disk/);
+});
