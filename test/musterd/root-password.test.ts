@@ -6,8 +6,8 @@ import { Child } from '../support/child.ts';
 import { freePorts } from '../support/ports.ts';
 import { MUSTERD } from '../support/programs.ts';
 
-/** Starts a container, and returns the first answer to a call without a login that is not "try again". */
-async function firstAnswer(t: TestContext, path: string, body: object) {
+/** Starts a container and returns its URL. */
+async function start(t: TestContext) {
   const [url, peerUrl] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   const flags = [
     `--data-dir=${temporaryDirectory('root-password')}`,
@@ -18,15 +18,29 @@ async function firstAnswer(t: TestContext, path: string, body: object) {
   const env = { ETCD_ROOT_PASSWORD: 'root-secret' };
   const child = new Child(process.execPath, [MUSTERD, 'container', ...flags], { env });
   t.after(() => child.stop('SIGKILL'));
+  return url;
+}
+
+/** Returns the first answer to a call without a login that is not "try again". */
+async function firstAnswer(t: TestContext, url: string, init: RequestInit = {}) {
   for (;;) {
-    const init = { method: 'POST', body: JSON.stringify(body), signal: t.signal };
-    const response = await fetch(`${url}/v3/${path}`, init).catch(() => t.signal.throwIfAborted());
+    const response = await fetch(url, { ...init, signal: t.signal }).catch(() => t.signal.throwIfAborted());
     const text = await response?.text();
     if (response && response.status !== 503) return text;
   }
 }
 
 test('a client that comes before root has its password cannot add a user', { timeout: 60_000 }, async (t) => {
-  const answer = await firstAnswer(t, 'auth/user/add', { name: 'early', options: { no_password: true } });
+  const body = JSON.stringify({ name: 'early', options: { no_password: true } });
+  const answer = await firstAnswer(t, `${await start(t)}/v3/auth/user/add`, { method: 'POST', body });
   assert.match(answer ?? '', /user name is empty/);
+});
+
+test('a container is neither ready nor healthy while it still refuses clients', {
+  timeout: 60_000,
+}, async (t) => {
+  const url = await start(t);
+  await Promise.race(['readyz', 'health'].map((path) => firstAnswer(t, `${url}/${path}`)));
+  const response = await fetch(`${url}/v3/kv/range`, { method: 'POST', body: '{"key":"YQ=="}' });
+  assert.match(await response.text(), /user name is empty/);
 });

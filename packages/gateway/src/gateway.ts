@@ -53,6 +53,8 @@ export type GatewayOptions = {
   readonly concurrency: ConcurrencyApi;
   /** Returns whether authentication is currently on. Default: off. */
   readonly authEnabled?: () => boolean;
+  /** Returns whether clients are refused until authentication is on. The server is not ready meanwhile. */
+  readonly isEnablingAuth?: () => boolean;
   readonly clock: Clock;
   readonly prng: Prng;
   readonly limits: GatewayLimits;

@@ -29,6 +29,7 @@ export async function serveClients(
     limits: config.gateway,
     etcdJson: config.etcdJson,
     authEnabled: () => api.authEnabled,
+    isEnablingAuth: () => api.isEnablingAuth,
     userOf: (token) => api.userOf(token),
     memberUrls: () => member.machine.members().flatMap(({ clientUrls }) => clientUrls),
     memberHealth: (id) => id === member.id || transport.connectedForMs(id) !== undefined,
@@ -49,7 +50,7 @@ export async function serveClients(
     health: () => {
       // etcd's learners refuse this call too.
       if (member.isLearner) throw new KvError('LEARNER_UNSUPPORTED');
-      return isReady ? 'serving' : 'notServing';
+      return isReady && !api.isEnablingAuth ? 'serving' : 'notServing';
     },
     refuse: (headers, socket) => pages.refuseCall(headers, socket),
     ...(rate && { admit: admission(rate) }),

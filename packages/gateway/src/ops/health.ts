@@ -1,9 +1,11 @@
 /** etcd's health endpoints: `/health`, `/livez` and `/readyz`. */
-import { KvError } from '@muster/contract';
+import { GrpcCode, KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, StatusResult } from '@muster/kv';
 
 /** `reason` is empty when the member is healthy. */
 export type Health = { readonly ok: boolean; readonly reason: string };
+
+export type ProbeOptions = CallOptions & { readonly isEnablingAuth?: (() => boolean) | undefined };
 
 type HealthQuery = {
   /** Alarms to ignore, such as `NOSPACE`. */
@@ -34,8 +36,15 @@ export async function permitted<T>(asked: Promise<T>): Promise<T | undefined> {
   }
 }
 
-async function read(api: EtcdApi, serializable: boolean, options: CallOptions): Promise<void> {
+const enablingAuth = () =>
+  new KvError('UNAVAILABLE', {
+    remote: { code: GrpcCode.UNAVAILABLE, text: 'authentication is being enabled' },
+  });
+
+async function read(api: EtcdApi, serializable: boolean, options: ProbeOptions): Promise<void> {
   const answer = await permitted(api.range({ ...PROBE, serializable }, options));
+  // Probes use the server's own rights, so they pass where a client's read would not.
+  if (!serializable && options.isEnablingAuth?.()) throw enablingAuth();
   if (answer !== undefined || serializable) return;
   try {
     // This call needs a quorum but no login.
@@ -47,7 +56,7 @@ async function read(api: EtcdApi, serializable: boolean, options: CallOptions): 
 }
 
 /** Implements `/health`: checks the alarms, then the leader, then a read. */
-export async function checkHealth(api: EtcdApi, query: HealthQuery, options: CallOptions): Promise<Health> {
+export async function checkHealth(api: EtcdApi, query: HealthQuery, options: ProbeOptions): Promise<Health> {
   try {
     const answer = await permitted(api.alarm({ action: 'get', memberId: 0n, alarm: 'none' }, options));
     const excluded = new Set(query.exclude);
@@ -77,7 +86,7 @@ function ownTrouble({ errors }: StatusResult): string | undefined {
 const unhealthy = (reason: string): Health => ({ ok: false, reason });
 
 /** Resolves if the check passes, and rejects with the reason otherwise. */
-export type Check = (api: EtcdApi, options: CallOptions) => Promise<void>;
+export type Check = (api: EtcdApi, options: ProbeOptions) => Promise<void>;
 
 const serializableRead: Check = (api, options) => read(api, true, options);
 
@@ -114,7 +123,7 @@ export async function runChecks(
   checks: ReadonlyMap<string, Check>,
   api: EtcdApi,
   query: ChecksQuery,
-  options: CallOptions,
+  options: ProbeOptions,
 ): Promise<{ readonly ok: boolean; readonly text: string }> {
   let ok = true;
   const wanted = [...checks].filter(([check]) => !query.exclude.includes(check));

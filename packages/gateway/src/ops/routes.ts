@@ -7,6 +7,7 @@ import {
   type Check,
   checkHealth,
   LIVEZ_CHECKS,
+  type ProbeOptions,
   permitted,
   READYZ_CHECKS,
   runChecks,
@@ -23,6 +24,7 @@ export type VersionInfo = {
 
 type OpsDeps = {
   readonly api: EtcdApi;
+  readonly isEnablingAuth?: () => boolean;
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly version: () => VersionInfo;
@@ -39,7 +41,9 @@ const OPTIONS = {
 
 const TEXT = { 'Content-Type': 'text/plain; charset=utf-8' };
 
-export function opsRoutes({ api, clock, metrics, version }: OpsDeps): Hono {
+export function opsRoutes(deps: OpsDeps): Hono {
+  const { api, clock, metrics, version } = deps;
+  const options = { ...OPTIONS, isEnablingAuth: deps.isEnablingAuth };
   const app = new Hono();
   const probes = new SharedProbes(clock);
   app.get('/health', async (c) => {
@@ -48,13 +52,13 @@ export function opsRoutes({ api, clock, metrics, version }: OpsDeps): Hono {
       exclude: ALARMS.filter((name) => c.req.queries('exclude')?.includes(name)),
       serializable: c.req.query('serializable') === 'true',
     };
-    const health = probes.run(JSON.stringify(query), () => checkHealth(api, query, OPTIONS));
+    const health = probes.run(JSON.stringify(query), () => checkHealth(api, query, options));
     const { ok, reason } = await probes.inTurn(c, health);
     metrics.health(ok);
     return c.body(JSON.stringify({ health: String(ok), reason }), ok ? 200 : 503, TEXT);
   });
-  checkRoutes(app, api, probes, 'livez', LIVEZ_CHECKS);
-  checkRoutes(app, api, probes, 'readyz', READYZ_CHECKS);
+  checkRoutes(app, api, probes, 'livez', LIVEZ_CHECKS, options);
+  checkRoutes(app, api, probes, 'readyz', READYZ_CHECKS, options);
   app.get('/version', (c) => {
     if (c.req.method !== 'GET') return onlyGet();
     const { server, cluster, storage } = version();
@@ -86,6 +90,7 @@ function checkRoutes(
   probes: SharedProbes,
   name: string,
   own: ReadonlyMap<string, Check>,
+  options: ProbeOptions,
 ): void {
   const checks = new Map<string, Check>();
   for (const [check, run] of own) checks.set(check, (...args) => probes.run(check, () => run(...args)));
@@ -94,7 +99,7 @@ function checkRoutes(
       verbose: c.req.query('verbose') !== undefined,
       exclude: c.req.queries('exclude') ?? [],
     };
-    const { ok, text } = await probes.inTurn(c, runChecks(selected, api, query, OPTIONS));
+    const { ok, text } = await probes.inTurn(c, runChecks(selected, api, query, options));
     return c.body(text, ok ? 200 : 503, TEXT);
   };
   app.get(`/${name}`, (c) => (c.req.method === 'GET' ? answer(c, checks) : onlyGet()));

@@ -35,6 +35,11 @@ export class AuthGate {
     return this.#member.machine.auth.enabled;
   }
 
+  /** Whether clients are refused because authentication is about to be enabled. */
+  get isEnabling(): boolean {
+    return !this.enabled && this.#isAboutToEnable?.(this.#member.machine.auth) === true;
+  }
+
   /**
    * A token takes precedence over a certificate, and both are ignored while authentication is off. Throws or rejects
    * with `USER_EMPTY`, `INVALID_AUTH_TOKEN` or `AUTH_OLD_REVISION`. It returns a promise only if it has to wait, so
@@ -65,7 +70,7 @@ export class AuthGate {
   }
 
   #anonymous(): Origin {
-    if (!this.#isAboutToEnable?.(this.#member.machine.auth)) return 'anonymous';
+    if (!this.isEnabling) return 'anonymous';
     throw new KvError('UNAVAILABLE', { detail: 'authentication is being enabled: try again, with a login' });
   }
 

@@ -13,6 +13,8 @@ import { watchService } from './watch.ts';
 export interface LocalApi extends EtcdApi {
   /** Whether calls need a user, as far as this member knows. */
   readonly authEnabled: boolean;
+  /** Whether clients are refused because authentication is about to be enabled. */
+  readonly isEnablingAuth: boolean;
   /** The user of a simple token, which may have expired. It does not extend the token's life. */
   userOf(token: string): string | undefined;
 }
@@ -31,6 +33,9 @@ export function localApi(
     ...maintenanceService(calls, options),
     ...authService(calls),
     userOf: (token) => member.tokens.whose(token),
+    get isEnablingAuth() {
+      return calls.gate.isEnabling;
+    },
     get authEnabled() {
       return calls.gate.enabled;
     },
