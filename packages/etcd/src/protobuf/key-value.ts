@@ -1,5 +1,6 @@
 import { EMPTY_BYTES } from '@muster/base';
 import type { Event, KeyValue } from '@muster/kv';
+import { encodeWith } from './codec.ts';
 import { ProtoError, type ProtoReader } from './reader.ts';
 import type { ProtoWriter } from './writer.ts';
 
@@ -7,11 +8,25 @@ export function writeKeyValue(writer: ProtoWriter, field: number, kv: KeyValue):
   const mark = writer.size;
   writer.id(6, kv.lease);
   writer.bytes(5, kv.value);
+  writeBeforeValue(writer, kv);
+  writer.message(field, mark);
+}
+
+function writeBeforeValue(writer: ProtoWriter, kv: KeyValue): void {
   writer.integer(4, kv.version);
   writer.integer(3, kv.modRevision);
   writer.integer(2, kv.createRevision);
   writer.bytes(1, kv.key);
-  writer.message(field, mark);
+}
+
+/** Encodes a pair's fields in parts, one of which is the value itself. A copy would double a response's memory. */
+export function aroundValue(kv: KeyValue): Buffer[] {
+  const { buffer, byteOffset, length } = kv.value;
+  const before = encodeWith((writer) => {
+    writer.openMessage(5, length);
+    writeBeforeValue(writer, kv);
+  });
+  return [before, Buffer.from(buffer, byteOffset, length), encodeWith((writer) => writer.id(6, kv.lease))];
 }
 
 export function writeKeyValues(writer: ProtoWriter, field: number, kvs: readonly KeyValue[]): void {

@@ -54,6 +54,25 @@ test('a long answer has the bytes that its codec writes at once, in several buff
   checkRead(txn.response, whole);
 });
 
+test('a long answer holds no second copy of its large values, which the budget would not count', () => {
+  const kvs = [...keyValues(3, 20), ...keyValues(2, 70_000), ...keyValues(2, 0), ...keyValues(1, 70_000)];
+  const answer = { ...found(kvs), header };
+  const steps = () => framed(range.response.inSteps?.(answer) ?? assert.fail('the answer is long'));
+  check(steps(), encodeFramed(range.response, answer));
+  const copies = runSteps(steps()).filter((part) => !kvs.some(({ value }) => value.buffer === part.buffer));
+  const { length } = Buffer.concat(copies);
+  assert.ok(length < 1000, `${length} bytes were copied`);
+});
+
+test('a long answer does not keep a much larger buffer of which a value is a part', () => {
+  const larger = new Uint8Array(500_000);
+  const kvs = keyValues(5, 0).map((kv) => ({ ...kv, value: larger.subarray(0, 70_000) }));
+  const parts = runSteps(
+    range.response.inSteps?.({ ...found(kvs), header }) ?? assert.fail('the answer is long'),
+  );
+  assert.ok(parts.every(({ buffer }) => buffer !== larger.buffer));
+});
+
 test('the answer to many small operations does not leave in thousands of buffers, each a frame for the client', () => {
   const empty = { type: 'txn', txn: { revision: 0, succeeded: true, responses: [] } } as const;
   const small = Array.from({ length: 3000 }, () => empty);

@@ -4,7 +4,7 @@ import type { DeleteRangeResult, KeyValue, RangeResult, ResponseOp, TxnResult, W
 import { areFewKeys, isShortTxn, payloadBytes, SHORT_BYTES, SHORT_ITEMS, sum } from '../sizes.ts';
 import { type Codec, encode, encodeWith } from './codec.ts';
 import { writeHeader, writeRevisionHeader } from './header.ts';
-import { writeKeyValue } from './key-value.ts';
+import { aroundValue, writeKeyValue } from './key-value.ts';
 import { writeDeleteRangeResult, writePutResult, writeRangeResult } from './kv-responses.ts';
 import type { ProtoWriter } from './writer.ts';
 
@@ -82,13 +82,25 @@ function* deleteRangeParts(result: DeleteRangeResult): Steps<Buffer[]> {
 }
 
 function keyValueParts(field: number, kvs: readonly KeyValue[]): Steps<Buffer[]> {
-  return listParts(kvs, payloadBytes, (writer, kv) => writeKeyValue(writer, field, kv));
+  return listParts(
+    kvs,
+    payloadBytes,
+    (writer, kv) => writeKeyValue(writer, field, kv),
+    (kv) => (isSentUncopied(kv.value) ? message(field, aroundValue(kv)) : undefined),
+  );
 }
 
+/** A small part of a buffer is copied, or a slow client would keep much more than it is charged for. */
+function isSentUncopied({ length, buffer }: Uint8Array): boolean {
+  return length >= GROUP_BYTES && buffer.byteLength <= 2 * length;
+}
+
+/** `alone` can return the parts of an item that fills a buffer by itself. */
 function* listParts<T>(
   items: readonly T[],
   bytesOf: (item: T) => number,
   write: (writer: ProtoWriter, item: T) => void,
+  alone?: (item: T) => Buffer[] | undefined,
 ): Steps<Buffer[]> {
   const parts: Buffer[] = [];
   for (let from = 0; from < items.length; ) {
@@ -97,10 +109,14 @@ function* listParts<T>(
     while (to < items.length && to - from < GROUP_ITEMS && bytes < GROUP_BYTES) {
       bytes += bytesOf(items[to++] as T);
     }
+    // Such an item always ends its group.
+    const last = alone?.(items[to - 1] as T);
+    const end = last ? to - 1 : to;
     parts.push(
       encodeWith((writer) => {
-        for (let i = to - 1; i >= from; i--) write(writer, items[i] as T);
+        for (let i = end - 1; i >= from; i--) write(writer, items[i] as T);
       }),
+      ...(last ?? []),
     );
     from = to;
     yield;
