@@ -108,3 +108,13 @@ test('prefixEnd leaves a Buffer unchanged, whose slice is no copy', () => {
   const prefix = Buffer.from('a/');
   assert.deepEqual([binaryString(prefixEnd(prefix)), prefix.toString()], ['a0', 'a/']);
 });
+
+test('prefixEnd makes no view of its argument, which would move a short array out of the heap', (t) => {
+  const prefix = new Uint8Array([0x61, 0x2f, 0xff]);
+  const views = [t.mock.method(prefix, 'subarray'), t.mock.getter(prefix, 'buffer')];
+  assert.equal(binaryString(prefixEnd(prefix)), 'a0');
+  assert.deepEqual(
+    views.map(({ mock }) => mock.callCount()),
+    [0, 0],
+  );
+});
