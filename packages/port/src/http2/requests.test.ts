@@ -187,3 +187,12 @@ test('a response that is destroyed halfway is an error for its client alone', as
   await assert.rejects(text(session.request()), /INTERNAL_ERROR/);
   assert.equal(await text(session.request({ ':path': '/whole' })), 'hello');
 });
+
+test('a method that HTTP/1.1 would refuse does not reach the listener', async (t) => {
+  const session = await serving(t, hello.request);
+  const statuses = ['BREW', 'get', 'PATCH'].map(async (method) => {
+    const [headers] = await once(session.request({ ':method': method }).end().resume(), 'response');
+    return headers[':status'];
+  });
+  assert.deepEqual(await Promise.all(statuses), [405, 405, 200]);
+});

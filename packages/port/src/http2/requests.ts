@@ -2,6 +2,7 @@
 import { EventEmitter } from 'node:events';
 import {
   type IncomingMessage,
+  METHODS,
   type OutgoingHttpHeader,
   type OutgoingHttpHeaders,
   type ServerResponse,
@@ -22,6 +23,9 @@ const REQUEST_BYTES = 12 * 1024;
 /** After its response, a client has this long to end its request. Some clients discard a response if a reset follows. */
 const LINGER_MS = 500;
 
+/** Libraries for `node:http` rely on its parser to pass no other method than these. A tunnel is never offered. */
+const SERVED_METHODS = new Set(METHODS.filter((method) => method !== 'CONNECT'));
+
 const CONTINUE = encodeFields([':status', '100']);
 
 /** Answers with a status alone. */
@@ -36,7 +40,7 @@ export function serveRequest(
   headerBytes: number,
 ): void {
   const { headers, rawHeaders } = stream;
-  if (headers[':method'] === 'CONNECT') return refuse(stream, 405);
+  if (!SERVED_METHODS.has(headers[':method'] ?? '')) return refuse(stream, 405);
   if (rawHeaders.reduce((bytes, part) => bytes + part.length, 0) > headerBytes) return refuse(stream, 431);
   // A client can keep the stream open for ever by not reading the response.
   const charge = REQUEST_BYTES + headerCharge(rawHeaders);
