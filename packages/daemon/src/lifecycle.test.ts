@@ -21,3 +21,9 @@ for (const [role, expected] of [
     assert.equal(warnings.filter((text) => expected.test(text)).length, 2);
   });
 }
+
+test('nothing in a server can add a property to all objects', (t) => {
+  t.mock.method(process, 'on', () => process);
+  new Lifecycle({} as Logger, 'member');
+  assert.throws(() => Object.assign(Object.prototype, { added: true }), /not extensible/);
+});

@@ -31,6 +31,8 @@ export class Lifecycle {
     this.#log = log;
     this.#slowStopText = SLOW_STOP_TEXTS[role];
     this.#onFatal = onFatal;
+    // If a library lets input pollute this prototype, only that request fails. Freezing it would break ordinary code.
+    Object.preventExtensions(Object.prototype);
     process.on('uncaughtException', this.fatal);
     process.on('unhandledRejection', this.fatal);
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => this.#onSignal(signal));
