@@ -1,6 +1,6 @@
 /** The rate limit of several servers over a real Redis, and without it. */
 import assert from 'node:assert/strict';
-import { after, before, describe, test } from 'node:test';
+import { after, before, describe, type TestContext, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { DescMethod } from '@bufbuild/protobuf';
@@ -12,6 +12,7 @@ import { Budgets } from '../../packages/gateway/src/rate/budgets.ts';
 import { openLedger } from '../../packages/gateway/src/rate/ledger.ts';
 import { Child } from '../support/child.ts';
 import { debianProgram } from '../support/debian.ts';
+import { makeGateway } from '../support/gateway.ts';
 import { firstAnswer } from '../support/grpc-call.ts';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
 import { freePorts } from '../support/ports.ts';
@@ -143,6 +144,45 @@ test('who asks for more than the limit is told so in each protocol, and health c
   }
 });
 
+/** Starts a member and a gateway in front of it. `ask` resolves to the status of a request to the gateway. */
+async function startBehindGateway(t: TestContext, flags: string[], gatewayFlags: string[] = []) {
+  const muster = await startMuster(1, { flags });
+  const gateway = makeGateway((await freePorts(1))[0] as number, muster.endpoints, gatewayFlags);
+  t.after(() => gateway.stop('SIGKILL').then(() => muster.close()));
+  await gateway.start();
+  const ask = async (method: 'GET' | 'POST' | 'PUT', path: string, json?: object, url = gateway.url) => {
+    const content = json && { body: JSON.stringify(json), headers: { 'content-type': 'application/json' } };
+    const { statusCode, body } = await request(url + path, { method, ...content });
+    await body.dump();
+    return statusCode;
+  };
+  return { member: muster.members[0] as MusterCluster['members'][number], ask };
+}
+
+test('a gateway that has used up its budget at a member still serves heartbeats and is ready', async (t) => {
+  const { member, ask } = await startBehindGateway(t, ['--rate-limit=20']);
+  const instance = '/v1/services/s/instances/i';
+  const description = { address: '10.0.0.1', port: 1, ttl: '1h', etcdNaming: 's', health: 'passing' };
+  await eventually(async () => (await ask('PUT', instance, description)) < 300);
+  for (let round = 0; round < 3; round++) {
+    await eventually(async () => {
+      const reads = await Promise.all(Array.from({ length: 30 }, () => ask('GET', '/v1/kv/a')));
+      return reads.includes(429);
+    });
+    assert.equal(await ask('POST', `${instance}/heartbeat`, { health: 'passing' }), 200);
+    for (const path of ['/readyz', '/livez', '/health']) assert.equal(await ask('GET', path), 200, path);
+  }
+  await eventually(() => member.log().includes('--trusted-gateways'));
+});
+
+test('a member does not limit the calls of a trusted gateway, but still HTTP from its address', async (t) => {
+  const { member, ask } = await startBehindGateway(t, ['--rate-limit=1', '--trusted-gateways=127.0.0.0/8']);
+  const flood = (url?: string) =>
+    Promise.all(Array.from({ length: 50 }, () => ask('GET', '/v1/kv/a', undefined, url)));
+  assert.deepEqual(new Set(await flood()), new Set([404]));
+  assert.ok((await flood(member.clientUrl)).includes(429));
+});
+
 function upgradeStatus(url: string): Promise<number> {
   const socket = new WebSocket(url.replace('http', 'ws'));
   return new Promise((resolve) => {
@@ -152,8 +192,8 @@ function upgradeStatus(url: string): Promise<number> {
   }).finally(() => socket.terminate()) as Promise<number>;
 }
 
-async function eventually(check: () => boolean): Promise<void> {
-  for (const end = Date.now() + 20_000; !check(); ) {
+async function eventually(check: () => boolean | Promise<boolean>): Promise<void> {
+  for (const end = Date.now() + 20_000; !(await check()); ) {
     assert.ok(Date.now() < end);
     await pause(20);
   }

@@ -53,7 +53,7 @@ export async function serveClients(
       return isReady && !api.isEnablingAuth ? 'serving' : 'notServing';
     },
     refuse: (headers, socket) => pages.refuseCall(headers, socket),
-    ...(rate && { admit: admission(rate) }),
+    ...(rate && { admit: admission(rate, config.grpc.isTrustedGateway) }),
     epoch: () => member.machine.epoch,
     limits: {
       messageBytes: config.maxRequestBytes + ENVELOPE_BYTES,
@@ -73,8 +73,11 @@ export async function serveClients(
   return { gateway, v1, port, failReadiness };
 }
 
-/** Health checks are exempt from the rate limit. */
-function admission(rate: RateLimit): NonNullable<GrpcServerOptions['admit']> {
-  return ({ source, token }, path) =>
-    path.startsWith('/grpc.health.') || rate.take({ address: source, token }, path).ok;
+/** Health checks are exempt from the rate limit. So are trusted gateways, which limit each of their clients themselves. */
+function admission(
+  rate: RateLimit,
+  isTrusted: (address: string) => boolean,
+): NonNullable<GrpcServerOptions['admit']> {
+  return (caller, path) =>
+    path.startsWith('/grpc.health.') || isTrusted(caller.source ?? '') || rate.admit(caller, path);
 }

@@ -86,6 +86,7 @@ export type AutoCompaction =
   | { readonly mode: 'revision'; readonly retentionRevisions: number };
 
 type GrpcConfig = {
+  readonly isTrustedGateway: (address: string) => boolean;
   readonly maxConcurrentStreams: number;
   /** Clients that ping more often are disconnected. */
   readonly keepAliveMinMs: number;
@@ -201,6 +202,7 @@ function discoveryOf({ values }: CommandLine): Config['discoverySrv'] {
 
 function grpcOf({ values }: CommandLine): GrpcConfig {
   return {
+    isTrustedGateway: values['trusted-gateways'],
     maxConcurrentStreams: Math.min(values['max-concurrent-streams'], STREAMS_MAX),
     keepAliveMinMs: values['grpc-keepalive-min-time'],
     keepAliveIntervalMs: values['grpc-keepalive-interval'],

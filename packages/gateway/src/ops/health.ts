@@ -18,7 +18,8 @@ type HealthQuery = {
 export const ALARMS = ['NOSPACE', 'CORRUPT'] as const;
 
 /** The key need not exist. */
-const PROBE = { key: new TextEncoder().encode('health'), keysOnly: true, limit: 1 } as const;
+export const PROBE_KEY = 'health';
+const PROBE = { key: new TextEncoder().encode(PROBE_KEY), keysOnly: true, limit: 1 } as const;
 
 /** Whether the error asks for a login or a permission, which shows that the cluster itself is serving. */
 export function asksForRights(thrown: unknown): boolean {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@muster/base';
+import { ManualClock, utf8 } from '@muster/base';
+import { METHODS } from '@muster/etcd';
 import RedisMock from 'ioredis-mock';
 import { RateLimiterMemory, RateLimiterRes } from 'rate-limiter-flexible';
 import { Budgets, type Ledger } from './budgets.ts';
@@ -127,4 +128,23 @@ test('without its ledger a server holds the budget alone, and nobody can fill th
 test('rounding does not make the time until a refill longer than the window', () => {
   const clock = new ManualClock(1048.3);
   assert.equal(new Budgets(clock, countingLedger(clock, 5, 1000), 5, 1000).take('a').resetMs, 1000);
+});
+
+test('beyond the limit, gRPC serves only what heartbeats and health checks read', () => {
+  const clock = new ManualClock();
+  const rate = new RateLimit({ clock, ledger: countingLedger(clock, 1, 1000), max: 1, windowMs: 1000 });
+  const passes = ({ path }: { path: string }, request: object) => {
+    const verdict = rate.admit({ source: '10.0.0.1' }, path);
+    return typeof verdict === 'boolean' ? verdict : verdict(request);
+  };
+  const key = utf8('/muster/default/services/s/i');
+  assert.ok(passes(METHODS.put, { key }));
+  assert.ok(passes(METHODS.range, { key }));
+  assert.ok(passes(METHODS.range, { key: utf8('health'), keysOnly: true }));
+  assert.ok(passes(METHODS.alarm, { action: 'get' }));
+  assert.ok(!passes(METHODS.put, { key }));
+  assert.ok(!passes(METHODS.range, { key, rangeEnd: Uint8Array.of(0) }));
+  assert.ok(!passes(METHODS.range, { key: utf8('health') }));
+  assert.ok(!passes(METHODS.range, { key: utf8('a'), keysOnly: true }));
+  assert.ok(!passes(METHODS.alarm, { action: 'activate' }));
 });

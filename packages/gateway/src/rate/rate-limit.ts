@@ -1,11 +1,15 @@
 /** Limits requests per second by address, by token and by the token's user. */
 import { type Clock, networkOf, type Refusals } from '@muster/base';
+import type { CallOptions } from '@muster/kv';
 import { Budgets, digestOf, type Ledger, type Verdict } from './budgets.ts';
+import { VITAL_CALLS } from './vital-calls.ts';
 
 type RateCaller = {
   readonly address: string | undefined;
   readonly token: string | undefined;
 };
+
+type KnownCaller = RateCaller & { readonly user: string | undefined };
 
 /** The verdict of the caller's tightest budget. */
 export type RateVerdict = Verdict & { readonly by: 'address' | 'token' | 'user'; readonly max: number };
@@ -42,18 +46,38 @@ export class RateLimit {
     this.#refusals = refusals;
   }
 
-  /** `path` is the HTTP path or the gRPC method's path. */
+  /** Charges an HTTP request. */
   take({ address, token }: RateCaller, path: string): RateVerdict {
+    const caller = { address, token, user: token === undefined ? undefined : this.#userOf(token) };
+    const verdict = this.#charge(caller, path);
+    if (!verdict.ok) this.#report(caller, verdict);
+    return verdict;
+  }
+
+  /** Charges a gRPC call and returns whether it may run. If that depends on its request, the result is a test for it. */
+  admit({ source: address, token }: CallOptions, path: string): boolean | ((request: unknown) => boolean) {
+    const caller = { address, token, user: token === undefined ? undefined : this.#userOf(token) };
+    const verdict = this.#charge(caller, path);
+    if (verdict.ok) return true;
+    const refuse = (): false => {
+      this.#report(caller, verdict, '. If that is a muster-gateway, list its address in --trusted-gateways');
+      return false;
+    };
+    const isVital = VITAL_CALLS.get(path);
+    return isVital === undefined ? refuse() : (request) => isVital(request) || refuse();
+  }
+
+  #charge({ address, token, user }: KnownCaller, path: string): RateVerdict {
     const kept = RENEWALS.test(path);
     let verdict = this.#of('address', networkOf(address ?? ''), kept);
-    const user = token === undefined ? undefined : this.#userOf(token);
     if (token !== undefined) verdict = tighter(verdict, this.#of('token', shortened(token), kept));
     if (user !== undefined) verdict = tighter(verdict, this.#of('user', user, kept));
-    if (!verdict.ok) {
-      const text = `a request was refused: more than --rate-limit from one ${verdict.by}`;
-      this.#refusals?.add('rate', text, { from: address, ...(user !== undefined && { user }) });
-    }
     return verdict;
+  }
+
+  #report({ address, user }: KnownCaller, { by }: RateVerdict, remedy = ''): void {
+    const text = `a request was refused: more than --rate-limit from one ${by}${remedy}`;
+    this.#refusals?.add('rate', text, { from: address, ...(user !== undefined && { user }) });
   }
 
   #of(by: RateVerdict['by'], who: string, kept: boolean): RateVerdict {

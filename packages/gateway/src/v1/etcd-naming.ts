@@ -69,7 +69,12 @@ export async function requireMirror(
 ): Promise<void> {
   const endpoint = etcdEndpoint(id, stored);
   if (endpoint?.value === undefined) return;
-  const found = await permitted(api.range({ key: utf8(endpoint.key), countOnly: true }, call));
+  const found = await permitted(api.range({ key: utf8(endpoint.key), countOnly: true }, call)).catch(
+    (error) => {
+      // A rate limit must not fail a heartbeat, and the next one looks again.
+      if (KvError.from(error).code !== 'TOO_MANY_REQUESTS') throw error;
+    },
+  );
   if (found?.count !== 0) return;
   const detail = `${service}/${id} may be called, but has lost its key for etcdNaming: PUT it again`;
   throw new KvError('INSTANCE_EXPIRED', { detail });

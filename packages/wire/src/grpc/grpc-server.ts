@@ -30,8 +30,11 @@ export type GrpcServerOptions = {
   readonly health?: HealthSource;
   /** Returns the reason to refuse a call that might come from a web page. Default: none is refused. */
   readonly refuse?: (headers: RequestHeaders, socket: Socket) => string | undefined;
-  /** Returns false if the client has exceeded its rate limit. Default: there is no limit. */
-  readonly admit?: (caller: CallOptions, path: string) => boolean;
+  /**
+   * Returns false if the client has exceeded its rate limit, or a test that a unary call's request must pass. Default:
+   * there is no limit.
+   */
+  readonly admit?: (caller: CallOptions, path: string) => boolean | ((request: unknown) => boolean);
   readonly limits?: Partial<GrpcLimits>;
   /** Accounts for the memory held for clients. Share it with the port. Default: a new budget. */
   readonly budget?: ByteBudget;
@@ -117,9 +120,9 @@ export class GrpcServer implements GrpcHandler {
       }
       const refusal = this.#refuse?.(headers, stream.connection.socket);
       if (refusal !== undefined) throw new GrpcStatus(GrpcCode.PERMISSION_DENIED, refusal);
-      const route = this.#routeOf(headers[':path'] ?? '');
+      const named = this.#routeOf(headers[':path'] ?? '');
       const options = callOptionsOf(headers, connection.certificateName, connection.source);
-      if (this.#admit?.(options, route.method.path) === false) throw tooManyRequests();
+      const route = this.#admitted(named, options);
       const clientVersion = headers['client-api-version'];
       const wantsEpoch = headers[EPOCH_METADATA] !== undefined;
       const start = { stream, connection, options, clientVersion, wantsEpoch, gzip: takesGzip(headers) };
@@ -131,6 +134,17 @@ export class GrpcServer implements GrpcHandler {
     } catch (thrown) {
       refuse(stream, statusOf(thrown));
     }
+  }
+
+  #admitted(route: Route<Uint8Array, Buffer>, caller: CallOptions): Route<Uint8Array, Buffer> {
+    const verdict = this.#admit?.(caller, route.method.path) ?? true;
+    if (verdict === true) return route;
+    if (verdict === false || route.type !== 'unary') throw tooManyRequests();
+    return {
+      ...route,
+      call: (request, options) =>
+        verdict(request) ? route.call(request, options) : Promise.reject(tooManyRequests()),
+    };
   }
 
   #connectionOf(http2: Http2Connection): GrpcConnection {
