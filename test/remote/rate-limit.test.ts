@@ -41,7 +41,7 @@ describe('a rate limit in Redis', { skip: redisServer === undefined }, () => {
     const lines: string[] = [];
     const log = { info() {}, warn: (_: object, text: string) => void lines.push(text) };
     const redisUrl = `redis://127.0.0.1:${port}`;
-    const open = () => openLedger({ clock: new RealClock(), max, windowMs, redisUrl, log });
+    const open = () => openLedger({ clock: new RealClock(), max, windowMs, redisUrl, log, role: 'member' });
     const ledgers = [await open(), await open()];
     const servers = ledgers.map(({ ledger }) => new Budgets(new RealClock(), ledger, max, windowMs));
     try {
@@ -61,6 +61,33 @@ describe('a rate limit in Redis', { skip: redisServer === undefined }, () => {
     async function shared(): Promise<boolean> {
       const before = (await ledgers[0]?.ledger.consume('both', 1))?.consumedPoints as number;
       return (await ledgers[1]?.ledger.consume('both', 1))?.consumedPoints === before + 1;
+    }
+  });
+
+  test('a request that passes a gateway and a member is not charged twice to one budget', async () => {
+    const log = { info() {}, warn() {} };
+    const options = {
+      clock: new RealClock(),
+      max: 1e6,
+      windowMs: 60_000,
+      redisUrl: `redis://127.0.0.1:${port}`,
+      log,
+    };
+    const open = (role: 'member' | 'gateway') => openLedger({ ...options, role });
+    const servers = await Promise.all([open('member'), open('member'), open('gateway'), open('gateway')]);
+    let round = 0;
+    let counts: number[] = [];
+    try {
+      // A server counts alone until it has connected.
+      await eventually(async () => {
+        const key = `passing ${round++}`;
+        counts = [];
+        for (const { ledger } of servers) counts.push((await ledger.consume(key, 1)).consumedPoints);
+        return counts[1] === 2 && counts[3] !== 1;
+      });
+      assert.deepEqual(counts, [1, 2, 1, 2]);
+    } finally {
+      for (const { close } of servers) close();
     }
   });
 

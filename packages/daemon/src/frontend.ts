@@ -45,7 +45,7 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const { role, memberUrls, userOf, limits } = options;
   const pages = new PageGuard({ ...policy.pages, memberUrls }, refusals);
   const v1 = createV1({ ...runtime, ...options });
-  const rate = await openRateLimit({ ...policy.rate, ...(userOf && { userOf }), clock, refusals, log });
+  const rate = await openRateLimit({ ...policy.rate, ...(userOf && { userOf }), role, clock, refusals, log });
   const gateway = createGateway({ ...runtime, ...options, pages, rate, v1 });
   const connections = connectionsThatFit(limits.connections, descriptorLimit(), log.warn.bind(log));
   const http = {

@@ -11,6 +11,8 @@ type LedgerOptions = {
   readonly windowMs: number;
   /** `redis://[user:password@]host:port[/db]`, or `rediss:` for TLS. Without it the ledger is local. */
   readonly redisUrl?: string | undefined;
+  /** Members and gateways have separate budgets, because a request to a gateway reaches a member too. */
+  readonly role: 'member' | 'gateway';
   readonly log: Log;
 };
 
@@ -28,9 +30,10 @@ export async function openLedger({
   max,
   windowMs,
   redisUrl,
+  role,
   log,
 }: LedgerOptions): Promise<OpenLedger> {
-  const budget = { points: max, duration: windowMs / 1000, keyPrefix: KEY_PREFIX };
+  const budget = { points: max, duration: windowMs / 1000, keyPrefix: `${KEY_PREFIX}:${role}` };
   const memory = new RateLimiterMemory(budget);
   if (redisUrl === undefined || redisUrl === '') return { ledger: memory, close: () => {} };
   // ioredis loads lazily: it would be a tenth of the code loaded at startup, and few setups use it.

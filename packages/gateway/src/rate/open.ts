@@ -10,6 +10,7 @@ type OpenOptions = {
   /** Requests per second for each address, token and user. 0 disables the limit. */
   readonly perSecond: number;
   readonly redisUrl: string;
+  readonly role: 'member' | 'gateway';
   readonly userOf?: (token: string) => string | undefined;
   readonly refusals: Refusals;
   readonly log: Parameters<typeof openLedger>[0]['log'];
@@ -19,11 +20,12 @@ type OpenOptions = {
 export async function openRateLimit({
   perSecond,
   redisUrl,
+  role,
   log,
   ...rest
 }: OpenOptions): Promise<RateLimit | undefined> {
   if (perSecond === 0) return undefined;
   const window = { max: perSecond, windowMs: WINDOW_MS };
-  const { ledger, close } = await openLedger({ ...window, clock: rest.clock, redisUrl, log });
+  const { ledger, close } = await openLedger({ ...window, clock: rest.clock, redisUrl, role, log });
   return new RateLimit({ ...rest, ...window, ledger, close });
 }
