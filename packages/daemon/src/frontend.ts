@@ -42,10 +42,18 @@ type FrontendOptions = Omit<GatewayOptions & V1Deps, keyof Runtime | 'pages' | '
 /** In the result, `http` and `places` are options for `ClientPort`. Closing `gateway` also closes `rate`. */
 export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const { policy, clock, log, refusals } = runtime;
-  const { role, memberUrls, userOf, limits } = options;
+  const { role, memberUrls, userOf, authEnabled, limits } = options;
   const pages = new PageGuard({ ...policy.pages, memberUrls }, refusals);
   const v1 = createV1({ ...runtime, ...options });
-  const rate = await openRateLimit({ ...policy.rate, ...(userOf && { userOf }), role, clock, refusals, log });
+  const rate = await openRateLimit({
+    ...policy.rate,
+    ...(userOf && { userOf }),
+    authEnabled,
+    role,
+    clock,
+    refusals,
+    log,
+  });
   const gateway = createGateway({ ...runtime, ...options, pages, rate, v1 });
   const connections = connectionsThatFit(limits.connections, descriptorLimit(), log.warn.bind(log));
   const http = {

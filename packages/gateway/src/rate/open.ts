@@ -12,6 +12,7 @@ type OpenOptions = {
   readonly redisUrl: string;
   readonly role: 'member' | 'gateway';
   readonly userOf?: (token: string) => string | undefined;
+  readonly authEnabled?: (() => boolean) | undefined;
   readonly refusals: Refusals;
   readonly log: Parameters<typeof openLedger>[0]['log'];
 };

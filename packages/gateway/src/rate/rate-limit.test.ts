@@ -148,3 +148,23 @@ test('beyond the limit, gRPC serves only what heartbeats and health checks read'
   assert.ok(!passes(METHODS.range, { key: utf8('a'), keysOnly: true }));
   assert.ok(!passes(METHODS.alarm, { action: 'activate' }));
 });
+
+test('a user who logs in by certificate does not escape the limit by using several addresses', () => {
+  const clock = new ManualClock();
+  let isOn = false;
+  const ledger = countingLedger(clock, 2, 1000);
+  const rate = new RateLimit({
+    clock,
+    ledger,
+    max: 2,
+    windowMs: 1000,
+    authEnabled: () => isOn,
+    userOf: (token) => token,
+  });
+  let host = 0;
+  const put = (more = {}) =>
+    rate.admit({ source: `10.0.0.${host++}`, certificateName: 'ann', ...more }, METHODS.put.path);
+  assert.deepEqual([put(), put(), put()], [true, true, true]);
+  isOn = true;
+  assert.deepEqual([put(), put({ token: 'ann' }), put(), put({ token: 'bob' })], [true, true, false, true]);
+});

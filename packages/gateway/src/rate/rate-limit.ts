@@ -22,6 +22,8 @@ type RateLimitOptions = {
   readonly windowMs: number;
   /** Returns the token's user if it is known locally. */
   readonly userOf?: (token: string) => string | undefined;
+  /** A client certificate names a user only while this returns true. */
+  readonly authEnabled?: (() => boolean) | undefined;
   readonly refusals?: Pick<Refusals, 'add'>;
   /** Closes the ledger's connections. */
   readonly close?: () => void;
@@ -36,13 +38,15 @@ export class RateLimit {
   readonly #budgets: Budgets;
   readonly close: () => void;
   readonly #userOf: (token: string) => string | undefined;
+  readonly #authEnabled: (() => boolean) | undefined;
   readonly #refusals: Pick<Refusals, 'add'> | undefined;
 
-  constructor({ clock, ledger, max, windowMs, userOf, refusals, close }: RateLimitOptions) {
+  constructor({ clock, ledger, max, windowMs, userOf, authEnabled, refusals, close }: RateLimitOptions) {
     this.windowMs = windowMs;
     this.close = close ?? (() => {});
     this.#userOf = userOf ?? (() => undefined);
     this.#budgets = new Budgets(clock, ledger, max, windowMs);
+    this.#authEnabled = authEnabled;
     this.#refusals = refusals;
   }
 
@@ -55,8 +59,12 @@ export class RateLimit {
   }
 
   /** Charges a gRPC call and returns whether it may run. If that depends on its request, the result is a test for it. */
-  admit({ source: address, token }: CallOptions, path: string): boolean | ((request: unknown) => boolean) {
-    const caller = { address, token, user: token === undefined ? undefined : this.#userOf(token) };
+  admit(
+    { source: address, token, certificateName }: CallOptions,
+    path: string,
+  ): boolean | ((request: unknown) => boolean) {
+    const certified = this.#authEnabled?.() ? certificateName : undefined;
+    const caller = { address, token, user: token === undefined ? certified : this.#userOf(token) };
     const verdict = this.#charge(caller, path);
     if (verdict.ok) return true;
     const refuse = (): false => {
