@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { DescMethod } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
 import { request } from 'undici';
-import { WebSocket } from 'ws';
+import { type ClientOptions, WebSocket } from 'ws';
 import { KV } from '../../packages/etcd/src/gen/rpc_pb.js';
 import { Budgets } from '../../packages/gateway/src/rate/budgets.ts';
 import { openLedger } from '../../packages/gateway/src/rate/ledger.ts';
@@ -210,8 +210,21 @@ test('a member does not limit the calls of a trusted gateway, but still HTTP fro
   assert.ok((await flood(member.clientUrl)).includes(429));
 });
 
-function upgradeStatus(url: string): Promise<number> {
-  const socket = new WebSocket(url.replace('http', 'ws'));
+test('a token on a WebSocket does not escape the limit by using several addresses', async (t) => {
+  const muster = await startMuster(1, { flags: ['--rate-limit=2'] });
+  t.after(() => muster.close());
+  for (const [path, headers] of [
+    ['/v3/kv/range', { cookie: 'token=a' }],
+    ['/v1/watch', { authorization: 'Bearer b' }],
+  ] as const) {
+    const upgrade = (i: number) =>
+      upgradeStatus(muster.endpoints[0] + path, { headers, localAddress: `127.0.0.${i + 2}` });
+    assert.ok((await Promise.all(Array.from({ length: 50 }, (_, i) => upgrade(i)))).includes(429), path);
+  }
+});
+
+function upgradeStatus(url: string, options?: ClientOptions): Promise<number> {
+  const socket = new WebSocket(url.replace('http', 'ws'), options);
   return new Promise((resolve) => {
     socket.on('error', () => resolve(0));
     socket.once('unexpected-response', (_, answer) => resolve(answer.statusCode ?? 0));

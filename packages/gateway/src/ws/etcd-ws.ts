@@ -41,6 +41,9 @@ export function socketOptions({ protocol, cookie }: SocketCredential): CallOptio
   return { token: scheme === BEARER_PROTOCOL ? withoutScheme(token ?? '') : '' };
 }
 
+export const etcdSocketOptions = ({ headers }: IncomingMessage): CallOptions =>
+  socketOptions({ protocol: headers['sec-websocket-protocol'], cookie: headers.cookie });
+
 /** The state that all etcd sockets of a gateway share. */
 export type EtcdSocketDeps = {
   readonly json: EtcdJson;
@@ -58,10 +61,7 @@ export function serveEtcdSocket(
   path: string,
 ): void {
   const { json } = deps;
-  const options = socketOptions({
-    protocol: request.headers['sec-websocket-protocol'],
-    cookie: request.headers.cookie,
-  });
+  const options = etcdSocketOptions(request);
   // A protocol error, such as a malformed or oversized frame, closes only this socket.
   ws.on('error', () => ws.terminate());
   const route = json.routes.get(path);

@@ -12,8 +12,9 @@ import { holderOf } from '../middleware/request-body.ts';
 import { lineFrames } from '../outbox/framing.ts';
 import { Outboxes } from '../outbox/outbox.ts';
 import type { RateLimit } from '../rate/rate-limit.ts';
+import { socketToken } from '../v1/credentials.ts';
 import type { SocketRoute } from '../v1/index.ts';
-import { BEARER_PROTOCOL, type EtcdSocketDeps, serveEtcdSocket } from './etcd-ws.ts';
+import { BEARER_PROTOCOL, type EtcdSocketDeps, etcdSocketOptions, serveEtcdSocket } from './etcd-ws.ts';
 import { UnfinishedMessage } from './unfinished-message.ts';
 
 type SocketServerDeps = {
@@ -62,7 +63,9 @@ export class SocketServer {
     const etcdPath = this.#deps.etcdJson ? etcdSocketPath(req.url ?? '') : undefined;
     const route = this.#routes.get(pathOf(req));
     const known = etcdPath !== undefined || route !== undefined;
-    const refusal = this.#refusal(req, known) ?? (etcdPath === undefined ? undefined : this.#named(req));
+    const token = etcdPath === undefined ? socketToken(req) : etcdSocketOptions(req).token;
+    const refusal =
+      this.#refusal(req, known, token) ?? (etcdPath === undefined ? undefined : this.#named(req));
     if (refusal !== undefined) {
       this.#deps.log.debug({ url: req.url, origin: req.headers.origin, ...refusal }, 'socket refused');
       return refuse(socket, refusal, this.#deps.clock);
@@ -83,7 +86,7 @@ export class SocketServer {
     for (const ws of this.#sockets) ws.terminate();
   }
 
-  #refusal(req: IncomingMessage, known: boolean): Refusal | undefined {
+  #refusal(req: IncomingMessage, known: boolean, token: string | undefined): Refusal | undefined {
     const { limits, pages, rate } = this.#deps;
     const foreign = pages.judge(req.headers, req.socket);
     if (foreign !== undefined) {
@@ -91,7 +94,7 @@ export class SocketServer {
       return { status: `${foreign.status} ${STATUS_CODES[foreign.status]}`, text: foreign.text };
     }
     // An upgrade counts as a request, because on etcd's paths each socket is one call.
-    if (rate?.take({ address: req.socket.remoteAddress, token: undefined }, pathOf(req)).ok === false) {
+    if (rate?.take({ address: req.socket.remoteAddress, token }, pathOf(req)).ok === false) {
       return { status: '429 Too Many Requests', text: 'too many requests\n' };
     }
     if (!known) return { status: '404 Not Found', text: '404 page not found\n' };
