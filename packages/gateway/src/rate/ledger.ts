@@ -71,7 +71,7 @@ export function containErrors(stream: Readable): void {
   };
 }
 
-/** Counts in Redis, and in `meanwhile` whenever Redis fails. */
+/** Counts in Redis, and in `meanwhile` from a failure until Redis answers again. */
 export function sharedLedger(
   redis: Redis,
   budget: { readonly points: number; readonly duration: number; readonly keyPrefix: string },
@@ -79,21 +79,27 @@ export function sharedLedger(
   heard?: { failed(error: Error): void; answered(): void },
 ): Ledger {
   const shared = new RateLimiterRedis({ ...budget, storeClient: redis, rejectIfRedisNotReady: true });
+  let isFailing = false;
+  let isProbing = false;
+  const ask = async (key: string, points: number): Promise<RateLimiterRes | undefined> => {
+    const answer = await shared.consume(key, points).catch((thrown: RateLimiterRes | Error) => thrown);
+    // The limiter rejects with a result when the budget is spent; Redis is working.
+    isFailing = !(answer instanceof RateLimiterRes);
+    if (!(answer instanceof RateLimiterRes)) return void heard?.failed(answer);
+    heard?.answered();
+    return answer;
+  };
   return {
     consume: async (key, points) => {
-      try {
-        const answer = await shared.consume(key, points);
-        heard?.answered();
-        return answer;
-      } catch (thrown) {
-        // The limiter rejects with a result when the budget is spent; Redis is working.
-        if (thrown instanceof RateLimiterRes) {
-          heard?.answered();
-          throw thrown;
-        }
-        heard?.failed(thrown as Error);
-        return meanwhile.consume(key, points);
+      // A frozen Redis later runs the commands that have timed out, all in one window, so it gets no charges.
+      if (isFailing && !isProbing) {
+        isProbing = true;
+        void ask('probe', 0).finally(() => {
+          isProbing = false;
+        });
       }
+      const answer = isFailing ? undefined : await ask(key, points);
+      return answer ?? meanwhile.consume(key, points);
     },
   };
 }
