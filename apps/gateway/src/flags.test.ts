@@ -69,6 +69,8 @@ test('a password in what is refused is not shown', () => {
   for (const url of [
     'http://:secret@127.0.0.1:6379',
     'redis://:sec/ret@127.0.0.1:6379',
+    'redis://:sec%ret@127.0.0.1:6379',
+    'redis://%sec:x@127.0.0.1:6379',
     'x:secret@127.0.0.1',
   ]) {
     assert.throws(

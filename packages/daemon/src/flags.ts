@@ -72,7 +72,10 @@ function parseOrigins(text: string): string[] {
 }
 
 function parseRedisUrl(text: string): string {
-  if (text !== '' && !isRedisUrl(text)) throw new BadValue('expected redis://host:port, or rediss: for TLS');
+  if (text !== '' && !isRedisUrl(text))
+    throw new BadValue(
+      'expected redis://host:port, or rediss: for TLS; in a password, write % as %25 and / as %2F',
+    );
   return text;
 }
 

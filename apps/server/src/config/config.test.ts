@@ -39,7 +39,7 @@ const REFUSED: readonly (readonly [args: string, text: string, exit: 1 | 2])[] =
   ['--heartbeat-interval=', 'invalid value "" for flag -heartbeat-interval: parse error', 2],
   [
     '--redis-url=http://:secret@127.0.0.1:6379',
-    'invalid value "…@127.0.0.1:6379" for flag -redis-url: expected redis://host:port, or rediss: for TLS',
+    'invalid value "…@127.0.0.1:6379" for flag -redis-url: expected redis://host:port, or rediss: for TLS; in a password, write % as %25 and / as %2F',
     2,
   ],
   ['--max-txn-ops=-1', 'invalid value "-1" for flag -max-txn-ops: parse error', 2],
