@@ -205,7 +205,7 @@ export function refusalOf(
   }
   if (sender === 'unknown') {
     const reason = `member ${idText(hello.from)} is not in this member's cluster configuration`;
-    return { code: 'unknown-sender', reason };
+    return otherStore(hello, self) ?? { code: 'unknown-sender', reason };
   }
   return otherStore(hello, self);
 }

@@ -193,9 +193,10 @@ export class Inbound {
   }
 
   /** Accepts unknown senders, because a lagging member may have to catch up from one that was added since. */
-  #standing({ from, urls }: Hello): 'member' | 'removed' | 'unknown' {
+  #standing(hello: Hello): 'member' | 'removed' | 'unknown' {
+    const { from, urls } = hello;
     const standing = this.#host.standing(from);
-    if (standing !== 'unknown') return standing;
+    if (standing !== 'unknown' || otherStore(hello, this.#host.env.self)) return standing;
     return this.#host.acquaint(from, urls) ? 'member' : 'unknown';
   }
 

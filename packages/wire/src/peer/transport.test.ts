@@ -225,6 +225,22 @@ describe('the peer transport', () => {
     });
   }
 
+  it('does not log that it accepted a stranger of another store', async () => {
+    await withStations([await Station.open(1n, { epochs: [6n] })], async (a) => {
+      a.transport.setPeers(new Map());
+      const socket = connect(a.port, '127.0.0.1').resume();
+      const self = { serverVersion: 'x', urls: ['http://127.0.0.1:1'], epochs: [5n], from: 2n };
+      socket.write(
+        encodeHello({ ...self, versionMin: 1, versionMax: 1, kind: 'messages', clusterId: 7n, to: 1n }),
+      );
+      await once(socket, 'close');
+      assert.deepEqual(
+        a.logged.map(({ text, fields }) => fields.code ?? text),
+        ['other-store'],
+      );
+    });
+  });
+
   it('drops a sender whose message claims to come from another, and only that', async () => {
     await withStations(
       [await Station.open(1n), await Station.open(2n), await Station.open(3n)],
