@@ -188,6 +188,14 @@ describe('joining', () => {
     );
   });
 
+  it('says that --force-new-cluster needs data, instead of asking the lost cluster', async () => {
+    const forced = three('n3', 21423, '--initial-cluster-state=existing', '--force-new-cluster');
+    const ask: AskMember = async () => cluster;
+    const stored = { memberId: 0x3cn, clusterId: cluster.clusterId };
+    assert.match(await refused(identify(forced, undefined, ask, ignore)), /^--force-new-cluster needs/);
+    assert.match(await refused(join(forced, ask, stored)), /^--force-new-cluster needs/);
+  });
+
   it('repeats what was cut short only as the same member of the same cluster', async () => {
     const ask: AskMember = async () => cluster;
     const stored = { memberId: 0x3cn, clusterId: cluster.clusterId };

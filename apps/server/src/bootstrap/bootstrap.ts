@@ -95,6 +95,12 @@ function identityText({ memberId, clusterId }: Identity): string {
  * identity.
  */
 export async function join(config: Config, ask: AskMember, stored?: Identity): Promise<Start> {
+  if (config.membership.forceNewCluster) {
+    throw new StartRefused(
+      `--force-new-cluster needs the cluster's data, but ${config.dataDir} has never received any. Use the flag on a ` +
+        'member that has data, or restore a backup. To join a running cluster, start without the flag',
+    );
+  }
   await checkedCluster(config);
   const { memberId, clusterId, members } = await joinedCluster(config, ask);
   if (stored !== undefined && !sameIdentity(stored, { memberId, clusterId })) {
