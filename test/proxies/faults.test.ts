@@ -89,6 +89,29 @@ describe('a member fails behind a proxy', { skip: !NGINX || !HAPROXY }, () => {
     assert.equal(await stopping.text(), 'begun and ended');
   });
 
+  test('HAProxy ends gRPC calls by the checks of the HTTP backend, because their own time out too soon', {
+    timeout: 30_000,
+  }, async (t) => {
+    const paths: string[] = [];
+    const { endpoints } = await startMembers(
+      t,
+      () => {},
+      (_, answer) => paths.includes('/call') || answer.end(),
+    );
+    const servers = [0, 1, 2].map(() =>
+      createHttp2Server(({ url }) => paths.push(url)).listen(0, '127.0.0.1'),
+    );
+    await Promise.all(servers.map((server) => once(server, 'listening')));
+    t.after(() => servers.map((server) => server.close()));
+    let connections = 0;
+    for (const server of servers) server.on('connection', () => connections++);
+    const http2 = servers.map((server) => `http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+    const haproxy = await startHaproxy(HAPROXY as string, endpoints, http2);
+    t.after(() => haproxy.stop());
+    await grpcAnswer(haproxy, { ':path': '/call' });
+    assert.deepEqual([paths, connections], [['/call'], 1]);
+  });
+
   test('nginx passes a write that reached no member to the next, as it was', async (t) => {
     const { servers, endpoints } = await startMembers(t, async (request, answer) =>
       answer.end(`${request.method} ${request.url} ${await text(request)}`),
