@@ -44,6 +44,12 @@ function asTheClientSaysIt(theirs: Answer): Answer {
   return { ...theirs, status: 504, json: { ...(theirs.json as object), code: 4 } };
 }
 
+/** Up to 3.5, etcd reports a stream's malformed first message as its own failure. See docs/compatibility.md. */
+function asBadRequest(path: string, theirs: Answer): Answer {
+  if (theirs.status !== 500 || !['/v3/watch', '/v3/lease/keepalive'].includes(path)) return theirs;
+  return { ...theirs, status: 400, json: { ...(theirs.json as object), code: 3 } };
+}
+
 export class Comparison {
   /** Theirs, then ours. */
   readonly ports: readonly [number, number];
@@ -67,7 +73,7 @@ export class Comparison {
     const what = `${request.method ?? 'POST'} ${path} ${String(request.body).slice(0, 2000)}`;
     assert.deepEqual(
       comparable(mine),
-      comparable(asTheClientSaysIt(theirs)),
+      comparable(asBadRequest(path, asTheClientSaysIt(theirs))),
       `${what}\nours   ${mine.text}\netcd's ${theirs.text}`,
     );
     return theirs;

@@ -225,9 +225,8 @@ export class JsonStream implements CallStream<JsonLine> {
   #unreadable(text: string): void {
     if (this.#messages > 0) return this.#endOfInput();
     if (this.#closed) return;
-    const code = this.#session.single ? GrpcCode.INVALID_ARGUMENT : GrpcCode.UNKNOWN;
-    this.#close(code);
-    this.#output.refuse(new GrpcStatus(code, text));
+    this.#close(GrpcCode.INVALID_ARGUMENT);
+    this.#output.refuse(new GrpcStatus(GrpcCode.INVALID_ARGUMENT, text));
   }
 
   #endOfInput(): void {

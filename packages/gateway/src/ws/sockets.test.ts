@@ -194,7 +194,7 @@ test('bad JSON: first it is the answer, later it ends the requests while watches
   const first = await new Client('/v3/watch').open();
   first.ws.send('{x');
   assert.equal(await first.ended, 1006);
-  assert.match(first.frames[0] as string, /^{"error":"invalid character 'x' .*"code":2}$/);
+  assert.match(first.frames[0] as string, /^{"error":"invalid character 'x' .*"code":3}$/);
   const later = await new Client('/v3/watch').open();
   later.ws.send(`${WATCH}{x`);
   await later.count(1);
