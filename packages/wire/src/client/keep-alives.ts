@@ -38,8 +38,10 @@ export class KeepAlives {
   async #renewOn(channel: EndpointChannel, id: bigint, sending: Sending): Promise<Renewal> {
     const { clock } = this.#sender;
     const startMs = clock.nowMs();
+    const stream = this.#stream(channel, sending);
+    if (stream === undefined) return channel.unary(METHODS.leaseKeepAlive, { id }, sending);
     try {
-      return await this.#stream(channel, sending).renew(id, sending);
+      return await stream.renew(id, sending);
     } catch (error) {
       if (!(error instanceof CallFailure) || error.code !== GrpcCode.PERMISSION_DENIED) throw error;
       const timeoutMs = sending.timeoutMs && Math.max(1, sending.timeoutMs - (clock.nowMs() - startMs));
@@ -47,13 +49,12 @@ export class KeepAlives {
     }
   }
 
-  #stream(channel: EndpointChannel, { token, requireLeader }: Sending): KeepAliveStream {
+  /** Returns `undefined` if too many other credentials have streams. */
+  #stream(channel: EndpointChannel, { token, requireLeader }: Sending): KeepAliveStream | undefined {
     const key = `${channel.endpoint.url} ${requireLeader} ${token ?? ''}`;
     const open = this.#streams.get(key);
     if (open) return open;
-    if (this.#streams.size >= CLIENT_LIMITS.streamGroups) {
-      throw new CallFailure(GrpcCode.RESOURCE_EXHAUSTED, 'too many credentials keep leases alive');
-    }
+    if (this.#streams.size >= CLIENT_LIMITS.streamGroups) return undefined;
     const call = channel.duplex(METHODS.leaseKeepAlive, { token, requireLeader });
     const stream = new KeepAliveStream(call, this.#sender.clock, () => this.#streams.delete(key));
     this.#streams.set(key, stream);

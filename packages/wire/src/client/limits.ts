@@ -23,6 +23,8 @@ export const CLIENT_LIMITS = {
   authTriesMax: 5,
   /** After a refused login the client waits this long, or else every call would cost the servers a password check. */
   loginPauseMs: 1_000,
+  /** All watches together. A member grants one address more, so a gateway's own reserve for other callers stays usable. */
+  watches: 150_000,
   /** These limit the watches on one stream, and the create requests on it that await a response. */
   watchesPerStream: 512,
   watchCreatesInFlight: 64,

@@ -1,4 +1,4 @@
-import { ByteBudget, backoffDelayMs, type Timer } from '@muster/base';
+import { ByteBudget, backoffDelayMs, Shares, type Timer } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
 import { METHODS, NO_HEADER, type WatchMessage } from '@muster/etcd';
 import type { CallOptions, WatchHandle, WatchRequest, WatchSink } from '@muster/kv';
@@ -21,6 +21,9 @@ export class WatchClient {
   readonly #groups = new Map<string, WatchGroup>();
   readonly #turns: ReadTurns;
   readonly #budget = new ByteBudget(CLIENT_LIMITS.heldBytesTotal);
+  /** A group counts against the address of its first watch. */
+  readonly #groupShares = new Shares(CLIENT_LIMITS.streamGroups);
+  readonly #watchShares = new Shares(CLIENT_LIMITS.watches);
   #unshared = 0;
 
   constructor(sender: CallSender, log: ClientLog | undefined) {
@@ -32,21 +35,26 @@ export class WatchClient {
   watch(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): WatchHandle {
     const key = this.#groupKey(request, options);
     let group = this.#groups.get(key);
-    if (!group && this.#groups.size >= CLIENT_LIMITS.streamGroups)
+    const address = options?.caller?.address;
+    if (!this.#watchShares.hasRoom(address) || (!group && !this.#groupShares.hasRoom(address)))
       return this.#refuse(request, sink, options);
     if (!group) {
       const made: WatchGroup = new WatchGroup(
         this.#sender,
         this.#turns,
         this.#budget,
+        this.#watchShares,
         options,
         this.#log,
         () => {
           // A new group can have replaced this one since it became empty.
-          if (this.#groups.get(key) === made) this.#groups.delete(key);
+          if (this.#groups.get(key) !== made) return;
+          this.#groups.delete(key);
+          this.#groupShares.leave(address);
         },
       );
       this.#groups.set(key, made);
+      this.#groupShares.take(address);
       group = made;
     }
     return group.watch(request, sink, options);
@@ -86,7 +94,9 @@ class WatchGroup implements WatchOwner {
   readonly #options: CallOptions;
   readonly #log: ClientLog | undefined;
   readonly #onEmpty: () => void;
-  readonly #all = new Set<RemoteWatch>();
+  readonly #shares: Shares;
+  /** Each watch with the stream that it was last added to. */
+  readonly #all = new Map<RemoteWatch, SharedWatchStream | undefined>();
   readonly #streams = new Set<SharedWatchStream>();
   readonly #waiting = new Set<RemoteWatch>();
   readonly #abort = new AbortController();
@@ -103,6 +113,7 @@ class WatchGroup implements WatchOwner {
     sender: CallSender,
     turns: ReadTurns,
     budget: ByteBudget,
+    shares: Shares,
     options: CallOptions | undefined,
     log: ClientLog | undefined,
     onEmpty: () => void,
@@ -110,6 +121,7 @@ class WatchGroup implements WatchOwner {
     this.#sender = sender;
     this.#turns = turns;
     this.budget = budget;
+    this.#shares = shares;
     const { token, requireLeader } = options ?? {};
     this.#options = {
       ...(token === undefined ? {} : { token }),
@@ -121,7 +133,8 @@ class WatchGroup implements WatchOwner {
 
   watch(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): RemoteWatch {
     const watch = new RemoteWatch(request, sink, options, this, this.#sender.clock);
-    this.#all.add(watch);
+    this.#all.set(watch, undefined);
+    this.#shares.take(options?.caller?.address);
     options?.signal?.addEventListener('abort', () => watch.cancel(), { once: true });
     if (options?.signal?.aborted) watch.cancel();
     else this.attach(watch);
@@ -132,32 +145,32 @@ class WatchGroup implements WatchOwner {
     this.#abort.abort();
     if (this.#timer) this.#sender.clock.cancel(this.#timer);
     for (const stream of this.#streams) stream.close();
-    for (const watch of [...this.#all]) this.#finish(watch, ERRORS.CANCELED.text);
+    for (const watch of [...this.#all.keys()]) this.#finish(watch, ERRORS.CANCELED.text);
   }
 
   attach(watch: RemoteWatch): void {
     for (const stream of this.#streams) {
       if (stream.stale || stream.size >= CLIENT_LIMITS.watchesPerStream) continue;
-      stream.add(watch);
-      return;
+      return this.#add(watch, stream);
     }
     this.#waiting.add(watch);
     if (!this.#timer) void this.#open();
   }
 
   detach(watch: RemoteWatch): void {
-    if (watch.done) this.#all.delete(watch);
+    this.#streamOf(watch)?.remove(watch);
+    if (watch.done) this.#forget(watch);
     this.#waiting.delete(watch);
-    for (const stream of this.#streams) stream.remove(watch);
     this.#sweep();
   }
 
   wantProgress(watch: RemoteWatch): void {
-    for (const stream of this.#streams) if (stream.has(watch)) stream.requestProgress();
+    const stream = this.#streamOf(watch);
+    if (stream?.has(watch)) stream.requestProgress();
   }
 
   replaced(watch: RemoteWatch): void {
-    for (const stream of this.#streams) stream.remove(watch);
+    this.#streamOf(watch)?.remove(watch);
     this.#finish(watch, ERRORS.FOREIGN_EPOCH.text);
   }
 
@@ -252,7 +265,7 @@ class WatchGroup implements WatchOwner {
     for (const watch of this.#waiting) {
       if (stream.size >= CLIENT_LIMITS.watchesPerStream) break;
       this.#waiting.delete(watch);
-      stream.add(watch);
+      this.#add(watch, stream);
     }
     void trustsProgress(channel, sending).then((trusted) => {
       stream.progressTrusted = trusted;
@@ -323,16 +336,30 @@ class WatchGroup implements WatchOwner {
       this.attach(watch);
       return;
     }
-    this.#all.delete(watch);
+    this.#forget(watch);
     watch.canceled(answer.header, answer.compactRevision ?? 0, reason);
     this.#sweep();
   }
 
   #finish(watch: RemoteWatch, reason: string): void {
-    this.#all.delete(watch);
+    this.#forget(watch);
     this.#waiting.delete(watch);
     watch.canceled(NO_HEADER, 0, reason);
     this.#sweep();
+  }
+
+  #add(watch: RemoteWatch, stream: SharedWatchStream): void {
+    if (this.#all.has(watch)) this.#all.set(watch, stream);
+    stream.add(watch);
+  }
+
+  #streamOf(watch: RemoteWatch): SharedWatchStream | undefined {
+    const stream = this.#all.get(watch);
+    return stream && this.#streams.has(stream) ? stream : undefined;
+  }
+
+  #forget(watch: RemoteWatch): void {
+    if (this.#all.delete(watch)) this.#shares.leave(watch.options?.caller?.address);
   }
 
   #sweep(): void {

@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { EventEmitter } from 'node:events';
+import { test } from 'node:test';
+import { ManualClock } from '@muster/base';
+import type { CallOptions } from '@muster/kv';
+import { KeepAlives } from './keep-alives.ts';
+import { CLIENT_LIMITS } from './limits.ts';
+
+test("streams that are open for many tokens do not fail another token's renewal", async () => {
+  const channel = {
+    endpoint: { url: 'http://member' },
+    duplex: () => Object.assign(new EventEmitter(), { write() {} }),
+    unary: async () => ({ ttlSeconds: 7 }),
+  };
+  const attempt = (_: boolean, options: CallOptions, call: (...args: unknown[]) => unknown) =>
+    call(channel, options);
+  const keepAlives = new KeepAlives({ clock: new ManualClock(), attempt } as never);
+  for (let i = 0; i < CLIENT_LIMITS.streamGroups; i++) void keepAlives.renew(1n, { token: `${i}` });
+  assert.equal((await keepAlives.renew(1n, { token: 'another' })).ttlSeconds, 7);
+});
