@@ -15,7 +15,10 @@ import { isDeletion } from './records.ts';
 import type { DeleteRangeRequest, PutRequest } from './types.ts';
 import { weightOf } from './work-meter.ts';
 
-/** The default limit, as a sum of `deletionBytesOf`. The texts of `DELETE_TOO_LARGE` and `LEASE_FULL` state it. */
+/**
+ * The limit, as a sum of `deletionBytesOf`. The texts of `DELETE_TOO_LARGE` and `LEASE_FULL` state it. It decides what a
+ * log entry does, so another value would have to travel in the entry, as `putTotalMax` does.
+ */
 export const DELETE_BYTES_MAX: number = 32 * 1024 * 1024;
 
 /** Checks the puts and deletes of one command before it changes anything. */
