@@ -177,6 +177,18 @@ test('ids that a client chooses are keys of an IntegerMap, and not of a Map or S
   );
 });
 
+test('what a client sent or stored is read with parseUrl, and not checked with URL.canParse', () => {
+  // These read only the settings of their own process.
+  const allowed = /\/(project|redis-url|core\/endpoints)\.ts$/;
+  const wrong = sources
+    .filter(({ path }) => workspace(path) !== undefined && !isTest(path) && !allowed.test(path))
+    .filter(({ text }) => withoutComments(text).includes('URL.canParse'));
+  assert.deepEqual(
+    wrong.map(({ path }) => path),
+    [],
+  );
+});
+
 test('every source file is reached by an import', () => {
   const reached = new Set<string>(tracked.flatMap(exportedFiles));
   for (const { path, text, imports } of sources) {

@@ -1,4 +1,5 @@
 import { applying, type StoredInstance } from './instance-document.ts';
+import { parseUrl } from './parse-url.ts';
 
 /**
  * Returns an instance's record for Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`), or `undefined` if the
@@ -21,8 +22,9 @@ export function etcdEndpoint(
 }
 
 function addressOf({ url, address, port }: StoredInstance): string | undefined {
-  if (url !== undefined && URL.canParse(url)) {
-    const { hostname, port: own, protocol } = new URL(url);
+  const parsed = url === undefined ? undefined : parseUrl(url);
+  if (parsed !== undefined) {
+    const { hostname, port: own, protocol } = parsed;
     // 443 is also gRPC's default port.
     const usual = protocol === 'http:' ? 80 : 443;
     return hostname === '' ? undefined : `${hostname}:${own === '' ? usual : own}`;

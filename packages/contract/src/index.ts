@@ -45,6 +45,7 @@ export {
   toBase64,
   toBase64Url,
 } from './json-codec.ts';
+export { parseUrl } from './parse-url.ts';
 export type {
   BatchRequestResource,
   BatchResultResource,

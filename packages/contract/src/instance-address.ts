@@ -1,4 +1,5 @@
 /** Validates the addresses of instances, which clients will connect to and pass to other programs. */
+import { parseUrl } from './parse-url.ts';
 
 /** Requires `scheme://`, so that `localhost:80` does not pass as a URL. */
 const URL_BEGINS = /^[a-z][a-z\d+.-]*:\/\/./i;
@@ -11,7 +12,7 @@ const OPTION_OR_PATTERN = /^(?:-|[^:/]*[*?{[])/;
 const BRACKETED_IPV6 = /^\[[\da-f]*:[\da-f:.]+(?:%\w+)?\]/i;
 
 export function isInstanceUrl(url: string): boolean {
-  return URL_BEGINS.test(url) && URL.canParse(url) && isHarmless(url);
+  return URL_BEGINS.test(url) && parseUrl(url) !== undefined && isHarmless(url);
 }
 
 /** Whether a stored URL or address is safe to hand out. A direct write to the store bypasses validation. */
@@ -24,5 +25,6 @@ export function isHarmless(place: string): boolean {
 export function isInstanceHost(address: string): boolean {
   const [host = ''] = address.split('%');
   const isOne = !/[\s\p{C}/\\?#@[\]]/u.test(address);
-  return isOne && isHarmless(address) && URL.canParse(`http://${host.includes(':') ? `[${host}]` : host}/`);
+  const url = `http://${host.includes(':') ? `[${host}]` : host}/`;
+  return isOne && isHarmless(address) && parseUrl(url) !== undefined;
 }

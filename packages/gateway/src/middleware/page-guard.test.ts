@@ -272,3 +272,12 @@ describe('which web pages may call', () => {
     }
   });
 });
+
+test('a header that the platform wrongly takes for a URL is refused, and does not throw', (t) => {
+  t.mock.method(URL, 'canParse', () => true);
+  judged({}, REMOTE, [
+    ['an origin', { host, origin: 'http://' }, 403],
+    ['a host', { host: '', origin }, 403],
+    ['a referer', { host, referer: 'http://', 'sec-fetch-site': 'cross-site' }, 403],
+  ]);
+});

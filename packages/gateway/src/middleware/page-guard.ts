@@ -6,6 +6,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP, type Socket } from 'node:net';
 import type { RefusalReason, Refusals } from '@muster/base';
+import { parseUrl } from '@muster/contract';
 import { firstValue, isEncrypted } from './source.ts';
 
 export type PageRules = {
@@ -171,7 +172,7 @@ export class PageGuard {
 export function listensOnLoopback(urls: readonly string[]): boolean {
   return urls.every((url) => {
     if (url.startsWith('unix')) return true;
-    return URL.canParse(url) && isLoopback(nameOf(new URL(url).hostname));
+    return isLoopback(nameOf(parseUrl(url)?.hostname ?? ''));
   });
 }
 
@@ -182,8 +183,7 @@ export function normalOrigin(text: string): string | undefined {
 }
 
 function originUrl(text: string): URL | undefined {
-  if (!/^https?:\/\//i.test(text) || !URL.canParse(text)) return undefined;
-  return new URL(text);
+  return /^https?:\/\//i.test(text) ? parseUrl(text) : undefined;
 }
 
 /**
@@ -235,9 +235,8 @@ function isOwnOrigin(origin: URL, headers: IncomingHttpHeaders, socket: Socket |
 }
 
 function isSameHost(origin: URL, host: string, socket: Socket | undefined): boolean {
-  const text = `${origin.protocol}//${host}`;
-  if (!URL.canParse(text)) return false;
-  const url = new URL(text);
+  const url = parseUrl(`${origin.protocol}//${host}`);
+  if (url === undefined) return false;
   if (url.host === origin.host) return true;
   // A browser names the port only if it is not the default. So a missing or default port was rewritten by a proxy:
   // nginx drops it with `$host`, and inserts its own with `$host:$server_port`.

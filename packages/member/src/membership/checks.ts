@@ -1,4 +1,4 @@
-import { KvError } from '@muster/contract';
+import { KvError, parseUrl } from '@muster/contract';
 import type { MemberInfo } from '@muster/kv';
 import { majority, type NodeId } from '@muster/raft';
 
@@ -89,7 +89,7 @@ export function checkedPeerUrls(urls: readonly string[], onlyTls = false): reado
   const trimmed = urls.map((url) => url.trim());
   for (const url of trimmed) {
     // The transport parses URLs by the standard, which also refuses malformed addresses and ports.
-    if (!PEER_URL.test(url) || !URL.canParse(url)) {
+    if (!PEER_URL.test(url) || !parseUrl(url)) {
       refuse(`got ${url.slice(0, SHOWN_CHARS)}; expected URLs such as http://10.0.0.1:2380`);
     }
     if (onlyTls && !url.startsWith('https:')) {

@@ -1,4 +1,5 @@
 /** Decides which instances may be called now, and in which order to fall back. */
+import { parseUrl } from '@muster/contract';
 import type { Instance } from '../core/service-view.ts';
 import { Draw } from './draw.ts';
 import type { Target } from './target.ts';
@@ -24,7 +25,7 @@ export function exclusion({ status, weight, url }: Instance): string | undefined
   if (weight <= 0) return 'its weight is 0';
   if (url === undefined) return 'it has no url';
   // A direct write to the store bypasses the registry's validation.
-  return URL.canParse(url) ? undefined : `${url} is not a valid url`;
+  return parseUrl(url) ? undefined : `${url} is not a valid url`;
 }
 
 export function planOf(targets: readonly Target[], zone: string | undefined, nowMs: number): Plan {
