@@ -561,3 +561,36 @@ test('requests that come at once are answered over many turns, and a health chec
   counting = false;
   assert.ok(Math.max(...perTurn.values()) <= 20, `reads in each turn: ${[...perTurn.values()]}`);
 });
+
+test('a fault while a request is routed ends its connection, and not the process', async (t) => {
+  const pages = new PageGuard();
+  const { gateway, errors } = testGateway({ pages });
+  const { listener: request, short, upgrade, serverOptions } = gateway;
+  const port = await ClientPort.open({
+    urls: ['http://127.0.0.1:0'],
+    http: { request, short, upgrade, shouldUpgrade: serverOptions.shouldUpgradeCallback },
+    places: new Places(100),
+    limits: gatewayLimits(),
+  });
+  t.after(() => {
+    gateway.close();
+    port.destroy();
+  });
+  const number = Number(port.addresses[0]?.split(':')[1]);
+  const judge = t.mock.method(pages, 'judge', () => assert.fail('a fault'));
+  for (const head of [
+    'POST /v3/kv/range HTTP/1.1\r\nContent-Length: 0',
+    'GET /v3/kv/range HTTP/1.1',
+    'GET /v1/watch HTTP/1.1\r\nConnection: upgrade\r\nUpgrade: websocket',
+  ]) {
+    const socket = connect(number, '127.0.0.1');
+    socket.write(`${head}\r\nHost: x\r\n\r\n`);
+    await once(socket.resume(), 'close');
+  }
+  const session = connectHttp2(`http://127.0.0.1:${number}`);
+  t.after(() => session.destroy());
+  await assert.rejects(once(session.request({ ':path': '/v3/kv/range' }), 'response'), /INTERNAL_ERROR/);
+  assert.equal(errors.length, 4);
+  judge.mock.restore();
+  assert.equal((await ask(number, '/version', { method: 'GET' })).status, 200);
+});

@@ -13,6 +13,7 @@ import type { GatewayLimits } from './limits.ts';
 import { hasOddHost, isHostReplaced, replaceHost } from './middleware/any-host.ts';
 import { BodyDeadline } from './middleware/body-deadline.ts';
 import { type CommonNameCheck, commonNameCheck } from './middleware/common-name.ts';
+import { contained, cutFailed } from './middleware/contained.ts';
 import { etcdCors, NOT_EMBEDDED, preflightHeaders, type RawHeaders, restCors } from './middleware/cors.ts';
 import type { RequestHead, Responder } from './middleware/exchange.ts';
 import { OpenRequests } from './middleware/open-requests.ts';
@@ -133,11 +134,15 @@ export function createGateway(given: GatewayOptions): Gateway {
   return {
     app,
     listener: makeListener(options, json, app, cors, pages, checkName, bodyDeadline),
-    short: makeShort(options, json, cors, pages, checkName),
-    upgrade: (req, socket, head) => {
-      req.url = plainTarget(req.url as string);
-      sockets.upgrade(req, socket, head);
-    },
+    short: contained(log, makeShort(options, json, cors, pages, checkName), true),
+    upgrade: contained(
+      log,
+      (req, socket, head) => {
+        req.url = plainTarget(req.url as string);
+        sockets.upgrade(req, socket, head);
+      },
+      undefined,
+    ),
     serverOptions: {
       maxHeaderSize: limits.headerBytes,
       headersTimeout: limits.headersTimeoutMs,
@@ -287,7 +292,7 @@ function makeListener(
   checkName: CommonNameCheck,
   bodyDeadline: BodyDeadline,
 ): Gateway['listener'] {
-  const { clock, limits, budget, rate, etcdJson = true } = options;
+  const { clock, limits, budget, rate, log, etcdJson = true } = options;
   const requests = new OpenRequests(clock, budget);
   const handler = new EtcdHttpHandler(json, {
     clock,
@@ -298,8 +303,7 @@ function makeListener(
   // Health checks over HTTP/1.0 name no host.
   const rest = getRequestListener(app.fetch, { hostname: 'localhost' });
   const turns = new LoopTurns(clock);
-  const lineOptions = { budget, clock, stalledMs: limits.requestTimeoutMs };
-  return oneAtATime((req, res) => {
+  const route: Gateway['listener'] = (req, res) => {
     const target = plainTarget(req.url as string);
     if (target !== req.url) req.url = target;
     // `OPTIONS *` addresses the whole server. HAProxy uses it as a health check.
@@ -336,11 +340,12 @@ function makeListener(
     const { address, connection } = holderOf(req);
     const queue = URGENT.test(req.url as string) ? `${address} health` : address;
     const withdraw = turns.begin({ address: queue, connection }, () =>
-      req.destroyed ? undefined : void rest(req, res),
+      req.destroyed ? undefined : void rest(req, res).catch((error) => cutFailed(log, req, error)),
     );
     // A closed request counts against no limit, and clients can abandon them faster than their turns come.
     if (withdraw !== undefined) req.once('close', withdraw);
-  }, lineOptions);
+  };
+  return oneAtATime(contained(log, route, undefined), { budget, clock, stalledMs: limits.requestTimeoutMs });
 }
 
 /** Health checks do not wait behind the other requests of their address, because load balancers treat a slow server as a dead one. */
