@@ -259,7 +259,7 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
       clearTimeout(this.#deadline);
     }
     this.#blocks.checkOrder(frame);
-    this.#control.count(frame, this.#streams.size);
+    this.#control.count(frame, this.#streams.size, this.#streams.get(frame.streamId)?.openedMs);
     this.#dispatch(frame);
     return !this.#isGone;
   }

@@ -12,7 +12,12 @@ const WIDEN = http2Frame(TYPE.window, 0, 0, Buffer.from([0, 0, 0, 34]));
 const ENHANCE_YOUR_CALM = 11;
 
 /** A connection to which the server answers pings and settings; `next` is called before each frame. */
-function send(times: number, frames: readonly Buffer[], next: (on: { sent: number; ms: number }) => void) {
+function send(
+  times: number,
+  frames: readonly Buffer[],
+  next: (on: { sent: number; ms: number }) => void,
+  openedMs?: number,
+) {
   const on = { sent: 0, ms: 0 };
   const control = new ControlFrames({ bytesSent: () => on.sent, nowMs: () => on.ms });
   const reader = new FrameReader();
@@ -22,7 +27,7 @@ function send(times: number, frames: readonly Buffer[], next: (on: { sent: numbe
       next(on);
       for (const frame of frames) {
         reader.push(frame);
-        control.count(reader.next() as Frame, 0);
+        control.count(reader.next() as Frame, 0, openedMs);
         if (frame === PING || frame === SETTINGS) on.sent += frame.length;
       }
     }
@@ -61,5 +66,21 @@ describe('frames that only manage a connection', () => {
       on.sent ||= 10_000 * 40;
     });
     assert.deepEqual(leaving, [], 'thousands of watches that end together');
+  });
+
+  it('do not include the resets of calls that have waited, as those for a lock at a gateway', () => {
+    const reset = http2Frame(TYPE.reset, 0, 1, Buffer.alloc(4));
+    assert.deepEqual(
+      send(10_000, [reset], () => {}, -1000),
+      [],
+    );
+    assert.deepEqual(
+      send(10_000, [reset], () => {}, -999),
+      [ENHANCE_YOUR_CALM],
+    );
+    assert.deepEqual(
+      send(10_000, [WIDEN], () => {}, -1000),
+      [ENHANCE_YOUR_CALM],
+    );
   });
 });

@@ -36,9 +36,15 @@ export class ControlFrames {
     this.#sinceMs = connection.nowMs();
   }
 
-  /** Counts any frame that neither starts a request nor carries its data. Throws `ConnectionError` beyond the limit. */
-  count({ type, flags, payload }: Frame, openStreams: number): void {
+  /**
+   * Counts any frame that neither starts a request nor carries its data. Throws `ConnectionError` beyond the limit.
+   * `openedMs` is when the frame's stream was opened, if it is open.
+   */
+  count({ type, flags, payload }: Frame, openStreams: number, openedMs?: number): void {
     if (type === FrameType.HEADERS) return;
+    // Calls that wait have earned nothing and may end together. The limit on open calls bounds the rate of these resets.
+    const isOpenReset = type === FrameType.RST_STREAM && openedMs !== undefined;
+    if (isOpenReset && this.#connection.nowMs() - openedMs >= WITHIN_MS) return;
     if (type === FrameType.DATA && (payload.length >= DATA_BYTES_MIN || (flags & Flag.END_STREAM) !== 0))
       return;
     const isAnswered = (flags & Flag.ACK) === 0;

@@ -49,6 +49,8 @@ export class Http2Stream<Connection extends StreamHost = StreamHost> {
   readonly rawHeaders: readonly string[];
   /** Set this before the handler returns. Without it the body is dropped, and the stream is reset after the response. */
   listener: StreamListener | undefined;
+  /** @internal */
+  readonly openedMs: number = performance.now();
   readonly #id: number;
   #closed = false;
   #charge: BudgetShare | undefined;
