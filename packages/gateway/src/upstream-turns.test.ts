@@ -46,6 +46,15 @@ test("a client's renewals do not pile up on the stream that other addresses shar
   assert.equal(underWay.length, 18);
 });
 
+test('invented tokens give an address only so many renewals', () => {
+  let underWay = 0;
+  const leaseKeepAlive = () => new Promise(() => underWay++);
+  const api = withUpstreamTurns({ leaseKeepAlive } as unknown as EtcdApi, new ManualClock());
+  const caller = { address: 'one', connection: {}, over: false };
+  for (let i = 0; i < 300; i++) void api.leaseKeepAlive({ id: 1n }, { caller, token: `invented ${i}` });
+  assert.equal(underWay, 256);
+});
+
 function member() {
   const clock = new ManualClock();
   const turns = turnsAtMember(clock);
@@ -148,15 +157,30 @@ test("an address's flood of logins holds up neither other addresses nor the user
   const names: string[] = [];
   const authenticate = ({ name }: { readonly name: string }) => {
     names.push(name);
-    return name === 'guess' ? new Promise(() => {}) : Promise.resolve({ token: name });
+    return name.startsWith('guess') ? new Promise(() => {}) : Promise.resolve({ token: name });
   };
   const api = withUpstreamTurns({ authenticate } as unknown as EtcdApi, new ManualClock());
   const logIn = (name: string, address: string) =>
     api.authenticate({ name, password: '' }, { caller: { address, connection: {}, over: false } });
   await logIn('ann', '10.0.0.1');
-  for (let i = 0; i < 100; i++) void logIn('guess', '10.0.0.1');
+  for (let i = 0; i < 100; i++) void logIn(`guess ${i}`, '10.0.0.1');
   await Promise.all([logIn('ann', '10.0.0.1'), logIn('bob', '10.0.0.2')]);
-  assert.deepEqual(names, ['ann', ...Array(16).fill('guess'), 'ann', 'bob']);
+  assert.deepEqual(names, ['ann', ...Array.from({ length: 16 }, (_, i) => `guess ${i}`), 'ann', 'bob']);
+});
+
+test("one address's guesses at a name do not fill that name's line at a member", async () => {
+  const underWay: (() => void)[] = [];
+  const authenticate = () => new Promise<void>((resolve) => underWay.push(resolve));
+  const api = withUpstreamTurns({ authenticate } as unknown as EtcdApi, new ManualClock());
+  for (const address of [...Array(100).fill('many'), 'other'])
+    void api.authenticate(
+      { name: 'ann', password: '' },
+      { caller: { address, connection: {}, over: false } },
+    );
+  assert.equal(underWay.length, 2);
+  underWay[0]?.();
+  await nextTurn();
+  assert.equal(underWay.length, 101, 'after a success the others go together');
 });
 
 test('lists of leases and of their keys take turns like ranges', () => {
@@ -185,4 +209,39 @@ test('the tokens of waiting ranges are not compared with one another, however lo
     for (const token of tokens) void api.range({ key: utf8('a'), rangeEnd: utf8('b') }, { caller, token });
   });
   assert.equal(longestKey, HASHED_CHARS_MAX);
+});
+
+test("one address's writes and other calls do not fill the gateway's queues at a member", () => {
+  const wide = { key, rangeEnd: utf8('b') };
+  const txn = (parts: object) => ({
+    compare: [],
+    success: [{ type: 'put', put: { key } }],
+    failure: [],
+    ...parts,
+  });
+  for (const [method, request, ofAddress, ofAll] of [
+    [METHODS.put, { key, value: new Uint8Array(20_000) }, 16, 48],
+    [METHODS.deleteRange, wide, 16, 48],
+    [METHODS.leaseRevoke, { id: 1n }, 16, 48],
+    [METHODS.txn, txn({ compare: [wide] }), 16, 48],
+    [METHODS.txn, txn({ failure: Array(32).fill({ type: 'put', put: { key } }) }), 16, 48],
+    [METHODS.txn, txn({}), 256, 1024],
+    [METHODS.put, { key }, 256, 1024],
+    [METHODS.leaseTimeToLive, { id: 1n }, 256, 1024],
+    [METHODS.watch, {}, 64, 5 * 64],
+    [METHODS.lock, { name: key }, 300, 1500],
+  ] as const) {
+    const { sent, ask } = member();
+    ask(300, method, request, 'many');
+    assert.equal(sent.length, ofAddress, method.path);
+    for (let i = 0; i < 4; i++) ask(300, method, request, `other ${i}`);
+    ask(1, METHODS.status, {}, 'many');
+    assert.equal(sent.length, ofAll + 1, method.path);
+  }
+});
+
+test('the cleanup after a client that has left is sent', async () => {
+  const caller = { address: 'one', connection: {}, over: true };
+  const turns = turnsAtMember(new ManualClock());
+  assert.equal(await turns(METHODS.leaseRevoke, { id: 1n }, { caller }, async () => 'sent'), 'sent');
 });

@@ -3,6 +3,7 @@ import { KvError } from '@muster/contract';
 import { METHODS, type Method } from '@muster/etcd';
 import type {
   CallOptions,
+  DeleteRangeRequest,
   EtcdApi,
   PutRequest,
   RangeRequest,
@@ -21,6 +22,18 @@ const READS_AT_MEMBER = 48;
 /** Reads of a key whose value had this size last time have fewer turns, and leave the others to small reads. */
 const LARGE_BYTES = 128 * 1024;
 const LARGE_READS_AT_MEMBER = 8;
+/** A member takes heavy writes in the order in which a gateway sends them, and works on at most this many at a time. */
+const HEAVY_WRITES_OF_ADDRESS = 16;
+const HEAVY_WRITES_AT_MEMBER = 48;
+/** From this size on, a member charges a request to the gateway's share of its memory. */
+const HEAVY_BYTES = 16 * 1024;
+/** So 32 operations make a write heavy, as they do at a member. */
+const OPERATION_BYTES = HEAVY_BYTES / 32;
+/** Any other call takes one of the gateway's places at a member, and may wait there for the check of its token. */
+const CALLS_OF_ADDRESS = 256;
+const CALLS_AT_MEMBER = 1024;
+/** Streams of watches whose token is not yet known to be valid. They may last, so addresses share no turns for them. */
+const NEW_STREAMS_OF_ADDRESS = 64;
 /** A transaction that returns more values than this counts as a range. */
 const NARROW_VALUES_MAX = 4;
 /** Renewals with one token share a stream, which a member answers one by one, so more would only delay other addresses. */
@@ -66,6 +79,7 @@ export function withUpstreamTurns(api: EtcdApi, clock: Clock): EtcdApi {
   const ofClient = turnsByName(RANGES_OF_CLIENT, clock);
   const ofAddress = turnsByName(RANGES_OF_ADDRESS, clock);
   const renewals = turnsByName(RENEWALS_OF_CLIENT, clock);
+  const renewalsOfAddress = turnsByName(CALLS_OF_ADDRESS, clock);
   const inTurn = <T>(options: CallOptions, call: Call<T>): Promise<T> => {
     const network = networkIn(options);
     return ofClient(`${network} ${options.token ?? ''}`, options, (left) => ofAddress(network, left, call));
@@ -79,7 +93,7 @@ export function withUpstreamTurns(api: EtcdApi, clock: Clock): EtcdApi {
     txn: (request, options = {}) => read(valuesOfTxn(request), options, (left) => api.txn(request, left)),
     leaseKeepAlive: (request, options = {}) =>
       renewals(`${networkIn(options)} ${options.token ?? ''}`, options, (left) =>
-        api.leaseKeepAlive(request, left),
+        renewalsOfAddress(networkIn(options), left, (last) => api.leaseKeepAlive(request, last)),
       ),
     leaseLeases: (options = {}) => inTurn(options, (left) => api.leaseLeases(left)),
     leaseTimeToLive: (request, options = {}) =>
@@ -91,15 +105,18 @@ export function withUpstreamTurns(api: EtcdApi, clock: Clock): EtcdApi {
 }
 
 /**
- * Returns the turns of one connection to a member, for calls that can have a large response. Responses share the
- * connection, and their size is unknown until they have arrived, so only their number can bound the memory that they take
- * and the wait of other calls. A frozen member keeps only its own turns.
+ * Returns the turns of one connection to a member, whose queues do not tell a gateway's clients apart. Calls that can
+ * have a large response get few. Responses share the connection, and their size is unknown until they have arrived, so only
+ * their number can bound the memory that they take and the wait of other calls. A frozen member keeps only its own turns.
  */
 export function turnsAtMember(clock: Clock) {
   const ofAddress = turnsByName(READS_OF_ADDRESS, clock);
   const ofAll = turnsByName(READS_AT_MEMBER, clock);
   const ofLarge = turnsByName(LARGE_READS_AT_MEMBER, clock);
   const large = new Set<string>();
+  const newStreams = turnsByName(NEW_STREAMS_OF_ADDRESS, clock);
+  const heavy = turnsByKind(HEAVY_WRITES_OF_ADDRESS, HEAVY_WRITES_AT_MEMBER, clock);
+  const others = turnsByKind(CALLS_OF_ADDRESS, CALLS_AT_MEMBER, clock);
   return async <T, O extends Waiting>(
     method: Method,
     request: unknown,
@@ -107,7 +124,14 @@ export function turnsAtMember(clock: Clock) {
     call: Call<T, O>,
   ): Promise<T> => {
     const kind = kindOf(method, request);
-    if (kind === undefined) return call(options);
+    if (kind === undefined) {
+      // A call for a client that has already left cleans up after it, and would be refused a turn.
+      if (method.duration === 'blocking' || options.caller?.over) return call(options);
+      if (method.path === METHODS.watch.path) return newStreams(networkIn(options), options, call);
+      if (weightOf(method, request) >= HEAVY_BYTES) return heavy('write', options, call);
+      const isWrite = !method.onlyReads(request) && method.path !== METHODS.authenticate.path;
+      return others(isWrite ? 'write' : method.path, options, call);
+    }
     const key = keyOf(method, request);
     const read = async (left: O): Promise<T> => {
       const response = await call(left);
@@ -123,6 +147,13 @@ export function turnsAtMember(clock: Clock) {
     return (await ofAddress(`${networkIn(options)} ${kind}`, options, (left) => ofAll(kind, left, begin)))
       .result;
   };
+}
+
+function turnsByKind(ofAddressMax: number, ofAllMax: number, clock: Clock): ReturnType<typeof turnsByName> {
+  const ofAddress = turnsByName(ofAddressMax, clock);
+  const ofAll = turnsByName(ofAllMax, clock);
+  return (kind, options, call) =>
+    ofAddress(`${networkIn(options)} ${kind}`, options, (left) => ofAll(kind, left, call));
 }
 
 /** Each kind has its own turns, because some go on while others wait for a leader, a slow write or a long range. */
@@ -171,19 +202,67 @@ function valuesOf({ path }: Method, request: unknown): number {
   }
 }
 
-/** A user who has logged in from an address before does not wait here, because members protect such logins themselves. */
+/** The size of a write in bytes, or infinity if it may visit any number of keys. */
+function weightOf({ path }: Method, request: unknown): number {
+  switch (path) {
+    case METHODS.put.path:
+      return weightOfPut(request as PutRequest);
+    case METHODS.deleteRange.path:
+      return weightOfRange(request as DeleteRangeRequest);
+    case METHODS.txn.path:
+      return weightOfTxn(request as TxnRequest);
+    case METHODS.leaseRevoke.path:
+      return Number.POSITIVE_INFINITY;
+    default:
+      return 0;
+  }
+}
+
+const weightOfPut = ({ key, value, ignoreValue }: PutRequest): number =>
+  ignoreValue ? Number.POSITIVE_INFINITY : key.length + (value?.length ?? 0);
+
+const weightOfRange = ({ key, rangeEnd }: DeleteRangeRequest): number =>
+  rangeEnd?.length ? Number.POSITIVE_INFINITY : key.length;
+
+function weightOfOp(op: RequestOp): number {
+  if (op.type === 'put') return weightOfPut(op.put);
+  if (op.type === 'deleteRange') return weightOfRange(op.deleteRange);
+  if (op.type === 'range') return weightOfRange(op.range);
+  return op.type === 'txn' ? weightOfTxn(op.txn) : 0;
+}
+
+function weightOfTxn({ compare, success, failure }: TxnRequest): number {
+  let bytes = OPERATION_BYTES * (compare.length + success.length + failure.length);
+  for (const each of compare)
+    bytes += weightOfRange(each) + (each.operand?.kind === 'value' ? each.operand.bytes.length : 0);
+  for (const branch of [success, failure]) for (const op of branch) bytes += weightOfOp(op);
+  return bytes;
+}
+
+/**
+ * A member slows all logins of a name that come through a gateway once somebody guesses at it, so an address tries one
+ * password of a name at a time. A user who has logged in from that address before does not wait here, because members
+ * protect such logins themselves.
+ */
 function loginsInTurn(api: EtcdApi, clock: Clock): EtcdApi['authenticate'] {
   const ofAddress = turnsByName(LOGINS_OF_ADDRESS, clock);
+  const ofName = turnsByName(1, clock);
   const known = new Set<string>();
   return async (request, options = {}) => {
     const network = networkIn(options);
     const pair = request.name.length <= KNOWN_NAME_CHARS_MAX ? `${network} ${request.name}` : undefined;
-    const logIn = (left: CallOptions) => api.authenticate(request, left);
-    const result = await (pair !== undefined && known.has(pair)
-      ? logIn(options)
-      : ofAddress(network, options, logIn));
-    if (pair !== undefined) remember(known, pair);
-    return result;
+    const isKnown = () => pair !== undefined && known.has(pair);
+    const logIn = async (left: CallOptions) => {
+      const result = await api.authenticate(request, left);
+      if (pair !== undefined) remember(known, pair);
+      return result;
+    };
+    if (isKnown()) return logIn(options);
+    // Services that start together wait only for the first of their logins.
+    const begin = async (left: CallOptions) => ({
+      result: isKnown() ? logIn(left) : await ofAddress(network, left, logIn),
+    });
+    return (await ofName(pair ?? network, options, begin)).result;
   };
 }
 

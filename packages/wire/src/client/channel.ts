@@ -192,15 +192,24 @@ export class EndpointChannel {
 
   /** Rejects with a `CallFailure`. Once `isUnwanted` is true, the call is not sent, or is canceled soon. */
   unary<Q, A>(method: Method<Q, A>, request: Q, sending: Sending, isUnwanted?: () => boolean): Promise<A> {
-    if (this.#turns === undefined || sending.caller === undefined)
-      return this.#send(method, request, sending, isUnwanted);
+    return this.inTurn(method, request, sending, (left) => this.#send(method, request, left, isUnwanted));
+  }
+
+  /** Runs `call` in its caller's turn at this member. Rejects with a `CallFailure`. */
+  inTurn<A>(
+    method: Method,
+    request: unknown,
+    sending: Sending,
+    call: (left: Sending) => Promise<A>,
+  ): Promise<A> {
+    if (this.#turns === undefined || sending.caller === undefined) return call(sending);
     const abandoned = this.#abandoned;
     const connection = this.#connection;
     const send = async (left: Sending): Promise<A> => {
       // A new connection may lead to another cluster, which the balancer has to check first.
       if (!this.#ready || connection !== this.#connection || abandoned !== this.#abandoned)
         throw new CallFailure(GrpcCode.UNAVAILABLE, `${this.endpoint.url} does not answer`, true);
-      return this.#send(method, request, left, isUnwanted);
+      return call(left);
     };
     return this.#turns(method, request, sending, send).catch((thrown) => {
       throw thrown instanceof KvError ? new CallFailure(thrown.row.grpc, thrown.message, true) : thrown;

@@ -30,6 +30,9 @@ export const CLIENT_LIMITS = {
   watchCreatesInFlight: 64,
   /** A watch with a longer range gets its own stream. Servers accept messages of 512 KiB whatever their request limit. */
   sharedWatchRangeBytes: 256 * 1024,
+  /** If a member cancels overlapping ranges, each address gets this many back within this time. */
+  crowdedRangesMs: 1_000,
+  crowdedRangesSpared: 500,
   /** These limit the buffer for a full sink. Beyond them the watch leaves its stream and later resumes by revision. */
   heldResponses: 64,
   heldBytes: 1024 * 1024,

@@ -1,24 +1,40 @@
 import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
 import { test } from 'node:test';
-import { ManualClock, utf8 } from '@muster/base';
+import { FairTurns, ManualClock, Prng, utf8 } from '@muster/base';
 import { ERRORS } from '@muster/contract';
+import { NO_HEADER, type WatchStreamRequest } from '@muster/etcd';
+import type { WatchRequest } from '@muster/kv';
 import { DEFAULT_WATCH_LIMITS } from '../../../kv/src/watch-limits.ts';
+import type { EndpointChannel } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import { SharedWatchStream } from './shared-watch-stream.ts';
 import { WatchClient } from './watch-client.ts';
 
-/** A client whose server never answers. `ends` collects the reasons of the watches that have ended. */
-function silentClient() {
+/** A client whose server answers only through `streams`. `ends` collects the reasons of the watches that have ended. */
+function silentClient(turns = new FairTurns(Number.POSITIVE_INFINITY)) {
   const clock = new ManualClock();
-  const duplex = () => Object.assign(new EventEmitter(), { write() {}, cancel() {} });
-  const channel = { duplex, unary: () => new Promise(() => {}) };
-  const sender = { clock, balancer: { ready: () => channel }, tokens: { of: () => undefined } };
+  const streams: (EventEmitter & { readonly sent: WatchStreamRequest[] })[] = [];
+  const duplex = () => {
+    const sent: WatchStreamRequest[] = [];
+    const write = (request: WatchStreamRequest) => sent.push(request);
+    streams.push(Object.assign(new EventEmitter(), { sent, write, cancel() {} }));
+    return streams.at(-1);
+  };
+  const inTurn: EndpointChannel['inTurn'] = (_method, _request, sending, send) =>
+    sending.caller ? turns.run(sending.caller, () => send(sending)) : send(sending);
+  const channel = { duplex, inTurn, succeeded() {}, failed() {}, unary: () => new Promise(() => {}) };
+  const sender = {
+    prng: new Prng('watches'),
+    clock,
+    balancer: { ready: () => channel },
+    tokens: { of: () => undefined, renewable: () => false },
+  };
   const client = new WatchClient(sender as never, undefined);
   const ends: string[] = [];
   const key = utf8('k');
-  const watch = (address: string, token?: string) =>
-    client.watch({ key }, (response) => response.type !== 'canceled' || ends.push(response.reason) > 0, {
+  const watch = (address: string, token?: string, request: WatchRequest = { key }) =>
+    client.watch(request, (response) => response.type !== 'canceled' || ends.push(response.reason) > 0, {
       caller: { address, connection: client } as never,
       ...(token !== undefined && { token }),
     });
@@ -27,7 +43,7 @@ function silentClient() {
     assert.ok(ends.every((reason) => reason === ERRORS.TOO_MANY_REQUESTS.text));
     return ends.splice(0).length;
   };
-  return { watch, refusals };
+  return { watch, refusals, streams, clock };
 }
 
 test("a watch's progress and cancellation do not search all streams", async (t) => {
@@ -64,4 +80,69 @@ test('one address cannot take all streams by watching with many tokens', () => {
   for (const handle of handles) handle.cancel();
   watch('10.0.0.1', 'again');
   assert.equal(refusals(), 0);
+});
+
+test("a member that evicts the stream of one address's long ranges ends no watch of another", async () => {
+  const { watch, refusals, streams } = silentClient();
+  const long = { key: new Uint8Array(1000) };
+  watch('10.0.0.1', undefined, long);
+  watch('10.0.0.1', undefined, long);
+  watch('10.0.0.2', undefined, long);
+  watch('10.0.0.2');
+  await new Promise(setImmediate);
+  streams[0]?.emit('error', { code: 8, details: ERRORS.TOO_MANY_REQUESTS.text });
+  assert.equal(refusals(), 2);
+});
+
+test("one address's overlapping ranges do not end the watch of another", async () => {
+  const { watch, refusals, streams } = silentClient();
+  const range = (i: number) => ({ key: utf8('a'), rangeEnd: utf8(`z${i}`) });
+  const many = CLIENT_LIMITS.crowdedRangesSpared + 3;
+  for (let i = 0; i < many; i++) watch('10.0.0.1', undefined, range(i));
+  watch('10.0.0.2', undefined, range(many));
+  await new Promise(setImmediate);
+  const answerAll = (answer: object) => {
+    for (let id = 0n; id <= many; id++)
+      streams[0]?.emit('data', { header: { ...NO_HEADER, revision: 7 }, watchId: id, ...answer });
+  };
+  answerAll({ created: true });
+  answerAll({ canceled: true, cancelReason: ERRORS.TOO_MANY_REQUESTS.text });
+  assert.equal(refusals(), 3);
+  answerAll({ created: true, canceled: true, cancelReason: ERRORS.TOO_MANY_REQUESTS.text });
+  const last = streams[0]?.sent.at(-1);
+  assert.deepEqual(last?.type === 'create' && last.watch, { ...range(many), startRevision: 8 });
+  assert.equal(refusals(), many - 2, 'a refusal is final');
+});
+
+test('after the loss of a member, a watch is not created behind all those of another address', async () => {
+  const { watch, streams, clock } = silentClient();
+  for (let i = 0; i < 2 * CLIENT_LIMITS.watchesPerStream; i++) watch('10.0.0.1');
+  watch('10.0.0.2', undefined, { key: utf8('few') });
+  await new Promise(setImmediate);
+  for (const stream of streams.splice(0)) stream.emit('end');
+  clock.advance(CLIENT_LIMITS.watchReopenMaxMs);
+  await new Promise(setImmediate);
+  const second = streams[0]?.sent[1];
+  assert.deepEqual(second?.type === 'create' && second.watch.key, utf8('few'));
+});
+
+test('a stream keeps its turn until its token has proved valid or the stream is over', async () => {
+  const { watch, streams } = silentClient(new FairTurns(1));
+  const opened = async (): Promise<number> => {
+    await new Promise(setImmediate);
+    return streams.length;
+  };
+  const answer = { header: NO_HEADER, watchId: 0n, created: true };
+  for (const token of ['forged', 'forged', 'valid', 'lost', 'last']) watch('10.0.0.1', token);
+  assert.equal(await opened(), 1);
+  streams[0]?.emit('data', { ...answer, canceled: true });
+  assert.equal(await opened(), 1);
+  streams[0]?.emit('data', { ...answer, canceled: true });
+  assert.equal(await opened(), 2);
+  streams[1]?.emit('data', answer);
+  assert.equal(await opened(), 3);
+  streams[2]?.emit('end');
+  assert.equal(await opened(), 4);
+  watch('10.0.0.1');
+  assert.equal(await opened(), 5, 'watches without a token need no turn');
 });

@@ -1,9 +1,18 @@
-import { ByteBudget, backoffDelayMs, Shares, type Timer } from '@muster/base';
+import {
+  ByteBudget,
+  backoffDelayMs,
+  keyCharge,
+  networkOf,
+  OwnerQueue,
+  Shares,
+  type Timer,
+} from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
 import { METHODS, NO_HEADER, type WatchMessage } from '@muster/etcd';
-import type { CallOptions, WatchHandle, WatchRequest, WatchSink } from '@muster/kv';
+import type { Caller, CallOptions, WatchHandle, WatchRequest, WatchSink } from '@muster/kv';
 import { asFailure, type CallSender, judge } from './call-sender.ts';
 import type { EndpointChannel, Sending } from './channel.ts';
+import { CrowdedRanges } from './crowded-ranges.ts';
 import { CallFailure } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { ClientLog } from './options.ts';
@@ -20,6 +29,7 @@ export class WatchClient {
   readonly #log: ClientLog | undefined;
   readonly #groups = new Map<string, WatchGroup>();
   readonly #turns: ReadTurns;
+  readonly #crowded: CrowdedRanges;
   readonly #budget = new ByteBudget(CLIENT_LIMITS.heldBytesTotal);
   /** A group counts against the address of its first watch. */
   readonly #groupShares = new Shares(CLIENT_LIMITS.streamGroups);
@@ -29,6 +39,7 @@ export class WatchClient {
   constructor(sender: CallSender, log: ClientLog | undefined) {
     this.#sender = sender;
     this.#turns = new ReadTurns(sender.clock);
+    this.#crowded = new CrowdedRanges(sender.clock);
     this.#log = log;
   }
 
@@ -42,6 +53,7 @@ export class WatchClient {
       const made: WatchGroup = new WatchGroup(
         this.#sender,
         this.#turns,
+        this.#crowded,
         this.#budget,
         this.#watchShares,
         options,
@@ -64,11 +76,15 @@ export class WatchClient {
     for (const group of [...this.#groups.values()]) group.close();
   }
 
-  /** A server ends the whole stream when a message is too large, so a watch with a long range shares with no other. */
+  /**
+   * A server ends the whole stream when a message is too large, so a watch with a very long range shares with no other.
+   * So does a member whose memory is full, and a range that counts against it shares only within its address.
+   */
   #groupKey({ key, rangeEnd }: WatchRequest, options: CallOptions | undefined): string {
     const bytes = key.length + (rangeEnd?.length ?? 0);
     if (bytes > CLIENT_LIMITS.sharedWatchRangeBytes) return `unshared ${this.#unshared++}`;
-    return `${options?.requireLeader ?? false} ${options?.token ?? ''}`;
+    const owner = keyCharge(bytes) > 0 ? networkOf(options?.caller?.address ?? '') : '*';
+    return `${owner} ${options?.requireLeader ?? false} ${options?.token ?? ''}`;
   }
 
   #refuse(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): WatchHandle {
@@ -91,7 +107,10 @@ class WatchGroup implements WatchOwner {
   readonly budget: ByteBudget;
   readonly #sender: CallSender;
   readonly #turns: ReadTurns;
+  readonly #crowded: CrowdedRanges;
   readonly #options: CallOptions;
+  /** The client in whose turns streams are opened. Without a token there is none, because the group is everybody's. */
+  readonly #opener: Caller | undefined;
   readonly #log: ClientLog | undefined;
   readonly #onEmpty: () => void;
   readonly #shares: Shares;
@@ -112,6 +131,7 @@ class WatchGroup implements WatchOwner {
   constructor(
     sender: CallSender,
     turns: ReadTurns,
+    crowded: CrowdedRanges,
     budget: ByteBudget,
     shares: Shares,
     options: CallOptions | undefined,
@@ -120,9 +140,20 @@ class WatchGroup implements WatchOwner {
   ) {
     this.#sender = sender;
     this.#turns = turns;
+    this.#crowded = crowded;
     this.budget = budget;
     this.#shares = shares;
-    const { token, requireLeader } = options ?? {};
+    const { token, requireLeader, caller } = options ?? {};
+    const { signal } = this.#abort;
+    if (token && caller) {
+      this.#opener = {
+        address: caller.address,
+        connection: this,
+        get over() {
+          return signal.aborted;
+        },
+      };
+    }
     this.#options = {
       ...(token === undefined ? {} : { token }),
       ...(requireLeader === undefined ? {} : { requireLeader }),
@@ -220,7 +251,7 @@ class WatchGroup implements WatchOwner {
       channel = await this.#sender.balancer.ready(undefined, this.#abort.signal);
       token = await this.#sender.tokens.of(this.#options);
       const sending = { token, requireLeader: Boolean(this.#options.requireLeader) };
-      if (this.#waiting.size > 0) this.#start(channel, sending);
+      await this.#startInTurn(channel, sending);
       this.#opening = false;
     } catch (thrown) {
       this.#opening = false;
@@ -229,7 +260,20 @@ class WatchGroup implements WatchOwner {
     if (this.#waiting.size > 0 && !this.#timer) void this.#open();
   }
 
-  #start(channel: EndpointChannel, sending: Sending): void {
+  /** A member checks a forged token anew for each watch, so a stream keeps its turn until one has been created. */
+  #startInTurn(channel: EndpointChannel, sending: Sending): Promise<void> {
+    return new Promise((started, reject) => {
+      const start = () =>
+        new Promise<void>((endTurn) => {
+          if (this.#waiting.size > 0) this.#start(channel, sending, endTurn);
+          else endTurn();
+          started();
+        });
+      channel.inTurn(METHODS.watch, {}, { ...sending, caller: this.#opener }, start).catch(reject);
+    });
+  }
+
+  #start(channel: EndpointChannel, sending: Sending, endTurn: () => void): void {
     const stream: SharedWatchStream = new SharedWatchStream(
       channel.duplex(METHODS.watch, sending),
       sending.token,
@@ -237,6 +281,7 @@ class WatchGroup implements WatchOwner {
       {
         onMessage: (source) => this.#turns.took(source),
         onCreated: () => {
+          endTurn();
           this.#failures = 0;
           this.#authTries = 0;
           this.#lostMs = undefined;
@@ -251,11 +296,13 @@ class WatchGroup implements WatchOwner {
           } else this.#canceled(watch, answer, stream);
         },
         onEnd: (failure, watches) => {
+          endTurn();
           this.#streams.delete(stream);
           judge(channel, failure, this.#abort.signal);
           this.#failed(failure, watches, sending.token);
         },
         onEmpty: () => {
+          endTurn();
           this.#streams.delete(stream);
           stream.close();
         },
@@ -307,9 +354,11 @@ class WatchGroup implements WatchOwner {
     const delayMs = backoffDelayMs(REOPEN, this.#failures++, this.#sender.prng);
     this.#timer = this.#sender.clock.schedule(delayMs, () => {
       this.#timer = undefined;
-      const waiting = [...this.#waiting];
+      // Creating very many watches takes seconds, so their clients take turns.
+      const waiting = new OwnerQueue<RemoteWatch>();
+      for (const watch of this.#waiting) waiting.push(watch.options?.caller, watch);
       this.#waiting.clear();
-      for (const watch of waiting) this.attach(watch);
+      for (let watch = waiting.shift(); watch; watch = waiting.shift()) this.attach(watch);
     });
   }
 
@@ -336,6 +385,8 @@ class WatchGroup implements WatchOwner {
       this.attach(watch);
       return;
     }
+    const isCrowdedOut = !answer.created && reason === ERRORS.TOO_MANY_REQUESTS.text;
+    if (isCrowdedOut && this.#crowded.spares(watch)) return this.attach(watch);
     this.#forget(watch);
     watch.canceled(answer.header, answer.compactRevision ?? 0, reason);
     this.#sweep();
