@@ -4,6 +4,7 @@ import { createServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { NodeClock } from '@muster/port/clock';
+import { EndpointChannel } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import { connectEtcd } from './remote-etcd.ts';
 
@@ -74,6 +75,17 @@ test(
     await Promise.all(kept);
   },
 );
+
+test("a gateway's client cannot make a member count as failed by giving it no time", LIMIT, async (t) => {
+  const { api, received } = await connect(t);
+  const first = api.hash({});
+  (await received(1)).forEach(answer);
+  await first;
+  const { mock } = t.mock.method(EndpointChannel.prototype, 'failed');
+  const caller = { connection: {}, over: false };
+  await assert.rejects(api.hash({ caller, timeoutMs: 50 }), { code: 'DEADLINE' });
+  assert.equal(mock.callCount(), 0);
+});
 
 test('a read whose client has already gone is not sent, but a write is', LIMIT, async (t) => {
   const { api, received } = await connect(t);

@@ -67,7 +67,7 @@ export class CallSender {
         return answer;
       } catch (thrown) {
         const failure = asFailure(thrown);
-        if (channel) judge(channel, failure, options?.signal);
+        if (channel && !isHasty(failure, options)) judge(channel, failure, options?.signal);
         if (this.tokens.renewable(options, failure) && authTries++ < CLIENT_LIMITS.authTriesMax) {
           this.tokens.forget(token);
           if (authTries > 1) await this.pause(CLIENT_LIMITS.retryPauseMs, options?.signal);
@@ -110,6 +110,12 @@ export class CallSender {
 }
 
 const deadline = () => new CallFailure(GrpcCode.DEADLINE_EXCEEDED, 'context deadline exceeded', true);
+
+/** A gateway's client chooses its timeout, so missing a short one says nothing about the member. */
+function isHasty({ code }: CallFailure, { caller, timeoutMs }: CallOptions = {}): boolean {
+  if (code !== GrpcCode.DEADLINE_EXCEEDED || caller === undefined) return false;
+  return timeoutMs !== undefined && timeoutMs < CLIENT_LIMITS.silenceMs;
+}
 
 /** Updates an endpoint's health. A member that cannot serve or misses the deadline is avoided until it answers again. */
 export function judge(channel: EndpointChannel, failure: CallFailure, signal: AbortSignal | undefined): void {
