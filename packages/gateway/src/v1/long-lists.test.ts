@@ -71,6 +71,27 @@ test('long prefixes count towards the size of a page', async () => {
   assert.ok(more && prefixes.length < 20, `${prefixes.length} prefixes`);
 });
 
+test('a page ends at its size even if one read has returned many long keys', async () => {
+  const { api, ask } = testV1({ limits: { pageBytes: 4096, sliceBytes: 4096 } });
+  const names = Array.from({ length: 40 }, (_, i) => `${10 + i}`.padEnd(1000, 'x'));
+  for (const name of names) for (const end of 'ab') await api.put({ key: utf8(`${name}/${end}`) });
+  const expected = {
+    '': names.flatMap((name) => [`${name}/a`, `${name}/b`]),
+    '&delimiter=/': names.map((name) => `${name}/`),
+  };
+  for (const [grouping, all] of Object.entries(expected)) {
+    const listed: unknown[] = [];
+    for (let from: string | undefined = ''; from !== undefined; ) {
+      const page: KeyPage = await json(ask(`/v1/kv?keysOnly=true${grouping}${from}`));
+      const entries = [...page.items.map((item) => 'key' in item && item.key), ...(page.prefixes ?? [])];
+      assert.ok(entries.length <= 5, `${entries.length} entries`);
+      listed.push(...entries);
+      from = page.nextCursor && `&cursor=${page.nextCursor}`;
+    }
+    assert.deepEqual(listed, all);
+  }
+});
+
 test('others have their turns while very long keys are looked at', async (t) => {
   const clock = new ManualClock();
   const { api, ask } = testV1({ clock });

@@ -1,5 +1,13 @@
 /** Selections of keys: `/v1/kv?prefix=`. */
-import { binaryString, fromBinaryString, prefixEnd, type Steps, slicesOf, utf8 } from '@muster/base';
+import {
+  binaryString,
+  compareBytes,
+  fromBinaryString,
+  prefixEnd,
+  type Steps,
+  slicesOf,
+  utf8,
+} from '@muster/base';
 import { type EntryResource, type KeyPage, KvError } from '@muster/contract';
 import { bytesOf } from '@muster/etcd';
 import type { CallOptions, KeyValue, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
@@ -159,7 +167,10 @@ function* etagOf(page: Page): Steps<SelectionEtag> {
     etag.add(key, modRevision);
     if (key.length > HASHED_KEY_BYTES || (i + 1) % HASHED_KEYS === 0) yield;
   }
-  for (const prefix of page.prefixes ?? []) etag.add(prefix, 0);
+  for (const [i, prefix] of (page.prefixes ?? []).entries()) {
+    etag.add(prefix, 0);
+    if (prefix.length > HASHED_KEY_BYTES || (i + 1) % HASHED_KEYS === 0) yield;
+  }
   // `more` and `count` are part of the body, and can change while the page's keys stay the same.
   etag.add(utf8(page.more ? 'more' : 'count'), page.count);
   return etag;
@@ -308,18 +319,24 @@ async function readPlain(
   for await (const slice of scan(context.api, options, limits, call)) {
     if (kvs.length === 0) count = slice.count;
     const before = bytes;
+    let { more } = slice;
     for (const kv of slice.kvs) {
+      // The size of a slice is only a guess.
+      if (bytes >= limits.pageBytes) {
+        more = true;
+        break;
+      }
       kvs.push(kv);
       bytes += kv.key.length + kv.value.length;
     }
     const full = kvs.length >= (options.limit as number) || bytes >= limits.pageBytes;
-    if (slice.more && !full) {
+    if (more && !full) {
       hold(bytes - before);
       continue;
     }
     const last = kvs.at(-1);
-    const page = { header: slice.header, revision: slice.revision, kvs, count, more: slice.more };
-    if (!slice.more || !last) return page;
+    const page = { header: slice.header, revision: slice.revision, kvs, count, more };
+    if (!more || !last) return page;
     return { ...page, next: options.descending ? last.key : keyAfter(last.key) };
   }
   throw new KvError('INTERNAL', { detail: 'a scan ended without a slice' });
@@ -357,6 +374,7 @@ async function readGrouped(
     if (!slice) throw new KvError('INTERNAL', { detail: 'a scan ended without a slice' });
     revision = slice.revision;
     const before = bytes;
+    let { more } = slice;
     next = undefined;
     for (const kv of slice.kvs) {
       looked += kv.key.length;
@@ -365,7 +383,11 @@ async function readGrouped(
         await slicesOf(context.clock).turn(call.caller);
         if (call.caller?.over) throw new KvError('CANCELED');
       }
-      if (next && binaryString(kv.key) < binaryString(next)) continue;
+      if (next && compareBytes(kv.key, next) < 0) continue;
+      if (bytes >= limits.pageBytes) {
+        more = true;
+        break;
+      }
       const text = binaryString(kv.key);
       const end = text.indexOf(mark, prefixLength);
       if (end === -1) {
@@ -380,7 +402,7 @@ async function readGrouped(
       }
     }
     const page = { header: slice.header, revision, kvs, count: kvs.length + groups.length, prefixes: groups };
-    if (!slice.more || !next) return { ...page, more: false };
+    if (!more || !next) return { ...page, more: false };
     const full = kvs.length + groups.length >= limit || bytes >= limits.pageBytes;
     if (full) return { ...page, more: true, next };
     hold(bytes - before);
