@@ -333,3 +333,23 @@ describe('the end of a connection', { timeout: 30_000 }, () => {
     assert.deepEqual([client.frames.at(-1)?.payload, client.socket.writableEnded], [OK, true]);
   });
 });
+
+it('closes the many streams of a lost connection over several turns', (t) => {
+  const turns: (() => void)[] = [];
+  const later = (work: () => void) => {
+    turns.push(work);
+    return () => {};
+  };
+  const client = open(t, { later, concurrentStreams: 1000 });
+  const requests = ids(1000).map((id) => headers(id, 0));
+  client.socket.emit('data', Buffer.concat([HTTP2_PREFACE, http2Frame(FrameType.SETTINGS, 0), ...requests]));
+  let closed = 0;
+  turns.push(() => client.connection.destroy());
+  for (const work of turns) {
+    work();
+    const before = closed;
+    closed = client.served.filter(({ stream }) => stream.closed).length;
+    assert.ok(closed - before <= 64, `${closed - before} streams in one turn`);
+  }
+  assert.equal(closed, 1000);
+});

@@ -34,6 +34,8 @@ const RESETS_REMEMBERED = 256;
 const LINGER_MS = 500;
 /** After an orderly shutdown the kernel gets this long to take those frames, which may end a large response. */
 const DRAIN_MS = 30_000;
+/** Ending a call can take 0.1 ms, and one connection can have over 100,000. */
+const CLOSED_AT_ONCE = 32;
 
 const BAD_REQUEST = encodeFields([':status', '400']);
 const HEADERS_TOO_LARGE = encodeFields([':status', '431']);
@@ -49,7 +51,7 @@ export type ConnectionOptions = {
   readonly prefaceTimeoutMs: number;
   /** Is charged for partial frames, unread request bodies and output that the kernel has not taken. */
   readonly budget: ByteBudget;
-  /** Schedules the delivery of buffered input. Thousands of streams can resume at one moment. */
+  /** Schedules work for single streams, thousands of which can resume or end at one moment. */
   readonly later: StreamHost['later'];
 };
 
@@ -59,7 +61,7 @@ type Events = {
   idle: [];
   /** The client has sent a ping, which has been acknowledged. */
   ping: [];
-  /** The connection serves nothing any more, and all its streams are closed. */
+  /** The connection serves nothing any more. If it had many streams, most are closed in later turns. */
   close: [];
 };
 
@@ -206,8 +208,20 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
     this.socket.resume();
     this.#destroyAfter(flushMs);
     this.socket.once('finish', () => this.#destroyAfter(LINGER_MS));
-    for (const stream of this.#streams.values()) stream.close();
+    this.#closeStreams();
     this.emit('close');
+  }
+
+  /** A stream counts against its limits until it is closed, so that also bounds how many can wait here. */
+  #closeStreams(): void {
+    const streams = [...this.#streams.values()];
+    for (let at = 0; at < streams.length; at += CLOSED_AT_ONCE) {
+      const close = (): void => {
+        for (const stream of streams.slice(at, at + CLOSED_AT_ONCE)) stream.close();
+      };
+      if (at === 0) close();
+      else this.later(close);
+    }
   }
 
   #destroyAfter(delayMs: number): void {

@@ -305,6 +305,34 @@ describe('calls that end early', () => {
     await rig.close();
   });
 
+  test('deadlines that pass together end their calls over several turns', async () => {
+    const clock = new ManualClock();
+    let spentMs = 0;
+    const nowMs = clock.nowMs.bind(clock);
+    clock.nowMs = () => nowMs() + spentMs;
+    const turns: (() => void)[] = [];
+    clock.defer = (work) => void turns.push(work);
+    const opened = deferred<void>();
+    let open = 0;
+    const observer = {
+      grpcStarted: () => void (++open === 20 && opened.resolve()),
+      grpcHandled() {
+        open--;
+        spentMs++;
+      },
+    };
+    const rig = await startGrpc({ clock, observer });
+    for (let i = 0; i < 20; i++) new RawCall(rig.session, METHODS.watch.path, { 'grpc-timeout': '1S' });
+    await opened.promise;
+    clock.advance(1000);
+    const openAtFirst = open;
+    for (const work of turns) work();
+    const openAtLast = open;
+    await rig.close();
+    assert.ok(openAtFirst >= 15, `${20 - openAtFirst} calls of 1 ms each ended in one turn`);
+    assert.equal(openAtLast, 0);
+  });
+
   test('a client that gives up tells who answers', async () => {
     const { concurrency, aborted, started } = blocked();
     const codes: number[] = [];

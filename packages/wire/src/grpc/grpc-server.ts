@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { ByteBudget, type Clock, headerCharge, Shares } from '@muster/base';
+import { ByteBudget, type Clock, headerCharge, LoopTurns, Shares } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import {
   createRoutes,
@@ -72,6 +72,7 @@ export class GrpcServer implements GrpcHandler {
       epoch: options.epoch ?? (() => undefined),
       calls: new Set(),
       shares: new Shares(all.calls),
+      expiries: new LoopTurns(clock),
       onFault: (error, call) => log?.warn({ call, error: reasonOf(error) }, 'a gRPC call failed'),
     };
     const backend = {

@@ -1,4 +1,4 @@
-import type { BudgetShare, ByteBudget, Clock, Shares, Timer } from '@muster/base';
+import type { BudgetShare, ByteBudget, Clock, LoopTurns, Shares, Timer } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import { evicted, FRAME_BYTES, type GrpcObserver, GrpcStatus, type Method, statusOf } from '@muster/etcd';
 import type { Caller, CallOptions } from '@muster/kv';
@@ -22,6 +22,8 @@ export type CallHost = {
   readonly calls: Set<ServerCall>;
   /** Counts the open calls per client address. */
   readonly shares: Shares;
+  /** Paces the ends of calls, because a client can give all of them the same deadline. */
+  readonly expiries: LoopTurns;
   /** Receives failures of the server itself: a bug, a storage error, a full disk. */
   readonly onFault: (error: KvError, path: string) => void;
 };
@@ -72,7 +74,9 @@ export abstract class ServerCall implements Caller, StreamListener {
     connection.callOpened();
     host.observer?.grpcStarted(method, clientVersion);
     if (options.timeoutMs !== undefined) {
-      this.#deadline = host.clock.schedule(options.timeoutMs, () => this.#expire());
+      this.#deadline = host.clock.schedule(options.timeoutMs, () =>
+        host.expiries.begin(connection.holder, () => this.#expire()),
+      );
     }
     host.calls.add(this);
     host.shares.take(connection.source);
