@@ -312,3 +312,21 @@ test('a client may ask for progress for hours while its watch waits for a future
     ask();
   }
 });
+
+test('a stream with very many watches cancels them over several turns when it closes', async () => {
+  const clock = new TickingClock();
+  const count = 5000;
+  let canceled = 0;
+  const api = { watch: () => ({ cancel: () => canceled++ }) };
+  const create = { type: 'create', watch: { key: utf8('k') }, watchId: 0n, fragment: false };
+  const session = new WatchStreamSession(
+    { api, clock, watchesPerStream: count } as unknown as Backend,
+    { ...PROTOBUF_FRAMES, decode: () => create as never },
+    { options: {}, send: () => true, end: assert.ifError, resumeInput() {}, retain: () => true },
+  );
+  for (let i = 0; i < count; i++) session.message(new Uint8Array());
+  session.close();
+  assert.ok(canceled < count / 2, `${canceled} at once`);
+  for (const turn of clock.turns) await turn();
+  assert.equal(canceled, count);
+});

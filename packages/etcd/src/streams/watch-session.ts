@@ -1,4 +1,4 @@
-import { IntegerMap, keyCharge, type Steps, slicesOf, WaitingLine } from '@muster/base';
+import { IntegerMap, keyCharge, runSteps, type Steps, slicesOf, WaitingLine } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
 import type { Encoding } from '../encoding.ts';
@@ -9,6 +9,9 @@ import type { Backend } from '../routes.ts';
 import { statusOf, tooManyRequests } from '../status.ts';
 import { ProgressHold } from './progress-hold.ts';
 import type { CallStream, StreamSession } from './session.ts';
+
+/** A stream that closes cancels this many of its watches in one step. 90,000 took 0.7 s. */
+const CANCELS_PER_STEP = 256;
 
 type Watcher = {
   readonly id: bigint;
@@ -132,7 +135,12 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
 
   close(): void {
     this.#closed = true;
-    for (const watcher of this.#watchers.values()) watcher.handle?.cancel();
+    const watchers = [...this.#watchers.values()];
+    if (watchers.length <= CANCELS_PER_STEP) runSteps(cancelAll(watchers));
+    else {
+      const owner = { address: this.#options.source, connection: this };
+      void slicesOf(this.#backend.clock).run(cancelAll(watchers), owner);
+    }
     this.#watchers.clear();
     this.#unasked.clear();
     this.#stalled.clear();
@@ -473,4 +481,11 @@ function detached(request: WatchRequest): WatchRequest {
     ...(rangeEnd && { rangeEnd: new Uint8Array(rangeEnd) }),
     ...(filters && { filters: [...new Set(filters)] }),
   };
+}
+
+function* cancelAll(watchers: readonly Watcher[]): Steps<void> {
+  for (const [i, { handle }] of watchers.entries()) {
+    if (i > 0 && i % CANCELS_PER_STEP === 0) yield;
+    handle?.cancel();
+  }
 }
