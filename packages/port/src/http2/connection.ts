@@ -273,7 +273,8 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
       clearTimeout(this.#deadline);
     }
     this.#blocks.checkOrder(frame);
-    this.#control.count(frame, this.#streams.size, this.#streams.get(frame.streamId)?.openedMs);
+    const reset = frame.type === FrameType.RST_STREAM ? this.#streams.get(frame.streamId) : undefined;
+    this.#control.count(frame, this.#streams.size, reset?.openedMs);
     this.#dispatch(frame);
     return !this.#isGone;
   }

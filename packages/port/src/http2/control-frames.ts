@@ -38,7 +38,7 @@ export class ControlFrames {
 
   /**
    * Counts any frame that neither starts a request nor carries its data. Throws `ConnectionError` beyond the limit.
-   * `openedMs` is when the frame's stream was opened, if it is open.
+   * `openedMs` is when the frame's stream was opened, if it is open. It is needed only for a reset.
    */
   count({ type, flags, payload }: Frame, openStreams: number, openedMs?: number): void {
     if (type === FrameType.HEADERS) return;
