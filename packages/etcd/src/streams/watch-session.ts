@@ -10,7 +10,7 @@ import { statusOf, tooManyRequests } from '../status.ts';
 import { ProgressHold } from './progress-hold.ts';
 import type { CallStream, StreamSession } from './session.ts';
 
-/** A stream that closes cancels this many of its watches in one step. 90,000 took 0.7 s. */
+/** A stream that closes cancels this many of its watches in one step. 180,000 at once took 0.7 s. */
 const CANCELS_PER_STEP = 256;
 
 type Watcher = {
