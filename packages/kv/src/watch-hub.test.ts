@@ -685,3 +685,9 @@ test('a crowd of ranges that cannot be thinned does not make every write visit a
   world.settle();
   assert.equal(world.hub.stats().watchers, 14);
 });
+
+test('a refused watch does not count as a watcher while its refusal is on the way', () => {
+  const { hub } = new World();
+  hub.refuse(() => true, 'no');
+  assert.equal(hub.stats().watchers, 0);
+});

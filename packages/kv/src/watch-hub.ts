@@ -28,6 +28,7 @@ export type WatchHubOptions = {
 };
 
 export type WatchStats = {
+  /** The number of watchers, without those that were refused. */
   readonly watchers: number;
   /** The number of watchers behind the newest revision, whether or not their sinks are full. */
   readonly slowWatchers: number;
@@ -247,14 +248,15 @@ export class WatchHub implements WatcherOwner, Audience {
   }
 
   stats(): WatchStats {
-    const count = { slow: 0, stalled: 0, future: 0 };
+    const count = { all: 0, slow: 0, stalled: 0, future: 0 };
     for (const watcher of this.#watchers) {
+      if (watcher.group) count.all++;
       if (watcher.state === 'future') count.future++;
       if (watcher.state === 'stalled') count.stalled++;
       if (watcher.state === 'stalled' || watcher.state === 'lagging') count.slow++;
     }
     return {
-      watchers: this.#watchers.size,
+      watchers: count.all,
       slowWatchers: count.slow,
       stalledWatchers: count.stalled,
       futureWatchers: count.future,
