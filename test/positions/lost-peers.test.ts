@@ -55,6 +55,17 @@ async function watchersAt(url: string): Promise<number> {
   return Number(/^etcd_debugging_mvcc_watcher_total (\d+)/m.exec(metrics)?.[1]);
 }
 
+/** Returns a watch through a gateway that the member at `url` serves, beside the one that it serves already. */
+async function watchThrough(client: Client, url: string): Promise<ReturnType<Client['watch']>> {
+  for (;;) {
+    const watch = client.watch('k/', { snapshot: false });
+    await watch.ready;
+    if ((await watchersAt(url)) === 2) return watch;
+    // The gateway had learned of the other members already, and chose one of them.
+    await watch.close();
+  }
+}
+
 /** What a stream has said when the server ends it. */
 const wholeStream = async (url: string, accept: string): Promise<string> =>
   (await fetch(`${url}/v1/watch?prefix=k/`, { headers: { accept } })).text();
@@ -91,21 +102,23 @@ test('watches there end with a reason, and clients go on at another member with 
   await gateway.start();
   const behind = connect({ endpoints: [gateway.url] });
   clients = [sdk, behind];
-  const upstream = behind.watch('k/', { snapshot: false });
-  await upstream.ready;
+  const upstream = await watchThrough(behind, alone);
   const writer = connect({ endpoints: others });
   clients = [...clients, writer];
   try {
     const cursor = (await fetch(`${alone}/v1/kv/none`)).headers.get('x-store-cursor');
-    const watchers = await watchersAt(alone);
-    const told = Promise.all([
+    const streams = [
       wholeStream(alone, 'text/event-stream'),
       wholeStream(alone, '*/*'),
       fetch(`${alone}/v1/kv?prefix=none/&wait=60s&since=${cursor}`).then((response) => response.text()),
       firstEnd(alone).then((frame) => JSON.stringify(frame)),
-    ]);
+    ];
+    let early: unknown;
+    void Promise.race(streams)
+      .catch(String)
+      .then((text) => (early = text));
     // A watch that is still opening when its member is cut off times out instead.
-    while ((await watchersAt(alone)) < watchers + 4);
+    while ((await watchersAt(alone)) < 2 + streams.length) assert.equal(early, undefined);
     await writer.kv.put('k/0', '0');
     await isolate(alone);
     for (let i = 1; i < 20; i++) await writer.kv.put(`k/${i}`, String(i));
@@ -118,7 +131,7 @@ test('watches there end with a reason, and clients go on at another member with 
       }
       assert.deepEqual(seen, wanted);
     }
-    const [sse, ndjson, poll, socket] = await told;
+    const [sse, ndjson, poll, socket] = await Promise.all(streams);
     for (const text of [sse, ndjson, poll, socket]) {
       assert.match(text as string, /"code":"NO_LEADER".*"retryable":true/);
       assert.match(text as string, /try another member/);
