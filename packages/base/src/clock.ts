@@ -32,7 +32,7 @@ export function longTimers<Handle>(
         }, TIMEOUT_MS_MAX);
       };
       // Round up: platforms truncate fractions, and a timer must not fire before its deadline.
-      const timer: LongTimer = { cancelled: false, handle: wait(Math.ceil(delayMs)) };
+      const timer: LongTimer = { cancelled: false, handle: wait(Math.max(0, Math.ceil(delayMs))) };
       return timer;
     },
     cancel(timer) {
