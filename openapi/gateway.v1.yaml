@@ -826,6 +826,10 @@ paths:
       description: |
         An override stays until it is cleared. For unregistered instances, only the newest 100 per service are kept.
       parameters:
+        - name: service
+          in: query
+          description: Lists this service alone, which needs the right to read only its keys.
+          schema: { $ref: "#/components/schemas/ServiceName" }
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/consistency"
         - $ref: "#/components/parameters/namespace"

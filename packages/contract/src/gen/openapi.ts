@@ -2313,6 +2313,8 @@ export interface operations {
     listOverrides: {
         parameters: {
             query?: {
+                /** @description Lists this service alone, which needs the right to read only its keys. */
+                service?: components["schemas"]["ServiceName"];
                 /** @description Namespace of services. */
                 ns?: components["parameters"]["ns"];
                 /** @description `serializable` reads the member's local state, which may be stale. */

@@ -300,6 +300,22 @@ test('what an operator decided outlives a pause of the instance, until it is tak
   assert.equal((await list())[0]?.status, 'up');
 });
 
+test('the overrides of one service are listed without reading those of others', async (t) => {
+  const { ask, api } = registry();
+  for (const service of ['orders', 'orders2']) {
+    await ask(`/v1/services/${service}/instances/a`, putJson({}));
+    await ask(`/v1/services/${service}/instances/a`, putJson({ weight: 0 }, 'PATCH'));
+  }
+  const range = t.mock.method(api, 'range');
+  const { overrides } = await json<OverrideList>(ask('/v1/overrides?service=orders'));
+  assert.deepEqual(
+    overrides.map(({ service }) => service),
+    ['orders'],
+  );
+  const read = await Promise.all(range.mock.calls.map(({ result }) => result));
+  assert.equal(read.flatMap((response) => response?.kvs).length, 2);
+});
+
 test('of instances that are gone for good so many overrides are kept, the newest', async () => {
   const { put, ask, at } = registry();
   await put('stays', {});

@@ -290,7 +290,7 @@ export async function listOverrides(
 ): Promise<Response> {
   const ns = namespaceOf(request);
   const serializable = request.query.consistency === 'serializable';
-  const span = serviceSpan(ns, '*');
+  const span = serviceSpan(ns, request.query.service ?? '*');
   /** Maps each registered instance to the override in its document. */
   const registered = new Map<string, InstanceOverride | undefined>();
   const overrides: OverrideList['overrides'] = [];
