@@ -168,6 +168,7 @@ export const ERRORS = {
   INSTANCE_EXPIRED: row('instance expired', G.NOT_FOUND, 404),
   NO_INSTANCE: row('no instance', G.UNAVAILABLE, 503, true),
   UNAVAILABLE: row('the cluster cannot be reached', G.UNAVAILABLE, 503, true),
+  READ_OVERTAKEN: row('compactions keep overtaking the read', G.ABORTED, 503, true),
   DISK_FULL: row(
     'etcdserver: the disk is full: writes are refused until space is free again',
     G.RESOURCE_EXHAUSTED,

@@ -63,7 +63,7 @@ export type GatewayLimits = {
   readonly casAttempts: number;
   /** A `coalesce: key` subscription that is further behind than this gets a snapshot instead of history. */
   readonly replayRevisions: number;
-  /** Attempts at a watch's snapshot, which starts over when a compaction overtakes it. */
+  /** Attempts at a listing or at a watch's snapshot, which starts over when a compaction overtakes it. */
   readonly snapshotAttempts: number;
   /** The interval at which the cluster's state is polled while a client watches it. */
   readonly clusterPollMs: number;

@@ -75,10 +75,11 @@ async function holdFrom(
   );
   let last = first;
   /** Returns the response if the selection has changed. It has its own function so that nothing else outlives it. */
-  const lookAgain = async (): Promise<Response | undefined> => {
+  const lookAgain = async (isSure: boolean): Promise<Response | undefined> => {
     const look = await request.look();
+    const mayDiffer = isSure || look.etag !== last.etag;
     last = withoutBody(look);
-    return changed(look) ? look.respond() : undefined;
+    return mayDiffer && changed(look) ? look.respond() : undefined;
   };
   const nextChange = () => {
     // What the last look has read is not kept.
@@ -86,11 +87,11 @@ async function holdFrom(
     return change.next();
   };
   try {
-    while ((await nextChange()) === 'changed') {
+    for (let news = await nextChange(); news !== 'timeout'; news = await nextChange()) {
       // One write may wake thousands of polls.
       const slices = slicesOf(context.clock);
       if (slices.spent) await slices.turn(request.call.caller);
-      const response = await lookAgain();
+      const response = await lookAgain(news === 'changed');
       if (response !== undefined) return response;
     }
     if (last.respondMissing) return last.respondMissing();
@@ -121,19 +122,22 @@ function notModified(context: V1Context, look: Seen, waitedSeconds?: number): Re
  */
 class NextChange {
   readonly #context: V1Context;
-  readonly #handle: WatchHandle;
+  readonly #watch: (startRevision: number) => WatchHandle;
+  #handle: WatchHandle;
   #timer: Timer;
   readonly #signal: AbortSignal | undefined;
   readonly #forget: () => void;
   hasReadHistory: boolean;
   #isOverdue = false;
   #dirty = false;
+  /** After a compaction has ended the watch, a new one begins at the present, where none can overtake it. */
+  #gap: 'open' | 'closing' | 'closed' | undefined;
   #ended: 'timeout' | KvError | undefined;
   #wake = () => {};
 
   constructor(
     context: V1Context,
-    { span, call, signal }: Pick<Conditional, 'span' | 'call' | 'signal'>,
+    { span, call, signal, since }: Pick<Conditional, 'span' | 'call' | 'signal' | 'since'>,
     history: { readonly after: number; readonly upTo: number },
     deadlineMs: number,
   ) {
@@ -148,15 +152,17 @@ class NextChange {
         if (!this.hasReadHistory) this.#handle.requestProgress();
         else if (this.#isOverdue) this.#end('timeout');
       }
-      if (response.type === 'canceled') this.#end(cancelReason(response.compactRevision, response.reason));
+      if (response.type === 'created' && this.#gap === 'closing') this.#noteGap('closed');
+      if (response.type === 'canceled') {
+        if (response.compactRevision > 0 && !since) this.#noteGap('open');
+        else this.#end(cancelReason(response.compactRevision, response.reason));
+      }
       // One batch sets the bit, so the watch is paused instead of reading more history.
       return response.type !== 'events';
     };
-    this.#handle = context.api.watch(
-      { ...span, startRevision: history.after + 1 },
-      take,
-      context.watchCall(call),
-    );
+    this.#watch = (startRevision) =>
+      context.api.watch({ ...span, startRevision }, take, context.watchCall(call));
+    this.#handle = this.#watch(history.after + 1);
     if (!this.hasReadHistory) this.#handle.requestProgress();
     const { clock, limits } = context;
     this.#timer = clock.schedule(deadlineMs - clock.nowMs(), () => {
@@ -170,9 +176,17 @@ class NextChange {
     if (this.#signal?.aborted) this.#onAbort();
   }
 
-  /** Yields `changed` at least once after every change, and `timeout` at the deadline or on disconnect. */
-  async next(): Promise<'changed' | 'timeout'> {
-    if (!this.#dirty && this.#ended === undefined) {
+  /**
+   * Yields `changed` at least once after every change, `unknown` if a compaction may have hidden one, and `timeout` at
+   * the deadline or on disconnect.
+   */
+  async next(): Promise<'changed' | 'unknown' | 'timeout'> {
+    while (!this.#dirty && this.#ended === undefined && this.#gap !== 'closed') {
+      if (this.#gap === 'open') {
+        this.#gap = 'closing';
+        this.#handle = this.#watch(0);
+        continue;
+      }
       const { promise, resolve } = deferred<void>();
       this.#wake = resolve;
       await promise;
@@ -183,7 +197,9 @@ class NextChange {
       return 'changed';
     }
     if (this.#ended instanceof KvError) throw this.#ended;
-    return 'timeout';
+    if (this.#ended) return 'timeout';
+    this.#gap = undefined;
+    return 'unknown';
   }
 
   close(): void {
@@ -197,6 +213,11 @@ class NextChange {
 
   #note(): void {
     this.#dirty = true;
+    this.#wake();
+  }
+
+  #noteGap(gap: 'open' | 'closed'): void {
+    this.#gap = gap;
     this.#wake();
   }
 

@@ -12,7 +12,7 @@ import {
   overrideName,
   serviceSpan,
 } from './instances.ts';
-import { scanEach } from './scan.ts';
+import { scanEach, startingOver } from './scan.ts';
 
 /**
  * Overrides kept per service for unregistered instances. A service with new ids at each start leaves one behind for
@@ -72,9 +72,11 @@ export async function forgetOverride(
   return isDone ? header : undefined;
 }
 
-/** Deletes the oldest overrides of unregistered instances beyond `UNREGISTERED_MAX`. */
-export async function pruneOverrides(context: V1Context, of: InstanceId, call: CallOptions): Promise<void> {
-  const { ns, service } = of;
+async function leftovers(
+  context: V1Context,
+  { ns, service }: InstanceId,
+  call: CallOptions,
+): Promise<Leftover[]> {
   const registered = new Set<string>();
   const left: Leftover[] = [];
   // An instance's key sorts before its override's key.
@@ -90,6 +92,13 @@ export async function pruneOverrides(context: V1Context, of: InstanceId, call: C
       return false;
     },
   );
+  return left;
+}
+
+/** Deletes the oldest overrides of unregistered instances beyond `UNREGISTERED_MAX`. */
+export async function pruneOverrides(context: V1Context, of: InstanceId, call: CallOptions): Promise<void> {
+  const { ns, service } = of;
+  const left = await startingOver(context.limits, () => leftovers(context, of, call));
   if (left.length <= UNREGISTERED_MAX) return;
   const newestFirst = await context.inSlices(
     call,

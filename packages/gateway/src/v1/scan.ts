@@ -6,6 +6,9 @@ import type { Caller, CallOptions, EtcdApi, KeyValue, RangeRequest, ResponseHead
 import type { GatewayLimits } from '../limits.ts';
 import { type KeySpan, keyAfter } from './keys.ts';
 
+/** The entries that have been read so far. Their average size decides how many the next slice asks for. */
+export type Sample = { items: number; bytes: number };
+
 type ScanOptions = {
   readonly span: KeySpan;
   /** If 0 or absent, the scan stays at the revision of its first slice. */
@@ -18,6 +21,8 @@ type ScanOptions = {
   readonly limit?: number;
   /** Counts the span's keys with the first slice, which costs more than reading the slice. */
   readonly counted?: boolean;
+  /** What earlier scans of the same keys have read. This scan adds to it. */
+  readonly sample?: Sample;
 };
 
 export type Slice = {
@@ -43,17 +48,17 @@ export function scan(
   let { key, rangeEnd } = options.span;
   let revision = options.revision ?? 0;
   let left = options.limit ?? Number.POSITIVE_INFINITY;
-  let items = 0;
-  let bytes = 0;
+  const { sample = { items: 0, bytes: 0 } } = options;
+  let counts = options.counted === true;
   let isDone = false;
   const read = async (): Promise<Slice> => {
-    const size = options.keysOnly ? limits.scanItems : sliceItems(items, bytes, limits);
+    const size = options.keysOnly ? limits.scanItems : sliceItems(sample, limits);
     const request: RangeRequest = {
       key,
       ...(rangeEnd === undefined ? {} : { rangeEnd }),
       revision,
       limit: Math.min(size, left),
-      ...(options.counted && items === 0 ? {} : { uncounted: true }),
+      ...(counts ? {} : { uncounted: true }),
       ...(options.keysOnly ? { keysOnly: true } : {}),
       ...(options.serializable ? { serializable: true } : {}),
       ...(options.descending ? { sortOrder: 'descend', sortTarget: 'key' } : {}),
@@ -61,9 +66,10 @@ export function scan(
     };
     const { header, kvs, more, count } = await api.range(request, call);
     if (revision === 0) revision = header.revision ?? 0;
-    items += kvs.length;
+    counts = false;
+    sample.items += kvs.length;
     left -= kvs.length;
-    for (const kv of kvs) bytes += kv.key.length + kv.value.length;
+    for (const kv of kvs) sample.bytes += kv.key.length + kv.value.length;
     const last = kvs.at(-1);
     if (!more || !last || left <= 0) isDone = true;
     else if (options.descending) rangeEnd = last.key;
@@ -78,10 +84,34 @@ export function scan(
   };
 }
 
-function sliceItems(items: number, bytes: number, limits: GatewayLimits): number {
+function sliceItems({ items, bytes }: Sample, limits: GatewayLimits): number {
   if (items === 0) return limits.sliceItemsFirst;
   const fitting = Math.floor(limits.sliceBytes / Math.max(1, bytes / items));
   return Math.max(1, Math.min(limits.scanItems, fitting));
+}
+
+/**
+ * Runs a read of the current state that takes several calls at one revision. The client did not choose that revision, so
+ * the read starts over if a compaction passes it. With the sample, later attempts need no small first slice, and most take
+ * one call, which nothing can overtake. Throws READ_OVERTAKEN after `snapshotAttempts`.
+ */
+export async function startingOver<T>(
+  { snapshotAttempts }: GatewayLimits,
+  read: (sample: Sample) => Promise<T>,
+): Promise<T> {
+  const sample = { items: 0, bytes: 0 };
+  for (let attempt = 0; attempt < snapshotAttempts; attempt++) {
+    try {
+      return await read(sample);
+    } catch (error) {
+      if (KvError.from(error).code !== 'COMPACTED') throw error;
+    }
+  }
+  throw new KvError('READ_OVERTAKEN', {
+    detail:
+      `a compaction overtook each of ${snapshotAttempts} attempts to read the selection at one revision: try again, ` +
+      'select fewer keys, or keep more history (compact to an older revision, or raise --auto-compaction-retention)',
+  });
 }
 
 type Seen = { readonly header: ResponseHeader; readonly revision: number };

@@ -43,7 +43,7 @@ import { answerConditional, type Look } from '../long-poll.ts';
 import { refusePreconditions } from '../preconditions.ts';
 import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
-import { gathering, LOOKED_BYTES, scan } from '../scan.ts';
+import { gathering, LOOKED_BYTES, type Sample, scan, startingOver } from '../scan.ts';
 import { deleteKey, getKey, PREV } from './kv.ts';
 import { longPollOf } from './waits.ts';
 
@@ -56,7 +56,9 @@ export async function listKeys(context: V1Context, request: ListRequest): Promis
   if (key) return getKey(context, request, key);
   checkCombination(query);
   const cursor = query.cursor === undefined ? undefined : parseCursor(query.cursor);
-  const read = () => look(context, request, span, cursor);
+  const attempt = (sample: Sample) => look(context, request, span, cursor, sample);
+  const isCurrent = cursor === undefined && !query.at;
+  const read = () => (isCurrent ? startingOver(context.limits, attempt) : attempt({ items: 0, bytes: 0 }));
   return answerConditional(context, { span, look: read, ...longPollOf(request) });
 }
 
@@ -133,10 +135,11 @@ async function look(
   request: ListRequest,
   span: Required<KeySpan>,
   cursor: Cursor | undefined,
+  sample: Sample,
 ): Promise<Look> {
   const isLocal = request.query.consistency === 'serializable';
   const page = await context.readAt(isLocal, request.call, (serializable, call) => {
-    const how = { serializable, call };
+    const how = { serializable, call, sample };
     return cursor
       ? readNextPage(context, request, span, cursor, how)
       : readPage(context, request, span, undefined, how);
@@ -226,7 +229,7 @@ function nextUrl(request: ListRequest, cursor: string): string {
   return `${request.url.path}?${[...kept, `cursor=${cursor}`].join('&')}`;
 }
 
-type How = { readonly serializable: boolean; readonly call: CallOptions };
+type How = { readonly serializable: boolean; readonly call: CallOptions; readonly sample: Sample };
 
 /** A cursor from another store is reported as FOREIGN_EPOCH, whether or not its revision is readable here. */
 async function readNextPage(
@@ -253,7 +256,7 @@ async function readPage(
   request: ListRequest,
   span: Required<KeySpan>,
   cursor: Cursor | undefined,
-  { serializable, call }: How,
+  { serializable, call, sample }: How,
 ): Promise<Page> {
   const { query } = request;
   const descending = query.order === 'desc';
@@ -289,6 +292,7 @@ async function readPage(
     serializable,
     keysOnly: query.keysOnly === true,
     descending,
+    sample,
     ...filter,
   };
   return gathering(context.budget, call, (charged, keep) => {
@@ -342,6 +346,11 @@ async function readPlain(
   throw new KvError('INTERNAL', { detail: 'a scan ended without a slice' });
 }
 
+/** A slice asks for at most this many keys for each key or group that the slice before it added to the page. */
+const KEYS_PER_ENTRY = 32;
+/** After a compaction has overtaken a page, few calls matter more, so this many slices are exempt from that. */
+const FULL_SLICES = 8;
+
 /** Skips the rest of each group after its first key, so the cost depends on the size of the response. */
 async function readGrouped(
   context: V1Context,
@@ -361,13 +370,15 @@ async function readGrouped(
   let bytes = 0;
   let looked = 0;
   let next: Uint8Array | undefined;
+  let most = limit;
+  const fullSlices = options.sample?.items ? FULL_SLICES : 0;
   for (let calls = 0; ; calls++) {
     if (calls > limits.scanItemsTotal)
       throw new KvError('UNPROCESSABLE', { detail: 'too many keys: use a longer prefix' });
     const left = limit - kvs.length - groups.length;
     const { value: slice } = await scan(
       context.api,
-      { ...options, span: at, revision, limit: left },
+      { ...options, span: at, revision, limit: Math.min(left, most) },
       limits,
       call,
     ).next();
@@ -407,5 +418,6 @@ async function readGrouped(
     if (full) return { ...page, more: true, next };
     hold(bytes - before);
     at = { ...at, key: next };
+    if (calls + 1 >= fullSlices) most = KEYS_PER_ENTRY * (left - (limit - page.count));
   }
 }

@@ -33,14 +33,13 @@ import {
   overrideName,
   serviceSpan,
 } from '../instances.ts';
-import type { KeySpan } from '../keys.ts';
 import { jsonOfParts, jsonParts, later, laterEach, SharedParts } from '../long-json.ts';
 import { answerConditional, type Look } from '../long-poll.ts';
 import { preconditionsOf } from '../preconditions.ts';
 import { noSuchInstance, type Registered, type Registry } from '../registry.ts';
 import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
-import { decodedBytes, scanEach } from '../scan.ts';
+import { decodedBytes, type Sample, scanEach, startingOver } from '../scan.ts';
 import { longPollOf } from './waits.ts';
 
 /** A pick keeps this much of the documents that it has read, so that it rarely has to read its choice again. */
@@ -71,15 +70,21 @@ function filterOf(query: Readonly<Record<string, unknown>>): InstanceFilter {
   return { ...picked, ...(Object.keys(metadata).length > 0 ? { metadata } : {}) };
 }
 
-/** Concurrent requests with the same query and token share one call of `list`. */
+/** Concurrent requests with the same query and token share one read. `lister` is called for each attempt at it. */
 async function answerListing(
   context: V1Context,
   request: V1Request<'listServices'> | V1Request<'listInstances'>,
   service: string,
-  list: (call: CallOptions) => Promise<Listing>,
+  lister: () => Lister,
 ): Promise<Response> {
   const { ns: _, since: __, wait: ___, ...asked } = request.query as Readonly<Record<string, unknown>>;
   const ns = namespaceOf(request);
+  const span = serviceSpan(ns, service);
+  const serializable = request.query.consistency === 'serializable';
+  const list = (call: CallOptions) =>
+    startingOver(context.limits, (sample) =>
+      readListing(context, { span, serializable, sample }, call, lister()),
+    );
   const look = async (): Promise<Look> => {
     const listing = await readShared(context, ['list', ns, service, asked], request.call, list);
     const { header, revision, etag } = listing;
@@ -92,7 +97,7 @@ async function answerListing(
     };
     return { header, etag, respond };
   };
-  return answerConditional(context, { span: serviceSpan(ns, service), look, ...longPollOf(request) });
+  return answerConditional(context, { span, look, ...longPollOf(request) });
 }
 
 type Position = Pick<ServiceList, 'revision' | 'cursor'>;
@@ -118,15 +123,14 @@ type Lister = {
 
 async function readListing(
   context: V1Context,
-  span: Required<KeySpan>,
-  serializable: boolean,
+  options: Parameters<typeof scanEach>[1],
   call: CallOptions,
   { see, keeps, body }: Lister,
 ): Promise<Listing> {
   const tag = new SelectionEtag();
   let heldBytes = 0;
   let unchargedBytes = 0;
-  const { header, revision } = await scanEach(context, { span, serializable }, call, (kv) => {
+  const { header, revision } = await scanEach(context, options, call, (kv) => {
     if (!see(kv)) return false;
     tag.add(kv.key, kv.modRevision);
     heldBytes += kv.key.length + kv.value.length;
@@ -147,8 +151,7 @@ async function readListing(
 
 export function listServices(context: V1Context, request: V1Request<'listServices'>): Promise<Response> {
   const ns = namespaceOf(request);
-  const serializable = request.query.consistency === 'serializable';
-  return answerListing(context, request, '*', (call) => {
+  return answerListing(context, request, '*', () => {
     const services = new Map<string, ServiceSummary>();
     const see = (kv: KeyValue): boolean => {
       const instance = instanceOf(kv, ns);
@@ -162,7 +165,7 @@ export function listServices(context: V1Context, request: V1Request<'listService
         (summary) => summary,
       ),
     });
-    return readListing(context, serviceSpan(ns, '*'), serializable, call, { see, keeps: false, body });
+    return { see, keeps: false, body };
   });
 }
 
@@ -180,9 +183,8 @@ export function listInstances(context: V1Context, request: V1Request<'listInstan
   const ns = namespaceOf(request);
   const service = request.path('name');
   const filter = filterOf(request.query);
-  const serializable = request.query.consistency === 'serializable';
   const limit = request.query.limit ?? Number.POSITIVE_INFINITY;
-  return answerListing(context, request, service, (call) => {
+  return answerListing(context, request, service, () => {
     const instances: Instance[] = [];
     const see = (kv: KeyValue): boolean => {
       const instance = instances.length < limit ? instanceOf(kv, ns) : undefined;
@@ -195,7 +197,7 @@ export function listInstances(context: V1Context, request: V1Request<'listInstan
       ...position,
       instances: laterEach(instances, (instance) => instance),
     });
-    return readListing(context, serviceSpan(ns, service), serializable, call, { see, keeps: true, body });
+    return { see, keeps: true, body };
   });
 }
 
@@ -284,9 +286,14 @@ export async function deleteInstance(
   return new Response(null, { status: 204, headers: storeHeaders(context, header) });
 }
 
-export async function listOverrides(
+export function listOverrides(context: V1Context, request: V1Request<'listOverrides'>): Promise<Response> {
+  return startingOver(context.limits, (sample) => readOverrides(context, request, sample));
+}
+
+async function readOverrides(
   context: V1Context,
   request: V1Request<'listOverrides'>,
+  sample: Sample,
 ): Promise<Response> {
   const ns = namespaceOf(request);
   const serializable = request.query.consistency === 'serializable';
@@ -298,7 +305,7 @@ export async function listOverrides(
   // An instance's key sorts before its override's key.
   const found = await scanEach(
     context,
-    { span, serializable },
+    { span, serializable, sample },
     request.call,
     ({ key, value, modRevision }) => {
       const instance = instanceName(key, ns);
@@ -333,21 +340,23 @@ function isToCall({ health, weight, url, address }: Instance): boolean {
 }
 
 /** Picks at random by weight, for clients such as shell scripts that keep no state to balance with. */
-export async function pickInstance(
-  context: V1Context,
-  request: V1Request<'pickInstance'>,
-): Promise<Response> {
+export function pickInstance(context: V1Context, request: V1Request<'pickInstance'>): Promise<Response> {
+  // The shared scan starts over by itself. This is for the second read of a choice that was not kept.
+  return startingOver(context.limits, () => pick(context, request));
+}
+
+async function pick(context: V1Context, request: V1Request<'pickInstance'>): Promise<Response> {
   const ns = namespaceOf(request);
   const service = request.path('name');
   const serializable = request.query.consistency === 'serializable';
   const span = serviceSpan(ns, service);
   const filter: InstanceFilter = { ...filterOf(request.query), status: ['up'] };
   const subject = ['pick', ns, service, filter, serializable];
-  const { header, revision, choices } = await readShared(context, subject, request.call, async (call) => {
+  const readChoices = async (call: CallOptions, sample: Sample) => {
     // Each choice has the sum of the weights up to its own. Documents may be large, so only the first ones are kept.
     const choices: { readonly id: string; readonly upTo: number; readonly kv: KeyValue | undefined }[] = [];
     let bytes = 0;
-    const seen = await scanEach(context, { span, serializable }, call, (kv) => {
+    const seen = await scanEach(context, { span, serializable, sample }, call, (kv) => {
       const instance = instanceOf(kv, ns);
       if (!instance || !matchesFilter(instance, filter) || !isToCall(instance)) return false;
       const upTo = (choices.at(-1)?.upTo ?? 0) + instance.weight;
@@ -356,7 +365,10 @@ export async function pickInstance(
       return keeps;
     });
     return { ...seen, choices };
-  });
+  };
+  const { header, revision, choices } = await readShared(context, subject, request.call, (call) =>
+    startingOver(context.limits, (sample) => readChoices(call, sample)),
+  );
   const drawn = context.prng.float() * (choices.at(-1)?.upTo ?? 0);
   const picked = choices.find(({ upTo }) => drawn <= upTo);
   const headers = storeHeaders(context, header);

@@ -23,7 +23,7 @@ import { streamCaller } from '../../middleware/http-caller.ts';
 import { revisionOf, type V1Context } from '../context.ts';
 import { type Cursor, formatCursor } from '../cursors.ts';
 import { cancelReason } from '../long-poll.ts';
-import { type Slice, scan } from '../scan.ts';
+import { type Sample, type Slice, scan, startingOver } from '../scan.ts';
 import { type BatchEncoding, type EncodedRevision, encodingOf, jsonArrays } from './encode.ts';
 import type { Selection } from './selection.ts';
 
@@ -382,25 +382,25 @@ export class Feed {
 
   async #snapshot(replace: boolean, onSubscribed?: (revision: number) => void): Promise<void> {
     this.#snapshotting = true;
-    for (let attempt = 1; !this.#closed; attempt++) {
-      try {
-        const revision = await this.#sendSnapshot(replace, onSubscribed);
-        if (this.#closed) return;
-        this.#snapshotting = false;
-        this.#delivered = revision;
-        this.#watch(revision + 1);
-        return;
-      } catch (thrown) {
-        const error = KvError.from(thrown);
-        // A compaction overtook the snapshot between two slices. A newer snapshot replaces what was sent.
-        if (error.code === 'COMPACTED' && attempt < this.#context.limits.snapshotAttempts) continue;
-        this.#end(error);
-        return;
-      }
+    try {
+      // If it starts over, the newer snapshot replaces what was sent.
+      const revision = await startingOver(this.#context.limits, async (sample) =>
+        this.#closed ? 0 : this.#sendSnapshot(sample, replace, onSubscribed),
+      );
+      if (this.#closed) return;
+      this.#snapshotting = false;
+      this.#delivered = revision;
+      this.#watch(revision + 1);
+    } catch (thrown) {
+      this.#end(KvError.from(thrown));
     }
   }
 
-  async #sendSnapshot(replace: boolean, onSubscribed?: (revision: number) => void): Promise<number> {
+  async #sendSnapshot(
+    sample: Sample,
+    replace: boolean,
+    onSubscribed?: (revision: number) => void,
+  ): Promise<number> {
     const { api, limits, pace } = this.#context;
     const { span, keysOnly } = this.#selection;
     // The feed pays for a slice while it is read and sent, because a socket has no request that could.
@@ -410,7 +410,7 @@ export class Feed {
       { hold },
     );
     const call: CallOptions = { ...this.#options.call, caller: owner, signal: this.#abort.signal };
-    const slices = scan(api, { span, keysOnly }, limits, call);
+    const slices = scan(api, { span, keysOnly, sample }, limits, call);
     let revision = 0;
     const sendSlice = async (): Promise<boolean> => {
       await this.#room();
