@@ -15,6 +15,7 @@ import { explainFailure } from './failures.ts';
 import { type Client, withLocks } from './locks.ts';
 import { nodeClock } from './node-clock.ts';
 import { registryOf } from './project.ts';
+import { withRelisting } from './relisting.ts';
 import { createUndiciTransport } from './undici-transport.ts';
 
 /** The longest client name that a member accepts, in characters. */
@@ -72,6 +73,7 @@ export function connect(options: ConnectOptions = {}): Client {
   const client = open((made) => {
     caller = made;
   });
+  Object.assign(client, { kv: withRelisting(client.kv) });
   const { logger = CONSOLE, clientName: self = programName() } = options;
   const parts = { caller: caller as unknown as RestCaller, prng, logger };
   return withLocks(withCalls(client, { ...parts, ...calls }), {
