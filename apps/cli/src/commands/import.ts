@@ -2,7 +2,7 @@ import type { Event, KeyValue } from '@muster/kv';
 import type { EtcdClient } from '../client.ts';
 import { connectDestination } from '../destination.ts';
 import { watchMessages } from '../events.ts';
-import { badArgs, Exit, Failure, onlyArg } from '../failure.ts';
+import { badArgs, Exit, explainedForCopy, Failure, onlyArg } from '../failure.ts';
 import { copyAuth } from '../import/auth.ts';
 import { type Change, creations, isSame, keyText } from '../import/change.ts';
 import { ImportedLeases } from '../import/leases.ts';
@@ -40,7 +40,7 @@ export const importCluster: Run<typeof IMPORT_FLAGS> = async (call) => {
     const target = await connectDestination(call, destination);
     await new Importer(call, source, target, await sourceState(source, signal)).run();
   } catch (error) {
-    if (flags.follow || !signal.aborted) throw error;
+    if (flags.follow || !signal.aborted) throw explainedForCopy(error);
     throw new Failure('the import was interrupted: run it again to resume', Exit.INTERRUPTED);
   }
 };

@@ -1,7 +1,7 @@
 import type { EtcdClient } from '../client.ts';
 import { connectDestination } from '../destination.ts';
 import { watchMessages } from '../events.ts';
-import { badArgs, Failure, onlyArg } from '../failure.ts';
+import { badArgs, explainedForCopy, Failure, onlyArg } from '../failure.ts';
 import type { Call, Run } from '../line/command.ts';
 import { canceledWatchText } from '../print/kv-views.ts';
 import { bytesOf, prefixRange } from '../range.ts';
@@ -41,6 +41,8 @@ export const makeMirror: Run<typeof MIRROR_FLAGS> = async (call) => {
   try {
     const from = flags.rev > 0 ? flags.rev - 1 : await copyAll(mirror, call);
     await follow(mirror, flags.prefix, from + 1);
+  } catch (error) {
+    throw explainedForCopy(error);
   } finally {
     clearInterval(reports);
     call.io.out(`${mirror.count}\n`);

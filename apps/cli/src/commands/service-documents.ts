@@ -95,4 +95,21 @@ export function changeOf(event: Event, namespace: string): InstanceChange | unde
   return { change: event.kv.version === 1 ? 'added' : 'changed', instance };
 }
 
+/** The changes that lead from the `known` instances of one service, by id, to its present ones. */
+export function differences(
+  known: ReadonlyMap<string, InstanceDocument>,
+  present: readonly InstanceDocument[],
+): InstanceChange[] {
+  const ids = new Set(present.map(({ id }) => id));
+  const changes: InstanceChange[] = [];
+  for (const instance of known.values())
+    if (!ids.has(instance.id)) changes.push({ change: 'removed', instance });
+  for (const instance of present) {
+    const before = known.get(instance.id);
+    if (before?.kv.modRevision !== instance.kv.modRevision)
+      changes.push({ change: before ? 'changed' : 'added', instance });
+  }
+  return changes;
+}
+
 export type Snapshot = { readonly header: ResponseHeader; readonly instances: readonly InstanceDocument[] };

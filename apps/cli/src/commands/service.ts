@@ -11,6 +11,7 @@ import { bytesOf, prefixRange } from '../range.ts';
 import type { DRAIN_FLAGS, SERVICE_FLAGS } from '../tree/service.ts';
 import {
   changeOf,
+  differences,
   documentIn,
   type InstanceChange,
   type InstanceDocument,
@@ -103,28 +104,47 @@ export function jsonOf(one: InstanceDocument): GoValue {
   };
 }
 
-/** Prints the current instances as `added`, then each change. */
+/** Prints the current instances as `added`, then each change. If a compaction overtakes it, it prints the difference. */
 export const serviceWatch: Run<typeof SERVICE_FLAGS> = async (call) => {
   const service = onlyService(call.args, 'watch');
+  const known = new Map<string, InstanceDocument>();
+  const tell = async ({ change, instance }: InstanceChange): Promise<void> => {
+    const before = known.get(instance.id);
+    if (change === 'removed') known.delete(instance.id);
+    else known.set(instance.id, instance);
+    await print(call, { change, instance: change === 'removed' ? (before ?? instance) : instance });
+  };
+  for (let isFirst = true; !call.signal.aborted; isFirst = false) {
+    const { header, instances } = await read(call, service);
+    if (isFirst && call.printer.format === 'simple') call.io.out(`${['CHANGE', ...COLUMNS].join(', ')}\n`);
+    for (const change of differences(known, instances)) await tell(change);
+    for await (const change of changesAfter(call, service, header.revision ?? 0)) await tell(change);
+  }
+};
+
+/** Ends when the command is stopped or the history is compacted. */
+async function* changesAfter(
+  call: ServiceCall,
+  service: string,
+  revision: number,
+): AsyncGenerator<InstanceChange> {
   const { namespace } = call.flags;
-  const { header, instances } = await read(call, service);
-  if (call.printer.format === 'simple') call.io.out(`${['CHANGE', ...COLUMNS].join(', ')}\n`);
-  for (const instance of instances) await print(call, { change: 'added', instance });
   const { api } = await call.connect();
   const request = {
     ...prefixRange(servicesPrefix(namespace, service)),
-    startRevision: (header.revision ?? 0) + 1,
+    startRevision: revision + 1,
     prevKv: true,
   };
   for await (const message of watchMessages(api, request, call.signal, { requireLeader: true })) {
-    if (message.type === 'canceled') throw new Failure(`watch was canceled (${message.reason})`);
+    if (message.type === 'canceled' && message.compactRevision === 0)
+      throw new Failure(`watch was canceled (${message.reason})`);
     if (message.type !== 'events') continue;
     for (const event of chained(message.batch.events)) {
       const change = changeOf(event, namespace);
-      if (change) await print(call, change);
+      if (change) yield change;
     }
   }
-};
+}
 
 async function print(call: ServiceCall, { change, instance }: InstanceChange): Promise<void> {
   const row = [change, ...cellsOf(instance)];
