@@ -98,11 +98,10 @@ export const SUSPECT_MAX_MS = 60_000;
 export const LOCK_TTL_MS = 15_000;
 /** A holder gives up this fraction of the ttl early, because clocks drift and its work takes a moment to stop. */
 export const LOCK_MARGIN = 1 / 10;
-/**
- * Holders check the clock at this interval, because timers do not count the time that a machine sleeps. From the first
- * tick on, a holder also watches its key for deletion.
- */
+/** Holders check the clock at this interval, because timers do not count the time that a machine sleeps. */
 export const LOCK_TICK_MS = 1_000;
+/** A holder watches its key for deletion after this time. A briefer one is spared the watch and its socket. */
+export const LOCK_WATCH_AFTER_MS = 10;
 /** Each request of a lock gets at least this long, even if less of `wait` remains. */
 export const LOCK_CALL_MS = 3_000;
 /** `release` waits this long for the registry, and `close` waits this long for functions that hold a lock. */

@@ -4,7 +4,7 @@ import { errorOf, MusterError } from '../core/errors.ts';
 import type { LeaseKeeper } from '../core/lease-keeper.ts';
 import type { LossReason } from '../core/lease-session.ts';
 import { revokeLease } from '../core/leases.ts';
-import { CALL_TIMEOUT_MS, LOCK_CALL_MS, LOCK_RELEASE_MS } from '../core/limits.ts';
+import { CALL_TIMEOUT_MS, LOCK_CALL_MS, LOCK_RELEASE_MS, LOCK_WATCH_AFTER_MS } from '../core/limits.ts';
 import { pause } from '../core/pause.ts';
 import type { Logger } from '../core/status.ts';
 import type { Contender, LockRegistry } from './lock-registry.ts';
@@ -51,6 +51,7 @@ export class Attempt implements Lock {
   /** Aborts this attempt's requests and watches. */
   readonly #over = new AbortController();
   readonly #ended: Deferred<void> = deferred();
+  /** Ends the wait, or starts the watch once the lock is held. */
   #timer: Timer | undefined;
   #isWatched = false;
   /** The reason that was passed to `stop`. */
@@ -104,7 +105,7 @@ export class Attempt implements Lock {
     this.#tell({ type: 'time' });
   }
 
-  /** Runs periodically. It checks the lease, and starts to watch the key once the lock is held. */
+  /** Runs periodically. It checks the lease, and watches the key of a held lock unless it does so already. */
   tick(): void {
     this.check();
     const isHeld = this.fence > 0 && !this.#over.signal.aborted;
@@ -113,6 +114,7 @@ export class Attempt implements Lock {
     const { fence, place } = this;
     const deleted = this.#parts.registry.untilDeleted(this.#contender, fence, place, this.#over.signal);
     this.#after(deleted.then(() => ({ type: 'deleted' })));
+    deleted.catch(() => (this.#isWatched = false));
   }
 
   /** Fires the holder's signal. The lock stays taken until `release` or the end of its ttl. */
@@ -161,7 +163,7 @@ export class Attempt implements Lock {
   }
 
   #carryOut(action: LockAction): void {
-    const { registry } = this.#parts;
+    const { registry, clock } = this.#parts;
     const contender = this.#contender;
     const { signal } = this.#over;
     const moved: LockEvent = { type: 'moved' };
@@ -183,7 +185,8 @@ export class Attempt implements Lock {
       case 'hold':
         this.fence = action.fence;
         this.place = action.place;
-        this.#endPatience();
+        this.#cancelTimer();
+        this.#timer = clock.schedule(LOCK_WATCH_AFTER_MS, () => this.tick());
         return this.#outcome.resolve('held');
       case 'lose':
         this.#parts.keeper.remove(contender.leaseId);
@@ -202,7 +205,7 @@ export class Attempt implements Lock {
     this.#timer = clock.schedule(leftMs, () => this.#outcome.resolve('late'));
   }
 
-  #endPatience(): void {
+  #cancelTimer(): void {
     if (this.#timer) this.#parts.clock.cancel(this.#timer);
   }
 
@@ -214,7 +217,7 @@ export class Attempt implements Lock {
   /** Revokes the lease, retrying in the background until it would expire anyway. */
   async #revoke(): Promise<void> {
     const { caller, clock } = this.#parts;
-    this.#endPatience();
+    this.#cancelTimer();
     this.#over.abort(0);
     const isDone = new AbortController();
     let failure: string | undefined = `no member answered within ${LOCK_RELEASE_MS / 1000} s`;

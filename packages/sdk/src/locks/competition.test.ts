@@ -90,3 +90,25 @@ test('closing just as the lease for a lock arrives does not wait for the holder 
     assert.deepEqual(ended.sort(), ['CLOSED', 'done'], `after ${steps} steps`);
   }
 });
+
+test('a lock that is deleted just after its acquisition is not reported a second late', async (t) => {
+  t.mock.method(LockRegistry.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
+  const watched = t.mock.method(LockRegistry.prototype, 'untilDeleted', async () => {});
+  const { clock, competition } = setup();
+  await competition.hold({ name: 'brief' }, () => {});
+  const { signal } = await competition.acquire({ name: 'job' });
+  clock.advance(20);
+  await settle();
+  assert.equal(signal.reason?.code, 'LOCK_LOST');
+  assert.equal(watched.mock.callCount(), 1, 'a lock that is released at once needs no watch');
+});
+
+test('a holder whose watch was refused still learns that its key is deleted', async (t) => {
+  t.mock.method(LockRegistry.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
+  const watched = t.mock.method(LockRegistry.prototype, 'untilDeleted', async () => {});
+  watched.mock.mockImplementationOnce(() => Promise.reject(new Error('refused')));
+  const { clock, competition } = setup();
+  const { signal } = await competition.acquire({ name: 'job' });
+  for (let ticks = 0; ticks < 2; ticks++, await settle()) clock.advance(1_000);
+  assert.equal(signal.reason?.code, 'LOCK_LOST');
+});
