@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
+import { gzipSync } from 'node:zlib';
 import { type Client, connect, type ServiceView } from '@muster/sdk';
 import { request } from 'undici';
 import { type WebSocket as Peer, WebSocketServer } from 'ws';
@@ -36,7 +37,8 @@ async function service(answer: RequestListener, path = '') {
 
 async function standingAfter(view: ServiceView, call: () => Promise<unknown>): Promise<string> {
   for (let i = 0; i < FAILURES_IN_ROW; i++) await call();
-  while (view.explain().instances[0]?.inFlight !== 0) await new Promise(setImmediate);
+  do await new Promise(setImmediate);
+  while (view.explain().instances[0]?.inFlight !== 0);
   return view.explain().instances[0]?.why ?? '';
 }
 
@@ -76,6 +78,18 @@ describe('an instance is blamed', { timeout: 30_000 }, () => {
     });
   }
 
+  for (const coding of ['gzip', 'br']) {
+    for (const finish of ['end', 'write'] as const) {
+      test(`if its ${coding} body is corrupt, and ${finish === 'end' ? 'complete' : 'goes on'}`, async () => {
+        const { view } = await service((_, response) => {
+          response.writeHead(200, { 'Content-Encoding': coding })[finish]('this is not compressed');
+        });
+        const call = () => assert.rejects(view.fetch('/').then((response) => response.text()));
+        assert.match(await standingAfter(view, call), BLAMED);
+      });
+    }
+  }
+
   test("if it stalls a body until the caller's timeout", async () => {
     const { view } = await service((_, response) => response.flushHeaders());
     assert.match(await standingAfter(view, () => timeOut(view)), BLAMED);
@@ -97,6 +111,20 @@ describe('an instance is not blamed', { timeout: 30_000 }, () => {
   test('for a body that the caller cancels', async () => {
     const { view } = await service((_, response) => response.write('['));
     assert.equal(await standingAfter(view, async () => (await view.fetch('/')).body?.cancel()), 'serving');
+  });
+
+  test('for a compressed body that is sound, whether the caller reads, cancels or aborts it', async () => {
+    const { view } = await service((_, response) => {
+      response.writeHead(200, { 'content-encoding': 'gzip' }).end(gzipSync('sound'));
+    });
+    const calls = [
+      async () => assert.equal(await (await view.fetch('/')).text(), 'sound'),
+      async () => (await view.fetch('/')).body?.cancel(),
+      () => view.fetch('/', { method: 'HEAD' }),
+      () => timeOut(view),
+    ];
+    for (const call of calls) assert.equal(await standingAfter(view, call), 'serving');
+    assert.notEqual(view.explain().instances[0]?.latencyMs, undefined);
   });
 
   test('for an event stream that the caller follows until a timeout', async () => {

@@ -11,7 +11,7 @@ export type Outcome =
   | 'answered'
   /** The same with a redirect, or a status from 400 to 499. */
   | 'refused'
-  /** The instance cut or stalled a response that had begun. */
+  /** The instance cut or stalled a response that had begun, or its body could not be decompressed. */
   | 'broken'
   /** A response that had begun did not complete, and the instance may or may not be at fault. */
   | 'unclear'

@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import type { Balancer } from '../../balancer/balancer.ts';
 import type { Outcome, Target } from '../../balancer/target.ts';
 import { nodeClock } from '../node-clock.ts';
+import type { Decoding } from './decoding.ts';
 import { type Ending, type ResponseHeaders, ResponseProgress } from './response-progress.ts';
 
 /** These errors mean that the request is invalid, so a retry on another instance would fail too. */
@@ -31,14 +32,16 @@ export class Attempt {
   readonly #balancer: Balancer;
   readonly #target: Target;
   readonly #owner: Owner;
+  readonly #decoding: Decoding | undefined;
   readonly #sinceMs = nodeClock.nowMs();
   #wasSent = false;
   #response: ResponseProgress | undefined;
 
-  constructor(balancer: Balancer, target: Target, owner: Owner) {
+  constructor(balancer: Balancer, target: Target, owner: Owner, decoding?: Decoding) {
     this.#balancer = balancer;
     this.#target = target;
     this.#owner = owner;
+    this.#decoding = decoding;
     target.inFlight++;
   }
 
@@ -111,6 +114,11 @@ export class Attempt {
   #ended(outcome: Outcome | undefined): void {
     // A status of 500 or above has been counted already.
     if (!outcome || !this.#response || this.#response.status >= 500) return;
-    this.#balancer.heard(this.#target, outcome, this.#sinceMs, this.#response.latencyMs);
+    const { latencyMs, status } = this.#response;
+    const tell = (heard: Outcome) => this.#balancer.heard(this.#target, heard, this.#sinceMs, latencyMs);
+    // After a redirect, the body that `fetch` returns is not this one.
+    if (this.#decoding && outcome !== 'broken' && status < 300 && this.#response.isEncoded) {
+      void this.#decoding().then((isCorrupt) => tell(isCorrupt ? 'broken' : outcome));
+    } else tell(outcome);
   }
 }

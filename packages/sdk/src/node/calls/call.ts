@@ -3,6 +3,7 @@ import type { Target } from '../../balancer/target.ts';
 import { errorOf, MusterError } from '../../core/errors.ts';
 import { Attempt } from './attempt.ts';
 import { underBasePath } from './base-path.ts';
+import { DECODING, type Decoded } from './decoding.ts';
 import { fail, relay } from './relay.ts';
 import { RepeatableBody } from './repeatable-body.ts';
 import type { CallOptions, ServiceCalls } from './service-calls.ts';
@@ -59,7 +60,7 @@ export class Call {
     // The copy keeps the shape of the original, because adding a property to a spread object is slow in V8.
     const options = { ...this.#options, origin, path };
     if (options.body) options.body = this.#body.forAttempt() ?? null;
-    const attempt = new Attempt(this.#service.balancer, target, this);
+    const attempt = new Attempt(this.#service.balancer, target, this, (this.#handler as Decoded)[DECODING]);
     pool.dispatch(options as Dispatcher.DispatchOptions, relay(this.#handler, attempt, prefix));
   }
 

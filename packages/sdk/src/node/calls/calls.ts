@@ -12,6 +12,7 @@ import type { Logger, Off } from '../../core/status.ts';
 import { type LiveConfig, liveConfig } from '../live-config.ts';
 import { type RegisterOptions, type Registration, registrar } from '../registrations.ts';
 import { CallsByName, serviceIn } from './calls-by-name.ts';
+import { DECODING, type Decoded, isCorrupt } from './decoding.ts';
 import { installDispatch } from './global-dispatcher.ts';
 import type { TlsOfInstance } from './instance-tls.ts';
 import { ServiceNames } from './nobody-to-call.ts';
@@ -173,9 +174,11 @@ function fetchThrough(
   return async (input, init) => {
     const affinity = init?.affinity;
     const own = (init as { dispatcher?: Dispatcher } | undefined)?.dispatcher;
+    let responded: Promise<Response>;
     const dispatcher = {
-      dispatch: (request: CallOptions, handler: Dispatcher.DispatchHandler) => {
+      dispatch: (request: CallOptions, handler: Dispatcher.DispatchHandler & Decoded) => {
         if (own && !isByName(request.origin)) return own.dispatch(request, handler);
+        handler[DECODING] = () => isCorrupt(responded);
         return dispatch(
           affinity === undefined ? request : ({ ...request, affinity } as CallOptions),
           handler,
@@ -183,7 +186,8 @@ function fetchThrough(
       },
     };
     try {
-      return await fetch(toUrl(input), withDispatcher(init, dispatcher));
+      responded = fetch(toUrl(input), withDispatcher(init, dispatcher));
+      return await responded;
     } catch (error) {
       // `fetch` hides the useful error behind "fetch failed".
       const cause = (error as Error | null | undefined)?.cause;

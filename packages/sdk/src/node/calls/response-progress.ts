@@ -34,6 +34,10 @@ export class ResponseProgress {
     return this.status < 300 || this.status === 304 ? 'answered' : 'refused';
   }
 
+  get isEncoded(): boolean {
+    return this.#header('content-encoding') !== undefined;
+  }
+
   get isWebSocket(): boolean {
     return this.#header('upgrade')?.toLowerCase() === 'websocket';
   }
