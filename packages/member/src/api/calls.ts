@@ -1,4 +1,4 @@
-import { mark, Shares, type Steps } from '@muster/base';
+import { FairTurns, mark, Shares, type Steps } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
 import {
   type ApplyOutcome,
@@ -20,8 +20,11 @@ import { AuthGate } from './auth-gate.ts';
 import type { AuthPorts } from './auth-ports.ts';
 import { LeaderTurns, type Period } from './leader-turns.ts';
 
-/** How often a write is proposed again because rights changed between its check and its apply. */
-const OLD_REVISION_RETRIES = 3;
+/**
+ * A write is proposed again if rights changed between its check and its apply. After this many attempts it waits for a
+ * turn, because of all changes of rights that are proposed together, only the first succeeds.
+ */
+const ATTEMPTS_WITHOUT_TURN = 3;
 
 /** The first version of the peer protocol whose members know `putTotalMax`. */
 const ROOM_SINCE = 4;
@@ -52,6 +55,7 @@ export class Calls {
   readonly #writes: Shares;
   readonly #memberCalls: Shares;
   readonly #forwarded: LeaderTurns;
+  readonly #outrun = new FairTurns(1);
 
   constructor(member: Member, ports: AuthPorts) {
     this.ports = ports;
@@ -292,16 +296,36 @@ export class Calls {
     keptBytes = 0,
   ): Promise<Result<T>> {
     this.admit(options);
-    for (let retries = 0; ; retries++) {
-      const writer = this.#writer(command, options);
-      const origin = writer instanceof Promise ? await writer : writer;
-      try {
-        return await this.#submit(command, options, type, origin, keptBytes);
-      } catch (error) {
-        if (retries === OLD_REVISION_RETRIES || !this.#mayKnowBetter(error, origin, options)) throw error;
-        mark('member: write-judged-again-by-newer-rights');
+    const { clock } = this.member;
+    const endMs = clock.nowMs() + this.member.timeoutMs(options.timeoutMs);
+    let leave: (() => void) | undefined;
+    try {
+      for (let attempts = 1, now = options; ; attempts++) {
+        const writer = this.#writer(command, now);
+        const origin = writer instanceof Promise ? await writer : writer;
+        try {
+          return await this.#submit(command, now, type, origin, keptBytes);
+        } catch (error) {
+          if (!this.#mayKnowBetter(error, origin, options)) throw error;
+          if (attempts === ATTEMPTS_WITHOUT_TURN) leave = await this.#turnToRetry(options, endMs);
+          now = { ...options, timeoutMs: Math.floor(endMs - clock.nowMs()) };
+          if ((now.timeoutMs as number) <= 0 || (options.caller?.over && leave)) throw error;
+          mark('member: write-judged-again-by-newer-rights');
+        }
       }
+    } finally {
+      leave?.();
     }
+  }
+
+  /** Resolves with the function that ends the turn, or without a turn if the time is up or the client is gone. */
+  #turnToRetry(options: CallOptions, endMs: number): Promise<() => void> {
+    const { clock } = this.member;
+    const leave = takePlace(this.#writes, options, '');
+    return new Promise<() => void>((resolve) => {
+      const patience = { clock, timeoutMs: endMs - clock.nowMs(), giveUp: () => resolve(() => {}) };
+      void this.#outrun.run(options.caller, () => new Promise<void>((end) => resolve(end)), patience);
+    }).finally(leave);
   }
 
   /**

@@ -7,8 +7,6 @@ import { PasswordGuard } from './password-guard.ts';
 const TOKEN_LETTERS = 16;
 /** Logins of one user within this time get the same token. */
 const SHARED_MS = 1000;
-/** How often a login starts over because users or roles changed while its password was checked. */
-const LOGIN_RETRIES = 8;
 const BCRYPT_TEXT = /^\$2[abxy]\$\d\d\$[./A-Za-z0-9]{53}$/;
 const TOO_LATE =
   'a password was not checked in time: this member is overloaded, or --bcrypt-cost is too high for it';
@@ -35,7 +33,8 @@ export class Logins {
     const endMs = this.deadlineMs(options);
     await this.#calls.barrier(options);
     let right: string | undefined;
-    for (let retries = 0; retries <= LOGIN_RETRIES; retries++) {
+    // A login starts over if users or roles change before its token is issued.
+    do {
       const { enabled, revision } = this.#auth;
       if (!enabled) throw new KvError('AUTH_NOT_ENABLED');
       const user = this.#auth.user(name);
@@ -51,7 +50,7 @@ export class Logins {
       }
       const token = await this.#tokenFor(name, revision);
       if (token !== undefined) return token;
-    }
+    } while (this.#calls.member.clock.nowMs() < endMs && !options.caller?.over);
     throw new KvError('AUTH_OLD_REVISION');
   }
 
