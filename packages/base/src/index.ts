@@ -34,7 +34,7 @@ export { expectMarks, listenToMarks, mark } from './marks.ts';
 export { nearest } from './nearest.ts';
 export { networkOf } from './network.ts';
 export { PASSWORD_BYTES_MAX, passwordOf } from './password.ts';
-export { printable, printableLines } from './printable.ts';
+export { abridged, printable, printableLines } from './printable.ts';
 export { type Chance, Prng } from './prng.ts';
 export { type RefusalReason, Refusals } from './refusals.ts';
 export { Shares, UNDIVIDED_RESERVE, withheldFrom } from './shares.ts';

@@ -10,3 +10,10 @@ export function printable(text: string): string {
 export function printableLines(text: string): string {
   return text.split('\n').map(printable).join('\n');
 }
+
+/** Cuts the middle out of a text that is longer than `charsMax`. An error's ends say what was wrong and what was expected. */
+export function abridged(text: string, charsMax = 1024): string {
+  if (text.length <= charsMax) return text;
+  const kept = Math.floor((charsMax - 1) / 2);
+  return `${text.slice(0, kept)}…${text.slice(-kept)}`.toWellFormed();
+}

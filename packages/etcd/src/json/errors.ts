@@ -1,3 +1,4 @@
+import { abridged } from '@muster/base';
 import { httpStatusOfGrpc } from '@muster/contract';
 import type { GrpcStatus } from '../status.ts';
 
@@ -10,13 +11,8 @@ const NEEDS_ESCAPE = /[<>&\u2028\u2029]/;
 const EVERY_ESCAPE = /[<>&\u2028\u2029]/g;
 const escapeCharacter = (c: string): string => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
-const END_CHARS = 512;
-
-/** A message may quote the client's input, so a long one loses its middle. */
-function quoted(message: string): string {
-  if (message.length <= 2 * END_CHARS) return goString(message);
-  return goString(`${message.slice(0, END_CHARS)}…${message.slice(-END_CHARS)}`);
-}
+/** A message may quote the client's input. */
+const quoted = (message: string): string => goString(abridged(message));
 
 /** The error body of a unary call. Clients of etcd 3.5 read `error`; clients of 3.6 read `message` and `code`. */
 export function errorBody(error: GrpcStatus): string {

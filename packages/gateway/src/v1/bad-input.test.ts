@@ -186,3 +186,27 @@ test('a query may have 100 parameters', async () => {
   const refused = await ask(`/v1/services/s/instances?${filters(101)}`);
   assert.match(String((await json(refused)).detail), /at most 100 parameters/);
 });
+
+test('an error does not repeat long input at its full length', async () => {
+  const { ask } = testV1();
+  const long = 'x'.repeat(10_000);
+  const requests: Record<string, [string, RequestInit?]> = {
+    'a member': ['/v1/txn', putJson({ [long]: 1 }, 'POST')],
+    'a name in a pointer': [
+      '/v1/services/s/instances/i',
+      putJson({ url: 'http://a', metadata: { [long]: 1 } }),
+    ],
+    'If-Match': ['/v1/kv/k', { method: 'PUT', body: 'v', headers: { 'if-match': long } }],
+    'Content-Encoding': ['/v1/kv/k', { method: 'PUT', body: 'v', headers: { 'content-encoding': long } }],
+    'a parameter': [`/v1/kv?${long}=1`],
+    'a key': [`/v1/kv/${long}`],
+    'a path': [`/v1/${long}`],
+  };
+  for (const [what, request] of Object.entries(requests)) {
+    const response = await ask(...request);
+    const text = await response.text();
+    assert.ok(response.status >= 400 && text.length < 2_000, `${what}: ${response.status}, ${text.length}`);
+  }
+  const { detail } = await json(ask(...(requests['If-Match'] as [string, RequestInit])));
+  assert.match(String(detail), /^if-match: "x+…x+" is not a list of ETags/i);
+});

@@ -1,21 +1,27 @@
 /** Turns errors into the problem documents of `/v1` (RFC 9457). */
+import { abridged } from '@muster/base';
 import { KvError, type Problem } from '@muster/contract';
 
 const RETRY_AFTER_SECONDS = '1';
+/** A request can have several violations, so each gets less room than the `detail`. */
+const VIOLATION_CHARS_MAX = 200;
+/** A longer path is left out of a problem, because a part of it would name something else. */
+const INSTANCE_CHARS_MAX = 1024;
 
-/** `instance` is the request's path. */
+/** `instance` is the request's path. Texts may quote the client's input, so long ones are abridged. */
 export function problemOf(
   thrown: unknown,
   about: { readonly instance?: string; readonly requestId?: string } = {},
 ): Problem {
   const error = KvError.from(thrown);
+  const { instance } = about;
   const words = error.code.toLowerCase().replaceAll('_', ' ');
   return {
     type: `urn:muster:problem:${error.code.toLowerCase().replaceAll('_', '-')}`,
     title: words.charAt(0).toUpperCase() + words.slice(1),
     status: error.row.http,
-    detail: error.detail ?? error.message,
-    ...(about.instance === undefined ? {} : { instance: about.instance }),
+    detail: abridged(error.detail ?? error.message),
+    ...(instance === undefined || instance.length > INSTANCE_CHARS_MAX ? {} : { instance }),
     code: error.code,
     grpcCode: error.row.grpc,
     retryable: error.row.retryable,
@@ -48,5 +54,10 @@ export function problemResponse(
 export type Violation = { readonly in: string; readonly pointer: string; readonly expected: string };
 
 export function badRequest(detail: string, errors?: readonly Violation[]): KvError {
-  return new KvError('BAD_REQUEST', { detail, ...(errors && { extra: { errors } }) });
+  const short = errors?.map((violation) => ({
+    ...violation,
+    pointer: abridged(violation.pointer, VIOLATION_CHARS_MAX),
+    expected: abridged(violation.expected, VIOLATION_CHARS_MAX),
+  }));
+  return new KvError('BAD_REQUEST', { detail, ...(short && { extra: { errors: short } }) });
 }

@@ -1,4 +1,5 @@
 /** Writes gRPC responses to an HTTP/2 stream. */
+import { abridged } from '@muster/base';
 import type { GrpcStatus } from '@muster/etcd';
 import { encodeFields, type ServerStream } from '@muster/port';
 import { EPOCH_METADATA } from './metadata.ts';
@@ -6,14 +7,13 @@ import { EPOCH_METADATA } from './metadata.ts';
 const HEADERS = [':status', '200', 'content-type', 'application/grpc'];
 const PLAIN_HEADERS = encodeFields(HEADERS);
 const OK_TRAILERS = encodeFields(['grpc-status', '0', 'grpc-message', '']);
-/** A message can quote the client, and escaping makes it up to nine times as long. */
-const MESSAGE_CHARS_MAX = 1024;
 
 const statusFields = ({ code, message }: GrpcStatus) => [
   'grpc-status',
   String(code),
   'grpc-message',
-  percentEncoded(message.slice(0, MESSAGE_CHARS_MAX)),
+  // A message can quote the client, and escaping makes it up to nine times as long.
+  percentEncoded(abridged(message)),
 ];
 
 /** Sends the response headers; `finish` must follow. `epoch` is set only if the client asked for it. */
