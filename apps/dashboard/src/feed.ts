@@ -50,8 +50,7 @@ export function linesOfDiff(diff: Diff): FeedDraft[] {
 
 /** Describes a change of a key as a feed line. Returns `undefined` for instance keys and `synced`. */
 export function lineOfChange(change: Change<RawValue>, revision: number): FeedDraft | undefined {
-  // `rawCodec` refuses no value.
-  if (change.type === 'synced' || change.type === 'invalid') return undefined;
+  if (change.type === 'synced') return undefined;
   const key = change.type === 'put' ? change.entry.key : change.key;
   // `linesOfDiff` describes instances better than their keys would.
   if (isServiceKey(key)) return undefined;

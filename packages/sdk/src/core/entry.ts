@@ -1,6 +1,6 @@
 import { fromBinaryString } from '@muster/base';
 import type { EntryResource } from '@muster/contract';
-import type { Codec } from './codec.ts';
+import type { Codec, RawValue } from './codec.ts';
 import { MusterError } from './errors.ts';
 
 /** A key with its decoded value. */
@@ -35,10 +35,7 @@ export function keyOfIdentity(identity: string): { key: string; keyBytes?: Uint8
   return keyOfWire(identity[0] === 'b' ? { keyBase64: identity.slice(1) } : { key: identity.slice(1) });
 }
 
-export function keyOfWire(wire: {
-  readonly key?: string | undefined;
-  readonly keyBase64?: string | undefined;
-}): {
+function keyOfWire(wire: { readonly key?: string | undefined; readonly keyBase64?: string | undefined }): {
   key: string;
   keyBytes?: Uint8Array;
 } {
@@ -49,19 +46,21 @@ export function keyOfWire(wire: {
 
 /** `epoch` identifies the store that the entry was read from. */
 export function entryOf<T>(wire: EntryResource, codec: Codec<T>, epoch?: string): Entry<T> {
+  const { createRevision, modRevision, version, lease } = wire;
   const key = keyOfWire(wire);
   return {
     ...key,
-    value: codec.decode(
-      wire.valueBase64 === undefined ? (wire.value ?? '') : bytesOf(wire.valueBase64),
-      key.key,
-    ),
-    createRevision: wire.createRevision,
-    modRevision: wire.modRevision,
-    version: wire.version,
-    ...(wire.lease !== undefined && { leaseId: wire.lease }),
+    value: codec.decode(rawValueOf(wire), key.key),
+    createRevision,
+    modRevision,
+    version,
+    ...(lease !== undefined && { leaseId: lease }),
     ...(epoch !== undefined && { epoch }),
   };
+}
+
+function rawValueOf(wire: EntryResource): RawValue {
+  return wire.valueBase64 === undefined ? (wire.value ?? '') : bytesOf(wire.valueBase64);
 }
 
 function bytesOf(base64: string): Uint8Array {

@@ -161,13 +161,16 @@ export const NAMES_KNOWN_MS = 1_000;
   3 * OBSERVERS_HELD_MS < OBSERVERS_HELD_MS + OBSERVERS_LATE_MS,
   'a long poll ends before it would be hedged',
 );
+/* @__PURE__ */ assert(SOCKET_BACKOFF.maxMs < CALLER_RETURN_MS, 'a caller reconnects while drains expect it');
+/* @__PURE__ */ assert(
+  SUBSCRIBE_BACKOFF.maxMs < CALLER_RETURN_MS,
+  'a caller resubscribes while drains expect it',
+);
 /* @__PURE__ */ assert(DRAIN_MS + FINISH_MS < 30_000, 'a shutdown fits the grace period of Kubernetes');
 /* @__PURE__ */ assert(2 * LEAVE_WAIT_MS < DEREGISTER_TIMEOUT_MS, 'there must be time left to delete it');
 /* @__PURE__ */ assert(LEASE_TTL_MIN_MS <= REGISTRATION_TTL_MS, 'the default ttl is one that is allowed');
 /* @__PURE__ */ assert(MASS_LOSS_WINDOW_MS < SUSPECT_MAX_MS, 'a suspect outlives the mass-loss window');
-// A bundler keeps the property reads in the arguments of a pure call, but drops a whole pure function.
-/* @__PURE__ */ (() => {
-  assert(SOCKET_BACKOFF.maxMs < CALLER_RETURN_MS, 'a caller reconnects while drains expect it');
-  assert(SUBSCRIBE_BACKOFF.maxMs < CALLER_RETURN_MS, 'a caller resubscribes while drains expect it');
-  assert(REGISTRATION_TTL_MS < LEFT_OUT.firstMs, 'a dead instance expires before its ejection ends');
-})();
+/* @__PURE__ */ assert(
+  REGISTRATION_TTL_MS < LEFT_OUT.firstMs,
+  'a dead instance expires before its ejection ends',
+);

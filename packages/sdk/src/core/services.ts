@@ -190,11 +190,17 @@ async function register(
 
 function documentOf(what: InstanceDescription): Omit<InstancePut, 'ttl' | 'leaseId'> {
   const { url, address, port, version, zone, weight, tags, metadata, etcdNaming, status } = what;
-  const plain = Object.entries({ status, url, address, port, version, zone, weight, etcdNaming });
   return {
-    ...Object.fromEntries(plain.filter(([, value]) => value !== undefined)),
+    ...(status !== undefined && { status }),
+    ...(url !== undefined && { url }),
+    ...(address !== undefined && { address }),
+    ...(port !== undefined && { port }),
+    ...(version !== undefined && { version }),
+    ...(zone !== undefined && { zone }),
+    ...(weight !== undefined && { weight }),
     ...(tags !== undefined && { tags: [...tags] }),
     ...(metadata !== undefined && { metadata: { ...metadata } }),
+    ...(etcdNaming !== undefined && { etcdNaming }),
   };
 }
 

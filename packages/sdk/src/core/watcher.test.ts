@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import { FakeTransport } from '../../test/fake-transport.ts';
-import { jsonCodec, type RawValue, rawCodec } from './codec.ts';
+import { type RawValue, rawCodec } from './codec.ts';
 import { Connection } from './connection.ts';
 import { Endpoints } from './endpoints.ts';
 import { SILENT_LOGGER } from './status.ts';
@@ -44,31 +44,14 @@ test('a bookmark that overtakes a waiting change moves the cursor, not the revis
   assert.deepEqual(seen.at(-1), [5, '9', ['delete']]);
 });
 
-test('a value that the codec refuses does not end a watch of its prefix', async () => {
-  const values = [{ valueBase64: '/w==' }, { value: '{' }, { value: '"good"' }];
-  const seenWith = async (options: WatchOptions<RawValue>) => {
-    const { watch, socket, id } = watching({ ...options, previous: true });
-    for (const [i, value] of values.entries()) {
-      const entry = { key: 'k1', ...value, createRevision: 5, modRevision: 5 + i, version: 1 + i };
-      socket.say({ t: 'ev', id, rev: 5 + i, events: [{ type: 'put', entry }] });
-    }
-    const seen: unknown[] = [];
-    for await (const change of watch) {
-      if (change.type === 'put') seen.push([change.entry.value, change.prev?.value]);
-      if (change.type === 'invalid') seen.push([(change.error as Error).message, change.key]);
-      if (seen.length === values.length) break;
-    }
-    return seen;
+test('a value that is not text ends a watch of its prefix, unless the watch has rawCodec', async () => {
+  const first = async (options: WatchOptions<RawValue>) => {
+    const { watch, socket, id } = watching(options);
+    const entry = { key: 'k1', valueBase64: '/w==', createRevision: 5, modRevision: 5, version: 1 };
+    socket.say({ t: 'ev', id, rev: 5, events: [{ type: 'put', entry }] });
+    for await (const change of watch) if (change.type === 'put') return change.entry.value;
+    return undefined;
   };
-  assert.deepEqual(await seenWith({}), [
-    ['the value of k1 is not UTF-8 text: read it with bytesCodec or rawCodec', 'k1'],
-    ['{', undefined],
-    ['"good"', '{'],
-  ]);
-  assert.deepEqual(await seenWith({ codec: jsonCodec() }), [
-    ['the value of k1 is not JSON', 'k1'],
-    ['the value of k1 is not JSON', 'k1'],
-    ['good', undefined],
-  ]);
-  assert.deepEqual((await seenWith({ codec: rawCodec }))[0], [Uint8Array.of(255), undefined]);
+  await assert.rejects(first({}), { code: 'BAD_RESPONSE', message: /k1 is not UTF-8 text/ });
+  assert.deepEqual(await first({ codec: rawCodec }), Uint8Array.of(255));
 });

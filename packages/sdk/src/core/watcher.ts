@@ -3,7 +3,7 @@ import type { KvEvent, KvItem, KvSelection } from '@muster/contract';
 import { type Codec, textCodec } from './codec.ts';
 import type { Connection } from './connection.ts';
 import { type Cursor, cursorOf, type Position, positionOf } from './cursor.ts';
-import { type Entry, entryOf, keyOfIdentity, keyOfWire } from './entry.ts';
+import { type Entry, entryOf, keyOfIdentity } from './entry.ts';
 import { abortedError, closedError, MusterError } from './errors.ts';
 import { KV_SHAPE } from './kv-shape.ts';
 import { checkOptions } from './options.ts';
@@ -51,16 +51,6 @@ export type Change<T> =
       readonly keyBytes?: Uint8Array;
       readonly prev?: Entry<T>;
       readonly cause: 'live' | 'repair';
-    }
-  /** A put whose value the codec refuses. It does not end the watch, because anybody who may write could then end it. */
-  | {
-      readonly type: 'invalid';
-      readonly key: string;
-      readonly keyBytes?: Uint8Array;
-      /** What the codec threw. */
-      readonly error: unknown;
-      readonly prev?: Entry<T>;
-      readonly cause: 'live' | 'snapshot' | 'repair';
     }
   /** The watch is in sync with the store. This follows a snapshot or repair, or starts a watch that has no snapshot. */
   | { readonly type: 'synced'; readonly cursor: Cursor };
@@ -241,18 +231,9 @@ export class KvWatch<T> implements Watch<T> {
   }
 
   #change(change: SessionChange<KvItem>, epoch: string): Change<T> {
-    let prev: { prev: Entry<T> } | undefined;
-    try {
-      prev = change.prev && { prev: entryOf(change.prev, this.#codec) };
-    } catch {
-      // An invalid value is reported when it is put, and is left out here.
-    }
+    const prev = change.prev && { prev: entryOf(change.prev, this.#codec) };
     if (change.type === 'put') {
-      try {
-        return { type: 'put', entry: entryOf(change.item, this.#codec, epoch), cause: change.cause, ...prev };
-      } catch (error) {
-        return { type: 'invalid', ...keyOfWire(change.item), error, cause: change.cause, ...prev };
-      }
+      return { type: 'put', entry: entryOf(change.item, this.#codec, epoch), cause: change.cause, ...prev };
     }
     return { type: 'delete', ...keyOfIdentity(change.identity), cause: change.cause, ...prev };
   }

@@ -42,13 +42,6 @@ test('functions over one client read, watch and find', async () => {
   );
 });
 
-test('`get` rejects a value that is not text, instead of reporting a missing key', async () => {
-  await using writer = connect({ endpoints: at(server) });
-  await using client = createWatchClient({ endpoints: at(server) });
-  await writer.kv.put('binary', Uint8Array.of(255));
-  await assert.rejects(get(client, 'binary'), failed('BAD_RESPONSE'));
-});
-
 test('what waits ends with the client, and a client of another kind is refused', async () => {
   const client = createWatchClient({ endpoints: 'http://127.0.0.1:1' });
   const waiting = get(client, 'app/a');

@@ -149,7 +149,6 @@ export async function get<T = string>(
   checkOptions('get', options, { codec: 1, signal: 1 });
   for await (const { changes } of watch(client, { key }, options).batches()) {
     const [first] = changes;
-    if (first?.type === 'invalid') throw first.error;
     return first?.type === 'put' ? first.entry : null;
   }
   throw closedError('the client');
