@@ -60,6 +60,7 @@ export class V1Context {
   readonly #held = new Set<() => void>();
   readonly #shares: Shares;
   #streams = 0;
+  #isStopping = false;
   #last = UNKNOWN;
   #epochText = '';
 
@@ -190,14 +191,16 @@ export class V1Context {
     };
   }
 
-  /** Registers `release` to be called by `releaseHeld`. Returns a function that unregisters it. */
+  /** Registers `release` to be called by `releaseHeld`, or soon if that has run. Returns a function that unregisters it. */
   onRelease(release: () => void): () => void {
     this.#held.add(release);
+    if (this.#isStopping) this.clock.defer(() => this.#held.has(release) && release());
     return () => this.#held.delete(release);
   }
 
-  /** Answers all long polls as if they had timed out. Called at shutdown. */
+  /** Answers all long polls as if they had timed out, also those that are yet to come. Called at shutdown. */
   releaseHeld(): void {
+    this.#isStopping = true;
     for (const release of this.#held) release();
   }
 

@@ -192,6 +192,16 @@ test('a server that stops answers what it holds', async () => {
   assert.equal((await waiting).status, 304);
 });
 
+test('a long poll that arrives while the server stops does not hold up the stop', async () => {
+  const { clock, ask, v1 } = held();
+  await put(ask, 'k');
+  await v1.drain();
+  let status: number | undefined;
+  void ask('/v1/kv/k?wait=60s').then((response) => (status = response.status));
+  await settle(clock);
+  assert.equal(status, 304);
+});
+
 test('a long poll at a member that is cut off gives its advice once', async () => {
   const { clock, ask, api } = held();
   await put(ask, 'k');
