@@ -45,7 +45,7 @@ export type SessionHooks = {
   call(): CallOptions;
   onProgress(id: string, rev: number): void;
   onEnded(id: string): void;
-  /** The client's login is no longer valid. */
+  /** The client has no login, and needs one by now. */
   onRefused(): void;
   /** The store's epoch differs from the one sent in `welcome`. */
   onReplaced(): void;
@@ -230,7 +230,12 @@ class ClusterSubscription implements SocketSubscription {
         this.#waiting = state;
         this.pump();
       },
-      refused: () => this.#hooks.onRefused(),
+      refused: (error) => {
+        if (error.code === 'USER_EMPTY') return this.#hooks.onRefused();
+        // The socket's watches outlive their token, so only this subscription ends.
+        this.#hooks.outbox.push(textFrame(encodeFrame({ t: 'end', id: this.id, problem: problemOf(error) })));
+        this.#hooks.onEnded(this.id);
+      },
     });
   }
 

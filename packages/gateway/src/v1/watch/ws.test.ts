@@ -349,9 +349,23 @@ test('services: items are instances, filters make leaving ones deletes, and noth
 test('who is nobody any more hears nothing of the cluster', async () => {
   const server = await serve();
   const watcher = await Watcher.open(server.port);
-  server.api.status = () => Promise.reject(new KvError('INVALID_AUTH_TOKEN'));
+  server.api.status = () => Promise.reject(new KvError('USER_EMPTY'));
   watcher.send({ t: 'sub', id: 'c', sel: { cluster: {} } });
   assert.equal((await watcher.closed).code, CloseCode.UNAUTHENTICATED);
+  assert.ok(watcher.frames.every(({ t }) => t !== 'cluster'));
+});
+
+test('a refused token ends the subscription to the cluster, but not the watches beside it', async () => {
+  const server = await serve();
+  const watcher = await Watcher.open(server.port);
+  watcher.send({ t: 'sub', id: 'k', sel: { kv: { key: 'k' } } });
+  await watcher.next('subd');
+  server.api.status = () => Promise.reject(new KvError('INVALID_AUTH_TOKEN'));
+  watcher.send({ t: 'sub', id: 'c', sel: { cluster: {} } });
+  const { id, problem } = await watcher.next('end');
+  assert.deepEqual([id, problem?.code], ['c', 'INVALID_AUTH_TOKEN']);
+  await put(server, 'k');
+  assert.equal((await watcher.next('ev')).id, 'k');
   assert.ok(watcher.frames.every(({ t }) => t !== 'cluster'));
 });
 
