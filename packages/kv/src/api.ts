@@ -1,3 +1,4 @@
+import type { Origin } from './auth/auth-checks.ts';
 import type { AuthApi } from './auth-api.ts';
 import type {
   Alarm,
@@ -135,6 +136,11 @@ export type CallOptions = {
   readonly tookPlace?: (result: TxnResult) => void;
   /** Credential as it came with the request; checked where authentication is on. */
   readonly token?: string;
+  /**
+   * Shared by the calls of one long request, such as a wait for a lock. A member notes here whose `token` it is. Once a
+   * call has succeeded and `isProven` is set, later ones run as that user even if the token has ended, as a watch does.
+   */
+  readonly login?: { user?: Exclude<Origin, string>; isProven: boolean };
   /** The common name of the verified client certificate. As in etcd, it is the user of gRPC calls without a token. */
   readonly certificateName?: string;
   /** The client's address, if known. It is used to limit password guesses and to log changes to users. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { expectMarks, utf8, utf8Text } from '@muster/base';
-import type { CallOptions } from '@muster/kv';
+import { type CallOptions, createConcurrency } from '@muster/kv';
 import { type AuthPorts, localApi } from '../src/index.ts';
 import type { Member } from '../src/member.ts';
 import { codeOf, get, login, permissionOf, put, watched, withUsers } from './auth-harness.ts';
@@ -175,6 +175,46 @@ describe('tokens', () => {
     }
     const { revision } = (m.member as Member).machine.auth;
     assert.equal(await use({ token: JSON.stringify({ username: 'ann', revision }) }), 'ok');
+  });
+});
+
+describe('a token that has ended', () => {
+  const name = utf8('a');
+
+  /** The server leads the election `a`, and ann has logged in. */
+  async function led(cluster: SimCluster) {
+    const m = await cluster.elect();
+    const recipes = createConcurrency(m.api);
+    for (const id of [1n, 2n]) await cluster.wait(m.api.leaseGrant({ id, ttlSeconds: 600 }, INTERNAL));
+    const { key } = await cluster.wait(recipes.lock({ name, lease: 1n }, INTERNAL));
+    const resign = () => cluster.wait(recipes.unlock({ key }, INTERNAL));
+    return { m, recipes, resign, ann: await login(cluster, m, 'ann') };
+  }
+
+  test('costs neither a waiter its place nor an observer its stream', async () => {
+    for (const cluster of [await cluster3(7), await signing(3, 7)]) {
+      const { m, recipes, resign, ann } = await led(cluster);
+      const leaders = recipes.observe({ name }, ann)[Symbol.asyncIterator]();
+      await cluster.wait(leaders.next());
+      const waiting = codeOf(recipes.lock({ name, lease: 2n }, ann));
+      await cluster.run(500);
+      await cluster.wait(m.api.userChangePassword({ name: 'ann', password: 'new' }, INTERNAL));
+      await resign();
+      assert.equal(await cluster.wait(waiting), 'ok');
+      assert.equal(utf8Text((await cluster.wait(leaders.next())).value.kv.key), 'a/2');
+      assert.notEqual(await cluster.wait(codeOf(recipes.lock({ name, lease: 2n }, ann))), 'ok');
+    }
+  });
+
+  test('does not let an observer go on as a later user of the same name', async () => {
+    for (const cluster of [await cluster3(8), await signing(3, 8)]) {
+      const { m, recipes, ann } = await led(cluster);
+      const leaders = recipes.observe({ name }, ann)[Symbol.asyncIterator]();
+      await cluster.wait(leaders.next());
+      await replaceAnn(cluster, m, INTERNAL);
+      await cluster.wait(put(m, 'a/1', INTERNAL));
+      assert.match(await cluster.wait(codeOf(leaders.next())), /INVALID_AUTH_TOKEN|AUTH_OLD_REVISION/);
+    }
   });
 });
 

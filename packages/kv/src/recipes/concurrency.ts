@@ -129,9 +129,11 @@ class Recipes implements ConcurrencyApi {
   /** Joins the queue and waits to be first. If the wait fails for any reason, it leaves the queue. */
   async #first(
     request: QueueRequest,
-    options: CallOptions,
+    given: CallOptions,
   ): Promise<{ readonly place: Place; readonly header: ResponseHeader }> {
+    const options = { ...given, login: { isProven: false } };
     const place = await this.#queue.enter(request, options);
+    options.login.isProven = true;
     let waiting = !place.first;
     try {
       throwIfAborted(options.signal);

@@ -17,6 +17,7 @@ export class Leaders {
   readonly #api: EtcdApi;
   readonly #prefix: Uint8Array;
   readonly #options: CallOptions;
+  readonly #login = { isProven: false };
   #last: Reported | undefined;
   /** The revision from which the last leader's key is watched; `undefined` while the leader has to be looked up. */
   #from: number | undefined;
@@ -27,7 +28,7 @@ export class Leaders {
   constructor(api: EtcdApi, prefix: Uint8Array, options: CallOptions) {
     this.#api = api;
     this.#prefix = prefix;
-    this.#options = options;
+    this.#options = { ...options, login: this.#login };
   }
 
   /** Resolves with the next leader or value. Rejects if a call fails, or when the signal fires. */
@@ -48,6 +49,7 @@ export class Leaders {
   /** Returns `undefined` if there is nothing new to report. */
   async #lookUp(): Promise<Leader | undefined> {
     const { header, kvs } = await this.#api.range(firstUnder(this.#prefix), this.#options);
+    this.#login.isProven = true;
     const now = kvs[0] === undefined ? await this.#firstPut(revisionOf(header)) : { header, kv: kvs[0] };
     if (now === undefined) return undefined;
     const { key, modRevision } = now.kv;

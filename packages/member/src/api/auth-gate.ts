@@ -64,7 +64,7 @@ export class AuthGate {
 
   #ofCredentials(options: CallOptions): Origin | Promise<Origin> {
     if (!this.enabled) return this.#anonymous();
-    if (options.token !== undefined) return this.#ofToken(options.token, options);
+    if (options.token !== undefined) return this.#proven(options) ?? this.#ofToken(options.token, options);
     if (options.certificateName !== undefined) return this.#user(options.certificateName);
     throw new KvError('USER_EMPTY');
   }
@@ -80,25 +80,34 @@ export class AuthGate {
     if (!this.enabled) return 'anonymous';
     if (typeof origin === 'object') {
       if (origin.authRevision === this.#member.machine.auth.revision) return origin;
-      if (this.signed !== undefined && options.token !== undefined) throw new KvError('AUTH_OLD_REVISION');
+      const isSigned = this.signed !== undefined && options.token !== undefined;
+      if (isSigned && !this.#proven(options)) throw new KvError('AUTH_OLD_REVISION');
     }
     return this.identify(options);
   }
 
+  /** Returns the user of an earlier call of the same request, unless that user has been deleted since. */
+  #proven({ login }: CallOptions): Origin | undefined {
+    if (!login?.isProven || login.user === undefined) return undefined;
+    const { username, authRevision } = login.user;
+    const now = this.#member.machine.auth.user(username);
+    return now !== undefined && (now.addedAt ?? 0) <= authRevision ? this.#user(username) : undefined;
+  }
+
   #ofToken(token: string, options: CallOptions): Origin | Promise<Origin> {
     if (this.signed !== undefined) return this.#ofSigned(this.signed, token, options);
-    const known = this.#ofKnownToken(token);
+    const known = this.#ofKnownToken(token, options);
     if (known !== undefined) return known;
     // A token ends in the index of the entry that issued it, which this member may not have applied yet.
     const index = SIMPLE_TOKEN.exec(token)?.[1];
     if (index === undefined || Number(index) <= this.#member.applied) return invalidToken();
     mark('member: token-of-an-entry-not-applied-yet');
-    return this.#barrier(options).then(() => this.#ofKnownToken(token) ?? invalidToken());
+    return this.#barrier(options).then(() => this.#ofKnownToken(token, options) ?? invalidToken());
   }
 
-  #ofKnownToken(token: string): Origin | undefined {
+  #ofKnownToken(token: string, options: CallOptions): Origin | undefined {
     const username = this.#member.tokens.use(token);
-    return username === undefined ? undefined : this.#user(username);
+    return username === undefined ? undefined : this.#noted(username, options);
   }
 
   /**
@@ -113,7 +122,7 @@ export class AuthGate {
       const settle = (): Origin => {
         if (!isOfThisStore()) return invalidToken();
         if (claims.revision !== this.#member.machine.auth.revision) throw new KvError('AUTH_OLD_REVISION');
-        return { username: claims.username, authRevision: claims.revision };
+        return this.#noted(claims.username, options);
       };
       if (claims.revision <= this.#member.machine.auth.revision && isOfThisStore()) return settle();
       mark('member: signed-token-of-a-revision-not-applied-yet');
@@ -123,7 +132,13 @@ export class AuthGate {
     return claims instanceof Promise ? claims.then(finish) : finish(claims);
   }
 
-  #user(username: string): Origin {
+  #noted(username: string, { login }: CallOptions): Origin {
+    const user = this.#user(username);
+    if (login) login.user = user;
+    return user;
+  }
+
+  #user(username: string): Exclude<Origin, string> {
     return { username, authRevision: this.#member.machine.auth.revision };
   }
 }
