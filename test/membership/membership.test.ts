@@ -3,8 +3,10 @@
  * was acknowledged is there on every member, and all agree. `MEMBERSHIP_ROUNDS=10` is the long version.
  */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { after, before, test } from 'node:test';
-import { Prng } from '@muster/base';
+import { deferred, Prng } from '@muster/base';
+import { WATCH_PROTOCOL, WATCH_VERSION } from '@muster/contract';
 import { Load } from '../crash/load.ts';
 import { post, readAll } from '../support/etcd-json.ts';
 import type { MusterMember } from '../support/muster.ts';
@@ -64,9 +66,26 @@ async function replaceByLearner(): Promise<void> {
   const leaver = prng.pick(fleet.members);
   const learner = await fleet.join(true);
   await fleet.promote(learner);
+  const { goaway } = await socketAt(leaver);
   await fleet.remove(leaver);
+  assert.equal(
+    (await goaway).afterMs,
+    0,
+    'a removed member has no more events, so its clients must not linger',
+  );
   assert.equal(await ended(leaver), 0);
   assert.match(leaver.log(), REMOVED);
+}
+
+/** Opens a watch socket. `goaway` resolves with the frame that sends it elsewhere. */
+async function socketAt({ clientUrl }: MusterMember) {
+  const socket = new WebSocket(`${clientUrl.replace('http', 'ws')}/v1/watch`, WATCH_PROTOCOL);
+  const goaway = deferred<{ afterMs: number }>();
+  socket.onopen = () => socket.send(JSON.stringify({ t: 'hello', v: WATCH_VERSION }));
+  await once(socket, 'message');
+  socket.onmessage = ({ data }) => JSON.parse(data).t === 'goaway' && goaway.resolve(JSON.parse(data));
+  socket.onclose = () => goaway.reject(new Error('the socket closed without a goaway'));
+  return { goaway: goaway.promise };
 }
 
 /** A member's disk is gone: under its old id it may not come back, as a new one it does. */

@@ -70,7 +70,8 @@ export class Server {
     corruption.stop();
     compactor.stop();
     const isAlone = member.machine.members().length === 1;
-    const drained = gateway.drain(isAlone ? 0 : undefined);
+    // A removed member learns of no more changes, so its watches must move at once.
+    const drained = gateway.drain(isAlone || member.removed ? 0 : undefined);
     await new Promise<void>((resolve) => member.handOver(resolve));
     await port.takeWaiting();
     await Promise.all([drained, port.close(config.shutdownMs, config.shutdownDelayMs)]);
