@@ -288,6 +288,17 @@ describe('members', () => {
     assert.ok(await cluster.run(5000, () => gone.removed), 'then the other goes');
   });
 
+  test('a removed one refuses a write under /v1 so that the client can safely send it elsewhere', async () => {
+    const cluster = new SimCluster(2, 55);
+    const leader = await cluster.elect();
+    await cluster.run(500);
+    const gone = cluster.members.find((m) => m !== leader) as SimMember;
+    void leader.api.memberRemove({ id: gone.id });
+    assert.ok(await cluster.run(2000, () => gone.member?.removed === true));
+    const write = gone.api.put({ key: utf8('a'), value: utf8('1') }, { requireLeader: 'lasting' });
+    assert.equal(await cluster.wait(code(write)), 'NO_LEADER');
+  });
+
   test('one removed of four stays until two know: the only one who did may be lost, and the others need a majority', async () => {
     const cluster = new SimCluster(4, 62);
     const leader = await cluster.elect();

@@ -196,6 +196,8 @@ export class Calls {
 
   /** Throws `NO_LEADER` if the client requires a leader and there is none. `lasting` tolerates an election. */
   requireLeader({ requireLeader }: CallOptions, hasLeader = this.member.soft.leader !== NONE): void {
+    // STOPPED would leave the client in doubt whether its write was applied.
+    if (requireLeader && this.member.removed) throw new KvError('NO_LEADER');
     if (!requireLeader || hasLeader) return;
     if (requireLeader === true || this.member.watchdog.lost) throw new KvError('NO_LEADER');
   }
