@@ -7,6 +7,7 @@ import { Endpoints } from '../core/endpoints.ts';
 import { pause } from '../core/pause.ts';
 import { Competition, type CompetitionOptions } from './competition.ts';
 import { LockRegistry } from './lock-registry.ts';
+import { createLocks } from './locks.ts';
 
 function setup() {
   const clock = new ManualClock();
@@ -111,4 +112,19 @@ test('a holder whose watch was refused still learns that its key is deleted', as
   const { signal } = await competition.acquire({ name: 'job' });
   for (let ticks = 0; ticks < 2; ticks++, await settle()) clock.advance(1_000);
   assert.equal(signal.reason?.code, 'LOCK_LOST');
+});
+
+test('a candidate for leader outlasts a full store', async (t) => {
+  t.mock.method(LockRegistry.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
+  const { clock, transport, competition, warnings } = setup();
+  const withRoom = transport.respond;
+  transport.respond = () => ({ status: 507, body: { code: 'NO_SPACE', detail: 'full', retryable: false } });
+  const led = createLocks(competition.options)
+    .leader('job', () => 'led')
+    .catch((error) => error.code);
+  await settle();
+  transport.respond = withRoom;
+  clock.advance(1000);
+  assert.equal(await led, 'led');
+  assert.match(warnings.join(), /cannot join the election yet.*full/);
 });

@@ -166,7 +166,8 @@ async function campaign(competition: Competition, who: Candidate): Promise<Attem
     } catch (thrown) {
       const error = errorOf(thrown);
       if (competition.isClosed || who.signal?.aborted) return undefined;
-      if (!error.retryable) throw error;
+      // An operator makes room sooner or later, and then somebody must still be there to lead.
+      if (!error.retryable && error.code !== 'NO_SPACE') throw error;
       if (failures === 0)
         logger.warn(`Muster: leader ${who.name}: cannot join the election yet; retrying: ${error}`);
       await pause(clock, backoffDelayMs(QUEUE_BACKOFF, failures, prng), who.signal);
