@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ERRORS, type ErrorCode, KvError } from './errors.ts';
+import { ERRORS, type ErrorCode, grpcCodeOfRecipe, KvError } from './errors.ts';
 
 test('every text leads back to a row of that text, alone and behind a status as Go writes it', () => {
   for (const code of Object.keys(ERRORS) as ErrorCode[]) {
@@ -31,4 +31,10 @@ test('a lack of space or of descriptors is said as such, wherever in a chain of 
 
 test('a defragmentation without free inodes reports a full disk, not an internal error', () => {
   assert.equal(KvError.from(new Error('No space left on device')).code, 'DISK_FULL');
+});
+
+test('a lock call whose member went away behind a gateway is unavailable, so that clients retry it', () => {
+  const dropped = new KvError('UNAVAILABLE', { remote: { code: 14, text: 'Connection dropped' } });
+  assert.equal(grpcCodeOfRecipe(dropped), 14);
+  assert.equal(grpcCodeOfRecipe(new KvError('NO_LEADER')), 2);
 });

@@ -318,13 +318,18 @@ const codeByText = new Map<string, ErrorCode>(
 /**
  * Returns the gRPC code for an error of the lock and election services. In etcd these services are clients of the store
  * and pass on error texts without their codes, so nearly everything is UNKNOWN. The exceptions arise outside the
- * services: cancellation, a deadline, and a learner's refusal.
+ * services: cancellation, a deadline, a learner's refusal, and a gateway's lost connection.
  */
 export function grpcCodeOfRecipe({ code, row: { grpc } }: KvError): GrpcCodeNumber {
   return CODED_RECIPE_ERRORS.has(code) ? grpc : G.UNKNOWN;
 }
 
-const CODED_RECIPE_ERRORS: ReadonlySet<ErrorCode> = new Set(['CANCELED', 'DEADLINE', 'LEARNER_UNSUPPORTED']);
+const CODED_RECIPE_ERRORS: ReadonlySet<ErrorCode> = new Set([
+  'CANCELED',
+  'DEADLINE',
+  'LEARNER_UNSUPPORTED',
+  'UNAVAILABLE',
+]);
 
 /** grpc-gateway's HTTP status for a gRPC code. */
 export function httpStatusOfGrpc(code: number): number {
