@@ -349,3 +349,19 @@ test('the first refusal of a token after an outage is retried at once, and furth
   for (let i = 0; i < 10; i++) fail(false);
   assert.ok(fail(true) <= 40);
 });
+
+test('a view of the cluster returns promptly however many of its tokens have ended', async () => {
+  const login: Tokens = { token: async () => 'token', refused: () => true };
+  const { clock, transport, connection } = setup(['http://a:1'], login);
+  connection.attach(new Recorder());
+  transport.socket.welcome();
+  const problem = { type: 'x', title: 'invalid auth token', status: 401, code: 'INVALID_AUTH_TOKEN' };
+  for (let ended = 1; ended <= 8; ended++) {
+    const { id } = transport.socket.subs.at(-1) as SubFrame;
+    transport.socket.say({ t: 'cluster', id, members: [], leader: null, term: 1, revision: 1 });
+    transport.socket.say({ t: 'end', id, problem: { ...problem, grpcCode: 16, retryable: false } });
+    await new Promise((resolve) => setImmediate(resolve));
+    clock.advance(100);
+    assert.equal(transport.socket.subs.length, ended + 1);
+  }
+});

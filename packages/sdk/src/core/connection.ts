@@ -251,7 +251,7 @@ export class Connection {
     else if (frame.t === 'err')
       this.#options.logger.warn('the server reports a problem', { ...frame.problem });
     else if (frame.t === 'bm') this.#onBookmark(frame.rev, frame.id);
-    else if ('id' in frame && frame.id !== undefined) this.#onNamed(link, frame as NamedFrame);
+    else if ('id' in frame) this.#onNamed(link, frame as NamedFrame);
   }
 
   #onBookmark(rev: number, id: string | undefined): void {
@@ -264,15 +264,16 @@ export class Connection {
     const subscriber = this.#byId.get(frame.id);
     const slot = subscriber && this.#slots.get(subscriber);
     if (!slot) return;
-    if (frame.t === 'ev' || frame.t === 'snap') this.#revision = Math.max(this.#revision, frame.rev);
+    const isData = frame.t === 'ev' || frame.t === 'snap';
+    if (isData) this.#revision = Math.max(this.#revision, frame.rev);
     const problem = frame.t === 'end' ? frame.problem : undefined;
     if (problem?.status === 401 && link.tokenRefused()) return this.#loginAgain(link, frame.id);
     const verdict = subscriber.receive(frame);
     // The frame may have closed the subscriber.
     if (!this.#slots.has(subscriber)) return;
     if (verdict === 'ok') {
-      if (frame.t === 'ev' || frame.t === 'snap') {
-        slot.attempts = 0;
+      if (isData || frame.t === 'cluster') slot.attempts = 0;
+      if (isData) {
         this.#progressed = true;
         this.#trouble = undefined;
       }
