@@ -104,6 +104,35 @@ export async function leaseNear(
   }
 }
 
+/** A heartbeat waits this long for the current state before it renews the lease without it. */
+const RENEW_AFTER_MS = 250;
+
+/**
+ * Awaits `read`, a linearizable read of `key`. The key must not expire for want of it, so if it is slow or fails, the
+ * lease that this member knows for the key is renewed, unless that differs from `lease`.
+ */
+export async function renewingIfLate<T>(
+  context: V1Context,
+  key: Uint8Array,
+  lease: bigint | undefined,
+  call: CallOptions,
+  read: Promise<T>,
+): Promise<T> {
+  let renewing: Promise<void> | undefined;
+  const renew = async (): Promise<void> => {
+    const id = (await leaseNear(context, key, call, false))?.lease;
+    // The caller's own calls report what is wrong.
+    if (id && (lease ?? id) === id) await context.api.leaseKeepAlive({ id }, call).catch(() => {});
+  };
+  const timer = context.clock.schedule(RENEW_AFTER_MS, () => (renewing = renew()));
+  return read
+    .finally(() => context.clock.cancel(timer))
+    .catch(async (error) => {
+      if (KvError.from(error).row.http >= 500) await (renewing ?? renew());
+      throw error;
+    });
+}
+
 /** Revokes a lease unless keys are attached. etcd cannot do that atomically, so there the lease is left to expire. */
 export async function revokeUnused(context: V1Context, id: bigint, call: CallOptions): Promise<void> {
   try {

@@ -44,7 +44,7 @@ import {
   pruneOverrides,
   readOverride,
 } from './overrides.ts';
-import { isOwnLease, ownLeaseId, revokeFormer, revokeUnused } from './own-leases.ts';
+import { isOwnLease, ownLeaseId, renewingIfLate, revokeFormer, revokeUnused } from './own-leases.ts';
 import { type Preconditions, preconditionsHold } from './preconditions.ts';
 import { preconditionFailed } from './responses.ts';
 
@@ -132,7 +132,14 @@ export class Registry {
   async heartbeat(name: InstanceId, { leaseId, ...beat }: Heartbeat, call: CallOptions): Promise<Registered> {
     const own = leaseId === undefined ? undefined : leaseIdFromHex(leaseId);
     for (let attempt = 0; attempt < this.#context.limits.casAttempts; attempt++) {
-      const current = await this.#readNear(name, own, call);
+      // Only the current document shows whether the heartbeat changes anything.
+      const current = await renewingIfLate(
+        this.#context,
+        instanceKey(name),
+        own,
+        call,
+        this.#read(name, call),
+      );
       const { kv } = current;
       if (!kv || kv.lease === 0n) throw expired(name);
       if (own !== undefined && own !== kv.lease) throw takenOver(name, kv.lease);
@@ -359,17 +366,11 @@ export class Registry {
     return seconds;
   }
 
-  async #read(name: InstanceId, call: CallOptions, serializable = false): Promise<Current> {
+  async #read(name: InstanceId, call: CallOptions): Promise<Current> {
     const key = instanceKey(name);
-    const { header, kvs } = await this.#context.api.range({ key, serializable }, call);
+    const { header, kvs } = await this.#context.api.range({ key }, call);
     await this.#context.turnFor(kvs[0], call);
     return { header, kv: kvs[0] };
-  }
-
-  /** The lease id rarely changes, so a local read suffices unless the key is missing or has another lease. */
-  async #readNear(name: InstanceId, lease: bigint | undefined, call: CallOptions): Promise<Current> {
-    const near = await this.#read(name, call, true);
-    return near.kv && (lease ?? near.kv.lease) === near.kv.lease ? near : this.#read(name, call);
   }
 
   /** Renews and returns the current lease if the registration can keep it. */

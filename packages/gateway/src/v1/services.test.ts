@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock, utf8, utf8Text } from '@muster/base';
+import { deferred, ManualClock, utf8, utf8Text } from '@muster/base';
 import {
   type Instance,
   type InstanceList,
@@ -9,7 +9,7 @@ import {
   type RegistrationResult,
   type ServiceList,
 } from '@muster/contract';
-import type { EtcdApi } from '@muster/kv';
+import type { EtcdApi, RangeRequest } from '@muster/kv';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
 import { matchesVersion } from './instances.ts';
 
@@ -211,6 +211,43 @@ test('a heartbeat that names its lease renews no registration that somebody else
   clock.advance(5_000);
   assert.deepEqual(await list(), [], 'nobody has renewed it');
   assert.equal((await beat({ leaseId: '0' })).status, 404);
+});
+
+test('a member that is behind acknowledges no heartbeat by its old copy', async (t) => {
+  const { put, ask, at, api, list } = registry();
+  const beat = (health: string) => ask(`${at('a')}/heartbeat`, putJson({ leaseId: 'a1', health }, 'POST'));
+  const key = utf8('/muster/default/services/orders/a');
+  await put('a', { leaseId: 'a1', health: 'critical' });
+  const stale = await api.range({ key });
+  await beat('passing');
+  const range = api.range.bind(api);
+  t.mock.method(api, 'range', async (request: RangeRequest) =>
+    request.serializable ? stale : range(request),
+  );
+  assert.equal((await beat('critical')).status, 200);
+  assert.equal((await list())[0]?.health, 'critical');
+  await api.deleteRange({ key });
+  assert.equal((await beat('critical')).status, 404);
+});
+
+test('a heartbeat renews its lease even if the current state is slow to come or cannot be read', async (t) => {
+  const { put, ask, at, api, clock } = registry();
+  await put('a', { leaseId: 'a1' });
+  const range = api.range.bind(api);
+  const [asked, renewed, current] = [deferred<void>(), deferred<void>(), deferred<never>()];
+  t.mock.method(api, 'range', (request: RangeRequest) => {
+    asked.resolve();
+    return request.serializable ? range(request) : current.promise;
+  });
+  const renewals = t.mock.method(api, 'leaseKeepAlive', async () => renewed.resolve());
+  const beat = (leaseId: string) => ask(`${at('a')}/heartbeat`, putJson({ leaseId }, 'POST'));
+  const slow = beat('a1');
+  await asked.promise;
+  clock.advance(250);
+  await renewed.promise;
+  current.reject(new KvError('NO_LEADER'));
+  for (const answer of [await slow, await beat('a1'), await beat('b1')]) assert.equal(answer.status, 503);
+  assert.equal(renewals.mock.callCount(), 2, 'each heartbeat of the owner renews once');
 });
 
 test('a member that is behind does not take the new owner for another', async () => {
