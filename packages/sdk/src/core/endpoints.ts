@@ -5,8 +5,8 @@ import { ENDPOINT_COOLDOWN } from './limits.ts';
 type Endpoint = { readonly url: string; failures: number; coolUntilMs: number };
 
 /**
- * Chooses the member to contact. It prefers the last one that worked and skips a failed one during a cooldown. If all
- * have failed, it picks the one whose cooldown ends first.
+ * Chooses the member to contact. It prefers the last one that worked, and then any that has not failed. If all have
+ * failed, it picks the one whose cooldown ends or ended first.
  */
 export class Endpoints {
   readonly #clock: Clock;
@@ -33,17 +33,15 @@ export class Endpoints {
   /** Returns the endpoint to use next, avoiding those in `tried` if possible. */
   pick(tried: ReadonlySet<string> = new Set()): string {
     if (this.#isLost && this.#lookAgain) this.#moveTo(endpointsAt(this.#lookAgain()));
-    const now = this.#clock.nowMs();
     const fresh = this.#endpoints.filter((e) => !tried.has(e.url));
     const pool = fresh.length > 0 ? fresh : this.#endpoints;
-    const warm = pool.filter((e) => e.coolUntilMs <= now);
-    if (warm.length > 0)
-      return (
-        warm.includes(this.#preferred)
-          ? this.#preferred
-          : (warm[Math.floor(this.#prng.float() * warm.length)] as Endpoint)
-      ).url;
-    return pool.reduce((a, b) => (b.coolUntilMs < a.coolUntilMs ? b : a)).url;
+    const firstMs = Math.min(...pool.map((e) => e.coolUntilMs));
+    const best = pool.filter((e) => e.coolUntilMs === firstMs);
+    return (
+      best.includes(this.#preferred)
+        ? this.#preferred
+        : (best[Math.floor(this.#prng.float() * best.length)] as Endpoint)
+    ).url;
   }
 
   succeeded(url: string): void {
