@@ -33,7 +33,7 @@ export class CallSender {
 
   /**
    * Runs `call` on one endpoint after another while a retry is safe and can help. A call that is not `repeatable` is
-   * retried only if it cannot have been received (docs/etcd-behaviour.md#63-balancing-and-retries).
+   * retried only if it cannot have been executed (docs/etcd-behaviour.md#63-balancing-and-retries).
    */
   async attempt<T>(
     repeatable: boolean,
@@ -43,6 +43,7 @@ export class CallSender {
     const endMs = options?.timeoutMs === undefined ? undefined : this.clock.nowMs() + options.timeoutMs;
     const leftMs = () => (endMs === undefined ? undefined : endMs - this.clock.nowMs());
     let authTries = 0;
+    let refusals = 0;
     for (let tries = 1; ; tries++) {
       let token: string | undefined;
       let channel: EndpointChannel | undefined;
@@ -73,8 +74,9 @@ export class CallSender {
           if (authTries > 1) await this.pause(CLIENT_LIMITS.retryPauseMs, options?.signal);
           continue;
         }
-        if (!channel || tries >= CLIENT_LIMITS.triesMax || !this.#again(repeatable, failure, options))
-          throw failure.toKvError();
+        const mayMove = failure.byUnfitMember && ++refusals < this.balancer.size;
+        const again = mayMove || this.#again(repeatable, failure, options);
+        if (!channel || tries >= CLIENT_LIMITS.triesMax || !again) throw failure.toKvError();
         const left = leftMs() ?? Number.POSITIVE_INFINITY;
         if (left <= CLIENT_LIMITS.retryPauseMs) throw failure.toKvError();
         await this.#pauseAfter(tries, options?.signal);
@@ -121,7 +123,7 @@ function isHasty({ code }: CallFailure, { caller, timeoutMs }: CallOptions = {})
 export function judge(channel: EndpointChannel, failure: CallFailure, signal: AbortSignal | undefined): void {
   if (signal?.aborted || failure.isLoginRefusal) return;
   const late = failure.code === GrpcCode.DEADLINE_EXCEEDED && !failure.notSent;
-  if (failure.unavailable || failure.byLearner || late) channel.failed();
+  if (failure.unavailable || failure.byLearner || failure.byUnfitMember || late) channel.failed();
   else if (failure.code !== GrpcCode.CANCELLED && !failure.notSent) channel.succeeded();
 }
 

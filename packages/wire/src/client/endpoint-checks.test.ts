@@ -3,6 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import { createServer, type Http2Session } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
+import { ERRORS, type ErrorRow } from '@muster/contract';
 import { encode, METHODS, NO_HEADER } from '@muster/etcd';
 import { NodeClock } from '@muster/port/clock';
 import { CLIENT_LIMITS } from './limits.ts';
@@ -18,6 +19,7 @@ async function member(t: TestContext, clusterId: bigint | undefined, epoch = 'e'
     epoch,
     puts: 0,
     isFrozen: false,
+    refusal: undefined as ErrorRow | undefined,
     url: '',
     calls: new EventEmitter(),
     stop() {
@@ -32,6 +34,10 @@ async function member(t: TestContext, clusterId: bigint | undefined, epoch = 'e'
     self.calls.emit(String(path));
     if (self.isFrozen) return;
     if (self.clusterId === undefined) return stream.respond({ ':status': 502 }, { endStream: true });
+    if (self.refusal && path !== METHODS.watch.path) {
+      const status = { 'grpc-status': self.refusal.grpc, 'grpc-message': encodeURI(self.refusal.text) };
+      return stream.respond({ 'content-type': 'application/grpc', ...status }, { endStream: true });
+    }
     const header = { ...NO_HEADER, clusterId: self.clusterId };
     stream.respond(
       { 'content-type': 'application/grpc', ...(self.epoch !== '' && { 'muster-epoch': self.epoch }) },
@@ -167,3 +173,32 @@ test('reads leave a frozen member before their deadline, and a write stays with 
   assert.deepEqual([a.puts + b.puts - before, ended], [2, 1]);
   for (let i = 0; i < 4; i++) await put();
 });
+
+for (const code of ['DISK_FULL', 'DISK_FAILED', 'TOO_MANY_OPEN_FILES', 'NO_LEADER'] as const) {
+  test(`a write refused with ${code} goes to another member, and fails if all refuse`, LIMIT, async (t) => {
+    const members = await Promise.all([member(t, 1n), member(t, 1n)]);
+    const [unfit, other] = members;
+    unfit.refusal = ERRORS[code];
+    const { put } = clientOf(t, members);
+    for (let i = 0; i < 6; i++) await put();
+    assert.deepEqual([unfit.puts, other.puts], [1, 6]);
+    other.refusal = ERRORS[code];
+    await assert.rejects(put(), { code });
+    assert.deepEqual([unfit.puts, other.puts], [2, 7]);
+  });
+}
+
+test(
+  'a write that may have been applied, or that the whole cluster refuses, is sent once',
+  LIMIT,
+  async (t) => {
+    const members = await Promise.all([member(t, 1n), member(t, 1n)]);
+    const { put } = clientOf(t, members);
+    const codes = ['STOPPED', 'TIMEOUT', 'NO_SPACE', 'CORRUPT', 'TOO_MANY_REQUESTS'] as const;
+    for (const code of codes) {
+      for (const one of members) one.refusal = ERRORS[code];
+      await assert.rejects(put(), { code });
+    }
+    assert.equal(members[0].puts + members[1].puts, codes.length);
+  },
+);

@@ -1,6 +1,11 @@
 import type { ServiceError } from '@grpc/grpc-js';
 import { DISK_FULL_PREFIX, ERRORS, type ErrorCode, GrpcCode, KvError } from '@muster/contract';
 
+/** A member refuses a write with these texts before it proposes it. A backup without room has another text. */
+const DISK_REFUSALS: ReadonlySet<string> = new Set(
+  [ERRORS.DISK_FULL, ERRORS.DISK_FAILED, ERRORS.TOO_MANY_OPEN_FILES].map(({ text }) => text),
+);
+
 /** The reason a call failed: the server's status, or an error of the connection. */
 export class CallFailure extends Error {
   override readonly name = 'CallFailure';
@@ -25,6 +30,14 @@ export class CallFailure extends Error {
   /** True if a learner refused the call without executing it, so another member can take it. */
   get byLearner(): boolean {
     return this.message === ERRORS.LEARNER_UNSUPPORTED.text;
+  }
+
+  /**
+   * True if the member refused the call without executing it, for a reason that others may not have. A missing leader
+   * counts only with its own code, because a lock call reports it as UNKNOWN and may have written before.
+   */
+  get byUnfitMember(): boolean {
+    return DISK_REFUSALS.has(this.message) || (this.unavailable && this.message === ERRORS.NO_LEADER.text);
   }
 
   /** True if too many logins were waiting. The code is UNAVAILABLE, but the member serves other calls. */

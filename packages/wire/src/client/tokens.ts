@@ -1,5 +1,5 @@
 import type { Clock } from '@muster/base';
-import { ERRORS, GrpcCode } from '@muster/contract';
+import { ERRORS } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { Balancer } from './balancer.ts';
@@ -97,7 +97,7 @@ export class Tokens {
           this.#refusal = { failure: thrown, untilMs };
           throw thrown;
         }
-        if (thrown.code !== GrpcCode.UNAVAILABLE || tries >= this.#balancer.size + 1) throw thrown;
+        if (!(thrown.unavailable || thrown.byUnfitMember) || tries >= this.#balancer.size + 1) throw thrown;
         channel.failed();
       }
     }
