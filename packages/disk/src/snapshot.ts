@@ -84,6 +84,13 @@ export class DiskImageStore implements ImageStore {
     );
   }
 
+  checkRoom(bytes: number, done: (error?: Error) => void): void {
+    this.#ensureRoom(bytes).then(
+      () => done(),
+      (error: Error) => done(isFull(error) ? error : undefined),
+    );
+  }
+
   install(name: string, done: (error?: Error) => void): void {
     this.#inTurn(() => this.#install(name)).then(
       (old) => {
@@ -348,12 +355,16 @@ export class DiskImageStore implements ImageStore {
     return result;
   }
 
-  /** Rejects at once if an image of `bytes` would fill the disk. */
-  async #draft(target: string, bytes: number): Promise<Draft> {
-    await ensureRoom(this.#directory, bytes + Math.min(bytes, WRITES_BYTES)).catch((error: Error) => {
+  /** Rejects if an image of `bytes` would fill the disk. */
+  #ensureRoom(bytes: number): Promise<void> {
+    return ensureRoom(this.#directory, bytes + Math.min(bytes, WRITES_BYTES)).catch((error: Error) => {
       if (isFull(error)) error.message = `make room for an image in ${this.#directory}: ${error.message}`;
       throw error;
     });
+  }
+
+  async #draft(target: string, bytes: number): Promise<Draft> {
+    await this.#ensureRoom(bytes);
     const path = `${target}.${++this.#temporaries}${TEMPORARY}`;
     const file = await called<FsFile>((done) => this.#fs.open(path, 'create', done));
     return new Draft(this.#fs, this.#directory, file, path, target, this.#onSync);

@@ -31,6 +31,11 @@ export class PeerAnswers {
     if (call.type === 'isKnown') {
       return done(this.#isKnown(call.id));
     }
+    if (call.type === 'room') {
+      const reply = (hasRoom: boolean) => done({ type: 'room', hasRoom });
+      if (call.id === 0n) return reply(this.#member.writeFailure === undefined);
+      return this.#member.installer.checkRoom(Number(call.id), reply);
+    }
     if (call.type === 'gateway') {
       const reply = (answer?: Uint8Array): void =>
         done(answer ? { type: 'gateway', answer } : { type: 'error', code: 'BAD_REQUEST' });

@@ -112,6 +112,8 @@ export interface ImageStore {
   create(
     done: (error: Error | undefined, image: { readonly name: string; readonly raftMeta: Uint8Array }) => void,
   ): void;
+  /** `done` gets an error if an image of `bytes` would be refused for lack of room. A store without limits omits it. */
+  checkRoom?(bytes: number, done: (error?: Error) => void): void;
   /**
    * Replaces the engine's whole state with the image, atomically with respect to crashes. After a `retryable` error (a
    * full disk) nothing has changed, and the call may be repeated.

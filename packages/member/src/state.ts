@@ -135,12 +135,12 @@ export abstract class MemberState {
 
   /** The member leads, or stores what the leader sends. With a full disk it still hears the leader but falls behind. */
   get isFollowing(): boolean {
-    return this.isLeader || (this.soft.leader !== NONE && this.diskFull === undefined && !this.imageFailure);
+    return this.isLeader || (this.soft.leader !== NONE && this.diskFull === undefined);
   }
 
   /** The disk error for which writes are refused, if there is one. */
   get writeFailure(): Error | undefined {
-    return this.logFailure ?? this.engineFailure;
+    return this.logFailure ?? this.engineFailure ?? this.imageFailure;
   }
 
   /** The text of `writeFailure`. A full disk is its usual cause, but not the only one. */
@@ -150,7 +150,7 @@ export abstract class MemberState {
 
   /** Any current disk error, including one that does not stop writes yet because the backlog fits in memory. */
   get diskTrouble(): string | undefined {
-    return this.diskFull ?? (this.imageFailure ?? this.engine.failure)?.message;
+    return this.diskFull ?? this.engine.failure?.message;
   }
 
   isConnected(peer: NodeId): boolean {

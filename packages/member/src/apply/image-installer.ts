@@ -11,6 +11,8 @@ import { revokeWatches } from './watch-rights.ts';
 const RECEIVED_MAX = 4;
 /** The pause between attempts on a full disk. Each attempt writes as much of the image as fits. */
 const RETRY_MS = 1000;
+/** A refusal for lack of room is forgotten after this time. A leader that still has an image to send asks sooner. */
+const REFUSAL_MS = 30_000;
 
 type Parts = Applying & {
   readonly persister: Persister;
@@ -31,6 +33,8 @@ export class ImageInstaller {
   /** Repeats an installation that failed on a full disk. */
   #again: (() => void) | undefined;
   #triedMs = 0;
+  /** When an image was last refused for lack of room, if `imageFailure` stands for that. */
+  #refusedMs: number | undefined;
   #onIdle: (() => void)[] = [];
 
   constructor(member: Parts) {
@@ -40,6 +44,27 @@ export class ImageInstaller {
   /** While this is true the engine and the log do not match, so the pump must not take a Ready. */
   get busy(): boolean {
     return this.#installing;
+  }
+
+  /** Answers a leader that has an image to send. Without room for it this member stays behind, so it reports that. */
+  checkRoom(bytes: number, done: (hasRoom: boolean) => void): void {
+    const member = this.#member;
+    const { snapshots, log } = member.options;
+    if (!snapshots.checkRoom) return done(true);
+    snapshots.checkRoom(bytes, (error) => {
+      if (!error) this.#forgetRefusal();
+      else if (!this.#installing) {
+        if (!member.imageFailure) log('error', 'an image cannot be received yet', { error: error.message });
+        member.imageFailure = error;
+        this.#refusedMs = member.clock.nowMs();
+      }
+      done(!error);
+    });
+  }
+
+  #forgetRefusal(): void {
+    if (this.#refusedMs !== undefined) this.#member.imageFailure = undefined;
+    this.#refusedMs = undefined;
   }
 
   /** Records an image that the store holds under `name`, before raft decides whether to install it. */
@@ -62,6 +87,7 @@ export class ImageInstaller {
     assert(name !== undefined, () => `raft wants image ${meta.index} installed, which was not received`);
     assert(!this.#installing, 'a Ready was taken while an image was being installed');
     this.#installing = true;
+    this.#forgetRefusal();
     this.#member.options.log('info', 'installing an image', { index: meta.index, name });
     this.#member.persister.whenIdle(() => this.#replace(ready, meta, name));
   }
@@ -95,6 +121,7 @@ export class ImageInstaller {
   /** Retries an installation that failed on a full disk, and removes images that raft has not needed. */
   onTick(nowMs: number): void {
     this.#dropApplied();
+    if (nowMs - (this.#refusedMs ?? nowMs) >= REFUSAL_MS) this.#forgetRefusal();
     const again = this.#again;
     if (!again || nowMs - this.#triedMs < RETRY_MS) return;
     this.#triedMs = nowMs;

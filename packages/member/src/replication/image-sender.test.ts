@@ -8,6 +8,7 @@ import { ImageSender } from './image-sender.ts';
 import { encodeRaftMeta } from './raft-meta.ts';
 
 const meta = { index: 50, term: 3, confState: { ...EMPTY_CONF_STATE, voters: [1n] } };
+const withRoom = { lacksRoom: (_to: NodeId, _bytes: number, done: (lacks: boolean) => void) => done(false) };
 
 test('peers that ask while an image is made share it; one that fails is told of later each time', (t) => {
   expectMarks(t, 'member: peers-share-an-image', 'member: image-not-sent');
@@ -62,7 +63,7 @@ test('an image is removed when its last transfer ends, also if that fails', () =
       transport: { sendImage: (to, _message, _name, done) => void ends.set(to, done) },
       clock: new ManualClock(),
     },
-    { raft: { reportSnapshot() {} } },
+    { raft: { reportSnapshot() {} }, memberCalls: withRoom },
   );
   const sender = new ImageSender(member);
   const send = (to: NodeId) => sender.send({ type: 'snapshot', from: 1n, to, term: 3, snapshot: meta });
@@ -84,7 +85,7 @@ test('a leader without room for an image lets another member lead, but only once
       snapshots: { create: (done) => done(new Error('the disk is full'), undefined as never) },
       clock: new ManualClock(),
     },
-    { leadership: { giveUp: () => void handOvers++ } },
+    { leadership: { giveUp: () => void handOvers++ }, memberCalls: withRoom },
   );
   const sender = new ImageSender(member);
   const afterEach = Array.from({ length: 7 }, () => {

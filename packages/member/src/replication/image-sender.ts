@@ -1,11 +1,12 @@
 import { backoffDelayMs, mark } from '@muster/base';
 import type { Message, NodeId, SnapshotMeta } from '@muster/raft';
+import type { MemberCalls } from '../requests/member-calls.ts';
 import type { MemberState } from '../state.ts';
 import type { HandOver } from './hand-over.ts';
 import { decodeRaftMeta } from './raft-meta.ts';
 
 type SnapshotMessage = Message & { readonly type: 'snapshot' };
-type Parts = MemberState & { readonly leadership: HandOver };
+type Parts = MemberState & { readonly leadership: HandOver; readonly memberCalls: MemberCalls };
 type Image = { readonly name: string; readonly meta: SnapshotMeta };
 type ImageDone = (outcome: Image | Error) => void;
 
@@ -41,6 +42,22 @@ export class ImageSender {
     const to = message.to;
     if (this.#sending.has(to)) return;
     this.#sending.set(to, undefined);
+    if (!this.#failures.has(to)) return this.#transfer(message);
+    // Creating an image writes all the data, which is too much to repeat for a peer that will refuse it again.
+    const bytes = this.#member.engine.size().inUse;
+    this.#member.memberCalls.lacksRoom(to, bytes, (lacks) => {
+      if (!this.#member.isServing) this.#sending.delete(to);
+      else if (!lacks) this.#transfer(message);
+      else
+        this.#finish(
+          to,
+          new Error(`that member has no room for about ${bytes} bytes: make room on its disk`),
+        );
+    });
+  }
+
+  #transfer(message: SnapshotMessage): void {
+    const to = message.to;
     this.#withImage(message.snapshot.index, (image) => {
       if (image instanceof Error) return this.#finish(to, image);
       this.#sending.set(to, image);

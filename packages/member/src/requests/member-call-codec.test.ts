@@ -23,6 +23,7 @@ test('calls survive their codec', () => {
     id.map((lease): MemberCall => ({ type: 'timeToLive', id: lease })),
     fc.tuple(id, origin).map(([id, origin]): MemberCall => ({ type: 'timeToLive', id, origin })),
     fc.uint8Array().map((question): MemberCall => ({ type: 'gateway', question })),
+    fc.nat().map((bytes): MemberCall => ({ type: 'room', id: BigInt(bytes) })),
   );
   fc.assert(fc.property(call, (c) => assert.deepEqual(decodeCall(encodeCall(c)), c)));
 });
@@ -42,6 +43,7 @@ test('answers survive their codec', () => {
       .tuple(fc.boolean(), fc.nat(), fc.array(fc.bigInt({ min: 1n, max: (1n << 64n) - 1n })))
       .map(([known, index, voters]): MemberAnswer => ({ type: 'isKnown', known, index, voters })),
     fc.uint8Array().map((answer): MemberAnswer => ({ type: 'gateway', answer })),
+    fc.boolean().map((hasRoom): MemberAnswer => ({ type: 'room', hasRoom })),
     fc.constant<MemberAnswer>({ type: 'error', code: 'NOT_LEADER' }),
   );
   fc.assert(fc.property(answer, (a) => assert.deepEqual(decodeAnswer(encodeAnswer(a)), a)));

@@ -12,6 +12,8 @@ export type MemberCall =
   | { readonly type: 'learnerReady'; readonly id: bigint }
   /** Here `id` is the revision. */
   | { readonly type: 'hashKv'; readonly id: bigint }
+  /** Asks whether the disk takes writes, or an image of `id` bytes if that is not 0. Older members refuse the call. */
+  | { readonly type: 'room'; readonly id: bigint }
   /** One gateway asks another. The bytes are opaque to the members. */
   | { readonly type: 'gateway'; readonly question: Uint8Array };
 
@@ -37,10 +39,20 @@ export type MemberAnswer =
     }
   | { readonly type: 'learnerReady'; readonly ready: boolean }
   | { readonly type: 'hashKv'; readonly result: HashKvResult }
+  | { readonly type: 'room'; readonly hasRoom: boolean }
   | { readonly type: 'gateway'; readonly answer: Uint8Array };
 
-const CALLS = ['keepAlive', 'timeToLive', 'isKnown', 'learnerReady', 'hashKv', 'gateway'] as const;
-const ANSWERS = ['keepAlive', 'timeToLive', 'error', 'isKnown', 'learnerReady', 'hashKv', 'gateway'] as const;
+const CALLS = ['keepAlive', 'timeToLive', 'isKnown', 'learnerReady', 'hashKv', 'gateway', 'room'] as const;
+const ANSWERS = [
+  'keepAlive',
+  'timeToLive',
+  'error',
+  'isKnown',
+  'learnerReady',
+  'hashKv',
+  'gateway',
+  'room',
+] as const;
 
 /** Older members set `keys` to ask the leader for a lease's keys. Such a call is refused. */
 const FLAG = { keys: 1, anonymous: 2, user: 4 } as const;
@@ -94,6 +106,7 @@ export function decodeCall(bytes: Uint8Array): MemberCall | undefined {
     case 'isKnown':
     case 'learnerReady':
     case 'hashKv':
+    case 'room':
       return { type, id: view.getBigUint64(1) };
     default:
       return undefined;
@@ -125,11 +138,10 @@ export function encodeAnswer(answer: MemberAnswer): Uint8Array {
       for (const [i, id] of answer.voters.entries()) out.view.setBigUint64(10 + 8 * i, id);
       return out.bytes;
     }
-    case 'learnerReady': {
-      const out = answerBytes(kind, 1);
-      out.view.setUint8(1, answer.ready ? 1 : 0);
-      return out.bytes;
-    }
+    case 'learnerReady':
+      return Uint8Array.of(kind, answer.ready ? 1 : 0);
+    case 'room':
+      return Uint8Array.of(kind, answer.hasRoom ? 1 : 0);
     case 'hashKv': {
       const { hash, compactRevision, hashRevision } = answer.result;
       const out = answerBytes(kind, 20);
@@ -164,6 +176,8 @@ export function decodeAnswer(bytes: Uint8Array): MemberAnswer {
         };
       case 'learnerReady':
         return { type, ready: view.getUint8(1) === 1 };
+      case 'room':
+        return { type, hasRoom: view.getUint8(1) === 1 };
       case 'hashKv': {
         const [compactRevision, hashRevision] = [view.getBigInt64(5), view.getBigInt64(13)].map(Number);
         const revisions = {

@@ -64,6 +64,14 @@ export class MemberCalls {
     this.#send(id, waiting);
   }
 
+  /** Asks whether a peer's disk refuses writes, or an image of `imageBytes`. Without an answer it is taken not to. */
+  lacksRoom(peer: NodeId, imageBytes: number, done: (lacks: boolean) => void): void {
+    const call = { type: 'room', id: BigInt(imageBytes) } as const;
+    this.callPeer(peer, call, this.#member.options.electionMs, (answer) =>
+      done(answer?.type === 'room' && !answer.hasRoom),
+    );
+  }
+
   /** Handles a call from a peer. */
   onRequest(from: NodeId, id: number, body: Uint8Array): void {
     const call = decodeCall(body);

@@ -71,8 +71,9 @@ export class ImageSender {
   }
 
   async #write(link: FramedSocket, chunk: Uint8Array): Promise<void> {
-    if (this.#failure) throw this.#failure;
+    // A receiver that refuses also closes the connection, and its reason says more than that.
     if (this.#early) throw new Error(`the receiver refused the image: ${decodeImageResult(this.#early)}`);
+    if (this.#failure) throw this.#failure;
     link.write(frameHead(FRAME.imageChunk, chunk));
     if (link.write(chunk)) return;
     link.onceDrained(() => this.#wake(undefined));

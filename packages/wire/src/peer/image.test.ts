@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { connect } from 'node:net';
-import { describe, it } from 'node:test';
+import { connect, Socket } from 'node:net';
+import { describe, it, mock } from 'node:test';
 import { FRAME, frameHead, frameOf } from './frames.ts';
 import { encodeHello } from './handshake.ts';
 import { encodeImageHead, type SnapshotMessage } from './image-receiver.ts';
@@ -87,6 +87,26 @@ describe('image transfer', () => {
       assert.match(String(await send(a)), /the receiver refused the image: checksum differs/);
       assert.deepEqual(b.snapshots.log, ['receiving s-1.snap 3000000']);
       assert.equal(b.count('imageReceived'), 0);
+    });
+  });
+
+  it('reports why the receiver refused, although the connection has ended meanwhile', async () => {
+    await pair(async (a, b) => {
+      b.snapshots.receive = () => Promise.reject(new Error('the disk is full'));
+      const closed = Promise.withResolvers<void>();
+      const { end } = Socket.prototype;
+      const source = await a.snapshots.openRead('s-1.snap');
+      a.snapshots.openRead = async () => ({
+        ...source,
+        read: (max) => closed.promise.then(() => source.read(max)),
+      });
+      const ending = mock.method(Socket.prototype, 'end', function (this: Socket, ...rest: []) {
+        this.once('close', () => setImmediate(() => setImmediate(closed.resolve)));
+        return Reflect.apply(end, this, rest);
+      });
+      const failure = await send(a);
+      ending.mock.restore();
+      assert.match(String(failure), /the receiver refused the image: the disk is full/);
     });
   });
 

@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { utf8, utf8Text } from '@muster/base';
+import { KvError } from '@muster/contract';
+import { put, SimCluster, type SimMember } from './sim-cluster.ts';
+import { systemError } from './sim-ports.ts';
+
+async function get(
+  cluster: SimCluster,
+  m: SimMember,
+  key: string,
+  serializable = false,
+): Promise<string | undefined> {
+  const { kvs } = await cluster.wait(m.api.range({ key: utf8(key), serializable }));
+  return kvs[0] && utf8Text(kvs[0].value);
+}
+
+const code = async (promise: Promise<unknown>): Promise<string> =>
+  promise.then(
+    () => 'no error',
+    (error) => (error instanceof KvError ? error.code : String(error)),
+  );
+
+test('no image is created again for a member without room, which says so and recovers', async (t) => {
+  const cluster = new SimCluster(3, 27, { logEntriesMax: 10, logCatchUpEntries: 5 });
+  const leader = await cluster.elect();
+  const small = cluster.members.find((m) => m !== leader) as SimMember;
+  cluster.crash(small);
+  for (let i = 0; i < 100; i++) {
+    await cluster.wait(put(leader, `k${i}`, 'x'));
+    leader.disk.engine.flush(() => {});
+  }
+  const { transport, member } = leader;
+  assert.ok(transport && member);
+  const noRoom = systemError('ENOSPC');
+  transport.sendImage = (_to, _message, _name, done) => cluster.clock.defer(() => done(noRoom));
+  const created = t.mock.method(member.options.snapshots, 'create');
+  cluster.start(small);
+  const store = small.member?.options.snapshots;
+  assert.ok(store);
+  store.checkRoom = (_bytes, done) => cluster.clock.defer(() => done(noRoom));
+  await cluster.run(60_000);
+  assert.equal(created.mock.callCount(), 1);
+  assert.equal(small.member?.diskTrouble, noRoom.message);
+  assert.equal(await code(put(small, 'a', 'x')), 'DISK_FULL');
+  delete store.checkRoom;
+  delete (transport as Partial<typeof transport>).sendImage;
+  await cluster.run(12_000);
+  await cluster.wait(put(small, 'a', 'x'));
+  assert.equal(await get(cluster, small, 'k99'), 'x');
+});
