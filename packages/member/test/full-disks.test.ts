@@ -49,3 +49,14 @@ test('no image is created again for a member without room, which says so and rec
   await cluster.wait(put(small, 'a', 'x'));
   assert.equal(await get(cluster, small, 'k99'), 'x');
 });
+
+test('moving the leadership to a member with a full disk names the cause', async () => {
+  const cluster = new SimCluster(3, 19);
+  const leader = await cluster.elect();
+  const full = cluster.members.find((m) => m !== leader) as SimMember;
+  full.disk.full = true;
+  await cluster.wait(put(leader, 'a', 'x'));
+  await cluster.run(500);
+  const moved = cluster.wait(leader.api.moveLeader({ targetId: full.id }));
+  await assert.rejects(moved, { code: 'BAD_LEADER_TRANSFEREE', message: /the disk of member \w+ is full/ });
+});

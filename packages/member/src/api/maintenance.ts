@@ -1,5 +1,5 @@
 import { FairTurns } from '@muster/base';
-import { KvError } from '@muster/contract';
+import { ERRORS, KvError } from '@muster/contract';
 import {
   type Alarm,
   type CallOptions,
@@ -56,10 +56,12 @@ export function maintenanceService(calls: Calls, settings: MaintenanceOptions) {
     async moveLeader({ targetId }, options = {}) {
       await calls.permit(options, checkRoot);
       calls.admit(options);
-      if (!member.isLeader) throw new KvError(member.soft.leader === NONE ? 'NO_LEADER' : 'NOT_LEADER');
-      if (!member.raft.confState.voters.includes(targetId)) throw new KvError('BAD_LEADER_TRANSFEREE');
+      const endMs = member.clock.nowMs() + member.timeoutMs(options.timeoutMs);
+      checkTransfer(member, targetId);
+      await refuseIfFull(member, targetId);
+      checkTransfer(member, targetId);
       const leads = await new Promise<boolean>((resolve) => {
-        member.leadership.transfer(targetId, member.timeoutMs(options.timeoutMs), resolve);
+        member.leadership.transfer(targetId, Math.max(0, endMs - member.clock.nowMs()), resolve);
         member.wake();
       });
       if (!leads) throw new KvError('TIMEOUT_LEADER_TRANSFER');
@@ -77,6 +79,20 @@ export function maintenanceService(calls: Calls, settings: MaintenanceOptions) {
       throw new KvError(SEMVER.test(version) ? 'DOWNGRADE_BAD_VERSION' : 'DOWNGRADE_BAD_FORMAT');
     },
   } satisfies Partial<EtcdApi>;
+}
+
+function checkTransfer(member: Member, targetId: bigint): void {
+  if (!member.isLeader) throw new KvError(member.soft.leader === NONE ? 'NO_LEADER' : 'NOT_LEADER');
+  if (!member.raft.confState.voters.includes(targetId)) throw new KvError('BAD_LEADER_TRANSFEREE');
+}
+
+/** A member with a full disk cannot catch up, so a transfer to it would only hold up writes and time out. */
+async function refuseIfFull(member: Member, targetId: bigint): Promise<void> {
+  if (targetId === member.id || !member.isConnected(targetId)) return;
+  if (!(await new Promise((resolve) => member.memberCalls.lacksRoom(targetId, 0, resolve)))) return;
+  const detail = `the disk of member ${targetId.toString(16)} is full or failing: make room there, or choose another member`;
+  const { grpc: code, text } = ERRORS.BAD_LEADER_TRANSFEREE;
+  throw new KvError('BAD_LEADER_TRANSFEREE', { detail, remote: { code, text: `${text}: ${detail}` } });
 }
 
 /** Each hash keeps a view of the engine open, and those that get theirs together would all begin in one turn. */
