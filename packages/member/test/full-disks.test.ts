@@ -21,6 +21,20 @@ const code = async (promise: Promise<unknown>): Promise<string> =>
     (error) => (error instanceof KvError ? error.code : String(error)),
   );
 
+for (const fullCount of [2, 3]) {
+  test(`a long lease is still renewed while ${fullCount} of 3 disks are full`, async () => {
+    const cluster = new SimCluster(3, 19);
+    const leader = await cluster.elect();
+    const { id } = await cluster.wait(leader.api.leaseGrant({ id: 0n, ttlSeconds: 45 }));
+    for (const m of cluster.members) m.disk.full = m !== leader || fullCount === 3;
+    put(leader, 'stuck', 'x').catch(() => {});
+    for (let i = 0; i < 4; i++) {
+      await cluster.run(15_000);
+      assert.equal((await cluster.wait(leader.api.leaseKeepAlive({ id }))).ttlSeconds, 45);
+    }
+  });
+}
+
 test('no image is created again for a member without room, which says so and recovers', async (t) => {
   const cluster = new SimCluster(3, 27, { logEntriesMax: 10, logCatchUpEntries: 5 });
   const leader = await cluster.elect();

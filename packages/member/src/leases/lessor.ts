@@ -25,6 +25,8 @@ const SLOT_MS = 250;
 const POSTPONED_MS = 1000;
 /** Each postponed checkpoint is given a later time than the one before, so that a backlog is not looked at again and again. */
 const POSTPONED_SPACING_MS = 0.125;
+/** The log counts as stuck once an entry has waited this long for its commit. */
+const STUCK_MS = 500;
 /** A new leader starts this many deadlines in one turn of the event loop. */
 const STARTED_AT_ONCE = 2048;
 /** A leader change may extend a long lease by up to this share of its remaining time. */
@@ -57,6 +59,8 @@ export class Lessor {
   #postponedToMs = 0;
   #primary = false;
   #checkpointing = false;
+  /** The last index of the log at some moment, until it is committed. */
+  #awaited = { index: 0, sinceMs: 0 };
 
   constructor(member: Requesting) {
     this.#member = member;
@@ -205,7 +209,8 @@ export class Lessor {
 
   /** Moves expired leases to `#expiries`, and returns those that need a checkpoint now. */
   #look(now: number): Deadline[] {
-    const most = this.#checkpointing ? 0 : this.#member.limits.leaseCheckpointBatchMax;
+    const most =
+      this.#isLogStuck(now) || this.#checkpointing ? 0 : this.#member.limits.leaseCheckpointBatchMax;
     const due: Deadline[] = [];
     const early: Deadline[] = [];
     const last = slotOf(now);
@@ -227,6 +232,17 @@ export class Lessor {
     this.#slot = last;
     for (const deadline of early) this.#file(deadline);
     return due;
+  }
+
+  /**
+   * A lease with a checkpoint cannot be renewed until the log has cleared it, so none is proposed while the log commits
+   * nothing, as when most disks are full. A missing checkpoint only makes a lease end later.
+   */
+  #isLogStuck(now: number): boolean {
+    const { committed, memoryLog, writeFailure } = this.#member;
+    if (committed >= this.#awaited.index || memoryLog.lastIndex < this.#awaited.index)
+      this.#awaited = { index: memoryLog.lastIndex, sinceMs: now };
+    return writeFailure !== undefined || now - this.#awaited.sinceMs >= STUCK_MS;
   }
 
   #isCurrent(deadline: Deadline): boolean {
