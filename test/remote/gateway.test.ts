@@ -120,6 +120,24 @@ test('without its cluster: unhealthy, then healthy again; stopped in order', opt
   }
 });
 
+test('a gateway with few sockets does not put off its restart for seconds', options, async (t) => {
+  const etcd = await startEtcd(program as string);
+  const [port] = await freePorts(1);
+  const gateway = makeGateway(port as number, [etcd.url], []);
+  t.after(() => gateway.stop('SIGKILL').then(() => etcd.stop()));
+  await gateway.start();
+  const url = `${gateway.url.replace('http', 'ws')}/v1/watch`;
+  const sockets = Array.from({ length: 10 }, () => new WebSocket(url, WATCH_PROTOCOL));
+  await Promise.all(sockets.map((socket) => once(socket, 'open')));
+  const delays: number[] = [];
+  const closed = sockets.map((socket) => {
+    socket.on('message', (data) => delays.push(JSON.parse(String(data)).afterMs));
+    return once(socket, 'close');
+  });
+  await Promise.all([gateway.stop('SIGTERM'), ...closed]);
+  assert.equal(delays.filter((afterMs) => afterMs <= 510).length, 10, String(delays));
+});
+
 test('over TLS on its own port; flags that do not fit are refused', options, async () => {
   const etcd = await startEtcd(program as string);
   const ca = new CertificateAuthority();

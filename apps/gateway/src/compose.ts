@@ -14,6 +14,9 @@ import { ClientPort, TlsIdentity } from '@muster/port';
 import { type FlagValues, misused } from './flags.ts';
 import { Upstream } from './upstream.ts';
 
+/** The time for clients to connect elsewhere. Each client adds a millisecond, so that they do not all come at once. */
+const DRAIN_MIN_MS = 500;
+
 type RunningGateway = {
   readonly addresses: readonly string[];
   /** Fails `/readyz`, sends clients elsewhere, finishes running requests, and disconnects from the cluster. */
@@ -55,7 +58,10 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
       failReadiness();
       await delay(values['shutdown-delay']);
       await port.takeWaiting();
-      await Promise.all([port.close(values['shutdown-timeout'], values['shutdown-delay']), gateway.drain()]);
+      // A gateway cannot know whether there are others. If not, its clients have no service until it has restarted.
+      const { sockets, streams } = v1.stats();
+      const drained = gateway.drain(Math.min(limits.goawayJitterMs, DRAIN_MIN_MS + sockets + streams));
+      await Promise.all([port.close(values['shutdown-timeout'], values['shutdown-delay']), drained]);
       gateway.close();
       upstream.close();
     },
