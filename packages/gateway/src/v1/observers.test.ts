@@ -16,6 +16,7 @@ import type { EtcdApi } from '@muster/kv';
 import { WebSocket } from 'ws';
 import { RealClock } from '../../../../test/support/real-clock.ts';
 import { json, putJson, serveV1, type TestOptions, type TestServer, Watcher } from '../../test/v1-harness.ts';
+import type { V1Deps } from './index.ts';
 import { type ObserverReport, Observers } from './observers.ts';
 
 const servers: TestServer[] = [];
@@ -275,6 +276,25 @@ test('a caller that moves, gives up on the member or is closed by it still count
   for (const [name, end] of Object.entries(ends)) end((await calling(server, name)).watcher);
   while (server.v1.stats().sockets > 0) await nextTurn();
   assert.deepEqual(names(await observers()), ['moved: false', 'silent: false', 'closed: false']);
+});
+
+test('what several members do not know is said once, with the sum of their counts', async () => {
+  const one = await serve();
+  const askOthers: V1Deps['askOthers'] = async (question) => [
+    { member: 'one', answer: await one.server.v1.answerMember(question) },
+  ];
+  const two = await serve({ deps: { askOthers } });
+  const streams = [];
+  for (const { server } of [one, two]) {
+    server.v1.expectCallers();
+    streams.push((await server.ask('/v1/watch?service=orders&calls=true&snapshot=true')).body?.getReader());
+    await streams.at(-1)?.read();
+  }
+  assert.deepEqual((await two.observers()).unknown, [
+    '2 over event streams, which acknowledge nothing',
+    'callers that may still be reconnecting',
+  ]);
+  await Promise.all(streams.map((stream) => stream?.cancel()));
 });
 
 test('a caller that was sent away, or whose stream has ended, still counts', async () => {

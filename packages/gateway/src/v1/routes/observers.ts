@@ -147,7 +147,7 @@ export class ObserversRoute {
       if (report) reports.push(report);
       else unknown.push(`the clients of member ${member}, which did not report`);
     }
-    unknown.push(...reports.flatMap((report) => report.unknown));
+    unknown.push(...merged(reports.flatMap((report) => report.unknown)));
     const waiting = reports.reduce((sum, report) => sum + report.waiting, 0);
     const reconnecting = reports.some((report) => report.reconnecting);
     return {
@@ -162,4 +162,15 @@ export class ObserversRoute {
         .sort((a, b) => Number(a.seen) - Number(b.seen)),
     };
   }
+}
+
+/** Says each sentence once. If it begins with a count, the counts are added up. */
+function merged(sentences: readonly string[]): string[] {
+  const sums = new Map<string, number>();
+  for (const sentence of sentences) {
+    const count = /^\d*/.exec(sentence)?.[0] ?? '';
+    const rest = sentence.slice(count.length);
+    sums.set(rest, (sums.get(rest) ?? 0) + Number(count));
+  }
+  return [...sums].map(([rest, sum]) => `${sum || ''}${rest}`);
 }
