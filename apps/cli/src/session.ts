@@ -19,6 +19,8 @@ export type Session = {
 
 /** Three renewals fit into a TTL, as etcd's clients do it. */
 const RENEWALS_PER_TTL = 3;
+/** The pause after a failed call. */
+const RETRY_MS = 100;
 
 export async function openSession(
   client: EtcdClient,
@@ -31,7 +33,7 @@ export async function openSession(
   const stop = new AbortController();
   const ended = AbortSignal.any([signal, stop.signal]);
   let lost = false;
-  const renewing = renew(api, granted.id, granted.ttlSeconds, stop.signal).then((gone) => {
+  const renewing = renew(api, granted, stop.signal).then((gone) => {
     lost = gone;
     stop.abort();
   });
@@ -55,21 +57,54 @@ export async function openSession(
   };
 }
 
-/** True when the lease is gone; false when `ended` came first. */
-async function renew(api: EtcdApi, id: bigint, ttlSeconds: number, ended: AbortSignal): Promise<boolean> {
-  const everyMs = (ttlSeconds * 1000) / RENEWALS_PER_TTL;
+/** Whether the same call may succeed later. */
+export const mayPass = (error: unknown): boolean => KvError.from(error).row.retryable;
+
+/**
+ * Renews a lease three times per TTL and yields each answer, until the lease is gone or `signal` aborts. A failed renewal
+ * does not mean that the lease is lost, so it is repeated until the TTL has passed, and only then is its error thrown.
+ */
+export async function* renewals(
+  api: EtcdApi,
+  { id, ttlSeconds }: { readonly id: bigint; readonly ttlSeconds: number },
+  signal: AbortSignal,
+  repeats: (error: unknown) => boolean,
+): AsyncGenerator<Awaited<ReturnType<EtcdApi['leaseKeepAlive']>>> {
+  let everyMs = (ttlSeconds * 1000) / RENEWALS_PER_TTL;
   let validUntil = performance.now() + ttlSeconds * 1000;
-  while (!ended.aborted) {
-    await pause(everyMs, ended);
-    if (ended.aborted) return false;
+  const inTime = (ms: number) => Math.max(0, Math.min(ms, validUntil - performance.now()));
+  for (await pause(everyMs, signal); !signal.aborted; ) {
+    const sentMs = performance.now();
     try {
-      const kept = await api.leaseKeepAlive({ id }, { signal: ended, timeoutMs: Math.max(1, everyMs) });
-      if (kept.ttlSeconds <= 0) return true;
-      validUntil = performance.now() + kept.ttlSeconds * 1000;
-    } catch {
-      // A failed renewal does not mean that the lease is lost, so keep trying until the TTL has passed.
-      if (!ended.aborted && performance.now() >= validUntil) return true;
+      // After this process was suspended, no time is left, but the lease may still be there.
+      const timeoutMs = Math.ceil(inTime(everyMs) || everyMs);
+      const kept = await api.leaseKeepAlive({ id }, { signal, timeoutMs });
+      if (kept.ttlSeconds <= 0) return;
+      // The server counts from some moment after the request was sent.
+      validUntil = sentMs + kept.ttlSeconds * 1000;
+      everyMs = (kept.ttlSeconds * 1000) / RENEWALS_PER_TTL;
+      yield kept;
+      await pause(Math.max(0, sentMs + everyMs - performance.now()), signal);
+    } catch (error) {
+      if (signal.aborted) return;
+      if (!repeats(error)) throw error;
+      const isLast = inTime(RETRY_MS) < RETRY_MS;
+      await pause(inTime(RETRY_MS), signal);
+      if (isLast && !signal.aborted) throw error;
     }
   }
-  return false;
+}
+
+/** True when the lease is gone; false when `ended` came first. */
+async function renew(
+  api: EtcdApi,
+  lease: Parameters<typeof renewals>[1],
+  ended: AbortSignal,
+): Promise<boolean> {
+  try {
+    for await (const _ of renewals(api, lease, ended, () => true));
+  } catch {
+    // The TTL has passed without a renewal.
+  }
+  return !ended.aborted;
 }

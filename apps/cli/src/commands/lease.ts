@@ -2,7 +2,6 @@ import { ERRORS, KvError } from '@muster/contract';
 import { badArgs, Exit, errorText, Failure, onlyArg } from '../failure.ts';
 import type { Run } from '../line/command.ts';
 import { decimalOf, leaseIdOf } from '../numbers.ts';
-import { pause } from '../pause.ts';
 import {
   grantView,
   keepAliveView,
@@ -11,6 +10,7 @@ import {
   revokeView,
   timeToLiveView,
 } from '../print/lease-views.ts';
+import { mayPass, renewals } from '../session.ts';
 import type { KEEP_ALIVE_FLAGS, TIME_TO_LIVE_FLAGS } from '../tree/lease.ts';
 
 const BAD_ID = 'bad lease ID arg';
@@ -59,20 +59,14 @@ export const leaseKeepAlive: Run<typeof KEEP_ALIVE_FLAGS> = async (call) => {
   const text = onlyArg(call.args, 'lease keep-alive command needs lease ID as argument');
   const id = leaseIdOf(text, BAD_ID);
   const { api, options } = await call.connect();
-  if (call.flags.once) {
-    const kept = await api.leaseKeepAlive({ id }, options(call.signal));
-    if (kept.ttlSeconds <= 0) throw new Failure(ERRORS.LEASE_NOT_FOUND.text, Exit.BAD_CONNECTION);
-    return call.printer.print(keepAliveView(kept));
+  const first = await api.leaseKeepAlive({ id }, options(call.signal));
+  if (first.ttlSeconds > 0) {
+    await call.printer.print(keepAliveView(first));
+    if (call.flags.once) return;
+    for await (const kept of renewals(api, first, call.signal, mayPass))
+      await call.printer.print(keepAliveView(kept));
   }
-  while (!call.signal.aborted) {
-    const kept = await api.leaseKeepAlive({ id }, options(call.signal));
-    if (kept.ttlSeconds <= 0) break;
-    await call.printer.print(keepAliveView(kept));
-    await pause(Math.max(KEEP_ALIVE_MIN_MS, (kept.ttlSeconds * 1000) / 3), call.signal);
-  }
+  if (call.flags.once) throw new Failure(ERRORS.LEASE_NOT_FOUND.text, Exit.BAD_CONNECTION);
   if (call.signal.aborted) return;
   if (call.printer.format === 'simple') call.io.out(`lease ${leaseText(id)} expired or revoked.\n`);
 };
-
-/** The minimum pause between renewals. */
-const KEEP_ALIVE_MIN_MS = 500;
