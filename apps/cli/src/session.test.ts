@@ -51,3 +51,21 @@ test('a lock whose renewals go unanswered is given up when its lease ends, not l
   assert.match(await command('lock l', api, { lock }), /session expired/);
   assert.equal(nowMs, 900);
 });
+
+for (const line of ['lock l', 'elect l me']) {
+  test(`${line} goes on waiting when its member is lost, under a new lease`, async () => {
+    const stop = new AbortController();
+    const calls: string[] = [];
+    let id = 0n;
+    const api = {
+      leaseGrant: async () => ({ id: ++id, ttlSeconds: 60 }),
+      leaseRevoke: async (lease: { id: bigint }) => calls.push(`revoke ${lease.id}`),
+    };
+    const wait = async ({ lease }: { lease: bigint }) => {
+      if (calls.push(`wait ${lease}`) > 1) stop.abort();
+      throw new KvError('UNAVAILABLE');
+    };
+    await command(line, api, { lock: wait, campaign: wait }, stop);
+    assert.deepEqual(calls, ['wait 1', 'revoke 1', 'wait 2', 'revoke 2']);
+  });
+}

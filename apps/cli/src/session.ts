@@ -57,6 +57,30 @@ export async function openSession(
   };
 }
 
+/**
+ * Waits for a lock or an election under a new session, which the caller must close. If the member is lost, it queues
+ * again under another lease, because that member may still remove the key of the first call.
+ */
+export async function acquire<T>(
+  client: EtcdClient,
+  ttlSeconds: number,
+  signal: AbortSignal,
+  wait: (session: Session) => Promise<T>,
+): Promise<{ readonly session: Session; readonly won: T }> {
+  for (let retryUntil = 0; ; await pause(RETRY_MS, signal)) {
+    let session: Session | undefined;
+    try {
+      session = await openSession(client, ttlSeconds, signal);
+      return { session, won: await wait(session) };
+    } catch (error) {
+      if (session) retryUntil = performance.now() + ttlSeconds * 1000;
+      await session?.close();
+      if (session?.lost) throw new Failure('session expired');
+      if (signal.aborted || !mayPass(error) || performance.now() >= retryUntil) throw error;
+    }
+  }
+}
+
 /** Whether the same call may succeed later. */
 export const mayPass = (error: unknown): boolean => KvError.from(error).row.retryable;
 

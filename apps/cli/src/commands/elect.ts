@@ -3,7 +3,7 @@ import type { Call, Run } from '../line/command.ts';
 import { aborted } from '../pause.ts';
 import { getView } from '../print/kv-views.ts';
 import { bytesOf } from '../range.ts';
-import { openSession } from '../session.ts';
+import { acquire } from '../session.ts';
 import type { ELECT_FLAGS } from '../tree/other.ts';
 
 const ELECTION_TTL_SECONDS = 60;
@@ -32,12 +32,11 @@ async function observe(call: Call<typeof ELECT_FLAGS>, name: string): Promise<vo
 /** Leads until the command is stopped, then resigns. */
 async function campaign(call: Call<typeof ELECT_FLAGS>, name: string, proposal: string): Promise<void> {
   const client = await call.connect();
-  const session = await openSession(client, ELECTION_TTL_SECONDS, call.signal);
+  const { session, won } = await acquire(client, ELECTION_TTL_SECONDS, call.signal, ({ lease, ended }) =>
+    client.concurrency.campaign({ name: bytesOf(name), lease, value: bytesOf(proposal) }, { signal: ended }),
+  );
   try {
-    const { leader } = await client.concurrency.campaign(
-      { name: bytesOf(name), lease: session.lease, value: bytesOf(proposal) },
-      { signal: session.ended },
-    );
+    const { leader } = won;
     const held = await client.api.range({ key: leader.key }, client.options(session.ended));
     await call.printer.print(getView(held, PLAIN));
     await aborted(session.ended);

@@ -3,7 +3,7 @@ import { badArgs, Failure } from '../failure.ts';
 import type { Run } from '../line/command.ts';
 import { aborted } from '../pause.ts';
 import { bytesOf } from '../range.ts';
-import { openSession } from '../session.ts';
+import { acquire } from '../session.ts';
 import type { LOCK_FLAGS } from '../tree/other.ts';
 
 /** Holds the lock while the program runs, or until the command is stopped; then gives it back. */
@@ -13,10 +13,11 @@ export const lock: Run<typeof LOCK_FLAGS> = async (call) => {
     throw badArgs('lock takes a lock name argument and an optional command to execute');
   }
   const client = await call.connect();
-  const session = await openSession(client, call.flags.ttl, call.signal);
+  const { session, won } = await acquire(client, call.flags.ttl, call.signal, ({ lease, ended }) =>
+    client.concurrency.lock({ name: bytesOf(name), lease }, { signal: ended }),
+  );
   try {
-    const request = { name: bytesOf(name), lease: session.lease };
-    const { key, header } = await client.concurrency.lock(request, { signal: session.ended });
+    const { key, header } = won;
     if (program.length > 0) {
       const variables = {
         ETCD_LOCK_KEY: Buffer.from(key).toString(),
