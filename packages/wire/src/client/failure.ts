@@ -11,7 +11,7 @@ export class CallFailure extends Error {
   override readonly name = 'CallFailure';
   /** The gRPC status code. */
   readonly code: number;
-  /** True when the request cannot have reached a server's handler. */
+  /** True when the request cannot have been carried out. */
   readonly notSent: boolean;
   /** True if the connection failed, false if a server responded with an error. */
   readonly broken: boolean;
@@ -57,9 +57,13 @@ const NOT_SENT =
 const BROKEN =
   /^(Connection dropped|Received RST_STREAM|read E|write E|Call ended without|GOAWAY|No message received)/;
 
+/** etcd reports this as an unknown error if it loses its leader just before a write. The write is not in any log. */
+const PROPOSAL_DROPPED = 'raft proposal dropped';
+
 /** Classifies an error of grpc-js. */
 export function failureOf(error: ServiceError): CallFailure {
   const text = error.details ?? error.message;
+  if (text === PROPOSAL_DROPPED) return new CallFailure(GrpcCode.UNAVAILABLE, text, true, false);
   const notSent = error.code === GrpcCode.UNAVAILABLE && NOT_SENT.test(text);
   const broken = notSent || BROKEN.test(text);
   // A connection that ended between two frames is reported as internal or unknown by grpc-js.

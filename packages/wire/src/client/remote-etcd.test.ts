@@ -181,6 +181,17 @@ test('what a learner refuses goes to another member, writes too; alone it is not
   }
 });
 
+test('a write whose proposal etcd has dropped is sent again, and is no internal error', async () => {
+  const dropped = { code: 2, details: 'raft proposal dropped' } as ServiceError;
+  const { remote, calls, close } = await serve('/etcdserverpb.KV/Put', [dropped]);
+  try {
+    await remote.api.put({ key: utf8('a') });
+    assert.equal(calls.length, 2);
+  } finally {
+    close();
+  }
+});
+
 test('a transaction is sent again only when it reads and nothing else', async () => {
   const fails = () => [unavailable('etcdserver: leader changed')];
   const range = { type: 'range', range: { key: utf8('a') } } as const;
