@@ -9,7 +9,7 @@ import {
   type CallOptions as GrpcCallOptions,
   Metadata,
 } from '@grpc/grpc-js';
-import { type Clock, type Steps, slicesOf, type Timer, whileWanted } from '@muster/base';
+import { type Clock, deferred, type Steps, slicesOf, type Timer, whileWanted } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import { type Codec, encode, type Method } from '@muster/etcd';
 import type { Caller, ResponseHeader } from '@muster/kv';
@@ -37,9 +37,9 @@ export type Sending = {
   readonly caller?: Caller | undefined;
 };
 
-/** A unary call that is under way. */
+/** A unary call or a renewal that is under way. */
 type OpenCall = {
-  readonly readsKeys: boolean;
+  readonly mayMove: boolean;
   readonly isUnwanted: (() => boolean) | undefined;
   /** Rejects the call and cancels it at the member. */
   giveUp(failure: CallFailure): void;
@@ -154,13 +154,26 @@ export class EndpointChannel {
     return isSilent;
   }
 
-  /** Fails the reads of keys and the calls that wait for their turns, so that they move to another endpoint. */
+  /** Fails reads of keys, renewals and the calls that wait for their turns, so that they move to another endpoint. */
   abandonReads(): void {
     this.#abandoned++;
     for (const call of this.#calls) {
-      if (!call.readsKeys) continue;
+      if (!call.mayMove) continue;
       call.giveUp(new CallFailure(GrpcCode.UNAVAILABLE, `${this.endpoint.url} does not answer`, false));
     }
+  }
+
+  /** Counts a renewal on a shared stream as a waiting call, so that it too notices a frozen member and leaves it. */
+  awaitRenewal<A>(answer: Promise<A>): Promise<A> {
+    const { promise, resolve, reject } = deferred<A>();
+    const open: OpenCall = { mayMove: true, isUnwanted: undefined, giveUp: reject };
+    this.#calls.add(open);
+    this.#listen();
+    answer.then((renewal) => {
+      this.#hasAnswered = true;
+      resolve(renewal);
+    }, reject);
+    return promise.finally(() => this.#calls.delete(open));
   }
 
   #listen(): void {
@@ -242,7 +255,7 @@ export class EndpointChannel {
       const abort = () => call.cancel();
       signal?.addEventListener('abort', abort, { once: true });
       const open: OpenCall = {
-        readsKeys: method.path.startsWith(KV_PATH) && method.onlyReads(request),
+        mayMove: method.path.startsWith(KV_PATH) && method.onlyReads(request),
         isUnwanted,
         giveUp(failure) {
           reject(failure);

@@ -77,7 +77,8 @@ function clientOf(t: TestContext, members: readonly { readonly url: string }[]) 
   const key = Uint8Array.of(1);
   const put = (timeoutMs = 10_000) => remote.api.put({ key }, { timeoutMs });
   const read = async () => (await remote.api.range({ key })).header.clusterId;
-  return { put, read, reported };
+  const renew = () => remote.api.leaseKeepAlive({ id: 0n });
+  return { put, read, renew, reported };
 }
 
 const LIMIT = { timeout: 20_000 };
@@ -202,3 +203,12 @@ test(
     assert.equal(members[0].puts + members[1].puts, codes.length);
   },
 );
+
+test('renewals leave a frozen member although no other call waits there', LIMIT, async (t) => {
+  const [a, b] = await Promise.all([member(t, 1n), member(t, 1n)]);
+  const { put, renew } = clientOf(t, [a, b]);
+  while (a.puts === 0 || b.puts === 0) await put();
+  a.isFrozen = true;
+  // One goes to each member. They have no deadline.
+  await Promise.all([renew(), renew()]);
+});

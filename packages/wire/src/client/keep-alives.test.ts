@@ -11,6 +11,7 @@ test("streams that are open for many tokens do not fail another token's renewal"
     endpoint: { url: 'http://member' },
     duplex: () => Object.assign(new EventEmitter(), { write() {} }),
     unary: async () => ({ ttlSeconds: 7 }),
+    awaitRenewal: (answer: unknown) => answer,
   };
   const attempt = (_: boolean, options: CallOptions, call: (...args: unknown[]) => unknown) =>
     call(channel, options);
