@@ -33,6 +33,8 @@ export class FramedSocket {
   readonly #reader: FrameReader;
   #lingering: Timer | undefined;
   #over = false;
+  /** How many more bytes may arrive after the end. */
+  #discardable: number;
   /** The clock's time when data last arrived. */
   lastHeardMs: number;
   bytesRead = 0;
@@ -44,6 +46,7 @@ export class FramedSocket {
     this.#limits = limits;
     this.#handlers = handlers;
     this.#reader = new FrameReader(limits.handshakeFrameBytes);
+    this.#discardable = limits.handshakeFrameBytes;
     this.lastHeardMs = clock.nowMs();
     socket.setNoDelay(true);
     socket.setKeepAlive(true, limits.silenceMs);
@@ -77,6 +80,7 @@ export class FramedSocket {
   /** Allows full-size frames. Call it after the handshake. */
   trust(): void {
     this.#reader.maxBytes = this.#limits.frameBytes;
+    this.#discardable = Number.POSITIVE_INFINITY;
   }
 
   /** Replaces the handlers, starting with the next frame. */
@@ -128,7 +132,12 @@ export class FramedSocket {
   }
 
   #onData(chunk: Uint8Array): void {
-    if (this.#over) return;
+    if (this.#over) {
+      // Reading on lets the last frame arrive without a reset, but a stranger could keep the thread busy that way.
+      this.#discardable -= chunk.length;
+      if (this.#discardable < 0) this.#socket.destroy();
+      return;
+    }
     this.lastHeardMs = this.#clock.nowMs();
     this.bytesRead += chunk.length;
     try {

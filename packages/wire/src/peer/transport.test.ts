@@ -194,6 +194,19 @@ describe('the peer transport', () => {
     });
   });
 
+  it('does not go on reading what a refused stranger sends', async () => {
+    // With this pause before it is closed, only the bound on bytes can end the connection.
+    await withStations([await Station.open(1n, { limits: { closeMs: 3_600_000 } })], async (a) => {
+      const socket = connect({ port: a?.port ?? 0, host: '127.0.0.1', allowHalfOpen: true });
+      socket.on('error', () => {});
+      const junk = Buffer.alloc(1 << 20);
+      let mebibytes = 0;
+      while (mebibytes < 64 && !(await new Promise((resolve) => socket.write(junk, resolve)))) mebibytes++;
+      socket.destroy();
+      assert.ok(mebibytes < 64, 'everything was read');
+    });
+  });
+
   it('writes few lines about hundreds of strangers', async () => {
     await withStations([await Station.open(1n)], async (a) => {
       for (let i = 0; i < 50; i++) {
