@@ -13,7 +13,10 @@ export type Decoded = { [DECODING]?: Decoding };
 export async function isCorrupt(responded: Promise<Response>): Promise<boolean> {
   const body = (await responded.catch(() => undefined))?.body;
   if (!body) return false;
-  const error = await new Promise((resolve) => finished(body as unknown as Readable, resolve));
+  // `finished` throws if a replaced `fetch` returns another kind of stream.
+  const error = await new Promise((resolve) => finished(body as unknown as Readable, resolve)).catch(
+    () => {},
+  );
   const { code } = Object((error as Error | undefined)?.cause ?? error);
   // These are the codes of zlib, brotli and zstd.
   return /^(Z_|ERR__ERROR_|ZSTD_)/.test(code);
