@@ -1,25 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { utf8, utf8Text } from '@muster/base';
-import { KvError } from '@muster/contract';
+import { utf8 } from '@muster/base';
+import { codeOf, get } from './auth-harness.ts';
 import { put, SimCluster, type SimMember } from './sim-cluster.ts';
 import { systemError } from './sim-ports.ts';
-
-async function get(
-  cluster: SimCluster,
-  m: SimMember,
-  key: string,
-  serializable = false,
-): Promise<string | undefined> {
-  const { kvs } = await cluster.wait(m.api.range({ key: utf8(key), serializable }));
-  return kvs[0] && utf8Text(kvs[0].value);
-}
-
-const code = async (promise: Promise<unknown>): Promise<string> =>
-  promise.then(
-    () => 'no error',
-    (error) => (error instanceof KvError ? error.code : String(error)),
-  );
 
 for (const fullCount of [2, 3]) {
   test(`a long lease is still renewed while ${fullCount} of 3 disks are full`, async () => {
@@ -56,12 +40,12 @@ test('no image is created again for a member without room, which says so and rec
   await cluster.run(60_000);
   assert.equal(created.mock.callCount(), 1);
   assert.equal(small.member?.diskTrouble, noRoom.message);
-  assert.equal(await code(put(small, 'a', 'x')), 'DISK_FULL');
+  assert.equal(await codeOf(put(small, 'a', 'x')), 'DISK_FULL');
   delete store.checkRoom;
   delete (transport as Partial<typeof transport>).sendImage;
   await cluster.run(12_000);
   await cluster.wait(put(small, 'a', 'x'));
-  assert.equal(await get(cluster, small, 'k99'), 'x');
+  assert.deepEqual((await cluster.wait(get(small, 'k99', {}))).kvs[0]?.value, utf8('x'));
 });
 
 test('moving the leadership to a member with a full disk names the cause', async () => {

@@ -91,7 +91,7 @@ export class AuthGate {
     if (!login?.isProven || login.user === undefined) return undefined;
     const { username, authRevision } = login.user;
     const now = this.#member.machine.auth.user(username);
-    return now !== undefined && (now.addedAt ?? 0) <= authRevision ? this.#user(username) : undefined;
+    return now !== undefined && now.addedAt <= authRevision ? this.#user(username) : undefined;
   }
 
   #ofToken(token: string, options: CallOptions): Origin | Promise<Origin> {

@@ -179,8 +179,11 @@ for (const code of ['DISK_FULL', 'DISK_FAILED', 'TOO_MANY_OPEN_FILES', 'NO_LEADE
   test(`a write refused with ${code} goes to another member, and fails if all refuse`, LIMIT, async (t) => {
     const members = await Promise.all([member(t, 1n), member(t, 1n)]);
     const [unfit, other] = members;
-    unfit.refusal = ERRORS[code];
     const { put } = clientOf(t, members);
+    // A member gets no calls until it is connected and checked.
+    while (unfit.puts === 0 || other.puts === 0) await put();
+    for (const one of members) one.puts = 0;
+    unfit.refusal = ERRORS[code];
     for (let i = 0; i < 6; i++) await put();
     assert.deepEqual([unfit.puts, other.puts], [1, 6]);
     other.refusal = ERRORS[code];
