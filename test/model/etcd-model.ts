@@ -285,7 +285,8 @@ export class EtcdModel implements CoreApi {
     this.#revision++;
     this.#states.set(this.#revision, state);
     for (const { type, kv } of events) {
-      const prevKv = before.get(keyText(kv.key));
+      // As in etcd, a key that is created has no previous value, even if the same revision deleted one.
+      const prevKv = kv.createRevision === kv.modRevision ? undefined : before.get(keyText(kv.key));
       this.events.push(prevKv ? { type, kv, prevKv } : { type, kv });
     }
     for (const watch of [...this.#watches]) watch.pump(true);

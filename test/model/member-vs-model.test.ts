@@ -108,3 +108,20 @@ test('a member answers, fails, notifies and survives as the model does', async (
     { numRuns: RUNS, ...replay },
   );
 });
+
+test('a key that one transaction deletes and puts again has no previous value in its put event', async () => {
+  const twins = new Twins();
+  await twins.start();
+  const [key, everything] = [Uint8Array.of(99), { key: Uint8Array.of(97), rangeEnd: Uint8Array.of(0) }];
+  await twins.run({ type: 'watch', ...everything, filters: [], prevKv: true });
+  await twins.run({ type: 'put', op: { key } });
+  const success = [
+    { type: 'deleteRange', deleteRange: everything },
+    { type: 'put', put: { key } },
+  ] as const;
+  await twins.run({ type: 'txn', op: { compare: [], success, failure: [] } });
+  assert.deepEqual(
+    twins.watches[0]?.real.events.map(({ prevKv }) => prevKv?.modRevision),
+    [undefined, 2, undefined],
+  );
+});
