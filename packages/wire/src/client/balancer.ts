@@ -46,6 +46,12 @@ export class Balancer {
     this.wake();
   }
 
+  /** Gives the turn to `to`, if `from` has it. */
+  pass(from: EndpointChannel, to: EndpointChannel): void {
+    if (this.#channels[this.#turn] === from && this.#channels.includes(to))
+      this.#turn = this.#channels.indexOf(to);
+  }
+
   /** Wakes the waiting calls after a connection has opened or closed. */
   wake(): void {
     for (const { wake } of [...this.#waiters]) wake();

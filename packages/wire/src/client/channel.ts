@@ -11,8 +11,8 @@ import {
 } from '@grpc/grpc-js';
 import { type Clock, deferred, type Steps, slicesOf, type Timer, whileWanted } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
-import { type Codec, encode, type Method } from '@muster/etcd';
-import type { Caller, ResponseHeader } from '@muster/kv';
+import { type Codec, encode, METHODS, type Method } from '@muster/etcd';
+import type { Caller, RangeRequest, ResponseHeader, TxnRequest } from '@muster/kv';
 import { ANY_EPOCH, EPOCH_METADATA } from '../grpc/metadata.ts';
 import type { Certificates } from './certificates.ts';
 import type { Endpoint } from './endpoint.ts';
@@ -23,6 +23,9 @@ import { CLIENT_LIMITS } from './limits.ts';
 const NO_SERVER_NAME = 'unnamed.muster.invalid';
 /** Other calls that may be repeated, such as a defragmentation, can take long and belong to one member. */
 const KV_PATH = '/etcdserverpb.KV/';
+
+/** The cheapest linearizable read. */
+export const PROBE = { key: Uint8Array.of(0), countOnly: true } as const;
 
 /** The metadata, deadline and signal of one attempt at a call. */
 export type Sending = {
@@ -40,6 +43,8 @@ export type Sending = {
 /** A unary call or a renewal that is under way. */
 type OpenCall = {
   readonly mayMove: boolean;
+  readonly needsLeader: boolean;
+  readonly token: string | undefined;
   readonly isUnwanted: (() => boolean) | undefined;
   /** Rejects the call and cancels it at the member. */
   giveUp(failure: CallFailure): void;
@@ -92,6 +97,9 @@ export class EndpointChannel {
   #silence: Timer | undefined;
   #hasAnswered = false;
   #isSilent = false;
+  #stall: Timer | undefined;
+  #stalled: OpenCall | undefined;
+  #progress = 0;
 
   constructor(endpoint: Endpoint, settings: ChannelSettings, onChange: () => void) {
     this.endpoint = endpoint;
@@ -128,6 +136,11 @@ export class EndpointChannel {
     return this.#ready && !this.#hasFailed;
   }
 
+  /** Counts the successful calls that needed the leader. A member that is cut off still answers others. */
+  get progress(): number {
+    return this.#progress;
+  }
+
   /** Records that the member responded, even if with an error. */
   succeeded(): void {
     this.#hasFailed = false;
@@ -154,6 +167,13 @@ export class EndpointChannel {
     return isSilent;
   }
 
+  /** Returns one of the calls that need the leader, if they have waited without `progress` since this was last asked. */
+  takeStalled(): Pick<Sending, 'token'> | undefined {
+    const stalled = this.#stalled;
+    this.#stalled = undefined;
+    return stalled;
+  }
+
   /** Fails reads of keys, renewals and the calls that wait for their turns, so that they move to another endpoint. */
   abandonReads(): void {
     this.#abandoned++;
@@ -164,16 +184,36 @@ export class EndpointChannel {
   }
 
   /** Counts a renewal on a shared stream as a waiting call, so that it too notices a frozen member and leaves it. */
-  awaitRenewal<A>(answer: Promise<A>): Promise<A> {
+  awaitRenewal<A>(answer: Promise<A>, token?: string): Promise<A> {
     const { promise, resolve, reject } = deferred<A>();
-    const open: OpenCall = { mayMove: true, isUnwanted: undefined, giveUp: reject };
-    this.#calls.add(open);
-    this.#listen();
+    const open: OpenCall = { mayMove: true, needsLeader: true, token, isUnwanted: undefined, giveUp: reject };
+    this.#add(open);
     answer.then((renewal) => {
       this.#hasAnswered = true;
+      this.#progress++;
       resolve(renewal);
     }, reject);
     return promise.finally(() => this.#calls.delete(open));
+  }
+
+  #add(call: OpenCall): void {
+    this.#calls.add(call);
+    this.#listen();
+    if (call.needsLeader) this.#expectProgress();
+  }
+
+  #expectProgress(): void {
+    if (this.#stall || this.#closed) return;
+    const before = this.#progress;
+    this.#stall = this.#clock.schedule(CLIENT_LIMITS.stallMs, () => {
+      this.#stall = undefined;
+      const latest = [...this.#calls].findLast((call) => call.needsLeader);
+      if (latest === undefined) return;
+      this.#expectProgress();
+      if (this.#progress !== before) return;
+      this.#stalled = latest;
+      this.#onChange();
+    });
   }
 
   #listen(): void {
@@ -198,6 +238,7 @@ export class EndpointChannel {
 
   close(): void {
     if (this.#silence) this.#clock.cancel(this.#silence);
+    if (this.#stall) this.#clock.cancel(this.#stall);
     this.#closed = true;
     this.#ready = false;
     this.#client.close();
@@ -247,6 +288,7 @@ export class EndpointChannel {
           // A call that was given up here says nothing about the member.
           this.#hasAnswered ||=
             error?.code !== GrpcCode.CANCELLED && error?.code !== GrpcCode.DEADLINE_EXCEEDED;
+          if (!error && open.needsLeader) this.#progress++;
           if (error) reject(signal?.aborted ? canceled() : failureOf(error));
           else resolve(answers.decodeInSlices(bytes as Buffer, this.#clock, sending.caller));
         },
@@ -256,14 +298,15 @@ export class EndpointChannel {
       signal?.addEventListener('abort', abort, { once: true });
       const open: OpenCall = {
         mayMove: method.path.startsWith(KV_PATH) && method.onlyReads(request),
+        needsLeader: needsLeader(method, request),
+        token: sending.token,
         isUnwanted,
         giveUp(failure) {
           reject(failure);
           abort();
         },
       };
-      this.#calls.add(open);
-      this.#listen();
+      this.#add(open);
     });
   }
 
@@ -314,6 +357,20 @@ export class EndpointChannel {
 }
 
 const canceled = () => new CallFailure(GrpcCode.CANCELLED, 'context canceled');
+
+/** True for the short calls that no member answers alone. Locks are left out, because they wait by design. */
+function needsLeader<Q, A>(method: Method<Q, A>, request: Q): boolean {
+  // Otherwise the checks of one endpoint would set off those of the others.
+  if (request === PROBE) return false;
+  const { path } = method;
+  if (path === METHODS.range.path) return !(request as RangeRequest).serializable;
+  if (path === METHODS.txn.path && method.onlyReads(request)) {
+    const { success, failure } = request as TxnRequest;
+    return [...success, ...failure].some((op) => op.type === 'range' && !op.range.serializable);
+  }
+  const { put, deleteRange, txn, leaseGrant, leaseRevoke, leaseKeepAlive } = METHODS;
+  return [put, deleteRange, txn, leaseGrant, leaseRevoke, leaseKeepAlive].some((one) => one.path === path);
+}
 
 /** A long response is charged to its caller, as a member charges what it reads. */
 function* holding<T>(bytes: number, steps: Steps<T>): Steps<T> {

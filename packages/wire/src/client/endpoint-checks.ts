@@ -3,9 +3,10 @@ import type { Clock, Timer } from '@muster/base';
 import { METHODS, type WatchMessage } from '@muster/etcd';
 import type { ResponseHeader } from '@muster/kv';
 import { asFailure, judge } from './call-sender.ts';
-import type { EndpointChannel } from './channel.ts';
+import { type EndpointChannel, PROBE } from './channel.ts';
 import { failureOf } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
+import { Stalls } from './stalls.ts';
 
 /** Clusters that were founded with equal flags have equal ids, and only their epochs differ. */
 type Store = Pick<ResponseHeader, 'clusterId' | 'epoch'>;
@@ -35,13 +36,15 @@ export class EndpointChecks {
   readonly #clock: Clock;
   readonly #onChange: () => void;
   readonly #report: (text: string) => void;
+  readonly #stalls: Stalls;
   #known = new Map<EndpointChannel, Known>();
   #home: Store | undefined;
   /** Until this fires, the first choice waits for endpoints that could change it. */
   #patience: Timer | undefined;
   #again: Timer | undefined;
 
-  constructor(clock: Clock, onChange: () => void, report: (text: string) => void) {
+  constructor(clock: Clock, onChange: () => void, report: (text: string) => void, pass: Stalls['pass']) {
+    this.#stalls = new Stalls(clock, pass);
     this.#clock = clock;
     this.#onChange = onChange;
     this.#report = report;
@@ -63,6 +66,7 @@ export class EndpointChecks {
 
   close(): void {
     this.#known.clear();
+    this.#stalls.close();
     this.#endPatience();
     if (this.#again) this.#clock.cancel(this.#again);
   }
@@ -83,6 +87,8 @@ export class EndpointChecks {
   review(): void {
     for (const [channel, known] of this.#known) {
       if (channel.takeSilence()) void this.#checkSilent(channel, known);
+      const stalled = channel.takeStalled();
+      if (stalled) this.#stalls.check(channel, stalled.token, () => this.#othersThan(channel));
       if (!channel.ready || known.connection === channel.connection) continue;
       known.connection = channel.connection;
       known.state = 'asked';
@@ -95,6 +101,10 @@ export class EndpointChecks {
     if ([...this.#known.keys()].some(isAmiss))
       this.#again ??= this.#clock.schedule(CLIENT_LIMITS.checkAgainMs, () => this.#checkAgain());
     this.#onChange();
+  }
+
+  #othersThan(channel: EndpointChannel): EndpointChannel[] {
+    return [...this.#known.keys()].filter((other) => other !== channel && other.ready && this.allows(other));
   }
 
   #storeOf(channel: EndpointChannel): Store | undefined {
@@ -232,11 +242,7 @@ function askForStore(channel: EndpointChannel): Promise<Store | undefined> {
 /** A refusal for lack of rights counts as an answer. */
 async function tryRead(channel: EndpointChannel): Promise<void> {
   try {
-    await channel.unary(
-      METHODS.range,
-      { key: Uint8Array.of(0), countOnly: true },
-      { ...SENDING, requireLeader: true },
-    );
+    await channel.unary(METHODS.range, PROBE, { ...SENDING, requireLeader: true });
     channel.succeeded();
   } catch (thrown) {
     judge(channel, asFailure(thrown), undefined);

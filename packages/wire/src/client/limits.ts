@@ -12,6 +12,12 @@ export const CLIENT_LIMITS = {
   checkTimeoutMs: 2_000,
   /** One of several endpoints is checked if calls wait there and none has been answered for this long. */
   silenceMs: 1_000,
+  /** If calls that need the leader wait at an endpoint and none has succeeded for this long, it is compared with the others. */
+  stallMs: 250,
+  /** It is left if it has not answered this long after another one. */
+  stallGraceMs: 300,
+  /** After that no endpoint is left in this way for so long, because a flood would follow to each member in turn. */
+  stallPauseMs: 10_000,
   /** The most abandoned reads that are canceled per `silenceMs`. A member closes a connection at 1,000 resets a second. */
   cancelsMax: 500,
   /** If no majority of the endpoints names one store, the first call waits this long for the others to answer. */

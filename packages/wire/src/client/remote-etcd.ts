@@ -86,7 +86,12 @@ class RemoteCluster implements RemoteEtcd {
     };
     if (options.endpoints.length === 0) throw new TypeError('endpoints: expected at least one');
     const { log, onForeignEndpoint = (text: string) => log?.warn({}, text) } = options;
-    this.#checks = new EndpointChecks(this.#clock, () => this.#wake(), onForeignEndpoint);
+    this.#checks = new EndpointChecks(
+      this.#clock,
+      () => this.#wake(),
+      onForeignEndpoint,
+      (from, to) => this.#main.balancer.pass(from, to),
+    );
     this.#main = this.#access((channel) => this.#checks.allows(channel));
     this.#use(options.endpoints);
     this.#syncLater();
