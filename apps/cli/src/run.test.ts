@@ -245,10 +245,12 @@ test('check perf judges throughput, the slowest request and the deviation', () =
 });
 
 test('a watch ends where the member has lost the others, instead of waiting in silence', async () => {
+  const asked: unknown[] = [];
   const api: Partial<EtcdApi> = {
     range: async () => ({ header, revision: 5, kvs: [], more: false, count: 0 }),
     watch: (_request, sink, options) => {
-      const reason = options?.requireLeader === true ? 'etcdserver: no leader' : 'nobody asked for a leader';
+      asked.push(options?.requireLeader);
+      const reason = options?.requireLeader ? 'etcdserver: no leader' : 'nobody asked for a leader';
       setImmediate(() => sink({ type: 'canceled', header, compactRevision: 0, reason }));
       return { cancel() {}, resume() {}, requestProgress() {}, synced: true, nextRevision: 6 };
     },
@@ -261,6 +263,7 @@ test('a watch ends where the member has lost the others, instead of waiting in s
     assert.notEqual(code, 0);
     assert.match(err, /etcdserver: no leader/);
   }
+  assert.deepEqual(asked, [true, 'lasting'], '`service watch` outlasts an election');
 });
 
 test('service watch reports the difference after a compaction has overtaken it', async () => {

@@ -135,7 +135,7 @@ async function* changesAfter(
     startRevision: revision + 1,
     prevKv: true,
   };
-  for await (const message of watchMessages(api, request, call.signal, { requireLeader: true })) {
+  for await (const message of watchMessages(api, request, call.signal, { requireLeader: 'lasting' })) {
     if (message.type === 'canceled' && message.compactRevision === 0)
       throw new Failure(`watch was canceled (${message.reason})`);
     if (message.type !== 'events') continue;
