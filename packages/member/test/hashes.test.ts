@@ -62,3 +62,24 @@ test('hashes and defragmentations that wait for a turn are refused if their user
   assert.deepEqual(await cluster.wait(Promise.all(running)), Array(3).fill('ok'));
   assert.deepEqual(await cluster.wait(Promise.all(waiting)), Array(3).fill('PERMISSION_DENIED'));
 });
+
+test('no defragmentation is left waiting after the check of its rights, because those that wait share one', async (t) => {
+  const cluster = new SimCluster(1, 93);
+  const leader = await cluster.elect();
+  const disk = deferred<void>();
+  const upkeep = { async *backup() {}, defragment: t.mock.fn(() => disk.promise) };
+  const api = localApi(leader.member as Member, {
+    version: '3.6.5',
+    quotaBytes: 0,
+    auth: cluster.auth,
+    upkeep,
+  });
+  const ask = () => codeOf(api.defragment({ internal: true }));
+  const asked = [ask()];
+  await cluster.run(10);
+  asked.push(ask(), ask(), ask());
+  await cluster.run(10);
+  disk.resolve();
+  assert.deepEqual(await cluster.wait(Promise.all(asked)), Array(4).fill('ok'));
+  assert.equal(upkeep.defragment.mock.callCount(), 2);
+});

@@ -101,7 +101,7 @@ const HASHES_AT_ONCE = 2;
 /** These calls go through the whole store. Rights can change while they wait, so each checks them again afterwards. */
 function storageCalls(calls: Calls, upkeep: StorageUpkeep | undefined) {
   const hashes = new FairTurns(HASHES_AT_ONCE);
-  let defragmenting: Promise<unknown> | undefined;
+  let defragmenting = { done: Promise.resolve() };
   const inTurn = async <T>(options: CallOptions, hash: () => Promise<T>): Promise<T> => {
     const origin = await calls.permit(options, checkRoot);
     calls.admit(options);
@@ -126,12 +126,13 @@ function storageCalls(calls: Calls, upkeep: StorageUpkeep | undefined) {
       const origin = await calls.permit(options, checkRoot);
       calls.admit(options);
       if (!upkeep) throw new KvError('UNIMPLEMENTED');
-      await defragmenting;
+      const earlier = defragmenting;
+      await earlier.done.catch(() => {});
       await calls.permit(options, checkRoot, origin);
       try {
-        const run = upkeep.defragment();
-        defragmenting = run.catch(() => {});
-        await run;
+        // One that began after this request serves it too, so nothing is queued beyond the check of rights.
+        if (defragmenting === earlier) defragmenting = { done: upkeep.defragment() };
+        await defragmenting.done;
       } catch (error) {
         throw KvError.from(error);
       }
