@@ -1,7 +1,7 @@
 /** The configurations of docs/operating/proxies.md in front of stand-ins for members, which fail at a chosen request. */
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
-import { createServer, type RequestListener, type ServerResponse } from 'node:http';
+import { createServer, request as httpRequest, type RequestListener, type ServerResponse } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -125,6 +125,24 @@ describe('a member fails behind a proxy', { skip: !NGINX || !HAPROXY }, () => {
         assert.equal(await answer.text(), `${method} ${path} v`);
       }
     }
+  });
+
+  test('nginx does not fill its disk with a body that no member would take', {
+    timeout: 10_000,
+  }, async (t) => {
+    const { endpoints } = await startMembers(t, async (sent, answer) =>
+      answer.end(`${(await text(sent)).length}`),
+    );
+    const url = `${await nginxBefore(t, endpoints)}/v1/kv/k`;
+    const largest = 3 * 1024 * 1024;
+    assert.equal(await (await fetch(url, { method: 'PUT', body: 'v'.repeat(largest) })).text(), `${largest}`);
+    const huge = httpRequest(url, { method: 'PUT', headers: { 'content-length': 2 ** 30 } }).on(
+      'error',
+      () => {},
+    );
+    t.after(() => huge.destroy());
+    huge.flushHeaders();
+    assert.equal((await once(huge, 'response'))[0].statusCode, 413);
   });
 
   test('nginx changes no key, with or without the path prefix', async (t) => {
