@@ -44,7 +44,6 @@ export type Sending = {
 type OpenCall = {
   readonly mayMove: boolean;
   readonly needsLeader: boolean;
-  readonly token: string | undefined;
   readonly isUnwanted: (() => boolean) | undefined;
   /** Rejects the call and cancels it at the member. */
   giveUp(failure: CallFailure): void;
@@ -98,7 +97,7 @@ export class EndpointChannel {
   #hasAnswered = false;
   #isSilent = false;
   #stall: Timer | undefined;
-  #stalled: OpenCall | undefined;
+  #isStalled = false;
   #progress = 0;
 
   constructor(endpoint: Endpoint, settings: ChannelSettings, onChange: () => void) {
@@ -167,11 +166,11 @@ export class EndpointChannel {
     return isSilent;
   }
 
-  /** Returns one of the calls that need the leader, if they have waited without `progress` since this was last asked. */
-  takeStalled(): Pick<Sending, 'token'> | undefined {
-    const stalled = this.#stalled;
-    this.#stalled = undefined;
-    return stalled;
+  /** Returns whether calls that need the leader have waited without `progress` since this was last asked. */
+  takeStall(): boolean {
+    const isStalled = this.#isStalled;
+    this.#isStalled = false;
+    return isStalled;
   }
 
   /** Fails reads of keys, renewals and the calls that wait for their turns, so that they move to another endpoint. */
@@ -184,9 +183,9 @@ export class EndpointChannel {
   }
 
   /** Counts a renewal on a shared stream as a waiting call, so that it too notices a frozen member and leaves it. */
-  awaitRenewal<A>(answer: Promise<A>, token?: string): Promise<A> {
+  awaitRenewal<A>(answer: Promise<A>): Promise<A> {
     const { promise, resolve, reject } = deferred<A>();
-    const open: OpenCall = { mayMove: true, needsLeader: true, token, isUnwanted: undefined, giveUp: reject };
+    const open: OpenCall = { mayMove: true, needsLeader: true, isUnwanted: undefined, giveUp: reject };
     this.#add(open);
     answer.then((renewal) => {
       this.#hasAnswered = true;
@@ -207,11 +206,10 @@ export class EndpointChannel {
     const before = this.#progress;
     this.#stall = this.#clock.schedule(CLIENT_LIMITS.stallMs, () => {
       this.#stall = undefined;
-      const latest = [...this.#calls].findLast((call) => call.needsLeader);
-      if (latest === undefined) return;
+      if (![...this.#calls].some((call) => call.needsLeader)) return;
       this.#expectProgress();
       if (this.#progress !== before) return;
-      this.#stalled = latest;
+      this.#isStalled = true;
       this.#onChange();
     });
   }
@@ -299,7 +297,6 @@ export class EndpointChannel {
       const open: OpenCall = {
         mayMove: method.path.startsWith(KV_PATH) && method.onlyReads(request),
         needsLeader: needsLeader(method, request),
-        token: sending.token,
         isUnwanted,
         giveUp(failure) {
           reject(failure);

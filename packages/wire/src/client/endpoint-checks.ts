@@ -87,8 +87,7 @@ export class EndpointChecks {
   review(): void {
     for (const [channel, known] of this.#known) {
       if (channel.takeSilence()) void this.#checkSilent(channel, known);
-      const stalled = channel.takeStalled();
-      if (stalled) this.#stalls.check(channel, stalled.token, () => this.#othersThan(channel));
+      if (channel.takeStall()) this.#stalls.check(channel, () => this.#othersThan(channel));
       if (!channel.ready || known.connection === channel.connection) continue;
       known.connection = channel.connection;
       known.state = 'asked';

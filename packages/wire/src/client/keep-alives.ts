@@ -41,7 +41,7 @@ export class KeepAlives {
     const stream = this.#stream(channel, sending);
     if (stream === undefined) return channel.unary(METHODS.leaseKeepAlive, { id }, sending);
     try {
-      return await channel.awaitRenewal(stream.renew(id, sending), sending.token);
+      return await channel.awaitRenewal(stream.renew(id, sending));
     } catch (error) {
       if (!(error instanceof CallFailure) || error.code !== GrpcCode.PERMISSION_DENIED) throw error;
       const timeoutMs = sending.timeoutMs && Math.max(1, sending.timeoutMs - (clock.nowMs() - startMs));

@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import { createServer, type Http2Session } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { ERRORS, type ErrorRow } from '@muster/contract';
+import { ERRORS } from '@muster/contract';
 import { encode, METHODS, NO_HEADER } from '@muster/etcd';
 import { NodeClock } from '@muster/port/clock';
 import { CLIENT_LIMITS } from './limits.ts';
@@ -14,7 +14,7 @@ const key = Uint8Array.of(1);
 
 /** Stands in for a member. While it is cut off it answers only what it can answer alone. */
 async function member(t: TestContext, memberId: bigint) {
-  const self = { url: '', isCutOff: false, refusal: undefined as ErrorRow | undefined, reads: 0 };
+  const self = { url: '', isCutOff: false, reads: 0 };
   const sessions: Http2Session[] = [];
   const server = createServer().on('session', (session) => sessions.push(session));
   server.on('stream', (stream, { ':path': path, token }) => {
@@ -23,9 +23,10 @@ async function member(t: TestContext, memberId: bigint) {
       .once('data', (frame: Buffer) => {
         const read = path === METHODS.range.path ? METHODS.range.request.read(frame.subarray(5)) : undefined;
         if (read) self.reads++;
-        const isAlone = path === METHODS.watch.path || read?.serializable;
-        if (stream.destroyed || (self.isCutOff && !isAlone && token)) return;
-        const refusal = token ? read?.countOnly && self.refusal : read && ERRORS.USER_EMPTY;
+        // The calls' token has expired at the members that they did not go to.
+        const refusal = read && (!token ? ERRORS.USER_EMPTY : read.countOnly && ERRORS.INVALID_AUTH_TOKEN);
+        const isAlone = path === METHODS.watch.path || read?.serializable || refusal;
+        if (stream.destroyed || (self.isCutOff && !isAlone)) return;
         const head = { 'content-type': 'application/grpc' };
         if (refusal) {
           const status = { 'grpc-status': refusal.grpc, 'grpc-message': encodeURI(refusal.text) };
@@ -91,18 +92,21 @@ async function cluster(t: TestContext) {
 }
 
 for (const kind of ['read', 'renew'] as const) {
-  test(`a call to ${kind} leaves a member that is cut off, for the one that answers`, LIMIT, async (t) => {
-    const { first, own, next, last, grace, ...calls } = await cluster(t);
-    own.isCutOff = next.isCutOff = true;
-    last.refusal = ERRORS.PERMISSION_DENIED;
-    const waiting = calls[kind]();
-    const endGrace = await grace();
-    assert.equal(await calls.read(true), first);
-    endGrace();
-    assert.equal(await waiting, (first + 2) % 3);
-    own.isCutOff = false;
-    assert.equal(await calls.read(true), (first + 2) % 3);
-  });
+  test(
+    `a call to ${kind} leaves a member that is cut off, for one that answers but does not know its token`,
+    LIMIT,
+    async (t) => {
+      const { first, own, next, grace, ...calls } = await cluster(t);
+      own.isCutOff = next.isCutOff = true;
+      const waiting = calls[kind]();
+      const endGrace = await grace();
+      assert.equal(await calls.read(true), first);
+      endGrace();
+      assert.equal(await waiting, (first + 2) % 3);
+      own.isCutOff = false;
+      assert.equal(await calls.read(true), (first + 2) % 3);
+    },
+  );
 }
 
 test('a slow member that completes other calls is kept, and no call is sent twice', LIMIT, async (t) => {

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '@muster/base';
-import { ERRORS } from '@muster/contract';
+import { ERRORS, GrpcCode } from '@muster/contract';
 import { METHODS } from '@muster/etcd';
 import { asFailure } from './call-sender.ts';
 import { type EndpointChannel, PROBE } from './channel.ts';
@@ -22,8 +22,7 @@ export class Stalls {
     this.pass = pass;
   }
 
-  /** `token` is that of a waiting call. Without one, a member that is cut off would refuse the read at once. */
-  check(stalled: EndpointChannel, token: string | undefined, others: () => readonly EndpointChannel[]): void {
+  check(stalled: EndpointChannel, others: () => readonly EndpointChannel[]): void {
     if (this.#running.has(stalled) || this.#clock.nowMs() < this.#pausedUntilMs) return;
     const { progress } = stalled;
     const abort = new AbortController();
@@ -36,8 +35,8 @@ export class Stalls {
     };
     this.#running.set(stalled, end);
     // A refusal, such as that of a rate limit, ends the comparison too: the member is busy and not lost.
-    probe(stalled, token, abort.signal).then(end, end);
-    Promise.any(others().map((other) => probe(other, token, abort.signal))).then((first) => {
+    probe(stalled, abort.signal).then(end, end);
+    Promise.any(others().map((other) => probe(other, abort.signal))).then((first) => {
       if (abort.signal.aborted) return;
       grace = this.#clock.schedule(CLIENT_LIMITS.stallGraceMs, () => {
         grace = undefined;
@@ -60,16 +59,23 @@ export class Stalls {
   }
 }
 
-/** It has no caller and so waits for no turn. It needs no leader yet, and so is answered as soon as an election ends. */
-async function probe(
-  channel: EndpointChannel,
-  token: string | undefined,
-  signal: AbortSignal,
-): Promise<EndpointChannel> {
-  const sending = { token, requireLeader: false, timeoutMs: CLIENT_LIMITS.checkTimeoutMs, signal };
-  await channel.unary(METHODS.range, PROBE, sending).catch((thrown) => {
-    // A member denies a read only when it has confirmed it with the leader.
-    if (asFailure(thrown).message !== ERRORS.PERMISSION_DENIED.text) throw thrown;
-  });
+/**
+ * Resolves if the member is in touch with a leader. The read has no caller and so waits for no turn. It needs no leader
+ * yet, and so is answered as soon as an election ends. It has no token, which could have expired at this member.
+ */
+async function probe(channel: EndpointChannel, signal: AbortSignal): Promise<EndpointChannel> {
+  const sending = { token: undefined, requireLeader: false, timeoutMs: CLIENT_LIMITS.checkTimeoutMs, signal };
+  try {
+    await channel.unary(METHODS.range, PROBE, sending);
+  } catch (thrown) {
+    if (!isRefusal(thrown)) throw thrown;
+    // Muster refuses without asking the leader, but asks it for this. An etcd that refuses this too has asked for the read.
+    await channel.unary(METHODS.authStatus, {}, sending).catch((second) => {
+      if (!isRefusal(second) && asFailure(second).code !== GrpcCode.UNIMPLEMENTED) throw second;
+    });
+  }
   return channel;
 }
+
+const isRefusal = (thrown: unknown): boolean =>
+  [ERRORS.USER_EMPTY, ERRORS.PERMISSION_DENIED].some(({ text }) => text === asFailure(thrown).message);
