@@ -191,3 +191,29 @@ test('--trusted-ca-file alone requires client certificates, as on a member', {
   await gateway.ready(() => ask({ cert: readFileSync(cert), key: readFileSync(key) }));
   await assert.rejects(ask({}));
 });
+
+test('a certificate that --client-crl-file revokes is refused, as at a member', {
+  timeout: 60_000,
+}, async (t) => {
+  const ca = new CertificateAuthority();
+  const [good, revoked] = [ca.issue({ name: 'good' }), ca.issue({ name: 'revoked' })];
+  const [port, absent] = await freePorts(2);
+  const url = `https://127.0.0.1:${port}`;
+  const flags = [
+    ...[GATEWAY, `--endpoints=127.0.0.1:${absent}`, '--dial-timeout=1ms', `--listen-urls=${url}`],
+    ...[`--cert-file=${good.cert}`, `--key-file=${good.key}`, `--client-crl-file=${ca.revoke(revoked.cert)}`],
+  ];
+  const gateway = new Child(process.execPath, [...flags, `--trusted-ca-file=${ca.cert}`]);
+  t.after(() => gateway.stop());
+  const ask = async ({ cert, key }: typeof good) => {
+    const connect = { ca: readFileSync(ca.cert), cert: readFileSync(cert), key: readFileSync(key) };
+    const dispatcher = new Agent({ connect });
+    await tlsFetch(`${url}/version`, { dispatcher }).finally(() => dispatcher.destroy());
+  };
+  await gateway.ready(() => ask(good));
+  await assert.rejects(ask(revoked));
+  const unchecked = new Child(process.execPath, flags);
+  t.after(() => unchecked.stop());
+  assert.equal(await unchecked.exited, 'exit code 2');
+  assert.match(unchecked.output, /--client-crl-file requires --trusted-ca-file/);
+});

@@ -83,13 +83,14 @@ function limitsOf(values: FlagValues): GatewayLimits {
 
 function identityOf(values: FlagValues, log: Logger): TlsIdentity | undefined {
   if (!values['listen-urls'].some((url) => url.startsWith('https:'))) return undefined;
-  const { 'cert-file': cert, 'key-file': key, 'trusted-ca-file': ca } = values;
+  const { 'cert-file': cert, 'key-file': key, 'trusted-ca-file': ca, 'client-crl-file': crl } = values;
   if (cert === '' || key === '') throw misused('https URLs require --cert-file and --key-file');
   const requireCertificate = values['client-cert-auth'] || ca !== '';
   if (requireCertificate && ca === '') throw misused('--client-cert-auth requires --trusted-ca-file');
+  if (crl !== '' && ca === '') throw misused('--client-crl-file requires --trusted-ca-file');
   return new TlsIdentity({
     name: 'client port',
-    files: { cert, key, ...(ca === '' ? {} : { ca }) },
+    files: { cert, key, ...(ca === '' ? {} : { ca }), ...(crl === '' ? {} : { crl }) },
     policy: {
       requireCertificate,
       certificateNames: false,

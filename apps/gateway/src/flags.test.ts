@@ -60,7 +60,7 @@ test('what cannot be read is refused, and says where it came from', () => {
   refused(/without a path/, ['--cors=http://a.example/x']);
   refused(/one of sticky, round-robin/, ['--balance=random']);
   refused(/expected true or false/, ['--client-cert-auth=yes']);
-  for (const name of ['cert-file', 'key-file', 'trusted-ca-file', 'client-cert-auth']) {
+  for (const name of ['cert-file', 'key-file', 'trusted-ca-file', 'client-cert-auth', 'client-crl-file']) {
     refused(RegExp(`--${name} has no effect without an https URL`), [`--${name}=true`]);
   }
 });

@@ -58,6 +58,7 @@ const FLAGS = {
   'key-file': flag(parseText, '', 'PEM file of its key.'),
   'trusted-ca-file': flag(parseText, '', "PEM file of callers' authorities. Implies --client-cert-auth."),
   'client-cert-auth': flag(parseBoolean, 'false', 'Callers without a certificate are refused.'),
+  'client-crl-file': flag(parseText, '', "Callers' certificates that are revoked, as PEM or DER."),
   ...CLIENT_FLAGS,
   'max-request-bytes': flag(parsePositive, '1572864', "The members' own limit of a request."),
   'shutdown-delay': flag(
@@ -104,7 +105,13 @@ export function readCommandLine(args: readonly string[], env: NodeJS.ProcessEnv)
 /** An operator who gives these flags expects TLS, so the gateway must not start without it. */
 function refuseUnusedTlsFlags(values: FlagValues): void {
   if (values['listen-urls'].some((url) => url.startsWith('https:'))) return;
-  for (const name of ['cert-file', 'key-file', 'trusted-ca-file', 'client-cert-auth'] as const) {
+  for (const name of [
+    'cert-file',
+    'key-file',
+    'trusted-ca-file',
+    'client-cert-auth',
+    'client-crl-file',
+  ] as const) {
     if (values[name]) throw misused(`--${name} has no effect without an https URL in --listen-urls`);
   }
 }
