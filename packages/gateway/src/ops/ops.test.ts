@@ -72,6 +72,16 @@ test('a flood of health checks shares its reads, and like one of scrapes is answ
   }
 });
 
+test('no cache may answer a health check or a scrape', async () => {
+  const { gateway } = patient();
+  for (const path of ['/health', '/livez', '/readyz', '/readyz/disk', '/metrics'])
+    assert.equal(
+      (await gateway.app.request(`http://x${path}`)).headers.get('cache-control'),
+      'no-store',
+      path,
+    );
+});
+
 test('/health', async () => {
   const { api, get, gateway } = patient();
   const ill = (reason: string) => [503, `{"health":"false","reason":"${reason}"}`];

@@ -39,7 +39,9 @@ const OPTIONS = {
   caller: { connection: {}, over: false },
 };
 
-const TEXT = { 'Content-Type': 'text/plain; charset=utf-8' };
+/** A cache in between would report a member as healthy after it has failed. */
+const UNCACHED = { 'Cache-Control': 'no-store' };
+const TEXT = { 'Content-Type': 'text/plain; charset=utf-8', ...UNCACHED };
 
 export function opsRoutes(deps: OpsDeps): Hono {
   const { api, clock, metrics, version } = deps;
@@ -78,7 +80,7 @@ export function opsRoutes(deps: OpsDeps): Hono {
     const bytes = encoded.get(text) ?? text.then(utf8);
     encoded.set(text, bytes);
     const body = (await probes.inTurn(c, bytes)) as Uint8Array<ArrayBuffer>;
-    return c.body(body, 200, { 'Content-Type': metrics.registry.contentType });
+    return c.body(body, 200, { 'Content-Type': metrics.registry.contentType, ...UNCACHED });
   });
   for (const path of ['/health', '/livez', '/readyz', '/version']) app.all(path, onlyGet);
   return app;
