@@ -451,11 +451,13 @@ describe('the client port with TLS', () => {
       'ECONNRESET the certificate is valid for none of node.example',
     );
     // A common name is no host name, as in Go: authorities check the names beside it.
-    const named = ca.issue({ name: 'node.example', hosts: [], addresses: [] });
-    assert.equal(
-      await check({ allowedHosts: ['node.example'] }, withBundle, named),
-      'ECONNRESET the certificate is valid for none of node.example',
-    );
+    for (const addresses of [[], ['127.0.0.1']]) {
+      const named = ca.issue({ name: 'node.example', hosts: [], addresses });
+      assert.equal(
+        await check({ allowedHosts: ['node.example'] }, withBundle, named),
+        'ECONNRESET the certificate is valid for none of node.example',
+      );
+    }
     const lost = ca.issue({ name: 'lost laptop' });
     const older = readFileSync(ca.revoke());
     const crl = ca.revoke(lost.cert);

@@ -3,7 +3,6 @@
 import { constants, X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import {
-  checkServerIdentity,
   createSecureContext,
   type PeerCertificate,
   type SecureContext,
@@ -20,6 +19,7 @@ import { tlsReason } from './alerts.ts';
 import { chainRefusal, VERIFY_REASONS } from './chain.ts';
 import { cipherList, opensslCipher } from './cipher-suites.ts';
 import { type ChainCheck, HandshakeRefused } from './handshake-screen.ts';
+import { checkHost } from './host-check.ts';
 import { chainOf, type Issued, Revocations, shownBy } from './revocations.ts';
 import { type CertificateFile, Validity } from './validity.ts';
 
@@ -141,7 +141,7 @@ export class TlsIdentity {
     readonly secureContext: SecureContext;
     readonly rejectUnauthorized: boolean;
     readonly minVersion: SecureVersion;
-    readonly checkServerIdentity: typeof checkServerIdentity;
+    readonly checkServerIdentity: typeof checkHost;
   } {
     this.refresh();
     return {
@@ -150,7 +150,7 @@ export class TlsIdentity {
       minVersion: this.policy.minVersion,
       checkServerIdentity: (host, certificate) => {
         const reason = nameRefusalOf(certificate, this.policy);
-        return reason === undefined ? checkServerIdentity(host, certificate) : new Error(reason);
+        return reason === undefined ? checkHost(host, certificate) : new Error(reason);
       },
     };
   }
@@ -359,9 +359,7 @@ function nameRefusalOf(
     return `the common name is none of ${allowedNames.join(', ')}`;
   }
   if (allowedHosts.length === 0) return undefined;
-  // Without alternative names, Node falls back to the common name. Go does not.
-  const named = certificate.subjectaltname !== undefined;
-  const covered = named && allowedHosts.some((host) => checkServerIdentity(host, certificate) === undefined);
+  const covered = allowedHosts.some((host) => checkHost(host, certificate) === undefined);
   return covered ? undefined : `the certificate is valid for none of ${allowedHosts.join(', ')}`;
 }
 
@@ -443,7 +441,6 @@ function lacksDescriptors(cause: unknown): boolean {
 function revocationLists(bytes: Buffer): string[] {
   const text = bytes.toString('latin1');
   const lists = text.match(/-----BEGIN X509 CRL-----[\s\S]*?-----END X509 CRL-----/g);
-  // OpenSSL uses the newest list of an authority, and the first if they were made in the same second.
   if (lists !== null) return lists.reverse();
   const body = bytes.toString('base64').replace(/.{64}/g, '$&\n');
   return [`-----BEGIN X509 CRL-----\n${body}\n-----END X509 CRL-----\n`];

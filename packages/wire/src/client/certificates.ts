@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
-import tls, { checkServerIdentity, createSecureContext, rootCertificates } from 'node:tls';
+import tls, { createSecureContext, rootCertificates } from 'node:tls';
 import { type ChannelCredentials, experimental } from '@grpc/grpc-js';
+import { checkHost } from '@muster/port/host-check';
 import type { ClientTls } from './options.ts';
 
 type CaListener = Parameters<experimental.CertificateProvider['addCaCertificateListener']>[0];
@@ -31,7 +32,7 @@ export class Certificates implements experimental.CertificateProvider {
     return experimental.createCertificateProviderChannelCredentials(this, cert === undefined ? null : this, {
       rejectUnauthorized: !insecureSkipVerify,
       checkServerIdentity: (name, certificate) =>
-        insecureSkipVerify ? undefined : checkServerIdentity(address ?? name, certificate),
+        insecureSkipVerify ? undefined : checkHost(address ?? name, certificate),
     });
   }
 

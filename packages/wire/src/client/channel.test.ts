@@ -22,7 +22,12 @@ const own = authority.issue({ name: 'member', addresses: ['127.0.0.1'], hosts: [
 const foreign = authority.issue({ name: 'other', addresses: ['192.0.2.1'], hosts: ['*.muster.invalid'] });
 
 /** Returns the name that the client asked the server for, or `undefined` if the client refused the server. */
-async function dial(t: TestContext, pair: typeof own, tls: ClientTls = {}): Promise<string | undefined> {
+async function dial(
+  t: TestContext,
+  pair: typeof own,
+  tls: ClientTls = {},
+  isRefused = false,
+): Promise<string | undefined> {
   let asked: string | undefined;
   const server = createSecureServer({ cert: readFileSync(pair.cert), key: readFileSync(pair.key) });
   server.on('stream', (stream) => {
@@ -34,7 +39,7 @@ async function dial(t: TestContext, pair: typeof own, tls: ClientTls = {}): Prom
   const remote = connectEtcd({
     endpoints: [`https://127.0.0.1:${(server.address() as AddressInfo).port}`],
     tls: { ca: readFileSync(authority.cert), ...tls },
-    dialTimeoutMs: pair === own || Object.keys(tls).length > 0 ? 10_000 : 300,
+    dialTimeoutMs: isRefused ? 300 : 10_000,
   });
   await assert.rejects(remote.api.put({ key: Uint8Array.of(1), value: Uint8Array.of(1) }));
   await remote.close();
@@ -47,11 +52,18 @@ test('an IP address is checked against the certificate but not sent as a name, w
     dial(t, foreign, { serverName: '192.0.2.1' }),
     dial(t, foreign, { insecureSkipVerify: true }),
     dial(t, own, { serverName: 'localhost' }),
-    dial(t, foreign),
+    dial(t, foreign, {}, true),
   ]);
   for (const name of [byAddress, byOther, unchecked]) assert.ok(name !== undefined && isIP(name) === 0, name);
   assert.equal(byName, 'localhost');
   assert.equal(refused, undefined);
+});
+
+test("a member's common name does not count as its host name, as with etcd's clients", async (t) => {
+  assert.equal(
+    await dial(t, authority.issue({ name: 'a.example', hosts: [] }), { serverName: 'a.example' }, true),
+    undefined,
+  );
 });
 
 test('a long response is charged to the client of the gateway that asked for it', async (t) => {

@@ -246,6 +246,15 @@ describe('the peer transport over TLS', () => {
     });
   });
 
+  it('does not dial a server that has its host only as the common name', async () => {
+    const a = await Station.open(1n, { tls: tls(ca.issue({ name: 'localhost', hosts: [] })) });
+    const b = await Station.open(2n, { tls: tls(member) });
+    await withStations([a, b], async () => {
+      b.transport.setPeers(new Map([[1n, [a.url.replace('127.0.0.1', 'localhost')]]]));
+      assert.match(await said(b, 'no connection to peer'), /altnames/);
+    });
+  });
+
   it('connects with renewed certificates where the former ones have expired', async () => {
     const directory = temporaryDirectory('peer-renewal');
     const used = { cert: join(directory, 'cert.pem'), key: join(directory, 'key.pem') };
