@@ -36,6 +36,7 @@ policy = any
 unique_subject = no
 copy_extensions = none
 default_crl_days = 30
+crlnumber = crlnumber.txt
 [any]
 commonName = supplied
 `;
@@ -58,6 +59,7 @@ export class CertificateAuthority {
     this.#key = join(this.directory, 'ca-key.pem');
     writeFileSync(join(this.directory, 'ca.cnf'), CONFIG);
     writeFileSync(join(this.directory, 'index.txt'), '');
+    writeFileSync(join(this.directory, 'crlnumber.txt'), '7e');
     if (parent !== undefined) {
       const pair = parent.by.issue({ ...parent, name, isAuthority: true });
       copyFileSync(pair.cert, this.cert);
@@ -106,8 +108,13 @@ export class CertificateAuthority {
   /** Revokes these certificates and returns the path of the revocation list. */
   revoke(...certs: readonly string[]): string {
     for (const cert of certs) this.#ca('-revoke', cert);
+    return this.revocationList(new Date());
+  }
+
+  /** Makes the next revocation list, with this date of issue, and returns its path. */
+  revocationList(issued: Date): string {
     const crl = join(this.directory, 'crl.pem');
-    this.#ca('-gencrl', '-out', crl);
+    this.#ca('-gencrl', '-crl_lastupdate', asn1(issued), '-out', crl);
     return crl;
   }
 

@@ -20,7 +20,7 @@ import { chainRefusal, VERIFY_REASONS } from './chain.ts';
 import { cipherList, opensslCipher } from './cipher-suites.ts';
 import { type ChainCheck, HandshakeRefused } from './handshake-screen.ts';
 import { checkHost } from './host-check.ts';
-import { chainOf, type Issued, Revocations, shownBy } from './revocations.ts';
+import { chainOf, type Issued, newestFirst, Revocations, shownBy } from './revocations.ts';
 import { type CertificateFile, Validity } from './validity.ts';
 
 type TlsFiles = {
@@ -441,7 +441,7 @@ function lacksDescriptors(cause: unknown): boolean {
 function revocationLists(bytes: Buffer): string[] {
   const text = bytes.toString('latin1');
   const lists = text.match(/-----BEGIN X509 CRL-----[\s\S]*?-----END X509 CRL-----/g);
-  if (lists !== null) return lists.reverse();
+  if (lists !== null) return newestFirst(lists);
   const body = bytes.toString('base64').replace(/.{64}/g, '$&\n');
   return [`-----BEGIN X509 CRL-----\n${body}\n-----END X509 CRL-----\n`];
 }

@@ -23,7 +23,7 @@ const POLICY = {
 
 async function echoes(socket: TLSSocket): Promise<TLSSocket> {
   socket.write('?');
-  await once(socket, 'data');
+  await Promise.race([once(socket, 'data'), once(socket, 'close').then(() => assert.fail('closed'))]);
   return socket;
 }
 
@@ -79,6 +79,20 @@ test('a connection stays open only until its certificate or an authority above i
   await revoke(root, middle.cert, below);
   await echoes(honest);
   assert.deepEqual(closed, ['stolen', 'below']);
+});
+
+test('of two lists from the same second the higher number counts, wherever it stands', {
+  timeout: 10_000,
+}, async (t) => {
+  const { root, open, files } = await serve(t);
+  const stolen = root.issue({ name: 'stolen' });
+  const thief = await open(stolen);
+  const issued = new Date();
+  const older = readFileSync(root.revocationList(issued));
+  root.revoke(stolen.cert);
+  writeFileSync(files.crl, Buffer.concat([readFileSync(root.revocationList(issued)), older]));
+  await new Promise((resolve) => thief.once('close', resolve));
+  await assert.rejects(open(stolen));
 });
 
 test('a new list is used while the key file is unusable', { timeout: 10_000 }, async (t) => {

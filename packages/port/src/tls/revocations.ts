@@ -15,7 +15,9 @@ const INTEGER = 0x02;
 const SEQUENCE = 0x30;
 const UTC_TIME = 0x17;
 const GENERALIZED_TIME = 0x18;
+const LIST_EXTENSIONS = 0xa0;
 const COMMON_NAME = '550403';
+const LIST_NUMBER = '551d14';
 
 export class Revocations {
   readonly #byIssuer = new Map<string, ListDates & { readonly serials: Set<string> }>();
@@ -23,7 +25,7 @@ export class Revocations {
   /** Takes the PEM lists that OpenSSL has accepted. Like OpenSSL, it uses the first of an authority's newest lists. */
   constructor(lists: readonly string[]) {
     for (const pem of lists) {
-      const fields = signedFields(Buffer.from(pem.replace(/-----[^-]+-----/g, ''), 'base64'));
+      const fields = fieldsOfList(pem);
       // RFC 5280, section 5.1. The version before these, the next update and the entries are all optional.
       const [, name, thisUpdate, ...rest] = fields.slice(fields[0]?.tag === INTEGER ? 1 : 0);
       const issuer = hexOf(name);
@@ -48,6 +50,29 @@ export class Revocations {
   has({ issuer, serial }: Issued): boolean {
     return this.#byIssuer.get(issuer)?.serials.has(serial) ?? false;
   }
+}
+
+/**
+ * Orders PEM lists by their numbers, and those without one from the last to the first. OpenSSL uses the list of an
+ * authority with the latest date, and the first one of those that were made in the same second.
+ */
+export function newestFirst(lists: readonly string[]): string[] {
+  return lists
+    .map((pem, place) => ({ pem, place, number: numberOf(pem) }))
+    .sort((a, b) => Number(b.number - a.number) || b.place - a.place)
+    .map(({ pem }) => pem);
+}
+
+/** RFC 5280, section 5.2.3. A list without a number has 0. */
+function numberOf(pem: string): bigint {
+  const wrapped = fieldsOfList(pem).find(({ tag }) => tag === LIST_EXTENSIONS);
+  const extensions = elementsOf(elementsOf(wrapped?.body)[0]?.body).map(({ body }) => elementsOf(body));
+  const value = extensions.find(([id]) => hexOf(id) === LIST_NUMBER)?.at(-1);
+  return BigInt(`0x0${hexOf(elementsOf(value?.body)[0])}`);
+}
+
+function fieldsOfList(pem: string): Element[] {
+  return signedFields(Buffer.from(pem.replace(/-----[^-]+-----/g, ''), 'base64'));
 }
 
 /** Returns the certificates of a server that was dialled. For a client, Node may leave out those of its authorities. */
