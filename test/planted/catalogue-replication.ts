@@ -221,7 +221,8 @@ export const REPLICATION: readonly Planted[] = [
         replace: 'else if (m.term <= s.term) dispatch(s, m);',
       },
     ],
-    oracle: ['linearizability'],
+    // A write that is applied twice can also end up with another revision than the one that was acknowledged.
+    oracle: ['linearizability', 'durability'],
     options: LEADERS_THAT_COME_BACK,
   },
 ];
