@@ -80,6 +80,7 @@ async function opened<T>(directory: DataDir, use: (parts: Opened) => Promise<T>)
       mustExist: directory.identity !== undefined,
     });
     try {
+      await directory.renewPair();
       return await use({ engine, wal, contents });
     } finally {
       await new Promise<void>((done) => wal.close(done));

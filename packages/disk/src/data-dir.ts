@@ -1,7 +1,9 @@
+import { realpathSync } from 'node:fs';
 import { mark } from '@muster/base';
 import { called, errorCode, type Fs, readWholeFile, writeFileAtomic } from './fs.ts';
 import { type FileLock, lockFile } from './lock.ts';
 import { nodeFs } from './node-fs.ts';
+import { checkPair, type Pair, renewPair } from './pairing.ts';
 
 const FORMAT_VERSION = 1;
 const MEMBER_FILE = 'member.json';
@@ -25,31 +27,41 @@ export interface DataDir {
   readonly identity: MemberIdentity | undefined;
   /** Writes `member.json` durably and atomically. */
   setIdentity(identity: MemberIdentity): Promise<void>;
-  /** Releases the lock. */
+  /** Ties the log and the data to each other as they are now. Both must have been created. */
+  renewPair(): Promise<void>;
+  /** Releases the locks. */
   close(): Promise<void>;
 }
 
 /**
  * Creates any missing directories and takes the lock. Fails with `DataDirLocked` if another process holds it, and with
- * a plain `Error` if the directory is half restored, unreadable or in another format version.
+ * a plain `Error` if the directory is half restored, unreadable or in another format version. Fails with
+ * `WalDamaged` if the log, which is in `walDir` if that is given, does not belong to the data.
  */
 export async function openDataDir(
   path: string,
-  options: { readonly fs?: Fs; readonly restoring?: boolean } = {},
+  options: { readonly fs?: Fs; readonly restoring?: boolean; readonly walDir?: string | undefined } = {},
 ): Promise<DataDir> {
   const fs = options.fs ?? nodeFs;
-  const paths = { path, walPath: `${path}/wal`, kvPath: `${path}/kv`, snapPath: `${path}/snap` };
+  const inside = `${path}/wal`;
+  const paths = { path, walPath: options.walDir ?? inside, kvPath: `${path}/kv`, snapPath: `${path}/snap` };
   await called((done) => fs.makeDirectory(path, done));
-  const lock = await lockFile(`${path}/LOCK`);
+  const locks = [await lockFile(`${path}/LOCK`)];
   try {
     if (!options.restoring) await checkRestored(fs, path);
-    for (const directory of [paths.walPath, paths.kvPath, paths.snapPath]) {
+    for (const directory of new Set([inside, paths.walPath, paths.kvPath, paths.snapPath])) {
       await called((done) => fs.makeDirectory(directory, done));
     }
     await called((done) => fs.syncDirectory(path, done));
-    return new LockedDataDir(paths, fs, lock, await readIdentity(fs, `${path}/${MEMBER_FILE}`));
+    const identity = await readIdentity(fs, `${path}/${MEMBER_FILE}`);
+    const logIsIn = (directory: string) => realpathSync(paths.walPath) === realpathSync(directory);
+    const pair = { ...paths, unusedWalPath: logIsIn(inside) ? undefined : inside };
+    // The check comes first, so that a refusal leaves no lock file in a directory that a restore needs empty.
+    await checkPair(fs, pair, identity !== undefined);
+    if (!logIsIn(inside) && !logIsIn(path)) locks.push(await lockFile(`${paths.walPath}/LOCK`));
+    return new LockedDataDir(pair, fs, locks, identity);
   } catch (error) {
-    await lock.release();
+    for (const lock of locks) await lock.release();
     throw error;
   }
 }
@@ -58,10 +70,12 @@ async function checkRestored(fs: Fs, path: string): Promise<void> {
   const names = await called<readonly string[]>((done) => fs.list(path, done));
   if (!names.includes(RESTORING_FILE)) return;
   mark('disk: half-restored-directory-refused');
-  throw new Error(`${path} holds a partly restored backup: remove the directory and restore it again`);
+  throw new Error(
+    `${path} holds a partly restored backup: remove the directory and restore it again. If the restore had a --wal-dir, empty that too`,
+  );
 }
 
-type Paths = Pick<DataDir, 'path' | 'walPath' | 'kvPath' | 'snapPath'>;
+type Paths = Pair & Pick<DataDir, 'path' | 'walPath' | 'kvPath' | 'snapPath'>;
 
 class LockedDataDir implements DataDir {
   readonly path: string;
@@ -69,16 +83,18 @@ class LockedDataDir implements DataDir {
   readonly kvPath: string;
   readonly snapPath: string;
   readonly #fs: Fs;
-  readonly #lock: FileLock;
+  readonly #pair: Pair;
+  readonly #locks: readonly FileLock[];
   #identity: MemberIdentity | undefined;
 
-  constructor(paths: Paths, fs: Fs, lock: FileLock, identity: MemberIdentity | undefined) {
+  constructor(paths: Paths, fs: Fs, locks: readonly FileLock[], identity: MemberIdentity | undefined) {
     this.path = paths.path;
     this.walPath = paths.walPath;
     this.kvPath = paths.kvPath;
     this.snapPath = paths.snapPath;
     this.#fs = fs;
-    this.#lock = lock;
+    this.#pair = paths;
+    this.#locks = locks;
     this.#identity = identity;
   }
 
@@ -103,8 +119,12 @@ class LockedDataDir implements DataDir {
     this.#identity = identity;
   }
 
-  close(): Promise<void> {
-    return this.#lock.release();
+  renewPair(): Promise<void> {
+    return renewPair(this.#fs, this.#pair);
+  }
+
+  async close(): Promise<void> {
+    for (const lock of this.#locks) await lock.release();
   }
 }
 

@@ -14,6 +14,7 @@ export {
 export { BoltDamaged } from './bolt/format.ts';
 export { type DataDir, type MemberIdentity, openDataDir } from './data-dir.ts';
 export type { Done, DoneWith, Fs, FsFile, OpenMode } from './fs.ts';
+export { isFull } from './fs.ts';
 export { type LmdbEngine, type OpenEngineOptions, openEngine } from './lmdb/engine.ts';
 export { NameNotDurable, StoreError } from './lmdb/store.ts';
 export { DataDirLocked } from './lock.ts';

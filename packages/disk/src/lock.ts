@@ -87,7 +87,7 @@ function locked(path: string): DataDirLocked {
   const pid = holder(path);
   const by = pid ? `process ${pid}${isHere(pid) ? '' : ', of another container,'}` : 'another process';
   return new DataDirLocked(
-    `${by} uses this data directory (lock ${path}): stop it, or give this member a data directory of its own`,
+    `${by} uses this data directory (lock ${path}): stop it, or give this member a --data-dir, and any --wal-dir, of its own`,
   );
 }
 

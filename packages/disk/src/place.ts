@@ -3,7 +3,7 @@ import { mark } from '@muster/base';
 
 const PLACE_FILE = 'PLACE';
 
-/** Tells whether a data directory is the original or a copy. */
+/** Tells whether a member's directories are the originals, or one of them is a copy. */
 export interface Place {
   readonly isCopy: boolean;
   /** Accepts the directory as the original from now on. */
@@ -15,13 +15,22 @@ export interface Place {
  * file `PLACE` holds its own creation time, which a copy cannot preserve. This misses snapshots of whole file systems
  * or machines, and file systems without creation times.
  */
-export async function placeOf(directory: string): Promise<Place> {
-  const path = `${directory}/${PLACE_FILE}`;
+export async function placeOf(...directories: readonly string[]): Promise<Place> {
+  const paths = directories.map((directory) => `${directory}/${PLACE_FILE}`);
+  const isCopy = (await Promise.all(paths.map(wasCopied))).includes(true);
+  if (isCopy) mark('disk: copied-directory-noticed');
+  return {
+    isCopy,
+    async settle() {
+      for (const path of paths) await write(path);
+    },
+  };
+}
+
+async function wasCopied(path: string): Promise<boolean> {
   const said = await readFile(path, 'latin1').catch(() => '');
   // After a power cut it may hold anything.
-  const isCopy = /^\d+$/.test(said) && said !== (await createdAt(path));
-  if (isCopy) mark('disk: copied-directory-noticed');
-  return { isCopy, settle: () => write(path) };
+  return /^\d+$/.test(said) && said !== (await createdAt(path));
 }
 
 /** Recreates the file at each start, so that tools such as rsync see it as changed and copy it. */

@@ -111,9 +111,6 @@ export const snapshotRestore: Run<typeof RESTORE_FLAGS> = async (call) => {
   const { args, flags } = call;
   const path = onlyArg(args, 'snapshot restore requires exactly one argument');
   const dataDir = flags['data-dir'] === '' ? `${flags.name}.etcd` : flags['data-dir'];
-  if (flags['wal-dir'] !== '' && !flags['wal-dir'].startsWith(`${dataDir}/`)) {
-    throw badArgs(`--wal-dir ${flags['wal-dir']}: Muster keeps its log in the data directory ${dataDir}`);
-  }
   if (flags['bump-revision'] < 0) throw badArgs('--bump-revision: expected a positive number');
   if (flags['bump-revision'] > 0 !== flags['mark-compacted']) {
     throw badArgs('--mark-compacted required if --revision-bump');
@@ -128,6 +125,7 @@ export const snapshotRestore: Run<typeof RESTORE_FLAGS> = async (call) => {
       initialClusterToken: flags['initial-cluster-token'],
       initialAdvertisePeerUrls: flags['initial-advertise-peer-urls'].split(','),
       dataDir,
+      walDir: flags['wal-dir'] === '' ? undefined : flags['wal-dir'],
       skipHashCheck: flags['skip-hash-check'],
       ...(flags['bump-revision'] > 0 && { bumpRevision: flags['bump-revision'], markCompacted: true }),
       onProgress: (records) => progress.update(`${records} records restored`),

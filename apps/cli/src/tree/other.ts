@@ -21,7 +21,7 @@ export const RESTORE_FLAGS = {
   'mark-compacted': bool('Mark the latest revision after restore as the point of scheduled compaction'),
   name: string('Human-readable name for this member', 'default'),
   'skip-hash-check': bool('Ignore snapshot integrity hash value (required if copied from data directory)'),
-  'wal-dir': string('must be inside the data directory, where Muster always keeps its log', '', {
+  'wal-dir': string('Path to the WAL directory (use --data-dir if none given)', '', {
     file: true,
   }),
 };

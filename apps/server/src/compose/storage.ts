@@ -1,9 +1,10 @@
 /** Opens the data directory and its contents, and closes them in reverse order. */
-import { mkdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { AssertionFailed } from '@muster/base';
 import type { Logger } from '@muster/daemon/logger';
 import {
+  type DataDir,
+  isFull,
   NameNotDurable,
   openBackups,
   openDataDir,
@@ -56,8 +57,8 @@ export type OpenStorage = (
 
 /** Locks the directory, creating it when there is none. Throws `StartRefused` when it cannot be used. */
 export const openStorage: OpenStorage = async (places, logger, hooks) => {
-  const directory = await refusing(openDataDir(resolve(places.dataDir)));
-  const walPath = await refusing(walPathOf(directory.walPath, places.walDir));
+  const walDir = places.walDir && resolve(places.walDir);
+  const directory = await refusing(openDataDir(resolve(places.dataDir), { walDir }));
   const closers: (() => Promise<void>)[] = [() => directory.close()];
   return {
     identity: directory.identity,
@@ -82,12 +83,15 @@ export const openStorage: OpenStorage = async (places, logger, hooks) => {
       },
     });
     closers.push(() => engine.close());
-    const { wal, contents } = await openWal(walPath, {
+    const { wal, contents } = await openWal(directory.walPath, {
       onSync: hooks.onLogSync,
       // The identity is recorded only after the WAL has been created.
       mustExist: directory.identity !== undefined,
     });
     closers.push(() => new Promise((done) => wal.close(done)));
+    await renewPair(directory);
+    // The two still match if this fails, so it must not fail the stop.
+    closers.push(() => directory.renewPair().catch(() => {}));
     const snapshots = await openImageStore(directory.snapPath, engine, {
       onSync: hooks.onImageSync,
     });
@@ -110,18 +114,19 @@ export const openStorage: OpenStorage = async (places, logger, hooks) => {
       const { memberId, clusterId } = identity;
       await directory.setIdentity({ memberId, clusterId, name });
     }
-    const place = await placeOf(directory.path);
+    const place = await placeOf(directory.path, ...(walDir ? [walDir] : []));
     if (!place.isCopy) await place.settle();
     return { engine, wal, walContents: contents, snapshots, imageFiles: snapshots, upkeep, place };
   }
 };
 
-/** Creates `--wal-dir` if it does not exist. */
-async function walPathOf(inside: string, walDir: string | undefined): Promise<string> {
-  if (walDir === undefined) return inside;
-  const path = resolve(walDir);
-  await mkdir(path, { recursive: true, mode: 0o700 });
-  return path;
+/** A full disk must not prevent the start. */
+async function renewPair(directory: DataDir): Promise<void> {
+  try {
+    await directory.renewPair();
+  } catch (error) {
+    if (!isFull(error)) throw error;
+  }
 }
 
 /** Turns errors of the disk package into refusals for the operator. Programming errors pass through. */
@@ -131,10 +136,8 @@ async function refusing<T>(promise: Promise<T>): Promise<T> {
   } catch (error) {
     const bugs = [AssertionFailed, TypeError, RangeError, ReferenceError, SyntaxError];
     if (!(error instanceof Error) || bugs.some((bug) => error instanceof bug)) throw error;
-    const { code } = error as NodeJS.ErrnoException;
-    const isFull = code === 'ENOSPC' || code === 'EDQUOT' || code === 'EFBIG';
     throw new StartRefused(
-      isFull ? `the disk is full: make room and start again (${error.message})` : error.message,
+      isFull(error) ? `the disk is full: make room and start again (${error.message})` : error.message,
     );
   }
 }

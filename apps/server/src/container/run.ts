@@ -39,7 +39,7 @@ export async function runContainer(argv: readonly string[], program: string): Pr
         return placed(arrival, await admin(password));
       },
       onStarted: ({ inside }, log) => promoteLearners(inside.api, log),
-      onUseless: ({ dataDir }) => setAside(dataDir),
+      onUseless: setAside,
     }),
   });
 }

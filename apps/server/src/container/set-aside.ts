@@ -1,14 +1,24 @@
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Config } from '../config/config.ts';
 
 const ASIDE = 'removed';
+/** `--wal-dir` may hold other things too, even the data directory. */
+const OF_THE_LOG = /\.wal$|^(PAIR|PLACE)$/;
 
-/** Moves the data into a subdirectory, so that the next start is fresh. It replaces data that was set aside earlier. */
-export function setAside(dataDir: string): void {
-  const aside = join(dataDir, ASIDE);
-  if (!existsSync(dataDir)) return;
+/** Moves the data and the log into subdirectories, so that the next start is fresh. */
+export function setAside({ dataDir, walDir }: Pick<Config, 'dataDir' | 'walDir'>): void {
+  move(dataDir, (name) => name !== 'lost+found');
+  if (walDir !== undefined) move(walDir, (name) => OF_THE_LOG.test(name));
+}
+
+/** It replaces what was set aside earlier. */
+function move(directory: string, isMoved: (name: string) => boolean): void {
+  if (!existsSync(directory)) return;
+  const names = readdirSync(directory).filter((name) => name !== ASIDE && isMoved(name));
+  if (names.length === 0) return;
+  const aside = join(directory, ASIDE);
   rmSync(aside, { recursive: true, force: true });
-  const names = readdirSync(dataDir).filter((name) => name !== 'lost+found');
   mkdirSync(aside, { mode: 0o700 });
-  for (const name of names) renameSync(join(dataDir, name), join(aside, name));
+  for (const name of names) renameSync(join(directory, name), join(aside, name));
 }

@@ -29,6 +29,8 @@ export type RestoreOptions = {
   readonly initialAdvertisePeerUrls: readonly string[];
   /** The directory must be empty or not exist. */
   readonly dataDir: string;
+  /** Where the log goes instead of the data directory. It must be empty or not exist, too. */
+  readonly walDir?: string | undefined;
   readonly skipHashCheck?: boolean;
   /** Added to the revision, so that no revision of the old cluster comes again with another meaning. */
   readonly bumpRevision?: number;
@@ -56,7 +58,8 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
   const memberId = (members.find(({ name }) => name === options.name) as MemberInfo).id;
   const clusterId = clusterIdOf(members.map(({ id }) => id));
   const path = resolve(options.dataDir);
-  const isNew = checkEmpty(path, options.dataDir);
+  const undo = [claim('data-dir', options.dataDir)];
+  if (options.walDir !== undefined) undo.unshift(claim('wal-dir', options.walDir));
   const fs = options.fs ?? nodeFs;
   mkdirSync(path, { recursive: true, mode: 0o700 });
   try {
@@ -67,8 +70,7 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
     const revision = await fill(path, { ...options, members, memberId, clusterId });
     return { memberId, clusterId, members, revision };
   } catch (error) {
-    if (isNew) rmSync(path, { recursive: true, force: true });
-    else for (const name of readdirSync(path)) rmSync(`${path}/${name}`, { recursive: true, force: true });
+    for (const step of undo) step();
     throw named(error, options.snapshot);
   }
 }
@@ -102,15 +104,21 @@ function membersOf(options: RestoreOptions): MemberInfo[] {
   }));
 }
 
-/** Throws unless the directory is empty or missing. Returns true if it is missing. */
-function checkEmpty(path: string, given: string): boolean {
-  if (!existsSync(path)) return true;
+/** Throws unless the directory is empty or missing. Returns a function that makes it so again. */
+function claim(flag: string, path: string): () => void {
+  const remove = (each: string) => rmSync(each, { recursive: true, force: true });
+  if (!existsSync(path)) return () => remove(path);
+  // A disk of its own is mounted there in many cases, and then has this entry.
+  const names = () => readdirSync(path).filter((name) => name !== 'lost+found');
+  const empty = (): void => {
+    for (const name of names()) remove(`${path}/${name}`);
+  };
   try {
-    if (readdirSync(path).length === 0) return false;
+    if (names().length === 0) return empty;
   } catch {
     // The error below covers this case.
   }
-  throw new SnapshotRefused(`data-dir "${given}" not empty or could not be read`);
+  throw new SnapshotRefused(`${flag} "${path}" not empty or could not be read`);
 }
 
 type Plan = RestoreOptions & {
@@ -122,7 +130,11 @@ type Plan = RestoreOptions & {
 async function fill(path: string, plan: Plan): Promise<number> {
   const index = plan.members.length;
   const fs = plan.fs ?? nodeFs;
-  const directory = await openDataDir(path, { fs, restoring: true });
+  const directory = await openDataDir(path, {
+    fs,
+    restoring: true,
+    walDir: plan.walDir && resolve(plan.walDir),
+  });
   try {
     const engine = openEngine(directory.kvPath);
     let revision: number;
@@ -137,6 +149,7 @@ async function fill(path: string, plan: Plan): Promise<number> {
     } finally {
       await new Promise<void>((done) => wal.close(done));
     }
+    await directory.renewPair();
     const { memberId, clusterId, name } = plan;
     await directory.setIdentity({ memberId, clusterId, name });
     await called((done) => fs.remove(`${path}/${RESTORING_FILE}`, done));

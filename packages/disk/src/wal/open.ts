@@ -3,14 +3,7 @@ import { assert, mark } from '@muster/base';
 import type { Wal, WalContents } from '@muster/member';
 import { called, type Fs, type FsFile } from '../fs.ts';
 import { nodeFs } from '../node-fs.ts';
-import {
-  removeLeftovers,
-  replayWal,
-  type SegmentInfo,
-  WalDamaged,
-  type WalTail,
-  WHAT_TO_DO,
-} from './reader.ts';
+import { logIsGone, removeLeftovers, replayWal, type SegmentInfo, type WalTail } from './reader.ts';
 import { SALT_BYTES } from './record.ts';
 import {
   commissionSpare,
@@ -57,12 +50,7 @@ export async function openWal(
   const salt = options.salt ?? (() => new Uint8Array(randomBytes(SALT_BYTES)));
   await called((done) => fs.makeDirectory(directory, done));
   const { contents, tail } = await replayWal(fs, directory);
-  if (!tail && options.mustExist) {
-    mark('disk: log-is-gone');
-    throw new WalDamaged(
-      `${directory}: the log of this member is gone, and with it what it voted and acknowledged. ${WHAT_TO_DO}`,
-    );
-  }
+  if (!tail && options.mustExist) throw logIsGone(directory);
   const start = tail
     ? await goOn(fs, directory, tail)
     : await startNew(fs, directory, { segmentBytes, salt: salt() });

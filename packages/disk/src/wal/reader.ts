@@ -54,9 +54,19 @@ export type WalTail = {
 
 type Replay = { readonly contents: WalContents; readonly tail: WalTail | undefined };
 
-export const WHAT_TO_DO =
-  'Do not edit the file. On a member of a cluster of three or more: remove this member, delete its data directory and ' +
-  'add it again; it gets the data from the others. On a single member: restore a backup.';
+const REPLACE =
+  'On a member of a cluster of three or more: remove this member, delete its data directory and ' +
+  'its --wal-dir if it has one, and add it again; it gets the data from the others. On a single member: restore a backup.';
+const WHAT_TO_DO = `Do not edit the file. ${REPLACE}`;
+
+export function logIsGone(directory: string): WalDamaged {
+  mark('disk: log-is-gone');
+  return new WalDamaged(
+    `${directory}: the log of this member is gone, and with it what it voted and acknowledged. If the log is elsewhere, ` +
+      'name that directory with --wal-dir, or move all its files here. A restore puts it into wal/ of the data ' +
+      `directory unless it is given --wal-dir too. Otherwise the log is lost. ${REPLACE}`,
+  );
+}
 
 function damaged(path: string, offset: number, found: string): WalDamaged {
   return new WalDamaged(`${path}: damaged at offset ${offset}: ${found}. ${WHAT_TO_DO}`);
