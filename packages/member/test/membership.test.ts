@@ -299,6 +299,29 @@ describe('members', () => {
     assert.equal(await cluster.wait(code(write)), 'NO_LEADER');
   });
 
+  test('a removed one that restarts without its peers serves no reads while it waits for them, and then goes', async () => {
+    const cluster = new SimCluster(3, 54);
+    const leader = await cluster.elect();
+    await cluster.run(500);
+    const gone = cluster.members.find((m) => m !== leader) as SimMember;
+    void code(leader.api.memberRemove({ id: gone.id }));
+    assert.ok(await cluster.run(2000, () => gone.member?.removed === true));
+    await cluster.wait(new Promise((resolve) => gone.disk.engine.flush(resolve)));
+    for (const m of cluster.members) cluster.crash(m);
+    gone.removed = false;
+    cluster.start(gone);
+    assert.ok(await cluster.run(2000, () => gone.member?.removed === true));
+    const read = { key: utf8('a'), serializable: true };
+    assert.equal(await cluster.wait(code(gone.api.range(read))), 'STOPPED');
+    const probe = gone.api.range(read, { internal: true });
+    assert.equal(
+      await cluster.wait(code(probe)),
+      'no error',
+      'its vote may be needed, so it counts as alive',
+    );
+    assert.ok(await cluster.run(61_000, () => gone.removed));
+  });
+
   test('one removed of four stays until two know: the only one who did may be lost, and the others need a majority', async () => {
     const cluster = new SimCluster(4, 62);
     const leader = await cluster.elect();

@@ -106,6 +106,8 @@ export class Calls {
     const identified = this.gate.identify(options);
     const origin = identified instanceof Promise ? await identified : identified;
     if (!serializable) await this.barrier(options);
+    // A removed member stays only for its vote, and its data will never be current again.
+    if (serializable && this.member.removed && !options.internal) throw new KvError('STOPPED');
     for (;;) {
       if (this.member.slices.spent) await this.#turn(options);
       // An internal read may be part of cleaning up after the client.
