@@ -202,6 +202,26 @@ test('a snapshot is there when it is whole and right, and not at all otherwise',
   }
 });
 
+test('two overlapping saves to one file do not write into each other', async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'musterctl-'));
+  t.after(() => rmSync(dir, { recursive: true }));
+  const line = ['snapshot', 'save', join(dir, 'backup')];
+  const hashOf = (content: Buffer) => createHash('sha256').update(content).digest();
+  const [slow, quick] = [randomBytes(4096), randomBytes(2048)];
+  const outer = await command(line, {
+    async *snapshot() {
+      for await (const chunk of snapshotOf(slow, hashOf(slow))) {
+        yield chunk;
+        if (chunk.remainingBytes !== slow.length - 700) continue;
+        assert.equal((await command(line, { snapshot: () => snapshotOf(quick, hashOf(quick)) })).code, 0);
+      }
+    },
+  });
+  assert.equal(outer.err, '');
+  assert.deepEqual(readFileSync(join(dir, 'backup')), Buffer.concat([slow, hashOf(slow)]));
+  assert.deepEqual(readdirSync(dir), ['backup']);
+});
+
 test('the completion scripts are what their shells can read', async (t) => {
   for (const shell of ['bash', 'zsh', 'fish']) {
     const { out, code } = await command(['completion', shell], {});

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { SnapshotChunk } from '@muster/kv';
@@ -14,7 +14,7 @@ const HASH_BYTES = 32;
 /** A database's size is a multiple of this, so the remainder is the hash. */
 const PAGE_UNIT = 512;
 
-/** Writes FILE.part first, so that FILE exists only once it is complete, verified and synced. */
+/** Writes another file first, so that FILE exists only once it is complete, verified and synced. */
 export const snapshotSave: Run = async (call) => {
   const path = onlyArg(call.args, 'snapshot save expects one argument');
   const { endpoints } = call.globals;
@@ -25,8 +25,9 @@ export const snapshotSave: Run = async (call) => {
     );
   }
   const { api } = await call.connect();
-  const part = `${path}.part`;
-  const file = await open(part, 'w', 0o600).catch((error: unknown) => {
+  // Saves to the same FILE may overlap, so each needs a name of its own.
+  const part = `${path}.${randomBytes(4).toString('hex')}.part`;
+  const file = await open(part, 'wx', 0o600).catch((error: unknown) => {
     throw new Failure(`could not open ${part} (${fileErrorText('open', part, error)})`, Exit.INTERRUPTED);
   });
   try {
