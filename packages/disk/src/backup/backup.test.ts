@@ -314,6 +314,25 @@ test('a member starts from a restored directory: its log begins behind the snaps
   });
 });
 
+test('of two overlapping restores into one directory, the second is refused', async (t) => {
+  const from = site(t);
+  populate(from, new Prng(14));
+  const options = restoreOptions(from, await save(from));
+  // The first restore has found the directory empty, and its first write is slow.
+  const slowOpen: Fs['open'] = (...args) =>
+    queueMicrotask(() => void second.then(() => nodeFs.open(...args)));
+  const fs = new Proxy(nodeFs, {
+    get: (real, name: keyof Fs) => (name === 'open' ? slowOpen : real[name].bind(real)),
+  });
+  const first = restoreSnapshot({ ...options, fs });
+  const second = restoreSnapshot(options).catch((error: Error) => error.name);
+  await first;
+  assert.equal(await second, 'SnapshotRefused');
+  const directory = await openDataDir(options.dataDir);
+  await directory.close();
+  assert.equal(directory.identity?.name, options.name);
+});
+
 test("a file that is not whole is refused by name, in etcd's words, and leaves nothing behind", async (t) => {
   expectMarks(t, 'disk: half-restored-directory-refused');
   const from = site(t);

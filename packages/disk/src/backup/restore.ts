@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { BackendDamaged, BackendImport, type MemberInfo } from '@muster/kv';
 import { encodeRaftMeta, RAFT_META_KEY, type Wal, type WalError } from '@muster/member';
@@ -62,6 +62,8 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
   if (options.walDir !== undefined) undo.unshift(claim('wal-dir', options.walDir));
   const fs = options.fs ?? nodeFs;
   mkdirSync(path, { recursive: true, mode: 0o700 });
+  // Two restores may both have found the directory empty. One fails here, before it can remove the other's files.
+  writeFileSync(`${path}/${RESTORING_FILE}`, '', { flag: 'wx', mode: 0o600 });
   try {
     // The marker must be durable first. Without it, a half-restored directory would pass for a member's data.
     await writeFileAtomic(fs, path, RESTORING_FILE, new Uint8Array(0));
