@@ -1,20 +1,33 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KvError } from '@muster/contract';
-import type { CallOptions } from '@muster/kv';
+import type { CallOptions, TxnRequest, WatchSink } from '@muster/kv';
 import { run } from './run.ts';
 import { memoryIo } from './testing/memory-io.ts';
 
 const header = { clusterId: 1n, memberId: 2n, revision: 5, raftTerm: 1 };
 
 /** Runs a command against a cluster of which only these calls exist, until it ends or `stop` aborts. */
-async function command(line: string, api: object, concurrency = {}, stop = new AbortController()) {
+async function command(line: string, api: object, stop = new AbortController()) {
   const io = memoryIo('', {});
-  const client = { api, concurrency, endpoints: [], options: () => ({}), close: () => undefined };
+  const client = { api, endpoints: [], options: () => ({}), close: () => undefined };
   const connect = async () => client as never;
   await run({ name: 'musterctl', argv: line.split(' '), io, signal: stop.signal, connect });
   return io.outText() + io.errText();
 }
+
+const kv = { key: Buffer.from('l/1'), value: Buffer.from('me'), createRevision: 5, lease: 1n };
+const found = (...kvs: object[]) => ({ type: 'range', range: { kvs } });
+
+/** The calls of a queue in which the command's key is the only one. */
+const alone = {
+  leaseGrant: async () => ({ id: 1n, ttlSeconds: 60 }),
+  txn: async ({ compare }: TxnRequest) => ({
+    header,
+    responses: compare.length > 0 ? [found(kv)] : [found(kv), found()],
+  }),
+  watch: () => ({ resume() {}, cancel() {} }),
+};
 
 test('lease keep-alive outlasts a renewal that fails, but not one that is refused', async () => {
   const renewing = (...answers: (number | KvError)[]) =>
@@ -37,6 +50,7 @@ test('a lock whose renewals go unanswered is given up when its lease ends, not l
   let nowMs = 0;
   t.mock.method(performance, 'now', () => nowMs);
   const api = {
+    ...alone,
     leaseGrant: async () => ({ id: 1n, ttlSeconds: 0.9 }),
     leaseRevoke: async () => ({ header }),
     async leaseKeepAlive(_: unknown, { timeoutMs = 0 }: CallOptions) {
@@ -47,25 +61,50 @@ test('a lock whose renewals go unanswered is given up when its lease ends, not l
       throw new KvError('DEADLINE');
     },
   };
-  const lock = async () => ({ header, key: Buffer.from('l/1') });
-  assert.match(await command('lock l', api, { lock }), /session expired/);
+  assert.match(await command('lock l', api), /session expired/);
   assert.equal(nowMs, 900);
 });
 
 for (const line of ['lock l', 'elect l me']) {
-  test(`${line} goes on waiting when its member is lost, under a new lease`, async () => {
+  test(`${line} goes on under the same lease when its member is lost`, async () => {
     const stop = new AbortController();
     const calls: string[] = [];
-    let id = 0n;
     const api = {
-      leaseGrant: async () => ({ id: ++id, ttlSeconds: 60 }),
-      leaseRevoke: async (lease: { id: bigint }) => calls.push(`revoke ${lease.id}`),
+      leaseGrant: async () => ({ id: BigInt(calls.push('grant')), ttlSeconds: 60 }),
+      leaseRevoke: async ({ id }: { id: bigint }) => calls.push(`revoke ${id}`),
+      async txn(request: TxnRequest) {
+        if (calls.push(request.compare.length > 0 ? 'enter' : 'look') % 2 === 0)
+          throw new KvError('UNAVAILABLE');
+        return alone.txn(request);
+      },
+      watch() {
+        stop.abort();
+        return alone.watch();
+      },
     };
-    const wait = async ({ lease }: { lease: bigint }) => {
-      if (calls.push(`wait ${lease}`) > 1) stop.abort();
-      throw new KvError('UNAVAILABLE');
-    };
-    await command(line, api, { lock: wait, campaign: wait }, stop);
-    assert.deepEqual(calls, ['wait 1', 'revoke 1', 'wait 2', 'revoke 2']);
+    assert.match(await command(line, api, stop), /^l\/1\n/);
+    assert.deepEqual(calls, ['grant', 'enter', 'enter', 'look', 'look', 'revoke 1']);
   });
 }
+
+test('a holder notices that its key is gone although a compaction has hidden the deletion', async () => {
+  const api = {
+    ...alone,
+    leaseRevoke: async () => ({ header }),
+    range: async () => ({ header, kvs: [] }),
+    watch(_: unknown, sink: WatchSink) {
+      sink({ type: 'canceled', header, compactRevision: 9, reason: '' });
+      return alone.watch();
+    },
+  };
+  assert.match(await command('lock l', api), /session expired/);
+});
+
+test('a lock is given back although the cluster is away when its job ends', async () => {
+  let revokes = 0;
+  const leaseRevoke = async () => {
+    if (++revokes < 3) throw new KvError('UNAVAILABLE');
+  };
+  assert.equal(await command('lock l true', { ...alone, leaseRevoke }), '');
+  assert.equal(revokes, 3);
+});

@@ -13,7 +13,12 @@ export type Session = {
   readonly released: AbortSignal;
   /** True if the lease ended although the session was still open. */
   readonly lost: boolean;
-  /** Revokes the lease. Returns false if that was not confirmed, in which case the lease expires by itself. */
+  /** Ends the session as lost, because what it held is gone. */
+  lose(): void;
+  /**
+   * Revokes the lease, trying for up to a TTL unless the command is stopped or the session is lost. Returns false if that
+   * was not confirmed, in which case the lease expires by itself.
+   */
   close(): Promise<boolean>;
 };
 
@@ -33,10 +38,11 @@ export async function openSession(
   const stop = new AbortController();
   const ended = AbortSignal.any([signal, stop.signal]);
   let lost = false;
-  const renewing = renew(api, granted, stop.signal).then((gone) => {
-    lost = gone;
+  const lose = () => {
+    lost ||= !stop.signal.aborted;
     stop.abort();
-  });
+  };
+  const renewing = renew(api, granted, stop.signal).then(lose);
   return {
     lease: granted.id,
     ended,
@@ -44,11 +50,14 @@ export async function openSession(
     get lost() {
       return lost;
     },
+    lose,
     async close() {
       stop.abort();
       await renewing;
+      const until = performance.now() + (lost ? 0 : ttlSeconds * 1000);
       try {
-        await api.leaseRevoke({ id: granted.id }, client.options());
+        const revoke = () => api.leaseRevoke({ id: granted.id }, client.options());
+        await persistently(revoke, signal, until);
         return true;
       } catch (error) {
         return KvError.from(error).code === 'LEASE_NOT_FOUND';
@@ -57,26 +66,19 @@ export async function openSession(
   };
 }
 
-/**
- * Waits for a lock or an election under a new session, which the caller must close. If the member is lost, it queues
- * again under another lease, because that member may still remove the key of the first call.
- */
-export async function acquire<T>(
-  client: EtcdClient,
-  ttlSeconds: number,
+/** Makes a call, and repeats it while its failure may pass, until `signal` aborts or the time `untilMs` has come. */
+export async function persistently<T>(
+  call: () => Promise<T>,
   signal: AbortSignal,
-  wait: (session: Session) => Promise<T>,
-): Promise<{ readonly session: Session; readonly won: T }> {
-  for (let retryUntil = 0; ; await pause(RETRY_MS, signal)) {
-    let session: Session | undefined;
+  untilMs = Infinity,
+): Promise<T> {
+  for (;;) {
     try {
-      session = await openSession(client, ttlSeconds, signal);
-      return { session, won: await wait(session) };
+      return await call();
     } catch (error) {
-      if (session) retryUntil = performance.now() + ttlSeconds * 1000;
-      await session?.close();
-      if (session?.lost) throw new Failure('session expired');
-      if (signal.aborted || !mayPass(error) || performance.now() >= retryUntil) throw error;
+      if (!mayPass(error) || performance.now() >= untilMs) throw error;
+      await pause(RETRY_MS, signal);
+      if (signal.aborted) throw error;
     }
   }
 }
@@ -119,16 +121,11 @@ export async function* renewals(
   }
 }
 
-/** True when the lease is gone; false when `ended` came first. */
-async function renew(
-  api: EtcdApi,
-  lease: Parameters<typeof renewals>[1],
-  ended: AbortSignal,
-): Promise<boolean> {
+/** Resolves when the lease is gone or `ended` aborts. */
+async function renew(api: EtcdApi, lease: Parameters<typeof renewals>[1], ended: AbortSignal): Promise<void> {
   try {
     for await (const _ of renewals(api, lease, ended, () => true));
   } catch {
     // The TTL has passed without a renewal.
   }
-  return !ended.aborted;
 }

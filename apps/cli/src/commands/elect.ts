@@ -2,8 +2,8 @@ import { badArgs, Failure } from '../failure.ts';
 import type { Call, Run } from '../line/command.ts';
 import { aborted } from '../pause.ts';
 import { getView } from '../print/kv-views.ts';
+import { acquire, type Won } from '../queue.ts';
 import { bytesOf } from '../range.ts';
-import { acquire } from '../session.ts';
 import type { ELECT_FLAGS } from '../tree/other.ts';
 
 const ELECTION_TTL_SECONDS = 60;
@@ -22,9 +22,8 @@ export const elect: Run<typeof ELECT_FLAGS> = async (call) => {
 async function observe(call: Call<typeof ELECT_FLAGS>, name: string): Promise<void> {
   const { concurrency } = await call.connect();
   const request = { name: bytesOf(name) };
-  for await (const { header, kv } of concurrency.observe(request, { signal: call.signal })) {
-    const result = { header, revision: header.revision ?? 0, kvs: [kv], more: false, count: 1 };
-    await call.printer.print(getView(result, PLAIN));
+  for await (const leader of concurrency.observe(request, { signal: call.signal })) {
+    await printLeader(call, leader);
   }
   if (!call.signal.aborted) throw new Failure('election observation ended');
 }
@@ -32,17 +31,19 @@ async function observe(call: Call<typeof ELECT_FLAGS>, name: string): Promise<vo
 /** Leads until the command is stopped, then resigns. */
 async function campaign(call: Call<typeof ELECT_FLAGS>, name: string, proposal: string): Promise<void> {
   const client = await call.connect();
-  const { session, won } = await acquire(client, ELECTION_TTL_SECONDS, call.signal, ({ lease, ended }) =>
-    client.concurrency.campaign({ name: bytesOf(name), lease, value: bytesOf(proposal) }, { signal: ended }),
-  );
+  const wanted = { name: bytesOf(name), value: bytesOf(proposal), ttlSeconds: ELECTION_TTL_SECONDS };
+  const { session, won } = await acquire(client, wanted, call.signal);
   try {
-    const { leader } = won;
-    const held = await client.api.range({ key: leader.key }, client.options(session.ended));
-    await call.printer.print(getView(held, PLAIN));
+    await printLeader(call, won);
     await aborted(session.ended);
     if (session.lost) throw new Failure('elect: session expired');
-    await client.concurrency.resign({ leader }, client.options());
   } finally {
+    // Revoking the lease deletes the leader's key.
     await session.close();
   }
+}
+
+function printLeader(call: Call<typeof ELECT_FLAGS>, { header, kv }: Won): Promise<void> {
+  const result = { header, revision: header.revision ?? 0, kvs: [kv], more: false, count: 1 };
+  return call.printer.print(getView(result, PLAIN));
 }

@@ -1,0 +1,84 @@
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+
+type Entry = {
+  readonly pid: number;
+  readonly parent: number;
+  /** Includes the time of the start, because pids are reused. */
+  readonly id: string;
+  readonly session?: string | undefined;
+};
+
+/**
+ * A child process and all that it has started. A process group would be simpler, but Node creates one only together with
+ * a new session, which has no terminal: sudo and ssh could not ask for a password there.
+ */
+export class ProcessTree {
+  readonly #known = new Set<string>();
+  readonly #marker: string | undefined;
+
+  /**
+   * `marker` is a `NAME=value` that only this tree has in its environment. On Linux it finds processes whose parent has
+   * ended, except daemons, which have left the session.
+   */
+  constructor(marker: string | undefined) {
+    this.#marker = marker;
+  }
+
+  /** Returns the pids of the tree. A process that was seen once stays in it when its parent ends. */
+  look(root: number | undefined): number[] {
+    const all = process.platform === 'linux' ? fromProc() : fromPs();
+    const session = all.find(({ pid }) => pid === process.pid)?.session;
+    const isMarked = (one: Entry) =>
+      this.#marker !== undefined &&
+      one.session === session &&
+      procFile(one.pid, 'environ').split('\0').includes(this.#marker);
+    const tree = new Set(all.filter((one) => one.pid === root || this.#known.has(one.id) || isMarked(one)));
+    for (const { pid, id } of tree) {
+      this.#known.add(id);
+      for (const one of all) if (one.parent === pid) tree.add(one);
+    }
+    // The root counts even if no processes can be listed.
+    return [...new Set([...(root === undefined ? [] : [root]), ...[...tree].map(({ pid }) => pid)])];
+  }
+}
+
+/** Leaves out zombies, which stay for ever in a container without an init process. */
+function fromProc(): Entry[] {
+  return orElse(() => readdirSync('/proc'), []).flatMap((name) => {
+    const pid = Number(name);
+    const stat = pid > 0 ? procFile(pid, 'stat') : '';
+    // The fields follow the program's name, which may contain anything.
+    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    const [state, parent, , session] = fields;
+    return !state || state === 'Z'
+      ? []
+      : [{ pid, parent: Number(parent), id: `${pid} ${fields[19]}`, session }];
+  });
+}
+
+function fromPs(): Entry[] {
+  const { stdout } = spawnSync('ps', ['-A', '-o', 'pid=', '-o', 'ppid=', '-o', 'stat=', '-o', 'lstart=']);
+  return [...String(stdout).matchAll(/^ *(\d+) +(\d+) +[^Z ]\S* +(.*)$/gm)].map(([, pid, parent, start]) => ({
+    pid: Number(pid),
+    parent: Number(parent),
+    id: `${pid} ${start}`,
+  }));
+}
+
+/** Empty if the process has ended or belongs to somebody else. */
+const procFile = (pid: number, name: string) =>
+  orElse(() => readFileSync(`/proc/${pid}/${name}`, 'utf8'), '');
+
+/** Returns how many processes received the signal. */
+export function signalAll(pids: readonly number[], signal: NodeJS.Signals): number {
+  return pids.filter((pid) => orElse(() => process.kill(pid, signal), false)).length;
+}
+
+function orElse<T>(attempt: () => T, otherwise: T): T {
+  try {
+    return attempt();
+  } catch {
+    return otherwise;
+  }
+}

@@ -1,0 +1,108 @@
+/**
+ * The queue of a lock or an election, run by the client as in etcdctl (docs/etcd-behaviour.md#211-lock-and-election).
+ * The members' own `Lock` and `Campaign` give up the place, possibly much later, when the call to them breaks. Here every
+ * step can be repeated at any member, so the place lasts as long as the lease.
+ */
+import { concatBytes, prefixEnd, utf8 } from '@muster/base';
+import { ifAbsent } from '@muster/contract';
+import type { KeyValue, RequestOp, ResponseHeader, TxnResult } from '@muster/kv';
+import type { EtcdClient } from './client.ts';
+import { watchMessages } from './events.ts';
+import { Failure } from './failure.ts';
+import { pause } from './pause.ts';
+import { openSession, persistently, type Session } from './session.ts';
+
+/** The pause after a watch was canceled, or after a holder could not read its key. */
+const LOOK_AGAIN_MS = 500;
+
+type Wanted = { readonly name: Uint8Array; readonly value: Uint8Array; readonly ttlSeconds: number };
+/** The holder's key, and the header of the read that showed it to be first. */
+export type Won = { readonly kv: KeyValue; readonly header: ResponseHeader };
+
+/** Waits to be first under a new session, which the caller must close. The session is lost if the key is deleted. */
+export async function acquire(
+  client: EtcdClient,
+  { name, value, ttlSeconds }: Wanted,
+  signal: AbortSignal,
+): Promise<{ readonly session: Session; readonly won: Won }> {
+  const session = await openSession(client, ttlSeconds, signal);
+  try {
+    const prefix = concatBytes(name, utf8('/'));
+    const kv = await enter(client, session, concatBytes(prefix, utf8(session.lease.toString(16))), value);
+    const won = { kv, header: await turn(client, session, prefix, kv) };
+    void guard(client, session, won);
+    return { session, won };
+  } catch (error) {
+    await session.close();
+    throw session.lost ? new Failure('session expired') : error;
+  }
+}
+
+function kvOf({ responses }: TxnResult, index: number): KeyValue | undefined {
+  const response = responses.at(index);
+  return response?.type === 'range' ? response.range.kvs[0] : undefined;
+}
+
+async function enter(client: EtcdClient, session: Session, key: Uint8Array, value: Uint8Array) {
+  const put: RequestOp = { type: 'put', put: { key, value, lease: session.lease } };
+  const read: RequestOp = { type: 'range', range: { key } };
+  const request = { compare: [ifAbsent(key)], success: [put, read], failure: [read] };
+  const { ended } = session;
+  return kvOf(
+    await persistently(() => client.api.txn(request, client.options(ended)), ended),
+    -1,
+  ) as KeyValue;
+}
+
+/** Waits until no older key is left under the prefix. */
+async function turn(client: EtcdClient, session: Session, prefix: Uint8Array, own: KeyValue) {
+  const { ended } = session;
+  const older: RequestOp = {
+    type: 'range',
+    range: {
+      key: prefix,
+      rangeEnd: prefixEnd(prefix),
+      maxCreateRevision: own.createRevision - 1,
+      sortTarget: 'create',
+      sortOrder: 'descend',
+      limit: 1,
+      keysOnly: true,
+    },
+  };
+  const itself: RequestOp = { type: 'range', range: { key: own.key, keysOnly: true } };
+  const request = { compare: [], success: [itself, older], failure: [] };
+  for (;;) {
+    const result = await persistently(() => client.api.txn(request, client.options(ended)), ended);
+    if (kvOf(result, 0)?.createRevision !== own.createRevision) session.lose();
+    ended.throwIfAborted();
+    const ahead = kvOf(result, 1);
+    if (ahead === undefined) return result.header;
+    await isDeleted(client, ahead.key, result.header, ended);
+  }
+}
+
+/** Loses the session when the key is gone, because the next in the queue holds from then on. */
+async function guard(client: EtcdClient, session: Session, { kv, header }: Won): Promise<void> {
+  const { released } = session;
+  for (let seen = header; !released.aborted; ) {
+    try {
+      if (await isDeleted(client, kv.key, seen, released)) return session.lose();
+      const now = await client.api.range({ key: kv.key, keysOnly: true }, client.options(released));
+      if (now.kvs[0]?.createRevision !== kv.createRevision) return session.lose();
+      seen = now.header;
+    } catch {
+      // A key that cannot be read is still held for as long as the lease is renewed.
+      await pause(LOOK_AGAIN_MS, released);
+    }
+  }
+}
+
+/** Waits for the key's deletion after the read with that header. False if the watch ends first, so that nothing is known. */
+async function isDeleted(client: EtcdClient, key: Uint8Array, after: ResponseHeader, signal: AbortSignal) {
+  const request = { key, startRevision: (after.revision ?? 0) + 1, filters: ['noput'] } as const;
+  for await (const message of watchMessages(client.api, request, signal, { requireLeader: true })) {
+    if (message.type === 'events' && message.batch.events.length > 0) return true;
+  }
+  await pause(LOOK_AGAIN_MS, signal);
+  return false;
+}
