@@ -14,7 +14,7 @@ const START_MS = 60_000;
 /** Less than the time after which musterd kills what does not end. */
 const SOON_MS = 4_000;
 
-/** Serves; `stubborn` takes no notice of being told to end. */
+/** Serves; `stubborn` takes no notice of being told to end, and `reloads` none of SIGHUP. */
 const SERVER = `
 const [how] = process.argv.slice(2);
 const server = require('node:http').createServer((_, answer) => answer.end(String(process.pid)));
@@ -22,6 +22,7 @@ server.listen(process.env.PORT);
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
   process.on(signal, () => {
     console.log('server got ' + signal);
+    if (how === 'reloads' && signal === 'SIGHUP') return;
     if (how !== 'stubborn') process.exit(0);
   });
 }
@@ -154,6 +155,36 @@ describe('musterd run at a terminal', () => {
     await assertGone(pid);
     const deadline = performance.now() + START_MS;
     while ((await instances()).length > 0) assert.ok(performance.now() < deadline, 'still registered');
+  });
+
+  it('leaves nothing running when the terminal is closed on a program that outlives SIGHUP', async () => {
+    const terminal = new Terminal('node server.cjs reloads');
+    const pid = await terminal.serverPid();
+    terminal.process.kill('SIGKILL');
+    await assertGone(pid);
+  });
+
+  it('passes on a SIGHUP that is no hangup, and does not drain a program that reloads', async () => {
+    const terminal = new Terminal('sh -c "echo musterd is \\$PPID; exec node server.cjs reloads"');
+    await terminal.serverPid();
+    const [, musterd] = await terminal.says(/musterd is (\d+)/);
+    process.kill(Number(musterd), 'SIGHUP');
+    await terminal.says(/server got SIGHUP/);
+    const statuses = (await instances()).map(({ status }) => status);
+    terminal.type(CTRL_C);
+    await terminal.end();
+    assert.deepEqual(statuses, ['up']);
+  });
+
+  it('ends what a killed program left running, and fails even if Node ignores that signal', async () => {
+    const terminal = new Terminal('sh -c "echo shell is \\$\\$; node server.cjs; exit 5"');
+    const pid = await terminal.serverPid();
+    const [, shell] = await terminal.says(/shell is (\d+)/);
+    process.kill(Number(shell), 'SIGPIPE');
+    const { status } = await terminal.end();
+    const isLeft = isAlive(pid);
+    if (isLeft) process.kill(pid, 'SIGKILL');
+    assert.deepEqual({ status, isLeft }, { status: 141, isLeft: false });
   });
 
   it('passes SIGTERM to the program alone, and then ends what that left running', async () => {

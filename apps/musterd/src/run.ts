@@ -1,4 +1,6 @@
 /** `musterd run NAME -- COMMAND`: registers any unmodified program as an instance of a service. */
+import { constants } from 'node:os';
+import { isatty } from 'node:tty';
 import { parseArgs } from 'node:util';
 import { deferred } from '@muster/base';
 import type { Registration } from '@muster/sdk';
@@ -33,7 +35,7 @@ const PROGRAM_SLOW_MS = 10_000;
 const LEAVE_TIMEOUT_MS = 3_500;
 /** That limit after a second Ctrl-C. */
 const HURRIED_LEAVE_MS = 500;
-/** The delay from the first Ctrl-C to a hint about the second, and from the second to SIGKILL. */
+/** The delay from the first Ctrl-C to a hint about the second, from the second to SIGKILL, and from a hangup to SIGTERM. */
 const STILL_RUNS_MS = 2_000;
 const KILL_MS = 2_000;
 const HEALTH_TIMEOUT_MS = 3_000;
@@ -75,7 +77,7 @@ export async function run(args: readonly string[]): Promise<void> {
   // Closing the client deregisters the instance.
   const left = registration.settled.then(() => muster.close());
   await Promise.race([left, pause(LEAVE_TIMEOUT_MS), stop.hurried.then(() => pause(HURRIED_LEAVE_MS))]);
-  if (stop.isAsked) await program.endRest();
+  if (stop.isAsked || typeof how === 'string') await program.endRest();
   if (how instanceof Failure) say(how.message);
   leaveAs(how instanceof Failure ? how.exitCode : how);
 }
@@ -235,7 +237,10 @@ function drained(
 
 type Stop = { isAsked: boolean; readonly hurried: Promise<void> };
 
-/** Forwards a stop signal once `before` resolves. A second Ctrl-C is forwarded at once and followed by SIGKILL. */
+/**
+ * Forwards a stop signal once `before` resolves. A second Ctrl-C is forwarded at once and followed by SIGKILL. SIGHUP is a
+ * stop signal only if the terminal has closed, because many programs take it as a request to reload.
+ */
 function passSignals(program: Program, name: string, before: () => Promise<void>): Stop {
   const hurried = deferred<void>();
   const stop = { isAsked: false, hurried: hurried.promise };
@@ -245,7 +250,12 @@ function passSignals(program: Program, name: string, before: () => Promise<void>
     // SIGTERM goes to the program alone. The other signals come from a terminal, which would signal the group.
     if (signal === 'SIGTERM') program.signal(signal);
     else program.signalAll(signal);
+    // A program that only reloads would stay draining for ever, with no terminal left to stop it from.
+    if (signal === 'SIGHUP') setTimeout(() => program.signal('SIGTERM'), KILL_MS);
   };
+  const terminals = [0, 1, 2].filter((fd) => isatty(fd));
+  const isHungUp = () => terminals.some((fd) => !isatty(fd));
+  process.on('SIGHUP', () => isHungUp() || program.signal('SIGHUP'));
   onStop(
     (signal) => {
       stop.isAsked = true;
@@ -262,6 +272,7 @@ function passSignals(program: Program, name: string, before: () => Promise<void>
       say(`${name} is killed if it does not end within ${KILL_MS / 1000} s`);
       setTimeout(() => program.signalAll('SIGKILL'), KILL_MS);
     },
+    (signal) => signal !== 'SIGHUP' || isHungUp(),
   );
   for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGALRM'] as const)
     process.on(signal, () => program.signal(signal));
@@ -281,4 +292,6 @@ function leaveAs(how: number | NodeJS.Signals): void {
   if (typeof how === 'number') process.exit(how);
   process.removeAllListeners(how);
   process.kill(process.pid, how);
+  // Node ignores some signals, such as SIGPIPE. This is how a shell would report them.
+  process.exit(128 + constants.signals[how]);
 }

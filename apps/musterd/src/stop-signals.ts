@@ -7,11 +7,16 @@ type StopSignal = (typeof STOP_SIGNALS)[number];
 
 /**
  * Calls `stop` at the first signal, and `hurry` at later ones. It also calls `stop` when npm's shell exits, because a
- * signal sent only to npm ends that shell and never reaches this process.
+ * signal sent only to npm ends that shell and never reaches this process. Signals that `isStop` rejects are ignored.
  */
-export function onStop(stop: (signal: StopSignal) => void, hurry: (signal: StopSignal) => void): void {
+export function onStop(
+  stop: (signal: StopSignal) => void,
+  hurry: (signal: StopSignal) => void,
+  isStop = (_: StopSignal) => true,
+): void {
   let since: number | undefined;
   const onSignal = (signal: StopSignal) => {
+    if (!isStop(signal)) return;
     if (since === undefined) {
       since = performance.now();
       stop(signal);
