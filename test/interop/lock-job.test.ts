@@ -115,6 +115,14 @@ test(
   },
 );
 
+test('the signals that etcdctl ignores neither end a leader nor open a debugger', LIMIT, async () => {
+  const leader = start('elect', 'calm', 'me');
+  await says(leader, /\nme\n/);
+  for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGALRM'] as const) leader.process.kill(signal);
+  assert.equal(await leader.stop('SIGTERM'), 'exit code 143');
+  assert.doesNotMatch(leader.output, /Debugger|inspector/);
+});
+
 test('a job that ends by itself may leave a process behind', LIMIT, async () => {
   const { holder, job } = await hold('starter', 'sleep 60 & echo job $!');
   assert.equal(await holder.exited, 'exit code 0');

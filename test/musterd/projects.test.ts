@@ -30,6 +30,13 @@ async function serve(cwd: string, ...args: string[]) {
 }
 
 describe('projects on one machine', () => {
+  it('neither end nor open a debugger at the signals that etcd ignores', async () => {
+    const { registry } = await serve(newProject(), '--port', String(await portsInARow(2)));
+    for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGALRM'] as const) registry.process.kill(signal);
+    assert.equal(await registry.stop('SIGTERM'), 'exit code 0');
+    assert.doesNotMatch(registry.output, /Debugger|inspector/);
+  });
+
   it('keep their ports from one start to the next, while these are free', async () => {
     const port = await portsInARow(2);
     const url = `http://127.0.0.1:${port}`;

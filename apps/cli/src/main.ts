@@ -21,6 +21,8 @@ export async function main(env: NodeJS.ProcessEnv = process.env, onOpen?: () => 
       stop.abort();
     });
   }
+  // Unless they are ignored, SIGUSR1 opens Node's debugger to every local user, and the others end the process.
+  for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGALRM'] as const) process.on(signal, () => {});
   // A reader that went away, as `head` does, ends the output and so the command.
   process.stdout.on('error', (error: NodeJS.ErrnoException) =>
     process.exit(error.code === 'EPIPE' ? 141 : 1),

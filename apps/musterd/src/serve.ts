@@ -91,6 +91,8 @@ async function runUntilSignal(members: readonly Member[], onServing: () => void)
   onStop(stop, () => {
     for (const member of members) member.kill();
   });
+  // Unless they are ignored, SIGUSR1 opens Node's debugger to every local user, and the others end the process.
+  for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGALRM'] as const) process.on(signal, () => {});
   const slow = setTimeout(() => say(`Not serving yet. The log: ${members[0]?.log}`), SLOW_START_MS);
   const serving = await Promise.all(members.map((member) => member.serving));
   clearTimeout(slow);
