@@ -12,6 +12,7 @@ export type EtcdClient = {
   readonly concurrency: ConcurrencyApi;
   readonly rangeStream: RemoteEtcd['rangeStream'];
   readonly endpoints: readonly string[];
+  readonly mayUse: RemoteEtcd['mayUse'];
   /** Returns options that limit a call to --command-timeout. Long calls pass only a signal instead. */
   options(signal?: AbortSignal): CallOptions;
   close(): void | Promise<void>;
@@ -73,6 +74,7 @@ export async function connectTo(spec: ConnectSpec, globals: Globals, io: Io): Pr
     concurrency: remote.concurrency,
     rangeStream: (request, options) => remote.rangeStream(request, options),
     endpoints: spec.endpoints,
+    mayUse: (url) => remote.mayUse(url),
     options: (signal) => (signal ? { timeoutMs, signal } : { timeoutMs }),
     close: () => remote.close(),
   };

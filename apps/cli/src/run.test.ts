@@ -33,6 +33,7 @@ async function command(
       concurrency: {} as never,
       rangeStream,
       endpoints: spec.endpoints,
+      mayUse: () => true,
       options: () => ({}),
       close: () => undefined,
     }),

@@ -24,3 +24,18 @@ test('renewed authorities are used while the key file is unusable', async (t) =>
   const used = renewals.calls.findLast(({ error }) => error === undefined)?.arguments[0];
   assert.deepEqual([used?.ca, used?.key], [readFileSync(next.cert), formerKey]);
 });
+
+test('a gateway that uses TLS sends no call, and so no login, to a URL without it', async (t) => {
+  const line = readCommandLine(
+    ['--endpoints=https://127.0.0.1:1', '--user=ann:pw', '--dial-timeout=1ms'],
+    {},
+  );
+  assert.ok(line.action === 'run');
+  const log = { debug() {}, info() {}, warn() {} } as unknown as Logger;
+  const upstream = new Upstream(line.values, new NodeClock(), log);
+  t.after(() => upstream.close());
+  const { mock } = t.mock.method(upstream.remote, 'direct');
+  assert.equal(await upstream.probe('http://127.0.0.1:2'), undefined);
+  assert.equal(await upstream.probe('https://127.0.0.1:2'), false);
+  assert.equal(mock.callCount(), 1);
+});

@@ -57,8 +57,12 @@ export class Upstream {
     await this.#look();
   }
 
-  /** Reports whether one member responds. A demand for credentials counts as a response. */
-  async probe(clientUrl: string): Promise<boolean> {
+  /**
+   * Reports whether one member responds. A demand for credentials counts as a response. The result is `undefined` for a
+   * URL that must not get the gateway's login.
+   */
+  async probe(clientUrl: string): Promise<boolean | undefined> {
+    if (!this.remote.mayUse(clientUrl)) return undefined;
     try {
       await this.remote.direct(clientUrl).status({ timeoutMs: PROBE_TIMEOUT_MS });
       return true;

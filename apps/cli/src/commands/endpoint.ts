@@ -18,13 +18,18 @@ export async function endpointsOf(
   call: Pick<Call, 'connect' | 'signal' | 'globals'> & { readonly flags: { readonly cluster: boolean } },
 ): Promise<readonly string[]> {
   if (!call.flags.cluster) return call.globals.endpoints;
-  const { api, options } = await call.connect();
+  const { api, options, mayUse } = await call.connect();
   const { members } = await api
     .memberList({ linearizable: false }, options(call.signal))
     .catch((error: unknown) => {
       throw new Failure(`failed to fetch endpoints from etcd cluster member list: ${errorText(error)}`);
     });
-  return members.flatMap((member) => member.clientUrls);
+  return members.flatMap(({ name, clientUrls }) => {
+    const usable = clientUrls.filter(mayUse);
+    if (usable.length > 0 || clientUrls.length === 0) return usable;
+    const remedy = `to use it in clear text, add ${clientUrls[0]} to --endpoints`;
+    throw new Failure(`all --endpoints have TLS, but the member ${name} advertises no https URL: ${remedy}`);
+  });
 }
 
 export const endpointStatus: Run<typeof CLUSTER_FLAGS> = async (call) => {

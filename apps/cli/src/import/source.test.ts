@@ -28,6 +28,7 @@ function clientOf(all: readonly KeyValue[]): EtcdClient & { readonly asked: numb
   return {
     api: { range } as Partial<EtcdApi> as EtcdApi,
     concurrency: {} as never,
+    mayUse: () => true,
     rangeStream: () => assert.fail('nothing is streamed here'),
     endpoints: [],
     options: () => ({}),

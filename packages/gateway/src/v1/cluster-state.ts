@@ -56,7 +56,7 @@ export class ClusterWatch {
   constructor(context: V1Context, deps: Pick<V1Deps, 'memberHealth' | 'probe'>) {
     this.#context = context;
     this.#memberHealth = deps.memberHealth;
-    this.#probe = deps.probe ?? probeUrl;
+    this.#probe = async (url) => (await deps.probe?.(url)) ?? probeUrl(url);
   }
 
   /** Returns a state that is at most one poll interval old. The caller must already be authorized. */

@@ -31,8 +31,8 @@ export type V1Deps = {
   readonly userOf?: (token: string) => string | undefined;
   /** Reports whether a member is up. If it returns `undefined`, `probe` decides. */
   readonly memberHealth?: (memberId: bigint) => boolean | undefined;
-  /** Whether anything answers at a member's client URL. Default: a GET of `/livez`. */
-  readonly probe?: (clientUrl: string) => Promise<boolean>;
+  /** Whether anything answers at a member's client URL. Without a result, a GET of `/livez` decides. */
+  readonly probe?: (clientUrl: string) => Promise<boolean | undefined>;
 };
 
 /** Decoding a value of this size can take a millisecond. */

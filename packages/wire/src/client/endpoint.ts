@@ -11,6 +11,9 @@ export type Endpoint = {
 
 const DEFAULT_PORT = '2379';
 
+/** Returns whether the URL asks for TLS. Unlike `parseEndpoint`, it takes any text. */
+export const isSecure = (url: string): boolean => /^(https|unixs):/.test(url);
+
 /**
  * Parses `http://host:port` or `host:port` (plain), `https://host:port` (TLS), and `unix:path` or `unixs:path` (Unix
  * sockets). Throws a `TypeError` for anything else.

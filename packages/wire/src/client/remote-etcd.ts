@@ -6,7 +6,7 @@ import { Balancer } from './balancer.ts';
 import { CallSender } from './call-sender.ts';
 import { Certificates } from './certificates.ts';
 import { type ChannelSettings, EndpointChannel } from './channel.ts';
-import { parseEndpoint } from './endpoint.ts';
+import { isSecure, parseEndpoint } from './endpoint.ts';
 import { EndpointChecks } from './endpoint-checks.ts';
 import { KeepAlives } from './keep-alives.ts';
 import { CLIENT_LIMITS } from './limits.ts';
@@ -31,7 +31,12 @@ export type RemoteEtcd = {
    * `close`.
    */
   direct(endpoint: string): EtcdApi;
-  /** Takes the endpoints from the cluster's member list: the client URLs of started voters. */
+  /**
+   * Returns whether a URL that the cluster has named may be used. If all the given endpoints have TLS, it must have it
+   * too, or logins and values would travel in clear text.
+   */
+  mayUse(url: string): boolean;
+  /** Takes the endpoints from the cluster's member list: the client URLs of started voters that `mayUse` accepts. */
   sync(): Promise<readonly string[]>;
   /**
    * Sets the certificates for new connections; open ones are unaffected. Throws and keeps the old ones if these are
@@ -129,9 +134,22 @@ class RemoteCluster implements RemoteEtcd {
 
   async sync(): Promise<readonly string[]> {
     const { members } = await this.api.memberList({ linearizable: true }, { internal: true });
-    const urls = members.filter((m) => m.name !== '' && !m.isLearner).flatMap((m) => m.clientUrls);
+    const voters = members.filter((m) => m.name !== '' && !m.isLearner);
+    const urls = voters.flatMap(({ name, clientUrls }) => {
+      const usable = clientUrls.filter((url) => this.mayUse(url));
+      if (usable.length === 0 && clientUrls.length > 0)
+        this.#options.log?.warn(
+          { member: name },
+          'a member is not used: add an https URL to its --advertise-client-urls',
+        );
+      return usable;
+    });
     if (urls.length > 0 && !this.#closed) this.#use([...new Set(urls)]);
     return this.endpoints;
+  }
+
+  mayUse(url: string): boolean {
+    return isSecure(url) || !this.#options.endpoints.every(isSecure);
   }
 
   renewTls(tls: Pick<ClientTls, 'ca' | 'cert' | 'key'>): void {
