@@ -65,6 +65,21 @@ test('a lock whose renewals go unanswered is given up when its lease ends, not l
   assert.equal(nowMs, 900);
 });
 
+test('a lost lock is reported without a long wait for a cluster that does not answer', async () => {
+  let waitedMs: number | undefined;
+  const api = {
+    ...alone,
+    leaseGrant: async () => ({ id: 1n, ttlSeconds: 0.03 }),
+    leaseKeepAlive: async () => ({ header, id: 1n, ttlSeconds: 0 }),
+    async leaseRevoke(_: unknown, { timeoutMs = Infinity }: CallOptions) {
+      waitedMs = timeoutMs;
+      throw new KvError('DEADLINE');
+    },
+  };
+  assert.match(await command('lock l', api), /session expired/);
+  assert.ok(waitedMs !== undefined && waitedMs <= 250, `${waitedMs}`);
+});
+
 for (const line of ['lock l', 'elect l me']) {
   test(`${line} goes on under the same lease when its member is lost`, async () => {
     const stop = new AbortController();

@@ -26,6 +26,8 @@ export type Session = {
 const RENEWALS_PER_TTL = 3;
 /** The pause after a failed call. */
 const RETRY_MS = 100;
+/** Revoking a lost session only tidies up, and the news of the loss waits for it. */
+const LOST_REVOKE_MS = 250;
 
 export async function openSession(
   client: EtcdClient,
@@ -56,7 +58,8 @@ export async function openSession(
       await renewing;
       const until = performance.now() + (lost ? 0 : ttlSeconds * 1000);
       try {
-        const revoke = () => api.leaseRevoke({ id: granted.id }, client.options());
+        const revoke = () =>
+          api.leaseRevoke({ id: granted.id }, lost ? { timeoutMs: LOST_REVOKE_MS } : client.options());
         await persistently(revoke, signal, until);
         return true;
       } catch (error) {
