@@ -229,6 +229,19 @@ function suite(start: () => Promise<TestCluster>): void {
     }
   });
 
+  test('the given endpoints return when those from the member list cannot be reached', {
+    timeout: 60_000,
+  }, async (t) => {
+    const [absent] = await freePorts(1);
+    const remote = connectEtcd({ endpoints: [cluster.endpoints[0] as string], dialTimeoutMs: 300 });
+    t.after(() => remote.close());
+    const members = [{ name: 'moved', isLearner: false, clientUrls: [`http://127.0.0.1:${absent}`] }];
+    t.mock.method(remote.api, 'memberList', async () => ({ members }), { times: 1 });
+    assert.deepEqual(await remote.sync(), members[0]?.clientUrls);
+    await assert.rejects(remote.sync());
+    assert.ok(remote.endpoints.includes(cluster.endpoints[0] as string));
+  });
+
   test('the member list replaces the endpoints; one member can be asked alone', {
     timeout: 60_000,
   }, async () => {

@@ -36,7 +36,10 @@ export type RemoteEtcd = {
    * too, or logins and values would travel in clear text.
    */
   mayUse(url: string): boolean;
-  /** Takes the endpoints from the cluster's member list: the client URLs of started voters that `mayUse` accepts. */
+  /**
+   * Takes the endpoints from the cluster's member list: the client URLs of started voters that `mayUse` accepts. If no
+   * endpoint is connected, it rejects and adds the given ones again, because the members may have moved.
+   */
   sync(): Promise<readonly string[]>;
   /**
    * Sets the certificates for new connections; open ones are unaffected. Throws and keeps the old ones if these are
@@ -133,7 +136,13 @@ class RemoteCluster implements RemoteEtcd {
   }
 
   async sync(): Promise<readonly string[]> {
-    const { members } = await this.api.memberList({ linearizable: true }, { internal: true });
+    const { members } = await this.api
+      .memberList({ linearizable: true }, { internal: true })
+      .catch((error) => {
+        const all = new Set([...this.endpoints, ...this.#options.endpoints]);
+        if (all.size > this.endpoints.length && !this.connected && !this.#closed) this.#use([...all]);
+        throw error;
+      });
     const voters = members.filter((m) => m.name !== '' && !m.isLearner);
     const urls = voters.flatMap(({ name, clientUrls }) => {
       const usable = clientUrls.filter((url) => this.mayUse(url));
