@@ -242,6 +242,20 @@ function suite(start: () => Promise<TestCluster>): void {
     assert.ok(remote.endpoints.includes(cluster.endpoints[0] as string));
   });
 
+  test('a sticky client stays with its member when it refreshes the endpoints', {
+    timeout: 60_000,
+  }, async (t) => {
+    const remote = connectEtcd({ endpoints: cluster.endpoints, balance: 'sticky' });
+    t.after(() => remote.close());
+    for (const url of cluster.endpoints) await remote.direct(url).status();
+    const used = new Set<bigint>();
+    for (let i = 0; i < 12; i++) {
+      await remote.sync();
+      used.add((await remote.api.status()).header.memberId);
+    }
+    assert.equal(used.size, 1);
+  });
+
   test('the member list replaces the endpoints; one member can be asked alone', {
     timeout: 60_000,
   }, async () => {

@@ -39,10 +39,11 @@ export class Balancer {
     return this.#channels;
   }
 
-  /** Replaces the endpoints. `turn` is the index of the one to try first. */
+  /** Replaces the endpoints. `turn` is the index of the one to try first, unless the one whose turn it was stays. */
   use(channels: readonly EndpointChannel[], turn = this.#turn): void {
+    const kept = channels.indexOf(this.#channels[this.#turn] as EndpointChannel);
     this.#channels = channels;
-    this.#turn = turn;
+    this.#turn = kept < 0 ? turn : kept;
     this.wake();
   }
 
