@@ -55,6 +55,19 @@ describe('a member fails behind a proxy', { skip: !NGINX || !HAPROXY }, () => {
     }
   });
 
+  test("HAProxy does not take a browser's copy of a write to another member", async (t) => {
+    let received = 0;
+    const { endpoints } = await startMembers(t, (_, answer) => answer.end(`${++received}`));
+    const haproxy = await startHaproxy(HAPROXY as string, endpoints);
+    t.after(() => haproxy.stop());
+    const statuses: number[] = [];
+    for (const id of ['1', '1', '2', undefined, undefined]) {
+      const headers = id === undefined ? {} : { 'x-attempt-id': id };
+      statuses.push((await fetch(`${haproxy.url}/v1/put?key=k`, { method: 'POST', headers })).status);
+    }
+    assert.deepEqual([statuses, received], [[200, 502, 200, 200, 200], 4]);
+  });
+
   test('HAProxy ends the streams of a frozen member, but not those of one that is stopping', {
     timeout: 30_000,
   }, async (t) => {
