@@ -313,7 +313,8 @@ paths:
       summary: Set a key, in a form that proxies do not repeat
       description: |
         The same as `PUT /v1/kv`. When a member fails, a proxy may send a PUT or DELETE to another one, although the
-        first has applied it. The client then gets 412 for a write that succeeded. A POST is not repeated.
+        first has applied it. The client then gets 412 for a write that succeeded. Proxies do not repeat a POST.
+        Browsers do, so send `X-Attempt-Id` from a page.
       parameters:
         - $ref: "#/components/parameters/key"
         - $ref: "#/components/parameters/keyB64"
@@ -325,6 +326,7 @@ paths:
         - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/prefer"
         - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/attemptId"
         - $ref: "#/components/parameters/storeEpoch"
       requestBody: { $ref: "#/components/requestBodies/Value" }
       responses:
@@ -357,6 +359,7 @@ paths:
         - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/prefer"
         - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/attemptId"
         - $ref: "#/components/parameters/storeEpoch"
       responses:
         "200": { $ref: "#/components/responses/DeleteDone" }
@@ -377,6 +380,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/encoding"
         - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/attemptId"
         - $ref: "#/components/parameters/storeEpoch"
       requestBody:
         required: true
@@ -405,6 +409,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/encoding"
         - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/attemptId"
         - $ref: "#/components/parameters/storeEpoch"
       requestBody:
         required: true
@@ -447,6 +452,7 @@ paths:
       summary: Grant a lease
       parameters:
         - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/attemptId"
       requestBody:
         required: true
         content:
@@ -473,6 +479,7 @@ paths:
       summary: Renew several leases
       parameters:
         - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/attemptId"
       requestBody:
         required: true
         content:
@@ -531,6 +538,7 @@ paths:
       summary: Renew one lease
       parameters:
         - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/attemptId"
       responses:
         "200":
           description: Renewed
@@ -704,6 +712,7 @@ paths:
         - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/attemptId"
       requestBody:
         required: true
         content:
@@ -865,6 +874,7 @@ paths:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/namespace"
         - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/attemptId"
       requestBody:
         required: false
         content:
@@ -1089,6 +1099,7 @@ paths:
       security: []
       parameters:
         - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/attemptId"
       requestBody:
         required: true
         content:
@@ -1243,6 +1254,14 @@ components:
         description: "The same as `ns`, which takes precedence.",
         schema: { $ref: "#/components/schemas/Namespace" },
       }
+    attemptId:
+      name: X-Attempt-Id
+      in: header
+      description: |
+        A random id, new for each attempt. Browsers silently send a POST again if its connection breaks. A server that
+        has recently seen the id does not run the request, and answers 503 `DUPLICATE_ATTEMPT`: the first copy may have
+        been applied. Servers do not share these ids, and forget them when they restart.
+      schema: { type: string, minLength: 1, maxLength: 36 }
     timeout:
       {
         name: X-Timeout,

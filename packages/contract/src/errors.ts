@@ -194,6 +194,7 @@ export const ERRORS = {
     503,
     true,
   ),
+  DUPLICATE_ATTEMPT: row('the request has arrived before and may have been applied', G.UNKNOWN, 503, true),
   DELETE_TOO_LARGE: row(
     'etcdserver: the range has over 32 MiB of keys, at 160 bytes or more each: delete it in parts, or as root',
     G.INVALID_ARGUMENT,

@@ -11,6 +11,7 @@ import { etcdTarget, isEtcdPath } from './etcd-json/paths.ts';
 import { UnaryExchange } from './etcd-json/unary-exchange.ts';
 import type { GatewayLimits } from './limits.ts';
 import { hasOddHost, isHostReplaced, replaceHost } from './middleware/any-host.ts';
+import { withoutCopies } from './middleware/attempts.ts';
 import { BodyDeadline } from './middleware/body-deadline.ts';
 import { type CommonNameCheck, commonNameCheck } from './middleware/common-name.ts';
 import { contained, cutFailed } from './middleware/contained.ts';
@@ -185,7 +186,12 @@ function composeApp(options: GatewayOptions, cors: Cors, pages: PageGuard): Hono
     if (isShown) withHeaders(c.res, NOT_EMBEDDED);
     return undefined;
   });
-  app.use('/v1/*', requestId(options.prng), restCors(pages.everyone), rateLimited(options.rate));
+  app.use(
+    '/v1/*',
+    requestId(options.prng),
+    restCors(pages.everyone),
+    withoutCopies(rateLimited(options.rate)),
+  );
   app.use(async (c, next) => {
     const { method, path } = c.req;
     if (path.startsWith('/v1/')) return next();

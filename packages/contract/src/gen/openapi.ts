@@ -93,7 +93,8 @@ export interface paths {
         /**
          * Set a key, in a form that proxies do not repeat
          * @description The same as `PUT /v1/kv`. When a member fails, a proxy may send a PUT or DELETE to another one, although the
-         *     first has applied it. The client then gets 412 for a write that succeeded. A POST is not repeated.
+         *     first has applied it. The client then gets 412 for a write that succeeded. Proxies do not repeat a POST.
+         *     Browsers do, so send `X-Attempt-Id` from a page.
          */
         post: operations["putKeyByPost"];
         delete?: never;
@@ -1106,6 +1107,12 @@ export interface components {
         prefer: string;
         /** @description The same as `ns`, which takes precedence. */
         namespace: components["schemas"]["Namespace"];
+        /**
+         * @description A random id, new for each attempt. Browsers silently send a POST again if its connection breaks. A server that
+         *     has recently seen the id does not run the request, and answers 503 `DUPLICATE_ATTEMPT`: the first copy may have
+         *     been applied. Servers do not share these ids, and forget them when they restart.
+         */
+        attemptId: string;
         /** @description How long the request may take (up to 60s). */
         timeout: components["schemas"]["Duration"];
     };
@@ -1552,6 +1559,12 @@ export interface operations {
                 Prefer?: components["parameters"]["prefer"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
+                /**
+                 * @description A random id, new for each attempt. Browsers silently send a POST again if its connection breaks. A server that
+                 *     has recently seen the id does not run the request, and answers 503 `DUPLICATE_ATTEMPT`: the first copy may have
+                 *     been applied. Servers do not share these ids, and forget them when they restart.
+                 */
+                "X-Attempt-Id"?: components["parameters"]["attemptId"];
                 /** @description The epoch from an earlier response. A store with another epoch responds with 410. */
                 "X-Store-Epoch"?: components["parameters"]["storeEpoch"];
             };
@@ -1605,6 +1618,12 @@ export interface operations {
                 Prefer?: components["parameters"]["prefer"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
+                /**
+                 * @description A random id, new for each attempt. Browsers silently send a POST again if its connection breaks. A server that
+                 *     has recently seen the id does not run the request, and answers 503 `DUPLICATE_ATTEMPT`: the first copy may have
+                 *     been applied. Servers do not share these ids, and forget them when they restart.
+                 */
+                "X-Attempt-Id"?: components["parameters"]["attemptId"];
                 /** @description The epoch from an earlier response. A store with another epoch responds with 410. */
                 "X-Store-Epoch"?: components["parameters"]["storeEpoch"];
             };
@@ -1642,6 +1661,12 @@ export interface operations {
             header?: {
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
+                /**
+                 * @description A random id, new for each attempt. Browsers silently send a POST again if its connection breaks. A server that
+                 *     has recently seen the id does not run the request, and answers 503 `DUPLICATE_ATTEMPT`: the first copy may have
+                 *     been applied. Servers do not share these ids, and forget them when they restart.
+                 */
+                "X-Attempt-Id"?: components["parameters"]["attemptId"];
                 /** @description The epoch from an earlier response. A store with another epoch responds with 410. */
                 "X-Store-Epoch"?: components["parameters"]["storeEpoch"];
             };
@@ -1687,6 +1712,12 @@ export interface operations {
             header?: {
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
+                /**
+                 * @description A random id, new for each attempt. Browsers silently send a POST again if its connection breaks. A server that
+                 *     has recently seen the id does not run the request, and answers 503 `DUPLICATE_ATTEMPT`: the first copy may have
+                 *     been applied. Servers do not share these ids, and forget them when they restart.
+                 */
+                "X-Attempt-Id"?: components["parameters"]["attemptId"];
                 /** @description The epoch from an earlier response. A store with another epoch responds with 410. */
                 "X-Store-Epoch"?: components["parameters"]["storeEpoch"];
             };
@@ -1752,6 +1783,12 @@ export interface operations {
             header?: {
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
+                /**
+                 * @description A random id, new for each attempt. Browsers silently send a POST again if its connection breaks. A server that
+                 *     has recently seen the id does not run the request, and answers 503 `DUPLICATE_ATTEMPT`: the first copy may have
+                 *     been applied. Servers do not share these ids, and forget them when they restart.
+                 */
+                "X-Attempt-Id"?: components["parameters"]["attemptId"];
             };
             path?: never;
             cookie?: never;
@@ -1789,6 +1826,12 @@ export interface operations {
             header?: {
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
+                /**
+                 * @description A random id, new for each attempt. Browsers silently send a POST again if its connection breaks. A server that
+                 *     has recently seen the id does not run the request, and answers 503 `DUPLICATE_ATTEMPT`: the first copy may have
+                 *     been applied. Servers do not share these ids, and forget them when they restart.
+                 */
+                "X-Attempt-Id"?: components["parameters"]["attemptId"];
             };
             path?: never;
             cookie?: never;
@@ -1883,6 +1926,12 @@ export interface operations {
             header?: {
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
+                /**
+                 * @description A random id, new for each attempt. Browsers silently send a POST again if its connection breaks. A server that
+                 *     has recently seen the id does not run the request, and answers 503 `DUPLICATE_ATTEMPT`: the first copy may have
+                 *     been applied. Servers do not share these ids, and forget them when they restart.
+                 */
+                "X-Attempt-Id"?: components["parameters"]["attemptId"];
             };
             path: {
                 id: components["parameters"]["leaseId"];
@@ -2134,6 +2183,12 @@ export interface operations {
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
+                /**
+                 * @description A random id, new for each attempt. Browsers silently send a POST again if its connection breaks. A server that
+                 *     has recently seen the id does not run the request, and answers 503 `DUPLICATE_ATTEMPT`: the first copy may have
+                 *     been applied. Servers do not share these ids, and forget them when they restart.
+                 */
+                "X-Attempt-Id"?: components["parameters"]["attemptId"];
             };
             path: {
                 name: components["parameters"]["serviceName"];
@@ -2358,6 +2413,12 @@ export interface operations {
                 "X-Namespace"?: components["parameters"]["namespace"];
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
+                /**
+                 * @description A random id, new for each attempt. Browsers silently send a POST again if its connection breaks. A server that
+                 *     has recently seen the id does not run the request, and answers 503 `DUPLICATE_ATTEMPT`: the first copy may have
+                 *     been applied. Servers do not share these ids, and forget them when they restart.
+                 */
+                "X-Attempt-Id"?: components["parameters"]["attemptId"];
             };
             path: {
                 name: components["parameters"]["serviceName"];
@@ -2634,6 +2695,12 @@ export interface operations {
             header?: {
                 /** @description How long the request may take (up to 60s). */
                 "X-Timeout"?: components["parameters"]["timeout"];
+                /**
+                 * @description A random id, new for each attempt. Browsers silently send a POST again if its connection breaks. A server that
+                 *     has recently seen the id does not run the request, and answers 503 `DUPLICATE_ATTEMPT`: the first copy may have
+                 *     been applied. Servers do not share these ids, and forget them when they restart.
+                 */
+                "X-Attempt-Id"?: components["parameters"]["attemptId"];
             };
             path?: never;
             cookie?: never;

@@ -1,4 +1,5 @@
 import { RESPONSE_BYTES_MAX } from '../core/limits.ts';
+import { randomId } from '../core/random.ts';
 import {
   type HttpRequest,
   type HttpResponse,
@@ -15,6 +16,8 @@ export function createBrowserTransport(): Transport {
 }
 
 function fetched({ url, method, headers, body, signal }: HttpRequest): Promise<Response> {
+  // A browser silently sends a request again if its connection breaks. By this id, a member refuses the copy.
+  if (method === 'POST') headers = { ...headers, 'x-attempt-id': `${randomId()}` };
   return fetch(url, { method, headers, body: (body ?? null) as BodyInit | null, signal, cache: 'no-store' });
 }
 
