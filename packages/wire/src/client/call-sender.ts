@@ -6,6 +6,7 @@ import type { Balancer } from './balancer.ts';
 import type { EndpointChannel, Sending } from './channel.ts';
 import { CallFailure } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
+import { TokenTrials } from './token-trials.ts';
 import type { Tokens } from './tokens.ts';
 
 /** Sends calls to an available member, and retries them where that is safe. */
@@ -14,6 +15,7 @@ export class CallSender {
   readonly tokens: Tokens;
   readonly clock: Clock;
   readonly prng: Prng;
+  readonly #trials = new TokenTrials();
 
   constructor(balancer: Balancer, tokens: Tokens, clock: Clock, prng: Prng) {
     this.balancer = balancer;
@@ -55,7 +57,7 @@ export class CallSender {
         // The first try of a write is always made, because it may undo what an earlier call did for that client.
         if (tries > 1 && options?.caller?.over)
           throw new CallFailure(GrpcCode.CANCELLED, 'context canceled', true);
-        const answer = await call(channel, {
+        const sending = {
           token,
           // `lasting` is not passed on, because the member would refuse the call during a mere election.
           requireLeader: options?.requireLeader === true,
@@ -63,7 +65,10 @@ export class CallSender {
           timeoutMs: leftMs(),
           signal: options?.signal,
           caller: options?.caller,
-        });
+        };
+        const trial = options?.token ? this.#trials.before(channel, sending) : undefined;
+        if (trial) sending.timeoutMs = await trial.then(leftMs);
+        const answer = await call(channel, sending);
         channel.succeeded();
         return answer;
       } catch (thrown) {

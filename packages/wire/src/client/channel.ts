@@ -99,6 +99,7 @@ export class EndpointChannel {
   #stall: Timer | undefined;
   #isStalled = false;
   #progress = 0;
+  #hasEpoch = false;
 
   constructor(endpoint: Endpoint, settings: ChannelSettings, onChange: () => void) {
     this.endpoint = endpoint;
@@ -138,6 +139,11 @@ export class EndpointChannel {
   /** Counts the successful calls that needed the leader. A member that is cut off still answers others. */
   get progress(): number {
     return this.#progress;
+  }
+
+  /** True once a response on this connection has named an epoch, which only Muster's members do. */
+  get hasEpoch(): boolean {
+    return this.#hasEpoch;
   }
 
   /** Records that the member responded, even if with an error. */
@@ -286,6 +292,7 @@ export class EndpointChannel {
           // A call that was given up here says nothing about the member.
           this.#hasAnswered ||=
             error?.code !== GrpcCode.CANCELLED && error?.code !== GrpcCode.DEADLINE_EXCEEDED;
+          this.#hasEpoch ||= answers.hasEpoch;
           if (!error && open.needsLeader) this.#progress++;
           if (error) reject(signal?.aborted ? canceled() : failureOf(error));
           else resolve(answers.decodeInSlices(bytes as Buffer, this.#clock, sending.caller));
@@ -342,6 +349,7 @@ export class EndpointChannel {
     const ready = state === connectivityState.READY;
     if (ready && !this.#ready) {
       this.#connection++;
+      this.#hasEpoch = false;
       this.succeeded();
     }
     const isRefused = state === connectivityState.TRANSIENT_FAILURE;
@@ -392,6 +400,10 @@ class ResponseDecoder<A> {
       this.#epoch = metadata.get(EPOCH_METADATA)[0]?.toString();
     });
     return call;
+  }
+
+  get hasEpoch(): boolean {
+    return this.#epoch !== undefined;
   }
 
   readonly decode = (bytes: Buffer): A => this.#withEpoch(this.#codec.read(plain(bytes)));

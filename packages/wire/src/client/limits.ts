@@ -18,6 +18,9 @@ export const CLIENT_LIMITS = {
   stallGraceMs: 300,
   /** After that no endpoint is left in this way for so long, because a flood would follow to each member in turn. */
   stallPauseMs: 10_000,
+  /** This many tokens, of at most this length, are remembered for each connection as having been judged by etcd. */
+  judgedTokensMax: 4_096,
+  judgedTokenCharsMax: 2_048,
   /** The most abandoned reads that are canceled per `silenceMs`. A member closes a connection at 1,000 resets a second. */
   cancelsMax: 500,
   /** If no majority of the endpoints names one store, the first call waits this long for the others to answer. */
