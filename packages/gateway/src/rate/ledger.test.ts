@@ -35,3 +35,18 @@ test('a Redis that thaws does not charge the requests of the whole freeze at onc
   assert.equal(await redis.get('thaw:a'), '1');
   while ((await redis.get('thaw:a')) === '1') await ledger.consume('a', 1);
 });
+
+test('a reply of Redis that is no count within one window does not shut a client out', async () => {
+  const budget = { points: 100, duration: 60, keyPrefix: 'odd' };
+  for (const reply of [
+    [null, 'x'],
+    ['x', 5],
+    [1000, 1e15],
+  ]) {
+    const redis = new RedisMock();
+    const ledger = sharedLedger(redis, budget, new RateLimiterMemory(budget));
+    Object.assign(redis, { rlflxIncr: async () => reply });
+    const { consumedPoints, msBeforeNext } = await ledger.consume('a', 1);
+    assert.deepEqual([consumedPoints, msBeforeNext <= 60_000], [1, true], String(reply));
+  }
+});

@@ -81,8 +81,15 @@ export function sharedLedger(
   const shared = new RateLimiterRedis({ ...budget, storeClient: redis, rejectIfRedisNotReady: true });
   let isFailing = false;
   let isProbing = false;
+  // A budget lasts until the end that Redis names, even if Redis is gone by then.
+  const isSound = ({ consumedPoints, msBeforeNext }: RateLimiterRes) =>
+    Number.isFinite(consumedPoints) && msBeforeNext <= (budget.duration + 1) * 1000;
   const ask = async (key: string, points: number): Promise<RateLimiterRes | undefined> => {
-    const answer = await shared.consume(key, points).catch((thrown: RateLimiterRes | Error) => thrown);
+    const reply = await shared.consume(key, points).catch((thrown: RateLimiterRes | Error) => thrown);
+    const answer =
+      reply instanceof Error || isSound(reply)
+        ? reply
+        : new Error('a reply is not a count within one window');
     // The limiter rejects with a result when the budget is spent; Redis is working.
     isFailing = !(answer instanceof RateLimiterRes);
     if (!(answer instanceof RateLimiterRes)) return void heard?.failed(answer);
