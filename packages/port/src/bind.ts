@@ -23,6 +23,9 @@ const REASONS: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',
   EADDRNOTAVAIL: 'cannot assign requested address',
   ENOENT: 'no such file or directory',
+  ENOTDIR: 'not a directory',
+  ENAMETOOLONG: 'the path is too long: a socket allows about 100 bytes',
+  EINVAL: 'invalid argument',
 };
 
 /** Turns a known bind error into a `StartRefused` with etcd's message. Other errors are returned unchanged. */
@@ -53,5 +56,9 @@ export async function bind(server: Server, address: BindAddress, reusePort: bool
 
 /** Removes the socket file of a killed process, as etcd does. It would make the bind fail. */
 function removeStaleSocket(path: string): void {
-  if (lstatSync(path, { throwIfNoEntry: false })?.isSocket()) unlinkSync(path);
+  try {
+    if (lstatSync(path, { throwIfNoEntry: false })?.isSocket()) unlinkSync(path);
+  } catch (error) {
+    throw bindRefusal(error, { path });
+  }
 }
