@@ -11,6 +11,7 @@ import {
   parseOneOf,
   parsePositive,
   parseText,
+  TIMER_MS_MAX,
   type ValuesOf,
   withoutPassword,
 } from '@muster/daemon/flags';
@@ -22,7 +23,7 @@ export const misused = (message: string) => new StartRefused(message, { exitCode
 function duration(value: string): number {
   const ms = value === '0' ? 0 : parseDurationMs(value);
   if (ms === undefined) throw new BadValue('expected a duration such as 250ms, 5s, 1m or 0');
-  return ms;
+  return Math.min(ms, TIMER_MS_MAX);
 }
 
 function listenUrls(value: string): readonly string[] {

@@ -16,6 +16,9 @@ export class BadValue extends Error {
 /** Go's message for booleans differs from that for everything else. */
 export class BadBoolean extends BadValue {}
 
+/** Longer timeouts are cut to this, which is 12 days. Node's timers fire at once if they are set to over twice as much. */
+export const TIMER_MS_MAX = 2 ** 30;
+
 export type Parser<T> = (text: string) => T;
 
 const INT = /^[+-]?\d+$/;

@@ -14,6 +14,7 @@ import {
 } from '@muster/daemon/flags';
 import {
   parseChoice,
+  parseDelay,
   parseDuration,
   parseFeatureGates,
   parseNetworks,
@@ -128,13 +129,13 @@ export const FLAGS = {
   ),
   'grpc-keepalive-interval': flag(
     'Member',
-    parseDuration,
+    parseDelay,
     '2h',
     'Silence after which a gRPC client is pinged. 0 never pings.',
   ),
   'grpc-keepalive-timeout': flag(
     'Member',
-    parseDuration,
+    parseDelay,
     '20s',
     'Time for the answer to such a ping before the connection is closed. 0 never closes it.',
   ),
@@ -403,7 +404,7 @@ export const FLAGS = {
   ),
   'shutdown-delay': own(
     'Other',
-    parseDuration,
+    parseDelay,
     '0s',
     'Time to keep serving after /readyz has begun to fail, so that load balancers can turn away first.',
   ),

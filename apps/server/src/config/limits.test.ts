@@ -13,6 +13,7 @@ describe("the gateway's limits", () => {
     assert.equal(of('--max-body-bytes=1000').keyBytes, 1000);
     assert.equal(of('--max-buffered-bytes=1').outFrameBytes, 1);
     assert.equal(of('--headers-timeout=1500us').headersTimeoutMs, 2);
+    assert.ok(of('--headers-timeout=900h').headersTimeoutMs < 2 ** 31, "Node's timers would fire at once");
     assert.throws(() => of('--headers-timeout=9999999999999h'), /value out of range/);
   });
 });
