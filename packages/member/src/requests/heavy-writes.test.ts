@@ -32,6 +32,7 @@ function stage(limits: Partial<MemberLimits> = {}) {
     proposer,
     refused,
     machine: member.machine,
+    member,
     submit(name: string, command: Command, count = 1, timeoutMs = 5000): void {
       // The first letter of a name is the client's address.
       const owner = { address: name[0], connection: name };
@@ -162,4 +163,22 @@ test('a slow write that has timed out keeps its room until it is applied, or for
   assert.deepEqual([tryOne(0), tryOne(100), tryOne(100)], [1, 1, 1]);
   round();
   assert.deepEqual([tryOne(100), tryOne(100), tryOne(7000)], [1, 1, 2]);
+});
+
+test('a slow write keeps its room past the longest timeout while it may be in the backlog of committed entries', () => {
+  const { submit, machine, member, proposer, clock, inFlight } = stage();
+  for (let i = 0; i < 200; i++) machine.apply(put(`many${i}`));
+  const tryOne = (applied: number, committed: number): number => {
+    Object.defineProperties(member, {
+      applied: { value: applied, configurable: true },
+      committed: { value: committed, configurable: true },
+    });
+    clock.advance(8000);
+    proposer.expire(clock.nowMs());
+    submit('a', deletion('many'), 1, 1);
+    proposer.proposeQueued();
+    return inFlight();
+  };
+  assert.deepEqual([tryOne(10, 10), tryOne(10, 15), tryOne(14, 20)], [1, 1, 1]);
+  assert.equal(tryOne(15, 25), 2, 'it was not among them, so it was lost on its way to the leader');
 });

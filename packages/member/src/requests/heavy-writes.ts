@@ -35,9 +35,11 @@ type Heavy = {
 type Lane = {
   readonly costMax: number;
   readonly waiting: OwnerQueue<Heavy>;
-  /** Each has the time after which it is given up, if its client has not waited for it. */
-  readonly inFlight: Map<Heavy, number>;
+  readonly inFlight: Map<Heavy, Flight>;
 };
+
+/** A write that is not committed by `dueMs` counts as lost. `committed` is the commit index when that time was first seen. */
+type Flight = { readonly dueMs: number; committed?: number };
 
 const laneOf = (costMax: number): Lane => ({ costMax, waiting: new OwnerQueue(), inFlight: new Map() });
 
@@ -119,7 +121,7 @@ export class HeavyWrites {
   /** Moves the writes that may be proposed now to `queue`, and passes those that exceed the quota to `refuse`. */
   release(queue: PendingWrite[], refuse: (write: PendingWrite) => void): void {
     if (this.#size === 0) return;
-    const givenUpMs = this.#member.clock.nowMs() + this.#member.timeoutMs();
+    const dueMs = this.#member.clock.nowMs() + this.#member.timeoutMs();
     for (const lane of this.#lanes) {
       let estimates = SLOW_ESTIMATES_MAX;
       for (let room = this.#room(lane); room > 0 && estimates > 0 && lane.waiting.size > 0; ) {
@@ -135,7 +137,7 @@ export class HeavyWrites {
           continue;
         }
         room -= heavy.cost;
-        lane.inFlight.set(heavy, givenUpMs);
+        lane.inFlight.set(heavy, { dueMs });
         this.#pending.unapplied.add(heavy.write.sequence);
         queue.push(heavy.write);
       }
@@ -186,8 +188,8 @@ export class HeavyWrites {
 
   #room({ costMax, inFlight }: Lane): number {
     let room = costMax;
-    for (const [heavy, givenUpMs] of inFlight) {
-      if (this.#mayBeApplied(heavy.write, givenUpMs)) room -= heavy.cost;
+    for (const [heavy, flight] of inFlight) {
+      if (this.#mayBeApplied(heavy.write, flight)) room -= heavy.cost;
       else {
         inFlight.delete(heavy);
         this.#pending.unapplied.delete(heavy.write.sequence);
@@ -197,9 +199,14 @@ export class HeavyWrites {
   }
 
   /** A write that has timed out keeps its room while it is in the log, or a short timeout would defeat the limit. */
-  #mayBeApplied({ sequence, proposedInTerm }: PendingWrite, givenUpMs: number): boolean {
+  #mayBeApplied({ sequence, proposedInTerm }: PendingWrite, flight: Flight): boolean {
     if (this.#pending.has(sequence)) return true;
     if (!this.#pending.unapplied.has(sequence) || proposedInTerm === 0) return false;
-    return proposedInTerm >= this.#member.meta.term && this.#member.clock.nowMs() < givenUpMs;
+    const { meta, clock, committed, applied } = this.#member;
+    if (proposedInTerm < meta.term) return false;
+    if (clock.nowMs() < flight.dueMs) return true;
+    // Otherwise a backlog of more than one timeout would let in further writes, and so grow without end.
+    flight.committed ??= committed;
+    return applied < flight.committed;
   }
 }
