@@ -17,6 +17,9 @@ const STEP_OPERATIONS = 1024;
  */
 const NESTED_FACTOR = 256;
 
+/** One that writes may have this many times `maxOps` ranges, because each is a search while all other writes wait. */
+const RANGES_FACTOR = 16;
+
 /** The most operations and compares that a transaction may have at all depths together. */
 export function txnItemsMax(maxOps: number): number {
   return NESTED_FACTOR * maxOps;
@@ -52,7 +55,12 @@ export function validateDeleteRange(request: DeleteRangeRequest): void {
  */
 export function* validateTxnSteps(request: TxnRequest, maxOps: number): Steps<void> {
   const meter = new WorkMeter(STEP_OPERATIONS);
-  yield* checkShape(request, maxOps, meter, { count: 0, max: txnItemsMax(maxOps) });
+  const total = { count: 0, max: txnItemsMax(maxOps), ranges: 0, writes: false };
+  yield* checkShape(request, maxOps, meter, total);
+  if (total.writes && total.ranges > RANGES_FACTOR * maxOps) {
+    const detail = `it writes and has more than ${RANGES_FACTOR * maxOps} ranges at all depths together: split it, or raise --max-txn-ops`;
+    throw new KvError('TOO_MANY_OPS', { detail });
+  }
   yield* checkDuplicates(request.success, meter);
   yield* checkDuplicates(request.failure, meter);
 }
@@ -65,7 +73,7 @@ function* checkShape(
   { compare, success, failure }: TxnRequest,
   maxOps: number,
   meter: WorkMeter,
-  total: { count: number; readonly max: number },
+  total: { count: number; readonly max: number; ranges: number; writes: boolean },
 ): Steps<void> {
   const ops = Math.max(compare.length, success.length, failure.length);
   if (ops > maxOps) {
@@ -76,14 +84,24 @@ function* checkShape(
     const detail = `more than ${total.max} operations at all depths together: split it, or raise --max-txn-ops`;
     throw new KvError('TOO_MANY_OPS', { detail });
   }
-  for (const { key } of compare) checkKey(key);
+  for (const { key, rangeEnd } of compare) {
+    checkKey(key);
+    if (rangeEnd?.length) total.ranges++;
+  }
   for (const branch of [success, failure]) {
     for (const op of branch) {
       if (op.type === 'txn') yield* checkShape(op.txn, maxOps - ops, meter, total);
       else checkOp(op);
+      total.writes ||= op.type === 'put' || op.type === 'deleteRange';
+      if (hasRange(op)) total.ranges++;
       if (meter.spend()) yield;
     }
   }
+}
+
+function hasRange(op: RequestOp): boolean {
+  const read = op.type === 'range' ? op.range : op.type === 'deleteRange' ? op.deleteRange : undefined;
+  return (read?.rangeEnd?.length ?? 0) > 0;
 }
 
 function checkOp(op: Exclude<RequestOp, { readonly type: 'txn' }>): void {
