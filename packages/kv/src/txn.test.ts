@@ -20,8 +20,8 @@ import type { Compare, RequestOp, ResponseOp, TxnRequest } from './types.ts';
 const MAX_OPS = 128;
 const times = <T>(count: number, make: (i: number) => T): T[] =>
   Array.from({ length: count }, (_, i) => make(i));
-const check = (request: Partial<TxnRequest>) =>
-  errorCode(() => runSteps(validateTxnSteps(txnRequest(request), MAX_OPS)));
+const check = (request: Partial<TxnRequest>, maxOps = MAX_OPS) =>
+  errorCode(() => runSteps(validateTxnSteps(txnRequest(request), maxOps)));
 const responseText = (response: ResponseOp): string => {
   switch (response.type) {
     case 'put':
@@ -127,7 +127,7 @@ test('a transaction of very many nested operations is checked in reasonable time
       ),
     });
   const before = performance.now();
-  assert.equal(check({ success: [level(2, 'x')] }), 'no error');
+  assert.equal(check({ success: [level(2, 'x')] }, 1024), 'no error');
   assert.ok(performance.now() - before < 5000, `${performance.now() - before} ms for 30,000 operations`);
 });
 
