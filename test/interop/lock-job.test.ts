@@ -40,8 +40,12 @@ async function hold(name: string, script: string) {
   return { holder, job: /job (\d+)/.exec(holder.output)?.[1] as string };
 }
 
-/** A process that has ended, but that nobody has waited for, does not count. */
-const runs = (pid: string) => /^\s*[^Z\s]/.test(String(spawnSync('ps', ['-o', 'stat=', '-p', pid]).stdout));
+/** A process that has ended, but that nobody has waited for, does not count. A minimal Linux has no `ps`. */
+function runs(pid: string): boolean {
+  if (process.platform === 'linux')
+    return /\) [^Z]/.test(String(spawnSync('cat', [`/proc/${pid}/stat`]).stdout));
+  return /^\s*[^Z\s]/.test(String(spawnSync('ps', ['-o', 'stat=', '-p', pid]).stdout));
+}
 
 async function deleteKeyOf(name: string): Promise<void> {
   const [held] = (await muster.kv.list(`${name}/`)).items;
