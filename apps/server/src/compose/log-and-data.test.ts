@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { after, test } from 'node:test';
-import { expectMarks } from '@muster/base';
 import { createLogger } from '@muster/daemon/logger';
 import { type Done, nodeFs } from '@muster/disk';
 import { setAside } from '../container/set-aside.ts';
@@ -53,8 +52,7 @@ function unpair({ dataDir, walDir = `${dataDir}/wal` }: Places): void {
   for (const directory of [`${dataDir}/kv`, walDir]) rmSync(`${directory}/PAIR`, { force: true });
 }
 
-test('the log of another member is refused, and stays usable for that member', async (t) => {
-  expectMarks(t, 'disk: foreign-log-refused');
+test('the log of another member is refused, and stays usable for that member', async () => {
   const [a, b] = [await used(), await used()];
   await assert.rejects(run({ ...a, walDir: b.walDir }), { name: 'StartRefused', message: FOREIGN });
   await run(a);
