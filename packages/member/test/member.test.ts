@@ -34,6 +34,15 @@ describe('one member', () => {
     assert.equal(await get(cluster, m, 'a'), '1');
   });
 
+  test('chooses lease ids that always have 16 hexadecimal digits', async () => {
+    const cluster = new SimCluster(1, 1);
+    const [m] = cluster.members as [SimMember];
+    for (let i = 0; i < 100; i++) {
+      const { id } = await cluster.wait(m.api.leaseGrant({ id: 0n, ttlSeconds: 60 }));
+      assert.match(id.toString(16), /^[1-7][0-9a-f]{15}$/);
+    }
+  });
+
   test('finds everything acknowledged after a crash', async () => {
     const cluster = new SimCluster(1, 2);
     const [m] = cluster.members as [SimMember];

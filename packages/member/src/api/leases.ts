@@ -169,10 +169,13 @@ function* batchesOf(keys: readonly Uint8Array[]): Generator<readonly Uint8Array[
   for (let at = 0; at < keys.length; at += CHECKED_KEYS) yield keys.slice(at, at + CHECKED_KEYS);
 }
 
-/** Returns a positive id that is unused here. If another member picks the same, the second grant fails at apply. */
+/**
+ * Returns a positive id that is unused here. If another member picks the same, the second grant fails at apply. Bit 60 is
+ * set, because the keys of locks have the id in hexadecimal without padding, and scripts expect their length not to vary.
+ */
 function newLeaseId({ options, machine }: Member): bigint {
   for (;;) {
-    const id = options.prng.uint64() & 0x7fff_ffff_ffff_ffffn;
-    if (id !== 0n && !machine.leases.get(id)) return id;
+    const id = (options.prng.uint64() & 0x7fff_ffff_ffff_ffffn) | (1n << 60n);
+    if (!machine.leases.get(id)) return id;
   }
 }
