@@ -9,6 +9,7 @@ import { ByteBudget, ManualClock } from '@muster/base';
 import { InputTurns } from './input-turns.ts';
 
 const KIB = 1024;
+const RESET = Object.assign(new Error('reset'), { syscall: 'read' });
 
 /** Time passes where work is done. */
 class WorkClock extends ManualClock {
@@ -208,11 +209,51 @@ test('connections that are reset at one moment are closed over several turns', a
   };
   const sockets = Array.from({ length: 50 }, () => new Duplex({ destroy }) as unknown as Socket);
   for (const socket of sockets) inputs.paceResets(socket.on('error', () => {}));
-  const reset = Object.assign(new Error('reset'), { syscall: 'read' });
-  for (const socket of sockets) socket.destroy(reset);
+  for (const socket of sockets) socket.destroy(RESET);
   assert.equal(sockets.filter((socket) => socket.destroyed).length, 3);
   assert.ok(sockets.pop()?.destroy().destroyed, "the server's own close does not wait");
-  await settle(() => sockets.every((socket) => socket.errored === reset));
+  await settle(() => sockets.every((socket) => socket.errored === RESET));
+});
+
+/** A port whose turn is used up, so that everything queues. */
+function busyPort() {
+  const { clock, inputs, settle } = openInputs(() => {});
+  // Sockets emit their endings only between real turns of the event loop.
+  clock.defer = (work) => void setImmediate(work);
+  const accept = (): Socket => {
+    const socket = Object.assign(new Duplex({ read() {} }), { remoteAddress: 'flood' }) as unknown as Socket;
+    inputs.paceResets(socket.on('error', () => {}));
+    return socket;
+  };
+  inputs.open(accept(), () => (clock.workedMs += 10));
+  return { inputs, settle, accept };
+}
+
+test('nothing is begun for a client that has reset its connection, although its clean-up still waits', async () => {
+  const { inputs, settle, accept } = busyPort();
+  const begun: string[] = [];
+  const [fresh, served] = [accept(), accept()];
+  inputs.open(fresh, () => begun.push('connection'));
+  inputs.serve(served, () => served.on('data', () => begun.push('request')));
+  served.emit('data', Buffer.alloc(100));
+  for (const socket of [accept(), accept(), fresh, served]) socket.destroy(RESET);
+  await settle(() => fresh.closed && served.closed);
+  assert.deepEqual(begun, []);
+});
+
+test('connections that are reset are cleaned up as fast as their address begins new ones', async () => {
+  const { inputs, settle, accept } = busyPort();
+  let [begun, closed, mostOpen] = [0, 0, 0];
+  for (let i = 0; i < 2000; i++) {
+    const socket = accept().on('close', () => closed++);
+    inputs.open(socket, () => {
+      inputs.serve(socket, () => {});
+      mostOpen = Math.max(mostOpen, ++begun - closed);
+      socket.destroy(RESET);
+    });
+  }
+  await settle(() => closed === 2000);
+  assert.ok(mostOpen < 100, `${mostOpen} waited to be cleaned up`);
 });
 
 test('input that Node buffers for a paused socket is charged for each of its segments', async () => {

@@ -37,10 +37,13 @@ class Pacing {
     return this.#gone < GONE_MAX && !this.turns.isFree();
   }
 
-  /** Clean-ups queue separately, so that requests from the same address do not wait for them. */
-  cleanUpLater(address: string, connection: object, work: () => void): void {
+  /**
+   * Clean-ups queue separately, so that requests from the same address do not wait for them. Each of their two steps has
+   * a queue, because a common one would finish only one connection while the address begins two.
+   */
+  cleanUpLater(step: 'destroy' | 'endings', address: string, connection: object, work: () => void): void {
     this.#gone++;
-    this.turns.later({ address: `${address} gone`, connection }, () => {
+    this.turns.later({ address: `${address} ${step}`, connection }, () => {
       this.#gone--;
       work();
     });
@@ -56,16 +59,18 @@ export class InputTurns {
   readonly #pacing: Pacing;
   readonly #budget: ByteBudget | undefined;
   readonly #known = new WeakMap<Socket, PacedInput>();
+  /** Sockets that their clients have reset. They are not `destroyed` until their turn. */
+  readonly #reset = new WeakSet<Socket>();
 
   constructor(clock: Clock, budget?: ByteBudget) {
     this.#budget = budget;
     this.#pacing = new Pacing(clock);
   }
 
-  /** Runs `begin` when it is this new connection's turn, unless the connection has been destroyed by then. */
+  /** Runs `begin` when it is this new connection's turn, unless the connection has been reset or destroyed by then. */
   open(socket: Socket, begin: () => void): void {
     this.#pacing.turns.begin({ address: `${socket.remoteAddress} new`, connection: socket }, () => {
-      if (!socket.destroyed) begin();
+      if (!socket.destroyed && !this.#reset.has(socket)) begin();
     });
   }
 
@@ -84,7 +89,9 @@ export class InputTurns {
     socket.destroy = (...args) => {
       const [error] = args as [NodeJS.ErrnoException?];
       if (error?.syscall !== 'read' || !this.#pacing.isBusy) return destroy.apply(socket, args);
-      this.#pacing.cleanUpLater(address, socket, () => destroy.apply(socket, args));
+      this.#reset.add(socket);
+      this.#known.get(socket)?.dropInput();
+      this.#pacing.cleanUpLater('destroy', address, socket, () => destroy.apply(socket, args));
       return socket;
     };
   }
@@ -205,6 +212,13 @@ class PacedInput {
     return rest;
   }
 
+  /** Nobody is left to read a response, so what has not been parsed yet never will be. */
+  dropInput(): void {
+    this.#closed = true;
+    this.takeRest();
+    this.#share?.hold(0);
+  }
+
   get #isWanted(): boolean {
     return !this.#paused && this.#open < OPEN_MAX;
   }
@@ -237,17 +251,13 @@ class PacedInput {
 
   /** Emits an ending when it is this connection's turn. */
   #finish(event: string | symbol, args: readonly unknown[]): void {
-    if (event === 'close') {
-      this.#closed = true;
-      this.takeRest();
-      this.#share?.hold(0);
-    }
+    if (event === 'close') this.dropInput();
     const emit = (): void => void this.#emit(event, args);
     if (Array.isArray(this.#endings)) return void this.#endings.push(emit);
     if (this.#endings === 'served' || !this.#pacing.isBusy) return emit();
     const endings = [emit];
     this.#endings = endings;
-    this.#pacing.cleanUpLater(this.#address, this, () => {
+    this.#pacing.cleanUpLater('endings', this.#address, this, () => {
       for (const each of endings) each();
       this.#endings = 'served';
     });
