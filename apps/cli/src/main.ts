@@ -8,7 +8,8 @@ const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
 /**
  * Runs musterctl as a process. The first signal lets the command clean up, for example release a lock; the second ends
- * it at once, unless a child program runs. Child programs inherit the real environment, not `env`. `onOpen` is called before connecting.
+ * it at once, unless a child program runs. Child programs inherit the real environment, not `env`. `onOpen` is called
+ * before connecting.
  */
 export async function main(env: NodeJS.ProcessEnv = process.env, onOpen?: () => void): Promise<void> {
   const stop = new AbortController();
