@@ -1,5 +1,6 @@
+import { once } from 'node:events';
 import { lstatSync, unlinkSync } from 'node:fs';
-import type { Server } from 'node:net';
+import { connect, type Server } from 'node:net';
 import { deferred } from '@muster/base';
 import { StartRefused } from './start-refused.ts';
 
@@ -46,7 +47,7 @@ export async function bind(server: Server, address: BindAddress, reusePort: bool
   // The listener stays, so that later accept errors such as EMFILE do not end the process.
   server.removeAllListeners('error').on('error', (error) => bound.reject(bindRefusal(error, address)));
   if ('path' in address) {
-    removeStaleSocket(address.path);
+    await removeStaleSocket(address.path);
     server.listen({ path: address.path, backlog: BACKLOG }, () => bound.resolve());
   } else {
     server.listen({ ...address, reusePort, backlog: BACKLOG }, () => bound.resolve());
@@ -54,11 +55,36 @@ export async function bind(server: Server, address: BindAddress, reusePort: bool
   await bound.promise;
 }
 
-/** Removes the socket file of a killed process, as etcd does. It would make the bind fail. */
-function removeStaleSocket(path: string): void {
+/**
+ * Removes the socket file of a killed process, which would make the bind fail. etcd also removes that of a live one,
+ * whose clients then reach another store without noticing.
+ */
+async function removeStaleSocket(path: string): Promise<void> {
   try {
-    if (lstatSync(path, { throwIfNoEntry: false })?.isSocket()) unlinkSync(path);
+    if (!lstatSync(path, { throwIfNoEntry: false })?.isSocket()) return;
+    if (await isListenedOn(path)) {
+      const remedy = 'stop the process that listens there, or choose another path';
+      throw new StartRefused(`listen unix ${path}: bind: ${REASONS.EADDRINUSE}: ${remedy}`);
+    }
+    unlinkSync(path);
   } catch (error) {
-    throw bindRefusal(error, { path });
+    // A process that has just stopped removes its own file.
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw bindRefusal(error, { path });
+  }
+}
+
+async function isListenedOn(path: string): Promise<boolean> {
+  const probe = connect({ path });
+  try {
+    await once(probe, 'connect');
+    return true;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'ECONNREFUSED') return false;
+    // The listener's accept queue is full, or its socket is of another type.
+    if (code === 'EAGAIN' || code === 'EPROTOTYPE') return true;
+    throw error;
+  } finally {
+    probe.destroy();
   }
 }
