@@ -1,10 +1,10 @@
 /** Plans a project's members and ports from the flags, the free ports and the previous run. */
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type CommandLine, readCommandLine } from '@muster/server/command-line';
 import { Failure } from './failure.ts';
 import { freePort } from './ports.ts';
-import { readJson, userOf } from './project.ts';
+import { readJson, userOf, writeJson } from './project.ts';
 
 export const USUAL_PORT = 2379;
 const PORTS_TRIED = 500;
@@ -111,7 +111,10 @@ export async function planOf(
   }
   if (founded === undefined && !line.given.has('data-dir')) {
     mkdirSync(data, { recursive: true });
-    writeFileSync(portsFile, JSON.stringify(ports.map(({ peer }) => peer)));
+    writeJson(
+      portsFile,
+      ports.map(({ peer }) => peer),
+    );
   }
   return plans;
 

@@ -1,11 +1,21 @@
 /** One registry for each project: the command and the SDK find the same one. */
 import assert from 'node:assert/strict';
-import { chownSync, mkdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chownSync,
+  closeSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeEach, it } from 'node:test';
 import { deferred } from '@muster/base';
 import { connect } from '@muster/sdk';
-import { registryOf } from '@muster/sdk/project';
+import { holderFile, registryOf } from '@muster/sdk/project';
 import { temporaryDirectory } from '../../../test/support/at-exit.ts';
 import { Child } from '../../../test/support/child.ts';
 import { type MusterCluster, startMuster } from '../../../test/support/muster.ts';
@@ -152,6 +162,20 @@ it('says whose registry is used by a project that never had one', () => {
   connected();
   assert.equal(said.length, 1);
   delete process.env.XDG_CACHE_HOME;
+});
+
+it('a program that reads the note or the record of its port while they are written gets a whole one', () => {
+  process.env.XDG_CACHE_HOME = temporaryDirectory('caches');
+  new Project(project).write({ pid: 1, urls: [OURS] });
+  const files = [join(project, '.muster/registry.json'), holderFile('2399') as string];
+  const readers = files.map((file) => openSync(file, 'r'));
+  new Project(project).write({ pid: 2, urls: [OURS] });
+  delete process.env.XDG_CACHE_HOME;
+  const pidIn = (file: string | number) => JSON.parse(readFileSync(file, 'utf8')).pid;
+  assert.deepEqual(readers.map(pidIn), [1, 1], 'an open file is never emptied or rewritten');
+  assert.deepEqual(files.map(pidIn), [2, 2]);
+  assert.deepEqual(readdirSync(join(project, '.muster')).sort(), ['.gitignore', 'registry.json']);
+  for (const reader of readers) closeSync(reader);
 });
 
 it('a note that cannot be read leads nowhere', async () => {

@@ -1,5 +1,5 @@
 /** A project's `.muster` folder, with the note through which programs find its registry. */
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import {
   type Holder,
@@ -43,7 +43,7 @@ export class Project {
 
   write(note: Note): void {
     this.prepare();
-    writeFileSync(this.#note, JSON.stringify(note));
+    writeJson(this.#note, note);
     for (const port of portsOf(note)) this.#claim(port, note.pid);
   }
 
@@ -60,7 +60,7 @@ export class Project {
     const holder: Holder | undefined = pid === undefined ? undefined : { pid, directory: this.#project };
     try {
       mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-      if (holder) writeFileSync(file, JSON.stringify(holder));
+      if (holder) writeJson(file, holder);
       else if (holderOf(port)?.directory === this.#project) rmSync(file);
     } catch {
       // This record is optional, and the home directory may be read-only.
@@ -79,6 +79,17 @@ export function readJson<T>(path: string): T | undefined {
     return JSON.parse(readFileSync(path, 'utf8')) as T;
   } catch {
     return undefined;
+  }
+}
+
+/** Replaces the file in one step, because other programs read it at any time. Two `musterd` may write it at once. */
+export function writeJson(path: string, value: unknown): void {
+  const temporary = `${path}.${process.pid}.tmp`;
+  try {
+    writeFileSync(temporary, JSON.stringify(value));
+    renameSync(temporary, path);
+  } finally {
+    rmSync(temporary, { force: true });
   }
 }
 
