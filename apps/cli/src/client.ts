@@ -61,6 +61,7 @@ export async function connectTo(spec: ConnectSpec, globals: Globals, io: Io): Pr
       dialTimeoutMs: callTimeoutMs(globals['dial-timeout']),
       keepaliveTimeMs: Math.max(KEEPALIVE_MIN_MS, globals['keepalive-time'].ms),
       keepaliveTimeoutMs: globals['keepalive-timeout'].ms,
+      watchesAwaitMembers: true,
       onForeignEndpoint: (text) => io.err(`Warning: ${text}\n`),
       ...(globals.debug && { log: debugLog(io) }),
     });

@@ -284,7 +284,7 @@ test('a watch ends where the member has lost the others, instead of waiting in s
     assert.notEqual(code, 0);
     assert.match(err, /etcdserver: no leader/);
   }
-  assert.deepEqual(asked, [true, 'lasting'], '`service watch` outlasts an election');
+  assert.deepEqual(asked, ['lasting', 'lasting'], 'both outlast an election');
 });
 
 test('service watch reports the difference after a compaction has overtaken it', async () => {

@@ -48,8 +48,8 @@ function wantedOf(
   return { request, program: program.length === 0 ? undefined : (program as unknown as Program) };
 }
 
-/** Require a leader, as etcdctl does. Otherwise a watch on a partitioned member would just stay silent. */
-const LED = { requireLeader: true } as const;
+/** Without a leader, a watch on a partitioned member would just stay silent. Unlike etcdctl's, it outlasts an election. */
+const LED = { requireLeader: 'lasting' } as const;
 
 /** Prints until the server cancels or the command is stopped. */
 async function follow(

@@ -45,6 +45,11 @@ export type ConnectOptions = {
   readonly keepaliveTimeoutMs?: number;
   /** How often the endpoints are refreshed from the cluster's member list. The default, 0, turns that off. */
   readonly autoSyncMs?: number;
+  /**
+   * Lets a watch with `requireLeader: 'lasting'` wait for as long as no member can be reached. By default it ends then
+   * too, so that a gateway's client can try another gateway.
+   */
+  readonly watchesAwaitMembers?: boolean;
   /** Reports each endpoint that is left out because it serves another cluster. Default: a warning in `log`. */
   readonly onForeignEndpoint?: (text: string) => void;
   /** Creates the turns of one connection, for a client that serves many callers. By default no call waits. */

@@ -183,7 +183,7 @@ class RemoteCluster implements RemoteEtcd {
       this.#clock,
       this.#prng,
     );
-    const watches = new WatchClient(sender, log);
+    const watches = new WatchClient(sender, log, this.#options.watchesAwaitMembers ?? false);
     const keepAlives = new KeepAlives(sender);
     return {
       balancer,

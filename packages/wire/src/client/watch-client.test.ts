@@ -12,7 +12,7 @@ import { SharedWatchStream } from './shared-watch-stream.ts';
 import { WatchClient } from './watch-client.ts';
 
 /** A client whose server answers only through `streams`. `ends` collects the reasons of the watches that have ended. */
-function silentClient(turns = new FairTurns(Number.POSITIVE_INFINITY)) {
+function silentClient(turns = new FairTurns(Number.POSITIVE_INFINITY), awaitsMembers = false) {
   const clock = new ManualClock();
   const streams: (EventEmitter & { readonly sent: WatchStreamRequest[] })[] = [];
   const duplex = () => {
@@ -30,7 +30,7 @@ function silentClient(turns = new FairTurns(Number.POSITIVE_INFINITY)) {
     balancer: { ready: () => channel },
     tokens: { of: () => undefined, renewable: () => false },
   };
-  const client = new WatchClient(sender as never, undefined);
+  const client = new WatchClient(sender as never, undefined, awaitsMembers);
   const ends: string[] = [];
   const key = utf8('k');
   const watch = (address: string, token?: string, request: WatchRequest = { key }) =>
@@ -43,7 +43,7 @@ function silentClient(turns = new FairTurns(Number.POSITIVE_INFINITY)) {
     assert.ok(ends.every((reason) => reason === ERRORS.TOO_MANY_REQUESTS.text));
     return ends.splice(0).length;
   };
-  return { watch, refusals, streams, clock };
+  return { client, watch, refusals, streams, clock };
 }
 
 test("a watch's progress and cancellation do not search all streams", async (t) => {
@@ -145,4 +145,40 @@ test('a stream keeps its turn until its token has proved valid or the stream is 
   assert.equal(await opened(), 4);
   watch('10.0.0.1');
   assert.equal(await opened(), 5, 'watches without a token need no turn');
+});
+
+/** Starts a watch that requires a lasting leader. `failFor` fails each of its streams for at least that long. */
+function lastingWatch(awaitsMembers: boolean) {
+  const { client, streams, clock } = silentClient(undefined, awaitsMembers);
+  const ends: string[] = [];
+  client.watch(
+    { key: utf8('k') },
+    (response) => response.type !== 'canceled' || ends.push(response.reason) > 0,
+    {
+      requireLeader: 'lasting',
+    },
+  );
+  const failFor = async (ms: number, details: string) => {
+    for (const endMs = clock.nowMs() + ms + CLIENT_LIMITS.watchReopenMaxMs; clock.nowMs() < endMs; ) {
+      await new Promise(setImmediate);
+      streams.pop()?.emit('error', { code: 14, details });
+      clock.advance(100);
+    }
+  };
+  return { ends, failFor };
+}
+
+test('a watch that awaits members outlasts an outage and the election after it, but no lasting lack of a leader', async () => {
+  const { ends, failFor } = lastingWatch(true);
+  await failFor(10 * CLIENT_LIMITS.watchLostMs, 'Connection dropped');
+  await failFor(1000, ERRORS.NO_LEADER.text);
+  assert.deepEqual(ends, []);
+  await failFor(2 * CLIENT_LIMITS.watchLostMs, ERRORS.NO_LEADER.text);
+  assert.deepEqual(ends, [ERRORS.NO_LEADER.text]);
+});
+
+test("a gateway's watch ends in an outage, so that its client can try another gateway", async () => {
+  const { ends, failFor } = lastingWatch(false);
+  await failFor(2 * CLIENT_LIMITS.watchLostMs, 'Connection dropped');
+  assert.equal(ends.length, 1);
 });

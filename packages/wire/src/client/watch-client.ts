@@ -34,9 +34,11 @@ export class WatchClient {
   /** A group counts against the address of its first watch. */
   readonly #groupShares = new Shares(CLIENT_LIMITS.streamGroups);
   readonly #watchShares = new Shares(CLIENT_LIMITS.watches);
+  readonly #awaitsMembers: boolean;
   #unshared = 0;
 
-  constructor(sender: CallSender, log: ClientLog | undefined) {
+  constructor(sender: CallSender, log: ClientLog | undefined, awaitsMembers: boolean) {
+    this.#awaitsMembers = awaitsMembers;
     this.#sender = sender;
     this.#turns = new ReadTurns(sender.clock);
     this.#crowded = new CrowdedRanges(sender.clock);
@@ -58,6 +60,7 @@ export class WatchClient {
         this.#watchShares,
         options,
         this.#log,
+        this.#awaitsMembers,
         () => {
           // A new group can have replaced this one since it became empty.
           if (this.#groups.get(key) !== made) return;
@@ -112,6 +115,7 @@ class WatchGroup implements WatchOwner {
   /** The client in whose turns streams are opened. Without a token there is none, because the group is everybody's. */
   readonly #opener: Caller | undefined;
   readonly #log: ClientLog | undefined;
+  readonly #awaitsMembers: boolean;
   readonly #onEmpty: () => void;
   readonly #shares: Shares;
   /** Each watch with the stream that it was last added to. */
@@ -124,7 +128,7 @@ class WatchGroup implements WatchOwner {
   #authTries = 0;
   /** The pending read of the store's revision. */
   #newest: Promise<number | undefined> | undefined;
-  /** The time of the first failure since a watch was last created. */
+  /** When the failures began that count towards `watchLostMs`. */
   #lostMs: number | undefined;
   #timer: Timer | undefined;
 
@@ -136,6 +140,7 @@ class WatchGroup implements WatchOwner {
     shares: Shares,
     options: CallOptions | undefined,
     log: ClientLog | undefined,
+    awaitsMembers: boolean,
     onEmpty: () => void,
   ) {
     this.#sender = sender;
@@ -159,6 +164,7 @@ class WatchGroup implements WatchOwner {
       ...(requireLeader === undefined ? {} : { requireLeader }),
     };
     this.#log = log;
+    this.#awaitsMembers = awaitsMembers;
     this.#onEmpty = onEmpty;
   }
 
@@ -335,8 +341,8 @@ class WatchGroup implements WatchOwner {
       failure.code === GrpcCode.INTERNAL ||
       (failure.byLearner && this.#sender.balancer.size > 1);
     const now = this.#sender.clock.nowMs();
-    this.#lostMs ??= now;
-    const lost = lasting ? now - this.#lostMs >= CLIENT_LIMITS.watchLostMs : noLeader;
+    this.#lostMs = this.#awaitsMembers && !noLeader ? undefined : (this.#lostMs ?? now);
+    const lost = lasting ? now - (this.#lostMs ?? now) >= CLIENT_LIMITS.watchLostMs : noLeader;
     if (!passing || lost) {
       for (const watch of watches) this.#finish(watch, failure.toKvError().message);
       return;
