@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import type { CallOptions, EtcdApi } from '@muster/kv';
+import { deferred } from '@muster/base';
+import { ERRORS, KvError } from '@muster/contract';
+import type { CallOptions, EtcdApi, WatchSink } from '@muster/kv';
 import { GOOD, READER, tokenApi } from '../../test/token-api.ts';
-import { json, putJson, serveV1, type TestServer, Watcher } from '../../test/v1-harness.ts';
+import { json, putJson, serveV1, type TestServer, testV1, Watcher } from '../../test/v1-harness.ts';
 
 const bearer = (token: string): Record<string, string> => ({ authorization: `Bearer ${token}` });
 
@@ -146,6 +148,31 @@ describe('a server where everybody has to say who they are', () => {
     assert.equal((await nobody.closed).code, 4401);
   });
 });
+
+for (const [what, code, status] of [
+  ['user is deleted', 'INVALID_AUTH_TOKEN', 401],
+  ['permission is revoked', 'PERMISSION_DENIED', 403],
+  ['permission is revoked and granted again', undefined, 403],
+] as const) {
+  test(`a waiting long poll gets ${status} if its ${what}`, async () => {
+    const watching = deferred<WatchSink>();
+    let refusal: KvError | undefined;
+    const { ask, api } = testV1();
+    const [range, watch] = [api.range.bind(api), api.watch.bind(api)];
+    api.range = (...args) => (refusal ? Promise.reject(refusal) : range(...args));
+    api.watch = (request, sink) => {
+      watching.resolve(sink);
+      return watch(request, sink);
+    };
+    const poll = ask('/v1/kv/k?wait=60s');
+    const sink = await watching.promise;
+    refusal = code && new KvError(code);
+    // A member ends the watch in the same words in all these cases.
+    const reason = `rpc error: code = PermissionDenied desc = ${ERRORS.PERMISSION_DENIED.text}`;
+    sink({ type: 'canceled', header: (await api.status()).header, compactRevision: 0, reason });
+    assert.equal((await poll).status, status);
+  });
+}
 
 test('a gateway without a login of its own shows the members to whoever may see them', async () => {
   // A cluster behind it knows of no calls that are the gateway's own.

@@ -76,7 +76,7 @@ async function holdFrom(
   let last = first;
   /** Returns the response if the selection has changed. It has its own function so that nothing else outlives it. */
   const lookAgain = async (isSure: boolean): Promise<Response | undefined> => {
-    const look = await request.look();
+    const look = await lookInTurn(context, request);
     const mayDiffer = isSure || look.etag !== last.etag;
     last = withoutBody(look);
     return mayDiffer && changed(look) ? look.respond() : undefined;
@@ -88,9 +88,6 @@ async function holdFrom(
   };
   try {
     for (let news = await nextChange(); news !== 'timeout'; news = await nextChange()) {
-      // One write may wake thousands of polls.
-      const slices = slicesOf(context.clock);
-      if (slices.spent) await slices.turn(request.call.caller);
       const response = await lookAgain(news === 'changed');
       if (response !== undefined) return response;
     }
@@ -98,10 +95,21 @@ async function holdFrom(
     // A cursor or a tag from beyond the history that was read would make the client skip changes.
     const known = change.hasReadHistory ? last : { header: { ...first.header, revision } };
     return notModified(context, known, Math.round(waitMs / 1000));
+  } catch (error) {
+    // The watch of a deleted user ends as forbidden. A read tells whether the token has ended, so that a login can help.
+    if (error instanceof KvError && error.code === 'PERMISSION_DENIED') await lookInTurn(context, request);
+    throw error;
   } finally {
     change.close();
     release();
   }
+}
+
+/** One write may wake thousands of polls. */
+async function lookInTurn(context: V1Context, request: Conditional): Promise<Look> {
+  const slices = slicesOf(context.clock);
+  if (slices.spent) await slices.turn(request.call.caller);
+  return request.look();
 }
 
 function notModified(context: V1Context, look: Seen, waitedSeconds?: number): Response {
