@@ -287,6 +287,13 @@ test('a watch ends where the member has lost the others, instead of waiting in s
   assert.deepEqual(asked, ['lasting', 'lasting'], 'both outlast an election');
 });
 
+test('service register says why a name or id of dots is refused', async () => {
+  for (const line of [['..'], ['orders', '--id', '.']]) {
+    const { err } = await command(['service', 'register', ...line], {});
+    assert.match(err, /begins with a letter or a digit/);
+  }
+});
+
 test('service watch reports the difference after a compaction has overtaken it', async () => {
   const kv = (id: string, modRevision: number) => ({
     key: Buffer.from(`/muster/default/services/s/${id}`),

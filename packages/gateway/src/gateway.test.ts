@@ -211,6 +211,11 @@ test('a path that parsing would turn into another is refused with a reason', asy
     assert.equal(status, 400, path);
     assert.match(JSON.parse(text).detail, /%5C|%23|\?key=/, path);
   }
+  for (const path of ['services/../instances/a', 'services/a/instances/%2e']) {
+    const { status, text } = await ask(server.port, `/v1/${path}`, { method: 'PUT', body: 'x' });
+    assert.equal(status, 400, path);
+    assert.match(JSON.parse(text).detail, /begin with a letter or a digit/, path);
+  }
   for (const path of ['kv/a%5Cc%23', 'kv/.../..a', 'kv?key=a/../b\\c'])
     assert.equal((await ask(server.port, `/v1/${path}`, { method: 'PUT', body: 'x' })).status, 201, path);
 });

@@ -26,8 +26,13 @@ export const serviceRegister: Run<typeof REGISTER_FLAGS> = async (call) => {
   const { id = '' } = call.flags;
   const name = { service, id: id === '' ? randomBytes(8).toString('hex') : id };
   if (!SERVICE.test(service))
-    throw badArgs(`${service}: a service's name has letters, digits, '.', '_' and '-'`);
-  if (!INSTANCE.test(name.id)) throw badArgs(`--id ${id}: expected letters, digits and any of '._:@-'`);
+    throw badArgs(
+      `${service}: a service's name begins with a letter or a digit, and has up to 128 of those and '._-'`,
+    );
+  if (!INSTANCE.test(name.id))
+    throw badArgs(
+      `--id ${id}: an id begins with a letter or a digit, and has up to 128 of those and '._:@-'`,
+    );
   const document = documentOf(call.flags);
   const client = await call.connect();
   const shown = `Instance ${name.id} of ${service}`;

@@ -16,7 +16,9 @@ const DOT_SEGMENT = /^\/v1(?:\/[^?]*)?\/(?:\.|%2e){1,2}(?:[/?]|$)/i;
 export function targetFault(target: string): string | undefined {
   if (/^[^?]*\\/.test(target)) return 'the path contains a backslash: write it as %5C';
   if (target.startsWith('/v1/') && target.includes('#')) return 'the URL contains #: write it as %23';
-  return DOT_SEGMENT.test(target)
-    ? 'the path has a segment . or ..: name such a key with /v1/kv?key='
-    : undefined;
+  if (!DOT_SEGMENT.test(target)) return undefined;
+  const remedy = target.startsWith('/v1/services/')
+    ? 'service names and instance ids begin with a letter or a digit'
+    : 'name such a key with /v1/kv?key=';
+  return `the path has a segment . or ..: ${remedy}`;
 }

@@ -81,6 +81,18 @@ test('a registration without a name, or that nobody could call, is refused', asy
   await assert.rejects(muster.services.discover(undefined as never), /name: expected a service/);
 });
 
+test('a name or id that would vanish from the path of the request is refused', async (t) => {
+  const server = await serveV1();
+  t.after(() => server.stop());
+  await using muster = connect({ endpoints: `127.0.0.1:${server.port}` });
+  for (const given of [{ name: '.' }, { name: '..' }, { id: '.' }, { id: '..' }, { id: '' }]) {
+    await assert.rejects(muster.services.register({ name: 'orders', url: 'http://a/', ...given }), {
+      code: 'BAD_REQUEST',
+      message: new RegExp(`^${Object.keys(given)[0]}: expected .* begins with a letter or a digit`),
+    });
+  }
+});
+
 test('a URL that nobody could call is refused by the registry, and its owner hears it', async (t) => {
   const server = await serveV1();
   t.after(() => server.stop());

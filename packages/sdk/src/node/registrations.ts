@@ -15,7 +15,7 @@ import {
 import type { Logger } from '../core/status.ts';
 import { Departure, type DrainOptions, type DrainReport, type Work } from './departure.ts';
 import { healthAt, type NodeServer, OwnServer } from './own-server.ts';
-import { checkDescription, intervalMs, settingMs } from './settings.ts';
+import { checkDescription, checkSegment, intervalMs, settingMs } from './settings.ts';
 import { onShutdown } from './shutdown.ts';
 
 /**
@@ -73,6 +73,8 @@ export function registrar(services: OwnServices, caller: RestCaller, logger: Log
   return async (what: RegisterOptions): Promise<Registration> => {
     const { server, check, shutdown, ...common } = what;
     checkName(what.name);
+    checkSegment('name', what.name);
+    checkSegment('id', what.id);
     checkOptions('services.register', what, { ...REGISTER_OPTIONS, server: 1, check: 1, shutdown: 1 });
     checkDescription(`register ${what.name}`, what);
     if (what.healthEvery !== undefined) intervalMs(what.healthEvery, 'healthEvery');

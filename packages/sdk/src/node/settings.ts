@@ -37,3 +37,12 @@ export function checkDescription(call: string, { tags, metadata }: InstanceDescr
   const text = `${call}: ${option}: expected a value such as ${example}, got ${JSON.stringify(got)}`;
   throw new MusterError('BAD_REQUEST', text);
 }
+
+/** The registry judges names and ids, but never sees these: they vanish from the path of a URL. */
+export function checkSegment(option: string, text: string | undefined): void {
+  if (text !== '' && text !== '.' && text !== '..') return;
+  throw new MusterError(
+    'BAD_REQUEST',
+    `${option}: expected text that begins with a letter or a digit; got "${text}"`,
+  );
+}
