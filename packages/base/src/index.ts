@@ -40,5 +40,5 @@ export { type RefusalReason, Refusals } from './refusals.ts';
 export { Shares, UNDIVIDED_RESERVE, withheldFrom } from './shares.ts';
 export { runSteps, Slices, type Steps, slicesOf, whileWanted } from './slices.ts';
 export { Sorter, sortInSteps } from './sorter.ts';
-export { TextMap } from './text-map.ts';
+export { HASHED_CHARS_MAX, TextMap } from './text-map.ts';
 export { WaitingLine } from './waiting-line.ts';

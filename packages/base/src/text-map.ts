@@ -1,5 +1,5 @@
 /** V8 hashes a longer string by its length alone, so a `Map` of many such keys takes linear time for each access. */
-const HASHED_CHARS_MAX = 16_383;
+export const HASHED_CHARS_MAX = 16_383;
 
 /** One piece of a long key. `keys` counts the keys that begin with the pieces up to this one. */
 type Piece = { readonly next: Map<string, Piece>; keys: number };

@@ -21,3 +21,10 @@ test('ordinary URLs and addresses are handed out', () => {
     assert.deepEqual(handedOut(place), [place, place]);
   }
 });
+
+test('a stored document cannot give its readers names, zones or tags that are too long to be hashed', () => {
+  const decoded = (document: object) => decodeStored(utf8(JSON.stringify(document)));
+  const long = 'n'.repeat(16_384);
+  assert.equal(decoded({ metadata: { [long]: 'a' } }), undefined);
+  assert.deepEqual(decoded({ zone: long, version: long, tags: [long, 'a'] }), decoded({ tags: ['a'] }));
+});

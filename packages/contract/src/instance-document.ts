@@ -1,5 +1,5 @@
 /** The JSON document under an instance's key, and its conversion to an `Instance`. */
-import { utf8, utf8TextOrUndefined } from '@muster/base';
+import { HASHED_CHARS_MAX, utf8, utf8TextOrUndefined } from '@muster/base';
 import { KvError } from './errors.ts';
 import { parseExactJson } from './exact-json.ts';
 import { isHarmless, isInstanceUrl } from './instance-address.ts';
@@ -188,15 +188,19 @@ function mutable(from: Record<string, unknown>): InstanceOverride {
   return {
     ...(status ? { status } : {}),
     ...(isWithin(weight, 0, WEIGHT_MAX) ? { weight } : {}),
-    ...(Array.isArray(tags) ? { tags: tags.filter((tag): tag is string => typeof tag === 'string') } : {}),
+    ...(Array.isArray(tags) ? { tags: tags.filter(isLabel) } : {}),
   };
 }
+
+/** Readers group instances by such texts, and could not hash longer ones. */
+const isLabel = (value: unknown): value is string =>
+  typeof value === 'string' && value.length <= HASHED_CHARS_MAX;
 
 type TextMember = 'url' | 'address' | 'version' | 'zone' | 'registeredAt' | 'etcdNaming';
 
 function texts(from: Record<string, unknown>, names: readonly TextMember[]) {
   const out: Partial<Record<TextMember, string>> = {};
-  for (const name of names) if (typeof from[name] === 'string') out[name] = from[name];
+  for (const name of names) if (isLabel(from[name])) out[name] = from[name];
   return out;
 }
 

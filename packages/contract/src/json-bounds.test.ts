@@ -42,3 +42,10 @@ test('text that is not JSON is looked through once, and never beyond its end', (
     assert.equal(passed(text, 10, 10), undefined);
   }
 });
+
+test('a member name that is too long to be hashed passes a bound, and a value of that length does not', () => {
+  const quoted = (length: number) => `"${'n'.repeat(length)}"`;
+  for (const blanks of ['', ' \t\r\n'])
+    assert.equal(passed(`[{"a":{${quoted(16_384)}${blanks}:1}}]`, 1e6, 1e6), 'name');
+  assert.equal(passed(`{${quoted(16_383)}:${quoted(16_384)} ,"b":[${quoted(16_384)}]}`, 10, 10), undefined);
+});

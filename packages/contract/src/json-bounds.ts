@@ -1,7 +1,9 @@
 /**
  * Checks JSON text before it is parsed. Parse time depends on the number of values, not bytes: three megabytes of
- * brackets block the event loop for 1.5 s, and short strings for half of that.
+ * brackets block the event loop for 1.5 s, and short strings for half of that. V8 keeps member names in one table for
+ * the whole process, in which those that are too long to be hashed slow each other down.
  */
+import { HASHED_CHARS_MAX } from '@muster/base';
 
 type JsonBounds = {
   /** The deepest nesting of arrays and objects. */
@@ -13,16 +15,24 @@ type JsonBounds = {
 /** The most parts that one request can have. A transaction of 10,000 puts has 70,000. */
 export const JSON_PARTS_MAX = 100_000;
 
+/** Says what is wrong with a text that passes the bound `name`. */
+export const LONG_JSON_NAME = `a member name of more than ${HASHED_CHARS_MAX} bytes`;
+
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const COMMA = 0x2c;
+const COLON = 0x3a;
+const SPACE = 0x20;
 const POINT = 0x2e;
 const LOWER_E = 0x65;
 
-/** Returns the bound that the UTF-8 text exceeds, if any. The text need not be valid JSON. */
-export function passedBound(bytes: Uint8Array, { depth, parts }: JsonBounds): keyof JsonBounds | undefined {
+/** Returns the bound that the UTF-8 text exceeds, if any. That of a `name` is fixed. The text need not be valid JSON. */
+export function passedBound(
+  bytes: Uint8Array,
+  { depth, parts }: JsonBounds,
+): keyof JsonBounds | 'name' | undefined {
   // Each part takes at least one byte.
-  if (bytes.length <= depth && bytes.length <= parts) return undefined;
+  if (bytes.length <= Math.min(depth, parts, HASHED_CHARS_MAX)) return undefined;
   let level = 0;
   let count = 0;
   let commas = 0;
@@ -30,7 +40,9 @@ export function passedBound(bytes: Uint8Array, { depth, parts }: JsonBounds): ke
     const byte = bytes[i] as number;
     if (byte === QUOTE) {
       if (++count > parts) return 'parts';
-      i = endOfString(bytes, i + 1);
+      const from = i + 1;
+      i = endOfString(bytes, from);
+      if (i - from > HASHED_CHARS_MAX && startsWithColon(bytes, i + 1)) return 'name';
       // Both kinds of bracket differ in this one bit only.
     } else if ((byte | 0x20) === 0x7b) {
       if (++level > depth) return 'depth';
@@ -43,6 +55,12 @@ export function passedBound(bytes: Uint8Array, { depth, parts }: JsonBounds): ke
     }
   }
   return undefined;
+}
+
+function startsWithColon(bytes: Uint8Array, from: number): boolean {
+  let at = from;
+  while ((bytes[at] as number) <= SPACE) at++;
+  return bytes[at] === COLON;
 }
 
 const isDigit = (byte: number): boolean => byte >= 0x30 && byte <= 0x39;

@@ -9,6 +9,7 @@ import { decodeBase64, encodeBase64 } from './base64.ts';
 import {
   type JsonValue,
   parseFirst as parseBody,
+  parseMessage,
   rangeFromJson,
   txnFromJson,
   watchFromJson,
@@ -271,4 +272,10 @@ test('no regular expression reads the values of a large body, and its numbers st
   parsed(value, '7');
   tests.mock.restore();
   assert.ok(tests.mock.calls.every(({ arguments: [text] }) => text.length < value.length));
+});
+
+test('a member name of more than 16,383 bytes is refused, in a body and in a stream', () => {
+  const body = `{"key":"YQ==","${'n'.repeat(16_384)}":1}`;
+  for (const decode of [range, (text: string) => parseMessage(Buffer.from(text))])
+    assert.match(textOf(body, decode), /member name of more than 16383 bytes/);
 });

@@ -4,7 +4,7 @@
  */
 
 import { EMPTY_BYTES, runSteps, type Steps } from '@muster/base';
-import { hasInexactNumber, JSON_PARTS_MAX, KvError, passedBound } from '@muster/contract';
+import { hasInexactNumber, JSON_PARTS_MAX, KvError, LONG_JSON_NAME, passedBound } from '@muster/contract';
 import type {
   Compare,
   DeleteRangeRequest,
@@ -51,6 +51,7 @@ const SPARSE = { depth: MAX_JSON_DEPTH, parts: 4096 };
 function checkBounds(bytes: Uint8Array): void {
   const passed = passedBound(bytes, BOUNDS);
   if (passed === 'depth') throw invalidArgument(TOO_DEEP);
+  if (passed === 'name') throw invalidArgument(`the request has ${LONG_JSON_NAME}`);
   if (passed === 'parts') {
     throw invalidArgument(`the request has more than ${JSON_PARTS_MAX} values and member names`);
   }

@@ -96,3 +96,12 @@ test('a long body without a valid login gets 401 before anybody looks at it', as
   }
   assert.equal((await ask('/v1/auth/login', asJson(body, 'POST'))).status, 413);
 });
+
+test('a body with a member name that is too long to be hashed is refused before it is parsed', async (t) => {
+  const { ask } = testV1();
+  const parses = countParses(t, 'costly');
+  const body = `{"url":"http://a","metadata":{"${'costly'.repeat(3000)}":"a"}}`;
+  const { detail } = await json(ask('/v1/services/orders/instances/a', asJson(body)));
+  assert.match(String(detail), /member name of more than 16383 bytes/);
+  assert.equal(parses(), 0);
+});

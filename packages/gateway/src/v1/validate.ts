@@ -1,6 +1,6 @@
 /** Validates requests against the OpenAPI document. */
 import { assert, type Steps, utf8TextOrUndefined } from '@muster/base';
-import { JSON_PARTS_MAX, KvError, passedBound } from '@muster/contract';
+import { JSON_PARTS_MAX, KvError, LONG_JSON_NAME, passedBound } from '@muster/contract';
 import type { ErrorObject, ValidateFunction } from 'ajv/dist/2020.js';
 import type { JsonSchema, OpenApiDocument, Operation, Parameter } from './document.ts';
 import { badRequest, type Violation } from './errors.ts';
@@ -97,13 +97,7 @@ export class OperationValidator {
       });
     }
     const passed = passedBound(bytes, { depth: JSON_DEPTH_MAX, parts: JSON_PARTS_MAX });
-    if (passed !== undefined) {
-      const detail =
-        passed === 'depth'
-          ? `the body nests deeper than ${JSON_DEPTH_MAX} levels`
-          : `the body has more than ${JSON_PARTS_MAX} values and member names`;
-      throw badRequest(detail);
-    }
+    if (passed !== undefined) throw badRequest(PAST_BOUND[passed]);
     yield;
     const value = parseJson(bytes);
     yield;
@@ -132,6 +126,12 @@ export function makeValidators(document: OpenApiDocument): Validators {
     [...document.operations].map(([id, operation]) => [id, new OperationValidator(operation, document)]),
   );
 }
+
+const PAST_BOUND = {
+  depth: `the body nests deeper than ${JSON_DEPTH_MAX} levels`,
+  parts: `the body has more than ${JSON_PARTS_MAX} values and member names`,
+  name: `the body has ${LONG_JSON_NAME}`,
+};
 
 const NO_ERRORS: readonly ErrorObject[] = [];
 

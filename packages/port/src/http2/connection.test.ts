@@ -233,6 +233,17 @@ describe('abuse', () => {
     });
   }
 
+  it('a header name that is too long to be hashed gets 431', async (t) => {
+    const client = open(t);
+    const block = Buffer.concat([http2Fields(POST), encodeFields(['n'.repeat(16_384), 'a'])]);
+    await client.greet(
+      http2Frame(FrameType.HEADERS, 0, 1, block.subarray(0, 10_000)),
+      http2Frame(FrameType.CONTINUATION, Flag.END_HEADERS, 1, block.subarray(10_000)),
+    );
+    assert.deepEqual(client.of(FrameType.HEADERS, 1)[0]?.payload, encodeFields([':status', '431']));
+    assert.deepEqual(client.served, []);
+  });
+
   it('headers that expand beyond the limit get 431, and the table stays in step', async (t) => {
     const client = open(t);
     const indexed = Buffer.from(encodeFields(['note', 'n'.repeat(3000)])).fill(0x40, 0, 1);

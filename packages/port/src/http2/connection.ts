@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import type { BudgetShare, ByteBudget, Holder } from '@muster/base';
-import { IntegerMap } from '@muster/base';
+import { HASHED_CHARS_MAX, IntegerMap } from '@muster/base';
 import { ControlFrames } from './control-frames.ts';
 import { type FieldBlock, FieldBlockReader, listBytesMax } from './field-block.ts';
 import { FrameReader, protocolError, unpadded } from './frame-reader.ts';
@@ -344,7 +344,8 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
   #openStream({ streamId, endsStream, dependsOnItself }: FieldBlock, fields: Field[] | undefined): void {
     if (this.#streams.size >= this.#options.concurrentStreams)
       return this.resetStream(streamId, Http2Code.REFUSED_STREAM);
-    if (fields === undefined) {
+    // Names become properties, which V8 keeps in one table for the whole process.
+    if (fields === undefined || fields.some(({ name }) => name.length > HASHED_CHARS_MAX)) {
       this.#writer.writeFields(streamId, HEADERS_TOO_LARGE, true);
       return endsStream ? this.#control.countMistake() : this.failStream(streamId, Http2Code.NO_ERROR);
     }

@@ -134,8 +134,13 @@ export class WsSession {
       this.#refuse('', 'a text frame');
       return;
     }
-    if (passedBound(data as Buffer, FRAME_BOUNDS)) {
-      this.#refuse('', `at most ${FRAME_BOUNDS.parts} values and ${FRAME_BOUNDS.depth} levels`);
+    const passed = passedBound(data as Buffer, FRAME_BOUNDS);
+    if (passed) {
+      const { parts, depth } = FRAME_BOUNDS;
+      this.#refuse(
+        '',
+        passed === 'name' ? 'shorter member names' : `at most ${parts} values and ${depth} levels`,
+      );
       return;
     }
     const parsed = parseClientFrame(data.toString());
