@@ -17,9 +17,10 @@ test('it behaves like a Map, also for long keys that begin with one another', ()
     for (const each of [map, twin]) void (isSet ? each.set(key, i) : each.delete(key));
     const other = prng.pick(keys);
     assert.deepEqual(
-      [map.get(other), map.size, ...map.values()],
-      [twin.get(other), twin.size, ...twin.values()],
+      [map.get(other), map.has(other), map.size, ...map.values(), ...map],
+      [twin.get(other), twin.has(other), twin.size, ...twin.values(), ...twin],
     );
+    if (prng.chance(0.01)) for (const each of [map, twin]) each.clear();
   }
 });
 

@@ -1,8 +1,8 @@
 /** V8 hashes a longer string by its length alone, so a `Map` of many such keys takes linear time for each access. */
 export const HASHED_CHARS_MAX = 16_383;
 
-/** One piece of a long key. `keys` counts the keys that begin with the pieces up to this one. */
-type Piece = { readonly next: Map<string, Piece>; keys: number };
+/** One piece of a long key. `keys` counts the keys that begin with the pieces up to this one, and `key` ends here. */
+type Piece = { readonly next: Map<string, Piece>; keys: number; key?: string };
 
 /** A map for keys whose length a client decides. Its values are in the order in which their keys were added. */
 export class TextMap<V> {
@@ -16,6 +16,20 @@ export class TextMap<V> {
 
   values(): Iterable<V> {
     return this.#values.values();
+  }
+
+  *[Symbol.iterator](): Generator<[string, V]> {
+    for (const [id, value] of this.#values) yield [typeof id === 'string' ? id : (id.key as string), value];
+  }
+
+  has(key: string): boolean {
+    const id = this.#find(key);
+    return id !== undefined && this.#values.has(id);
+  }
+
+  clear(): void {
+    this.#values.clear();
+    this.#root.next.clear();
   }
 
   get(key: string): V | undefined {
@@ -58,6 +72,7 @@ export class TextMap<V> {
       next.keys++;
       piece = next;
     }
+    piece.key = key;
     return piece;
   }
 }

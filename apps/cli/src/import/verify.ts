@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { binaryString, equalBytes, fromBinaryString } from '@muster/base';
+import { binaryString, equalBytes, fromBinaryString, TextMap } from '@muster/base';
 import type { KeyValue } from '@muster/kv';
 import { isSame, keyText } from './change.ts';
 
@@ -55,7 +55,7 @@ export async function compareClusters(
 ): Promise<Comparison> {
   const hash = createHash('sha256');
   const length = Buffer.alloc(8);
-  const queues = new Map<string, Place[]>();
+  const queues = new TextMap<Place[]>();
   const result = {
     keys: 0,
     differences: 0,

@@ -1,4 +1,4 @@
-import { binaryString, IntegerMap } from '@muster/base';
+import { binaryString, IntegerMap, TextMap } from '@muster/base';
 import type { KeyValue } from '@muster/kv';
 import { idText } from '../print/cluster-views.ts';
 import { type Change, creations, isSame, keyText } from './change.ts';
@@ -21,7 +21,7 @@ export class ImportWriter {
   readonly #warn: (text: string) => void;
   readonly #steps: Pipeline<Step>;
   /** Keys that the source has created anew while the destination has them under an ended lease, with that lease. */
-  readonly #waiting = new Map<string, bigint>();
+  readonly #waiting = new TextMap<bigint>();
 
   constructor(target: ImportTarget, leases: ImportedLeases, marker: Marker, warn: (text: string) => void) {
     this.marker = marker;
@@ -81,9 +81,10 @@ export class ImportWriter {
     if (!this.hasKeysToRestore) return;
     await this.#leases.findLost();
     const { lost } = this.#leases;
-    const freed = new Set(this.#freedKeys());
+    const freed = new TextMap<true>();
+    for (const key of this.#freedKeys()) freed.set(key, true);
     this.#leases.lost = new IntegerMap();
-    for (const key of freed) this.#waiting.delete(key);
+    for (const [key] of freed) this.#waiting.delete(key);
     const kvs: KeyValue[] = [];
     for await (const kv of copiedKeys())
       if (lost.has(kv.lease) || freed.has(binaryString(kv.key))) kvs.push(kv);

@@ -15,6 +15,7 @@ import { createServices, type OwnServices, type Services } from './services.ts';
 import { type ConnectionStatus, type Logger, type Off, SILENT_LOGGER } from './status.ts';
 import type { Transport } from './transport.ts';
 import { CONSOLE, Waits } from './waits.ts';
+import type { KeyMapClass } from './watch-session.ts';
 import { KvWatch, type Watch, type WatchOptions, type WatchSelector } from './watcher.ts';
 
 export type ConnectOptions = {
@@ -77,6 +78,7 @@ type Platform = {
   /** Supplies endpoints if the application gives none. It is called again when they fail. */
   readonly defaultEndpoints: () => string;
   readonly explain: Explain;
+  readonly keyMap?: KeyMapClass;
   /** Reorders the endpoints, so that clients spread over the members. Without it, the first endpoint is preferred. */
   readonly shuffle?: (urls: string[]) => string[];
   /** Lets the platform pause and wake the connection, and make calls of its own. The returned function runs on close. */
@@ -84,7 +86,7 @@ type Platform = {
 };
 
 export function createClient(options: ConnectOptions, platform: Platform): OwnClient {
-  const { clock, prng, transport, randomId } = platform;
+  const { clock, prng, transport } = platform;
   const logger = options.logger ?? SILENT_LOGGER;
   const { namespace } = options;
   const { endpoints, caller, loginCaller, connection } = createChannels(options, platform);
@@ -94,15 +96,13 @@ export function createClient(options: ConnectOptions, platform: Platform): OwnCl
   const closers = new Set<() => Promise<void>>();
   const unsupervise = platform.supervise?.(connection, caller);
   const shared = {
+    ...platform,
     caller,
     connection,
     keeper,
-    clock,
-    prng,
     logger,
     warnings: options.logger,
     namespace,
-    randomId,
     closers,
     waits,
   };
@@ -126,7 +126,7 @@ export function createClient(options: ConnectOptions, platform: Platform): OwnCl
     services: createServices(shared),
     watch: (selector, watchOptions = {}) => {
       open();
-      const watch = new KvWatch(selector, watchOptions, { connection, clock });
+      const watch = new KvWatch(selector, watchOptions, shared);
       waits.follow(`watch(${JSON.stringify(selector)})`, watch.ready);
       return watch;
     },

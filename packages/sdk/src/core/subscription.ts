@@ -4,7 +4,13 @@ import type { Attachment, Connection, NamedFrame, Subscriber, Verdict } from './
 import type { Position } from './cursor.ts';
 import { closedError, type MusterError } from './errors.ts';
 import { WATCH_CREDIT } from './limits.ts';
-import { type SessionBatch, type SessionStatus, WatchSession, type WireShape } from './watch-session.ts';
+import {
+  type KeyMapClass,
+  type SessionBatch,
+  type SessionStatus,
+  WatchSession,
+  type WireShape,
+} from './watch-session.ts';
 
 type SubscriptionHandlers<I> = {
   /** Receives a complete batch. The handler must pass it to `consumed` when it is done. */
@@ -18,6 +24,7 @@ type SubscriptionHandlers<I> = {
 type SubscriptionOptions<I, E> = {
   readonly connection: Connection;
   readonly clock: Clock;
+  readonly keyMap?: KeyMapClass | undefined;
   readonly selection: WatchSelection;
   readonly shape: WireShape<I, E>;
   readonly from?: Position | undefined;

@@ -1,4 +1,4 @@
-import { assert } from '@muster/base';
+import { assert, type TextMap } from '@muster/base';
 import type {
   ClientFrame,
   GapReason,
@@ -91,7 +91,7 @@ type Phase<I> =
       readonly epoch: string;
       /** This is `undefined` until the first chunk arrives. */
       rev: number | undefined;
-      readonly items: Map<string, I>;
+      readonly items: KeyMap<I>;
     }
   | {
       readonly kind: 'live';
@@ -106,7 +106,13 @@ type Phase<I> =
 
 type Known<I> = { readonly modRevision: number; readonly item: I | undefined };
 
+type KeyMap<V> = Map<string, V> | TextMap<V>;
+/** Node passes `TextMap`, because whoever writes under a watched prefix chooses the keys. Pages save its size. */
+export type KeyMapClass = new <V>() => KeyMap<V>;
+
 type WatchSessionOptions<I, E> = {
+  /** Default: `Map`. */
+  readonly keyMap?: KeyMapClass | undefined;
   readonly selection: WatchSelection;
   readonly shape: WireShape<I, E>;
   readonly from?: Position | undefined;
@@ -137,7 +143,7 @@ type WatchSessionOptions<I, E> = {
  */
 export class WatchSession<I, E> {
   readonly #options: WatchSessionOptions<I, E>;
-  readonly #known = new Map<string, Known<I>>();
+  readonly #known: KeyMap<Known<I>>;
   #phase: Phase<I> = { kind: 'detached' };
   #received: Position | undefined;
   /** The server reported that `received` belongs to another store. Behind a gateway to etcd, the epochs can match even so. */
@@ -152,6 +158,7 @@ export class WatchSession<I, E> {
 
   constructor(options: WatchSessionOptions<I, E>) {
     this.#options = options;
+    this.#known = new ((options.keyMap ?? Map) as KeyMapClass)();
     this.#received = options.from;
   }
 
@@ -297,7 +304,13 @@ export class WatchSession<I, E> {
   }
 
   #expectSnapshot({ id, epoch }: Attached<I>): SessionOutput<I>[] {
-    this.#phase = { kind: 'snapshot', id, epoch, rev: undefined, items: new Map() };
+    this.#phase = {
+      kind: 'snapshot',
+      id,
+      epoch,
+      rev: undefined,
+      items: new (this.#known.constructor as KeyMapClass)(),
+    };
     return STATUS;
   }
 
@@ -324,7 +337,7 @@ export class WatchSession<I, E> {
   }
 
   /** Replaces the known items with `items`, and returns the minimal list of changes. */
-  #diff(items: ReadonlyMap<string, I>, sameStore: boolean): SessionChange<I>[] {
+  #diff(items: KeyMap<I>, sameStore: boolean): SessionChange<I>[] {
     const { shape } = this.#options;
     const changes: SessionChange<I>[] = [];
     const cause: Cause = this.#everSynced ? 'repair' : 'snapshot';

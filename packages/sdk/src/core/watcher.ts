@@ -8,7 +8,7 @@ import { abortedError, closedError, MusterError } from './errors.ts';
 import { KV_SHAPE } from './kv-shape.ts';
 import { checkOptions } from './options.ts';
 import { Subscription } from './subscription.ts';
-import type { SessionBatch, SessionChange, SessionStatus } from './watch-session.ts';
+import type { KeyMapClass, SessionBatch, SessionChange, SessionStatus } from './watch-session.ts';
 
 /** Selects one key, a prefix or a half-open range. A plain string is a prefix. */
 export type WatchSelector =
@@ -85,7 +85,11 @@ export interface Watch<T> extends AsyncIterable<Change<T>>, AsyncDisposable {
 /** `revision` is the batch's original revision, because a later bookmark may advance `at`. */
 type WaitingBatch = SessionBatch<KvItem> & { readonly revision: number };
 
-type Parts = { readonly connection: Connection; readonly clock: Clock };
+type Parts = {
+  readonly connection: Connection;
+  readonly clock: Clock;
+  readonly keyMap?: KeyMapClass | undefined;
+};
 
 export class KvWatch<T> implements Watch<T> {
   readonly #subscription: Subscription<KvItem, KvEvent>;

@@ -1,4 +1,4 @@
-import { utf8Text } from '@muster/base';
+import { TextMap, utf8Text } from '@muster/base';
 import type { KeyPage } from '@muster/contract';
 import { type CallOptions, jsonOf, type RestCaller } from '../core/caller.ts';
 import { type RawValue, rawCodec } from '../core/codec.ts';
@@ -20,7 +20,7 @@ export type Contender = {
 };
 
 /** The keys that currently exist. */
-type Present = ReadonlyMap<string, Entry<RawValue>>;
+type Present = TextMap<Entry<RawValue>>;
 
 /**
  * Reads and writes the keys of locks. The layout is that of etcd's locks and elections, so the two exclude each other:
@@ -79,7 +79,8 @@ export class LockRegistry {
     const { places = 0, leaseId: lease, value } = contender;
     const prefix = placesOf(contender);
     const { results } = await this.#kv.txn({ then: [{ get: { prefix } }] }, options);
-    const taken = new Set(results[0]?.get?.items.map((entry) => entry.key));
+    const taken = new TextMap<true>();
+    for (const { key } of results[0]?.get?.items ?? []) taken.set(key, true);
     const place = freePlace(contender, taken);
     if (place === places) return undefined;
     const key = prefix + place;
@@ -117,7 +118,7 @@ export class LockRegistry {
   }
 
   untilPlace(contender: Contender, signal: AbortSignal): Promise<void> {
-    const isFree = (present: Present) => freePlace(contender, new Set(present.keys())) !== contender.places;
+    const isFree = (present: Present) => freePlace(contender, present) !== contender.places;
     return this.#until({ prefix: placesOf(contender) }, isFree, signal);
   }
 
@@ -145,7 +146,7 @@ export class LockRegistry {
     isOver: (present: Present) => boolean,
     signal?: AbortSignal,
   ): Promise<void> {
-    const present = new Map<string, Entry<RawValue>>();
+    const present = new TextMap<Entry<RawValue>>();
     let isWhole = false;
     await this.#watchers.during(selector, { codec: rawCodec, ...(signal && { signal }) }, async (watch) => {
       for await (const { changes } of watch.batches()) {
@@ -217,7 +218,7 @@ const PLACES = '/places/';
 const placesOf = ({ name }: Pick<Contender, 'name'>) => name + PLACES;
 
 /** Returns the first free place, or `places` if all are taken. */
-function freePlace(contender: Contender, taken: ReadonlySet<string>): number {
+function freePlace(contender: Contender, taken: TextMap<unknown>): number {
   const { places = 0 } = contender;
   let place = 0;
   while (place < places && taken.has(placesOf(contender) + place)) place++;

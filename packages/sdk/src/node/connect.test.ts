@@ -5,6 +5,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { HASHED_CHARS_MAX, utf8 } from '@muster/base';
 import { temporaryDirectory } from '../../../../test/support/at-exit.ts';
 import { serveV1 } from '../../../gateway/test/v1-harness.ts';
 import { connect } from './connect.ts';
@@ -174,4 +175,27 @@ test('a call whose `await` was forgotten says which, and the line that made it',
   ]);
   await muster.close();
   await checks;
+});
+
+test('a watch does not put keys that are too long to be hashed into a Map', async (t) => {
+  const server = await serveV1();
+  t.after(() => server.stop());
+  await using muster = connect({ endpoints: `127.0.0.1:${server.port}` });
+  const [first, second] = ['1', '2'].map((last) => `k${last.padStart(HASHED_CHARS_MAX, 'a')}`) as [
+    string,
+    string,
+  ];
+  await server.api.put({ key: utf8(first), value: utf8('a') });
+  const seen: string[] = [];
+  const set = t.mock.method(Map.prototype, 'set');
+  for await (const change of muster.watch({ prefix: 'k' }, { previous: true })) {
+    if (change.type === 'synced') await server.api.put({ key: utf8(second), value: utf8('b') });
+    else if (change.type === 'put') seen.push(change.entry.key);
+    if (seen.length === 2) break;
+  }
+  set.mock.restore();
+  assert.ok(seen[0] === first && seen[1] === second);
+  assert.ok(
+    !set.mock.calls.some(({ arguments: [key] }) => typeof key === 'string' && key.length > HASHED_CHARS_MAX),
+  );
 });

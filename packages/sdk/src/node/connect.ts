@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { basename } from 'node:path';
-import { Prng } from '@muster/base';
+import { Prng, TextMap } from '@muster/base';
 import type { RestCaller } from '../core/caller.ts';
 import { type ConnectOptions as CommonOptions, checkConnectOptions, createClient } from '../core/client.ts';
 import { MusterError } from '../core/errors.ts';
@@ -62,6 +62,7 @@ export function connect(options: ConnectOptions = {}): Client {
         transport: createUndiciTransport(options.tls ?? tlsOf(env), registry?.refusal),
         shuffle: (urls) => prng.shuffle(urls),
         explain: explainFailure,
+        keyMap: TextMap,
         defaultEndpoints: registry?.members ?? (() => ''),
         supervise: (_connection, caller) => {
           supervise(caller);
