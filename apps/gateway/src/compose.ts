@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { clientPolicyOf } from '@muster/daemon/flags';
 import { createRuntime, openFrontend } from '@muster/daemon/frontend';
 import type { Logger } from '@muster/daemon/logger';
+import { logLoweredLimits } from '@muster/daemon/lowered-limits';
 import {
   createMetrics,
   DEFAULT_LIMITS,
@@ -12,7 +13,7 @@ import {
 import { createConcurrency } from '@muster/kv';
 import { ClientPort, TlsIdentity } from '@muster/port';
 import { type FlagValues, misused } from './flags.ts';
-import { Upstream } from './upstream.ts';
+import { COUNTS, Upstream } from './upstream.ts';
 
 /** The time for clients to connect elsewhere. Each client adds a millisecond, so that they do not all come at once. */
 const DRAIN_MIN_MS = 500;
@@ -27,6 +28,7 @@ type RunningGateway = {
 export async function startGateway(values: FlagValues, log: Logger): Promise<RunningGateway> {
   const urls = values['listen-urls'];
   const limits = limitsOf(values);
+  logLoweredLimits(log, limits, { watches: COUNTS.watches, tokensWithStreams: COUNTS.streamGroups });
   const runtime = createRuntime(clientPolicyOf(values, urls), log, createMetrics({ member: false }));
   const { clock, metrics, budget } = runtime;
   const upstream = new Upstream(values, clock, log);

@@ -5,8 +5,15 @@ import type { Clock, Timer } from '@muster/base';
 import type { Logger } from '@muster/daemon/logger';
 import { asksForRights, turnsAtMember, type VersionInfo } from '@muster/gateway';
 import { tlsReason } from '@muster/port';
+import { fitHeap, fitHeapSteeply } from '@muster/port/heap';
 import { StartRefused } from '@muster/port/start-refused';
-import { type ClientTls, type ConnectOptions, connectEtcd, type RemoteEtcd } from '@muster/wire';
+import {
+  CLIENT_LIMITS,
+  type ClientTls,
+  type ConnectOptions,
+  connectEtcd,
+  type RemoteEtcd,
+} from '@muster/wire';
 import { type FlagValues, misused } from './flags.ts';
 
 /** The interval between status requests to the cluster. */
@@ -15,6 +22,12 @@ const LOOK_TIMEOUT_MS = 3_000;
 const PROBE_TIMEOUT_MS = 1_000;
 /** The version that is reported until the cluster has responded. */
 const UNKNOWN = '0.0.0';
+
+/** How many watches, and how many tokens with streams, fit this process's heap. These limits have no flags. */
+export const COUNTS = {
+  watches: fitHeapSteeply(CLIENT_LIMITS.watches),
+  streamGroups: fitHeap(CLIENT_LIMITS.streamGroups),
+};
 
 export class Upstream {
   readonly remote: RemoteEtcd;
@@ -36,7 +49,7 @@ export class Upstream {
     this.#pems = pemsOf(values);
     const options = { ...connectOptions(values, this.#pems), clock, log, turns: () => turnsAtMember(clock) };
     try {
-      this.remote = connectEtcd(options);
+      this.remote = connectEtcd({ ...options, counts: COUNTS });
     } catch (error) {
       throw new StartRefused((error as Error).message, { exitCode: error instanceof TypeError ? 2 : 1 });
     }

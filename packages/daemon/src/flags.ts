@@ -1,5 +1,12 @@
 /** Flag parsers, and the flags that both programs have. Error messages follow etcd and Go's flag package. */
-import { defaultClientBytes, isRedisUrl, listensOnLoopback, normalOrigin } from '@muster/gateway';
+import {
+  DEFAULT_LIMITS,
+  defaultClientBytes,
+  isRedisUrl,
+  listensOnLoopback,
+  normalOrigin,
+} from '@muster/gateway';
+import { fitHeap } from '@muster/port/heap';
 
 /** A flag's value is invalid. The message is the part after `invalid value "x" for flag -y: `. */
 export class BadValue extends Error {
@@ -115,6 +122,10 @@ export const flag = <T>(parse: Parser<T>, fallback: string, help: string): Flag<
   help,
 });
 
+/** A limit on things that clients hold open. Its default follows the heap, but a given value is taken as it is. */
+const countFlag = (usual: number, help: string): Flag<number> =>
+  flag(parsePositive, String(fitHeap(usual)), `${help} The default is lower with a heap under 2 GiB.`);
+
 export const CLIENT_FLAGS = {
   cors: flag(
     parseOrigins,
@@ -129,15 +140,18 @@ export const CLIENT_FLAGS = {
       "accepts just IP addresses, localhost and the members' names.",
   ),
   'allowed-origins': flag(parseOrigins, '', 'More origins, in addition to --cors.'),
-  'max-connections': flag(parsePositive, '20000', 'Open client connections; fewer if ulimit -n is lower.'),
+  'max-connections': countFlag(
+    DEFAULT_LIMITS.connections,
+    'Open client connections; fewer if ulimit -n is lower.',
+  ),
   'rate-limit': flag(
     parseUnsigned,
     '200000',
     'Requests per second per address, token or user. 0 is no limit.',
   ),
   'redis-url': flag(parseRedisUrl, '', 'redis://[user:password@]host:port, to share the rate limit.'),
-  'max-sockets': flag(parsePositive, '10000', 'Open WebSockets.'),
-  'max-streams': flag(parsePositive, '10000', 'Open event streams and long polls, together.'),
+  'max-sockets': countFlag(DEFAULT_LIMITS.sockets, 'Open WebSockets.'),
+  'max-streams': countFlag(DEFAULT_LIMITS.streams, 'Open event streams and long polls, together.'),
   'max-client-bytes': flag(
     parseUnsigned,
     '0',

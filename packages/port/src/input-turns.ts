@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { type BudgetShare, type ByteBudget, type Clock, LoopTurns } from '@muster/base';
+import { fitHeap } from './heap.ts';
 import { chargeUnread, chargeUnsent } from './queue-charges.ts';
 
 /** The size of the first piece that a reader gets. Most requests fit in it. */
@@ -13,7 +14,7 @@ const REQUEST_BYTES = 8192;
 /** The events that make the reader clean up after a connection. */
 const ENDINGS: ReadonlySet<string | symbol> = new Set(['end', 'error', 'close']);
 /** Beyond this many waiting connections, the next is cleaned up at once, because a closed one counts against no limit. */
-const GONE_MAX = 20_000;
+const GONE_MAX = fitHeap(20_000);
 
 /**
  * The queue that a connection's input joins. Handshakes have their own, so that they do not delay the requests of their

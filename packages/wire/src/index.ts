@@ -1,4 +1,5 @@
 export { NodeClock } from '@muster/port/clock';
+export { CLIENT_LIMITS } from './client/limits.ts';
 export type { ClientCredentials, ClientLog, ClientTls, ConnectOptions } from './client/options.ts';
 export { connectEtcd, type RemoteEtcd } from './client/remote-etcd.ts';
 export { ENVELOPE_BYTES, GRPC_LIMITS, type GrpcLimits } from './grpc/grpc-limits.ts';

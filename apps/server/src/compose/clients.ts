@@ -8,6 +8,7 @@ import { ENVELOPE_BYTES, GrpcServer } from '@muster/wire/server';
 import { dashboardDirOf } from '../config/config.ts';
 import { ETCD_CLUSTER_VERSION, ETCD_STORAGE_VERSION, ETCD_VERSION } from '../version.ts';
 import { ClientPorts } from './client-ports.ts';
+import { COUNTS } from './counts.ts';
 import type { OpenMember } from './member.ts';
 import { askOthers } from './other-gateways.ts';
 import type { Startup } from './startup.ts';
@@ -58,6 +59,7 @@ export async function serveClients(
     limits: {
       messageBytes: config.maxRequestBytes + ENVELOPE_BYTES,
       txnItems: txnItemsMax(config.maxTxnOps),
+      calls: COUNTS.grpcCalls,
       concurrentStreams: config.grpc.maxConcurrentStreams,
       keepAliveMinMs: config.grpc.keepAliveMinMs,
       keepAlivePingMs: config.grpc.keepAliveIntervalMs,

@@ -11,6 +11,7 @@ import { openAuthPorts } from '../auth/auth-ports.ts';
 import { checkEnvironment } from '../bootstrap/environment.ts';
 import { OBSERVED } from '../monitoring/member-metrics.ts';
 import { ETCD_STORAGE_VERSION, ETCD_VERSION, MUSTER_VERSION } from '../version.ts';
+import { COUNTS } from './counts.ts';
 import type { MemberData } from './data.ts';
 import type { Startup } from './startup.ts';
 
@@ -76,7 +77,9 @@ function createMember(
     watchProgressMs: config.watchProgressMs,
     slowApplyMs: config.slowApplyMs,
     observe: (what, value) => metrics.observe(OBSERVED[what], value),
+    watchLimits: { watchers: COUNTS.watches },
     limits: {
+      pendingReadsMax: COUNTS.waitingReads,
       requestBytesMax: config.maxRequestBytes,
       proposalBatchBytesMax: Math.max(PROPOSAL_BATCH_BYTES, config.maxRequestBytes),
       txnOpsMax: config.maxTxnOps,

@@ -2,6 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { idText } from '@muster/base';
 import { createRuntime } from '@muster/daemon/frontend';
+import { logLoweredLimits } from '@muster/daemon/lowered-limits';
 import { createMetrics, type V1 } from '@muster/gateway';
 import { NodeClock } from '@muster/port/clock';
 import { addMemberMetrics } from '../monitoring/member-metrics.ts';
@@ -10,6 +11,7 @@ import { StallMonitor } from '../monitoring/stall-monitor.ts';
 import { MUSTER_VERSION } from '../version.ts';
 import { AutoCompactor } from './auto-compactor.ts';
 import { serveClients } from './clients.ts';
+import { COUNTS } from './counts.ts';
 import { openData } from './data.ts';
 import { openMember } from './member.ts';
 import { untilServing } from './ready.ts';
@@ -95,6 +97,7 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
     },
   });
   const startup = { ...options, undo, runtime: createRuntime(config, logger, metrics) };
+  logLoweredLimits(logger, config.gateway, COUNTS);
   const data = await openData(startup);
   let v1: V1 | undefined;
   // Only a store that is founded now can have had no callers. Those of any other cannot return until it serves.

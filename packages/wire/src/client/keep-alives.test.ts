@@ -15,7 +15,10 @@ test("streams that are open for many tokens do not fail another token's renewal"
   };
   const attempt = (_: boolean, options: CallOptions, call: (...args: unknown[]) => unknown) =>
     call(channel, options);
-  const keepAlives = new KeepAlives({ clock: new ManualClock(), attempt } as never);
-  for (let i = 0; i < CLIENT_LIMITS.streamGroups; i++) void keepAlives.renew(1n, { token: `${i}` });
-  assert.equal((await keepAlives.renew(1n, { token: 'another' })).ttlSeconds, 7);
+  for (const counts of [undefined, { watches: 1, streamGroups: 3 }]) {
+    const keepAlives = new KeepAlives({ clock: new ManualClock(), attempt } as never, counts);
+    for (let i = 0; i < (counts ?? CLIENT_LIMITS).streamGroups; i++)
+      void keepAlives.renew(1n, { token: `${i}` });
+    assert.equal((await keepAlives.renew(1n, { token: 'another' })).ttlSeconds, 7);
+  }
 });

@@ -6,7 +6,7 @@ import type { CallOptions, WithHeader } from '@muster/kv';
 import type { CallSender } from './call-sender.ts';
 import type { EndpointChannel, Sending } from './channel.ts';
 import { CallFailure, failureOf } from './failure.ts';
-import { CLIENT_LIMITS } from './limits.ts';
+import { CLIENT_LIMITS, type ClientCounts } from './limits.ts';
 
 type Renewal = WithHeader<{ readonly id: bigint; readonly ttlSeconds: number }>;
 type Call = ClientDuplexStream<{ readonly id: bigint }, Renewal>;
@@ -15,9 +15,11 @@ type Call = ClientDuplexStream<{ readonly id: bigint }, Renewal>;
 export class KeepAlives {
   readonly #sender: CallSender;
   readonly #streams = new Map<string, KeepAliveStream>();
+  readonly #streamsMax: number;
 
-  constructor(sender: CallSender) {
+  constructor(sender: CallSender, counts: ClientCounts = CLIENT_LIMITS) {
     this.#sender = sender;
+    this.#streamsMax = counts.streamGroups;
   }
 
   /** Renews a lease once. The response for an unknown lease has `ttlSeconds` 0. */
@@ -54,7 +56,7 @@ export class KeepAlives {
     const key = `${channel.endpoint.url} ${requireLeader} ${token ?? ''}`;
     const open = this.#streams.get(key);
     if (open) return open;
-    if (this.#streams.size >= CLIENT_LIMITS.streamGroups) return undefined;
+    if (this.#streams.size >= this.#streamsMax) return undefined;
     const call = channel.duplex(METHODS.leaseKeepAlive, { token, requireLeader });
     const stream = new KeepAliveStream(call, this.#sender.clock, () => this.#streams.delete(key));
     this.#streams.set(key, stream);

@@ -67,3 +67,6 @@ export const CLIENT_LIMITS = {
   /** The most credentials that can have streams open at the same time. */
   streamGroups: 10_000,
 } as const;
+
+/** The limits that a program can lower to fit its memory. */
+export type ClientCounts = Readonly<Record<'watches' | 'streamGroups', number>>;

@@ -1,5 +1,6 @@
 import type { Clock, Prng } from '@muster/base';
 import type { CallTurns } from './channel.ts';
+import type { ClientCounts } from './limits.ts';
 
 /** Certificates and keys are in PEM format. */
 export type ClientTls = {
@@ -54,6 +55,8 @@ export type ConnectOptions = {
   readonly onForeignEndpoint?: (text: string) => void;
   /** Creates the turns of one connection, for a client that serves many callers. By default no call waits. */
   readonly turns?: () => CallTurns;
+  /** The most watches, and the most credentials that have streams open. Default: those of `CLIENT_LIMITS`. */
+  readonly counts?: ClientCounts;
   readonly clock?: Clock;
   readonly prng?: Prng;
   readonly log?: ClientLog;

@@ -175,7 +175,7 @@ class RemoteCluster implements RemoteEtcd {
   }
 
   #access(allows: (channel: EndpointChannel) => boolean): Access {
-    const { log, balance, dialTimeoutMs = CLIENT_LIMITS.dialTimeoutMs } = this.#options;
+    const { balance, counts, dialTimeoutMs = CLIENT_LIMITS.dialTimeoutMs } = this.#options;
     const balancer = new Balancer(this.#clock, dialTimeoutMs, balance === 'sticky', allows);
     const sender = new CallSender(
       balancer,
@@ -183,8 +183,8 @@ class RemoteCluster implements RemoteEtcd {
       this.#clock,
       this.#prng,
     );
-    const watches = new WatchClient(sender, log, this.#options.watchesAwaitMembers ?? false);
-    const keepAlives = new KeepAlives(sender);
+    const watches = new WatchClient(sender, this.#options);
+    const keepAlives = new KeepAlives(sender, counts);
     return {
       balancer,
       sender,

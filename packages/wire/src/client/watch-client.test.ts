@@ -8,11 +8,15 @@ import type { WatchRequest } from '@muster/kv';
 import { DEFAULT_WATCH_LIMITS } from '../../../kv/src/watch-limits.ts';
 import type { EndpointChannel } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
+import type { ConnectOptions } from './options.ts';
 import { SharedWatchStream } from './shared-watch-stream.ts';
 import { WatchClient } from './watch-client.ts';
 
 /** A client whose server answers only through `streams`. `ends` collects the reasons of the watches that have ended. */
-function silentClient(turns = new FairTurns(Number.POSITIVE_INFINITY), awaitsMembers = false) {
+function silentClient(
+  turns = new FairTurns(Number.POSITIVE_INFINITY),
+  options: Partial<ConnectOptions> = {},
+) {
   const clock = new ManualClock();
   const streams: (EventEmitter & { readonly sent: WatchStreamRequest[] })[] = [];
   const duplex = () => {
@@ -30,7 +34,7 @@ function silentClient(turns = new FairTurns(Number.POSITIVE_INFINITY), awaitsMem
     balancer: { ready: () => channel },
     tokens: { of: () => undefined, renewable: () => false },
   };
-  const client = new WatchClient(sender as never, undefined, awaitsMembers);
+  const client = new WatchClient(sender as never, options);
   const ends: string[] = [];
   const key = utf8('k');
   const watch = (address: string, token?: string, request: WatchRequest = { key }) =>
@@ -80,6 +84,14 @@ test('one address cannot take all streams by watching with many tokens', () => {
   for (const handle of handles) handle.cancel();
   watch('10.0.0.1', 'again');
   assert.equal(refusals(), 0);
+});
+
+test('a program can lower the limits on watches and on their tokens', () => {
+  const { watch, refusals } = silentClient(undefined, { counts: { watches: 100, streamGroups: 10 } });
+  for (let i = 0; i < 10; i++) watch('10.0.0.1', `${i}`);
+  assert.equal(refusals(), 1);
+  for (let i = 9; i < 100; i++) watch('10.0.0.1', '0');
+  assert.equal(refusals(), 10);
 });
 
 test("a member that evicts the stream of one address's long ranges ends no watch of another", async () => {
@@ -149,7 +161,7 @@ test('a stream keeps its turn until its token has proved valid or the stream is 
 
 /** Starts a watch that requires a lasting leader. `failFor` fails each of its streams for at least that long. */
 function lastingWatch(awaitsMembers: boolean) {
-  const { client, streams, clock } = silentClient(undefined, awaitsMembers);
+  const { client, streams, clock } = silentClient(undefined, { watchesAwaitMembers: awaitsMembers });
   const ends: string[] = [];
   client.watch(
     { key: utf8('k') },

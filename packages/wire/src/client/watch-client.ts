@@ -15,7 +15,7 @@ import type { EndpointChannel, Sending } from './channel.ts';
 import { CrowdedRanges } from './crowded-ranges.ts';
 import { CallFailure } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
-import type { ClientLog } from './options.ts';
+import type { ClientLog, ConnectOptions } from './options.ts';
 import { ReadTurns } from './read-turns.ts';
 import { RemoteWatch, type WatchOwner } from './remote-watch.ts';
 import { SharedWatchStream } from './shared-watch-stream.ts';
@@ -32,14 +32,17 @@ export class WatchClient {
   readonly #crowded: CrowdedRanges;
   readonly #budget = new ByteBudget(CLIENT_LIMITS.heldBytesTotal);
   /** A group counts against the address of its first watch. */
-  readonly #groupShares = new Shares(CLIENT_LIMITS.streamGroups);
-  readonly #watchShares = new Shares(CLIENT_LIMITS.watches);
+  readonly #groupShares: Shares;
+  readonly #watchShares: Shares;
   readonly #awaitsMembers: boolean;
   #unshared = 0;
 
-  constructor(sender: CallSender, log: ClientLog | undefined, awaitsMembers: boolean) {
-    this.#awaitsMembers = awaitsMembers;
+  constructor(sender: CallSender, options: Pick<ConnectOptions, 'log' | 'counts' | 'watchesAwaitMembers'>) {
+    const { log, counts = CLIENT_LIMITS, watchesAwaitMembers = false } = options;
+    this.#awaitsMembers = watchesAwaitMembers;
     this.#sender = sender;
+    this.#groupShares = new Shares(counts.streamGroups);
+    this.#watchShares = new Shares(counts.watches);
     this.#turns = new ReadTurns(sender.clock);
     this.#crowded = new CrowdedRanges(sender.clock);
     this.#log = log;

@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type GatewayLimits, gatewayLimits } from '@muster/gateway';
+import { logLoweredLimits } from './lowered-limits.ts';
+
+function logged(limits: Partial<GatewayLimits>, mib: number): unknown[] {
+  const lines: unknown[] = [];
+  logLoweredLimits(
+    { info: (fields: unknown) => void lines.push(fields) },
+    gatewayLimits(limits),
+    { watches: 7 },
+    mib,
+  );
+  return lines;
+}
+
+test('one line names the limits that a small heap has lowered, but none that the operator has chosen', () => {
+  assert.deepEqual(logged({ connections: 2500, sockets: 10_000, streams: 5 }, 256), [
+    { heapMib: 256, lowered: { 'max-connections': 2500, watches: 7 } },
+  ]);
+});
+
+test('nothing is logged with a heap of 2 GiB', () => {
+  assert.deepEqual(logged({}, 2048), []);
+});
