@@ -99,6 +99,7 @@ describe('the client port', () => {
     await withPort(async (_, number) => {
       for (const [headers, status] of [
         ['Host: a\r\nExpect: more', 417],
+        ['Host: a\r\nTransfer-Encoding: gzip, chunked', 501],
         ['X: y', 400],
       ]) {
         const socket = await dial(number);
@@ -107,7 +108,7 @@ describe('the client port', () => {
         assert.match(await answer(socket), new RegExp(`^HTTP/1.1 ${status} `));
       }
     }, endless);
-    assert.deepEqual(served, ['/before', '/before']);
+    assert.deepEqual(served, ['/before', '/before', '/before']);
   });
 
   it('closes a connection whose client stops in the middle of its first words', async (t) => {

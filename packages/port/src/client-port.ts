@@ -199,6 +199,8 @@ export class ClientPort {
       const { socket } = req;
       if (req.httpVersion === '1.1' && req.headers.host === undefined)
         return refuseBadRequest(NO_HOST, socket);
+      if (!CHUNKED.test(req.headers['transfer-encoding'] ?? 'chunked'))
+        return refuseBadRequest(BAD_CODING, socket);
       // A request behind a refused one would get no response. Counting it bounds how many more are read.
       if (socket.writableEnded) return inputs.begin(socket);
       const place = places.of(socket);
@@ -381,6 +383,7 @@ const STATUS_OF: Readonly<Record<string, string>> = {
   HPE_HEADER_OVERFLOW: '431 Request Header Fields Too Large',
   ERR_HTTP_REQUEST_TIMEOUT: '408 Request Timeout',
   BAD_EXPECT: '417 Expectation Failed',
+  BAD_CODING: '501 Not Implemented',
 };
 
 type ClientError = Partial<NodeJS.ErrnoException> & {
@@ -394,6 +397,10 @@ type ClientError = Partial<NodeJS.ErrnoException> & {
  */
 const NO_HOST: ClientError = { reason: 'a request of HTTP/1.1 needs a Host header' };
 const BAD_EXPECT: ClientError = { code: 'BAD_EXPECT', reason: 'Expect can only be 100-continue' };
+
+/** Node accepts other codings before this one but does not remove them, so the encoded bytes would be stored. */
+const CHUNKED = /^chunked$/i;
+const BAD_CODING: ClientError = { code: 'BAD_CODING', reason: 'Transfer-Encoding can only be chunked' };
 
 function refuseBadRequest(error: ClientError, socket: Duplex): void {
   // A client that does not speak HTTP would not understand a response. etcd just closes too.
