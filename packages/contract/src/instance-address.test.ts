@@ -28,3 +28,12 @@ test('a stored document cannot give its readers names, zones or tags that are to
   assert.equal(decoded({ metadata: { [long]: 'a' } }), undefined);
   assert.deepEqual(decoded({ zone: long, version: long, tags: [long, 'a'] }), decoded({ tags: ['a'] }));
 });
+
+test('an instance whose stored status, health or weight cannot be understood is down', () => {
+  const statusOf = (members: object) =>
+    decodeStored(utf8(JSON.stringify({ url: 'http://a', ...members })))?.status;
+  for (const members of [{ status: 'DOWN' }, { health: 'CRITICAL' }, { weight: '0' }, { weight: -1 }])
+    assert.equal(statusOf(members), 'down', JSON.stringify(members));
+  for (const members of [{}, { status: null, health: null, weight: null }, { health: 'warning', weight: 0 }])
+    assert.equal(statusOf(members), 'up', JSON.stringify(members));
+});

@@ -154,6 +154,11 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
   ]);
   // Nobody can call an instance whose URL is invalid, unless the URL is dropped and its address serves instead.
   const isUncallable = Boolean(from.url) && !(isPlace(url) ? isInstanceUrl(url) : isPlace(address));
+  const own = mutable(from);
+  const health = INSTANCE_HEALTHS.find((h) => h === from.health);
+  // Each of these can keep calls away, which a writer of `DOWN` or `"0"` has probably meant.
+  const isMisstated =
+    isLost(from.status, own.status) || isLost(from.weight, own.weight) || isLost(from.health, health);
   return {
     ...said,
     ...(isPlace(url) ? { url } : {}),
@@ -162,12 +167,14 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
     ...(Number.isInteger(ttl) ? { ttl: ttl as number } : {}),
     ...(isWithin(load, 0, Number.MAX_VALUE) ? { load } : {}),
     ...(isObject(from.metadata) ? { metadata: textMembers(from.metadata) } : {}),
-    ...mutable(from),
-    status: isUncallable ? 'down' : (statusOf(from.status) ?? 'up'),
-    health: INSTANCE_HEALTHS.find((h) => h === from.health) ?? 'unknown',
+    ...own,
+    status: isUncallable || isMisstated ? 'down' : (own.status ?? 'up'),
+    health: health ?? 'unknown',
     ...(isObject(override) ? { override: mutable(override) } : {}),
   };
 }
+
+const isLost = (stored: unknown, understood: unknown): boolean => (stored ?? undefined) !== understood;
 
 function isPlace(text: string | undefined): text is string {
   return text !== undefined && text.length <= PLACE_CHARS_MAX && isHarmless(text);

@@ -598,7 +598,7 @@ test('whatever another client wrote under the prefix is shown or left out, never
   assert.equal(b?.malformed, true);
   assert.deepEqual(
     [c?.tags, c?.metadata, c?.status, c?.weight, c?.port],
-    [['x'], { b: 'c' }, 'up', 1, undefined],
+    [['x'], { b: 'c' }, 'down', 1, undefined],
   );
   assert.deepEqual([d?.weight, d?.load, d?.port, d?.url], [1, undefined, undefined, undefined]);
   assert.equal((await ask(at('a'))).status, 200);
