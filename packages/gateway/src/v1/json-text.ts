@@ -93,6 +93,30 @@ function jsonMembers(text: string): Found {
   return open.found;
 }
 
+/** Returns, in quotes, a name that an object of valid JSON has twice. It skips `json` members, which are stored as they are. */
+export function repeatedName(text: string): string | undefined {
+  const open: Set<string>[] = [];
+  for (let at = 0; at < text.length; ) {
+    const char = text[at];
+    if (char !== '"') {
+      if (char === '{') open.push(new Set());
+      else if (char === '}') open.pop();
+      at++;
+      continue;
+    }
+    const quoted = text.slice(at, stringEnd(text, at));
+    at = skipBlanks(text, at + quoted.length);
+    if (text[at] !== ':') continue;
+    // Names are kept in quotes, because V8 hashes a string of few digits without its seed.
+    const name = quoted.includes('\\') ? JSON.stringify(JSON.parse(quoted)) : quoted;
+    const names = open.at(-1) as Set<string>;
+    if (names.has(name)) return name;
+    names.add(name);
+    if (name === '"json"') at = valueEnd(text, skipBlanks(text, at + 1));
+  }
+  return undefined;
+}
+
 /** Returns the offset after the closing quote. */
 function stringEnd(text: string, start: number): number {
   for (let quote = text.indexOf('"', start + 1); ; quote = text.indexOf('"', quote + 1)) {

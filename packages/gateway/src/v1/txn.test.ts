@@ -131,3 +131,17 @@ test('JSON is stored and read back as the text that was sent, on every way in an
   const list = await (await ask('/v1/kv?prefix=k&encoding=json')).text();
   for (const text of texts) assert.ok(list.includes(`"json":${text},`), text);
 });
+
+test('a repeated member cannot replace a condition, but may be part of a stored value', async () => {
+  const { ask } = testV1();
+  const txn = (body: string) =>
+    ask('/v1/txn', { method: 'POST', body, headers: { 'content-type': 'application/json' } });
+  const put = '{"put":{"key":"k","json":{"a":1,"a":2}}}';
+  for (const body of [
+    `{"if":[],"then":[${put}],"\\u0069f" : []}`,
+    '{"then":[{"put":{"key":"a","value":"}","key":"b"}}]}',
+  ])
+    assert.match(String((await json(txn(body))).detail), /has the member "(if|key)" twice/, body);
+  assert.equal((await txn(`{"then":[${put},{"put":{"key":"key","value":"key"}}]}`)).status, 200);
+  assert.equal(await (await ask('/v1/kv/k')).text(), '{"a":1,"a":2}');
+});

@@ -6,6 +6,7 @@ import type { JsonSchema, OpenApiDocument, Operation, Parameter } from './docume
 import { badRequest, type Violation } from './errors.ts';
 import { VALIDATORS } from './gen/validators.ts';
 import { JSON_DEPTH_MAX } from './json-check.ts';
+import { repeatedName } from './json-text.ts';
 import { parseQuery } from './query-string.ts';
 
 /** Returns an empty list for a valid value. */
@@ -99,7 +100,12 @@ export class OperationValidator {
     const passed = passedBound(bytes, { depth: JSON_DEPTH_MAX, parts: JSON_PARTS_MAX });
     if (passed !== undefined) throw badRequest(PAST_BOUND[passed]);
     yield;
-    const value = parseJson(bytes);
+    const text = utf8TextOrUndefined(bytes);
+    if (text === undefined) throw badRequest('the body is not valid UTF-8');
+    const value = parseJson(text);
+    yield;
+    const repeated = repeatedName(text);
+    if (repeated !== undefined) throw badRequest(`an object of the body has the member ${repeated} twice`);
     yield;
     const wrong: Violation[] = [];
     collect(wrong, 'body', '', check, value);
@@ -141,9 +147,7 @@ function checkOf(schema: JsonSchema): Check {
   return (value) => (validate(value) ? NO_ERRORS : (validate.errors ?? NO_ERRORS));
 }
 
-function parseJson(bytes: Uint8Array): unknown {
-  const text = utf8TextOrUndefined(bytes);
-  if (text === undefined) throw badRequest('the body is not valid UTF-8');
+function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (error) {
