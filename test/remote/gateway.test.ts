@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { utf8 } from '@muster/base';
 import { WATCH_PROTOCOL } from '@muster/contract';
 import { connectEtcd } from '@muster/wire';
 import { Agent, fetch as tlsFetch } from 'undici';
@@ -216,4 +217,29 @@ test('a certificate that --client-crl-file revokes is refused, as at a member', 
   t.after(() => unchecked.stop());
   assert.equal(await unchecked.exited, 'exit code 2');
   assert.match(unchecked.output, /--client-crl-file requires --trusted-ca-file/);
+});
+
+test('a deletion is not skipped if an old etcd is compacted at exactly its revision', options, async (t) => {
+  const etcd = await startEtcd(program as string);
+  const [port] = await freePorts(1);
+  const gateway = makeGateway(port as number, [etcd.url]);
+  const remote = connectEtcd({ endpoints: [etcd.url] });
+  t.after(async () => {
+    remote.close();
+    await gateway.stop();
+    await etcd.stop();
+  });
+  await gateway.start();
+  const [key, other] = [utf8('app/a'), utf8('other')];
+  await remote.api.put({ key, value: key });
+  const listing = `${gateway.url}/v1/kv?prefix=app/`;
+  const { cursor } = (await (await fetch(listing)).json()) as { cursor: string };
+  const { header } = await remote.api.deleteRange({ key });
+  await remote.api.put({ key: other, value: other });
+  await remote.api.compact({ revision: header.revision as number, physical: true });
+  const poll = await fetch(`${listing}&since=${cursor}&wait=2s`);
+  assert.equal(poll.status, 410);
+  const { cursor: newest } = (await (await fetch(listing)).json()) as { cursor: string };
+  await remote.api.put({ key, value: key });
+  assert.equal((await fetch(`${listing}&since=${newest}&wait=2s`)).status, 200);
 });

@@ -22,6 +22,8 @@ const LOOK_TIMEOUT_MS = 3_000;
 const PROBE_TIMEOUT_MS = 1_000;
 /** The version that is reported until the cluster has responded. */
 const UNKNOWN = '0.0.0';
+/** etcd before 3.4.34 and 3.5.16 forgets a deletion at exactly the compacted revision (docs/etcd-behaviour.md). */
+const LOSES_DELETIONS = /^3\.(?:[0-3]\.|4\.(?:[12]?\d|3[0-3])\b|5\.(?:\d|1[0-5])\b)/;
 
 /** How many watches, and how many tokens with streams, fit this process's heap. These limits have no flags. */
 export const COUNTS = {
@@ -49,7 +51,11 @@ export class Upstream {
     this.#pems = pemsOf(values);
     const options = { ...connectOptions(values, this.#pems), clock, log, turns: () => turnsAtMember(clock) };
     try {
-      this.remote = connectEtcd({ ...options, counts: COUNTS });
+      this.remote = connectEtcd({
+        ...options,
+        counts: COUNTS,
+        watchesOverlap: () => LOSES_DELETIONS.test(this.#version.server),
+      });
     } catch (error) {
       throw new StartRefused((error as Error).message, { exitCode: error instanceof TypeError ? 2 : 1 });
     }

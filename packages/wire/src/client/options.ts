@@ -51,6 +51,11 @@ export type ConnectOptions = {
    * too, so that a gateway's client can try another gateway.
    */
   readonly watchesAwaitMembers?: boolean;
+  /**
+   * While this returns true, a watch with `requireLeader: 'lasting'` needs one more revision of history than it reports.
+   * Some etcd releases drop a deletion at exactly the compacted revision, and the watch then ends instead of skipping it.
+   */
+  readonly watchesOverlap?: () => boolean;
   /** Reports each endpoint that is left out because it serves another cluster. Default: a warning in `log`. */
   readonly onForeignEndpoint?: (text: string) => void;
   /** Creates the turns of one connection, for a client that serves many callers. By default no call waits. */

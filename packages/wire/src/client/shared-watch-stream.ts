@@ -37,6 +37,8 @@ export class SharedWatchStream {
   stale = false;
   /** Whether the server answers requests for progress only when everything has been sent. */
   progressTrusted = false;
+  /** Whether a watch begins one revision early at the server. It drops the events of that revision itself. */
+  overlaps: (() => boolean) | undefined;
   readonly #stream: ClientDuplexStream<WatchStreamRequest, WatchMessage>;
   readonly #clock: Clock;
   readonly #hooks: WatchStreamHooks;
@@ -154,7 +156,8 @@ export class SharedWatchStream {
       if (!watch) continue;
       this.#creating.push(place);
       place.requestsBefore = this.#progressRequests;
-      const request = { ...watch.request, startRevision: watch.startRevision };
+      const overlap = watch.startRevision > 1 && this.overlaps?.() ? 1 : 0;
+      const request = { ...watch.request, startRevision: watch.startRevision - overlap };
       this.#write({ type: 'create', watch: request, watchId: 0n, fragment: true });
     }
   }

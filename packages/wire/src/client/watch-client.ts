@@ -15,7 +15,7 @@ import type { EndpointChannel, Sending } from './channel.ts';
 import { CrowdedRanges } from './crowded-ranges.ts';
 import { CallFailure } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
-import type { ClientLog, ConnectOptions } from './options.ts';
+import type { ConnectOptions } from './options.ts';
 import { ReadTurns } from './read-turns.ts';
 import { RemoteWatch, type WatchOwner } from './remote-watch.ts';
 import { SharedWatchStream } from './shared-watch-stream.ts';
@@ -23,10 +23,12 @@ import { SharedWatchStream } from './shared-watch-stream.ts';
 const NO_LEADER = new CallFailure(GrpcCode.UNAVAILABLE, ERRORS.NO_LEADER.text);
 const REOPEN = { firstMs: CLIENT_LIMITS.watchReopenFirstMs, maxMs: CLIENT_LIMITS.watchReopenMaxMs };
 
+type WatchSettings = Pick<ConnectOptions, 'log' | 'counts' | 'watchesAwaitMembers' | 'watchesOverlap'>;
+
 /** Manages all watches on a remote cluster. Watches with the same metadata share streams. */
 export class WatchClient {
   readonly #sender: CallSender;
-  readonly #log: ClientLog | undefined;
+  readonly #settings: WatchSettings;
   readonly #groups = new Map<string, WatchGroup>();
   readonly #turns: ReadTurns;
   readonly #crowded: CrowdedRanges;
@@ -34,18 +36,16 @@ export class WatchClient {
   /** A group counts against the address of its first watch. */
   readonly #groupShares: Shares;
   readonly #watchShares: Shares;
-  readonly #awaitsMembers: boolean;
   #unshared = 0;
 
-  constructor(sender: CallSender, options: Pick<ConnectOptions, 'log' | 'counts' | 'watchesAwaitMembers'>) {
-    const { log, counts = CLIENT_LIMITS, watchesAwaitMembers = false } = options;
-    this.#awaitsMembers = watchesAwaitMembers;
+  constructor(sender: CallSender, settings: WatchSettings) {
+    const { counts = CLIENT_LIMITS } = settings;
     this.#sender = sender;
     this.#groupShares = new Shares(counts.streamGroups);
     this.#watchShares = new Shares(counts.watches);
     this.#turns = new ReadTurns(sender.clock);
     this.#crowded = new CrowdedRanges(sender.clock);
-    this.#log = log;
+    this.#settings = settings;
   }
 
   watch(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): WatchHandle {
@@ -62,8 +62,7 @@ export class WatchClient {
         this.#budget,
         this.#watchShares,
         options,
-        this.#log,
-        this.#awaitsMembers,
+        this.#settings,
         () => {
           // A new group can have replaced this one since it became empty.
           if (this.#groups.get(key) !== made) return;
@@ -117,8 +116,7 @@ class WatchGroup implements WatchOwner {
   readonly #options: CallOptions;
   /** The client in whose turns streams are opened. Without a token there is none, because the group is everybody's. */
   readonly #opener: Caller | undefined;
-  readonly #log: ClientLog | undefined;
-  readonly #awaitsMembers: boolean;
+  readonly #settings: WatchSettings;
   readonly #onEmpty: () => void;
   readonly #shares: Shares;
   /** Each watch with the stream that it was last added to. */
@@ -142,8 +140,7 @@ class WatchGroup implements WatchOwner {
     budget: ByteBudget,
     shares: Shares,
     options: CallOptions | undefined,
-    log: ClientLog | undefined,
-    awaitsMembers: boolean,
+    settings: WatchSettings,
     onEmpty: () => void,
   ) {
     this.#sender = sender;
@@ -166,8 +163,7 @@ class WatchGroup implements WatchOwner {
       ...(token === undefined ? {} : { token }),
       ...(requireLeader === undefined ? {} : { requireLeader }),
     };
-    this.#log = log;
-    this.#awaitsMembers = awaitsMembers;
+    this.#settings = settings;
     this.#onEmpty = onEmpty;
   }
 
@@ -317,6 +313,7 @@ class WatchGroup implements WatchOwner {
         },
       },
     );
+    if (this.#options.requireLeader === 'lasting') stream.overlaps = this.#settings.watchesOverlap;
     this.#streams.add(stream);
     for (const watch of this.#waiting) {
       if (stream.size >= CLIENT_LIMITS.watchesPerStream) break;
@@ -344,13 +341,13 @@ class WatchGroup implements WatchOwner {
       failure.code === GrpcCode.INTERNAL ||
       (failure.byLearner && this.#sender.balancer.size > 1);
     const now = this.#sender.clock.nowMs();
-    this.#lostMs = this.#awaitsMembers && !noLeader ? undefined : (this.#lostMs ?? now);
+    this.#lostMs = this.#settings.watchesAwaitMembers && !noLeader ? undefined : (this.#lostMs ?? now);
     const lost = lasting ? now - (this.#lostMs ?? now) >= CLIENT_LIMITS.watchLostMs : noLeader;
     if (!passing || lost) {
       for (const watch of watches) this.#finish(watch, failure.toKvError().message);
       return;
     }
-    this.#log?.debug(
+    this.#settings.log?.debug(
       { error: failure.message, watches: watches.length },
       'a stream of watches is opened again',
     );
