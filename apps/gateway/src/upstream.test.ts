@@ -39,3 +39,22 @@ test('a gateway that uses TLS sends no call, and so no login, to a URL without i
   assert.equal(await upstream.probe('https://127.0.0.1:2'), false);
   assert.equal(mock.callCount(), 1);
 });
+
+for (const [version, warnings] of [
+  ['3.4.23', 1],
+  ['3.5.21', 1],
+  ['3.7.4', 0],
+] as const) {
+  test(`etcd ${version} causes ${warnings} warnings about its checks of rights`, async (t) => {
+    const line = readCommandLine(['--endpoints=http://127.0.0.1:1'], {});
+    assert.ok(line.action === 'run');
+    const warned: string[] = [];
+    const log = { debug() {}, info() {}, warn: (_: object, text: string) => warned.push(text) };
+    const upstream = new Upstream(line.values, new NodeClock(), log as unknown as Logger);
+    t.after(() => upstream.close());
+    t.mock.method(upstream.remote.api, 'status', async () => ({ version }));
+    await upstream.start();
+    await upstream.start();
+    assert.equal(warned.filter((text) => text.includes('upgrade etcd')).length, warnings);
+  });
+}

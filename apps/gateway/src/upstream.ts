@@ -24,6 +24,7 @@ const PROBE_TIMEOUT_MS = 1_000;
 const UNKNOWN = '0.0.0';
 /** etcd before 3.4.34 and 3.5.16 forgets a deletion at exactly the compacted revision (docs/etcd-behaviour.md). */
 const LOSES_DELETIONS = /^3\.(?:[0-3]\.|4\.(?:[12]?\d|3[0-3])\b|5\.(?:\d|1[0-5])\b)/;
+const CHECKS_FEWER_RIGHTS = /^3\.[0-5]\./;
 
 /** How many watches, and how many tokens with streams, fit this process's heap. These limits have no flags. */
 export const COUNTS = {
@@ -100,6 +101,13 @@ export class Upstream {
     this.#renewTls();
     try {
       const { version, storageVersion } = await this.remote.api.status({ timeoutMs: LOOK_TIMEOUT_MS });
+      if (CHECKS_FEWER_RIGHTS.test(version) && !CHECKS_FEWER_RIGHTS.test(this.#version.server)) {
+        this.#log.warn(
+          { version },
+          'this etcd does not protect everything with its users and roles, and the gateway adds no checks: ' +
+            'upgrade etcd, or let only trusted clients reach the gateway',
+        );
+      }
       const cluster = version.replace(/^(\d+\.\d+)\..*$/, '$1.0');
       this.#version = { server: version, cluster, storage: storageVersion ?? cluster };
       this.#reached({ version });
