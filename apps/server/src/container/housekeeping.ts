@@ -8,36 +8,46 @@ const INTERNAL = { internal: true } as const;
 const ROOT = 'root';
 const LOOK_EVERY_MS = 1_000;
 
+/** The errors of a step that another member has overtaken, by deleting root or by enabling authentication. */
+const OVERTAKEN = ['USER_NOT_FOUND', 'ROOT_USER_MISSING', 'ROOT_ROLE_MISSING', 'INVALID_AUTH_MANAGEMENT'];
+
 /** A root alone may be left from an attempt that was interrupted. */
 export const isUnconfigured = (users: readonly string[]): boolean => users.every((name) => name === ROOT);
 
 /** Creates root and enables authentication, unless an operator has already set up users. It retries until it succeeds. */
 export async function secure(api: EtcdApi, password: string, log: Logger): Promise<void> {
+  // Each member deletes root at most once, so members that start together cannot undo each other's work for ever.
+  let isFormerRootGone = false;
   for (;;) {
     try {
-      return await trySecuring(api, password, log);
+      const [{ enabled }, { users }] = await Promise.all([api.authStatus(INTERNAL), api.userList(INTERNAL)]);
+      if (enabled) return;
+      if (!isUnconfigured(users)) {
+        return log.warn(
+          {},
+          'ETCD_ROOT_PASSWORD is ignored because there are users: authentication is off until `auth enable`',
+        );
+      }
+      // Anybody may have added this root. A change of its password would miss a root that was added without one, and
+      // could arrive after another member has enabled authentication. A delete is refused from then on.
+      if (!isFormerRootGone && users.includes(ROOT)) await api.userDelete({ name: ROOT }, INTERNAL);
+      isFormerRootGone = true;
+      await enableWithRoot(api, password);
+      return log.info({}, 'authentication is now enabled: root has the password from ETCD_ROOT_PASSWORD');
     } catch (error) {
+      if (OVERTAKEN.includes(KvError.from(error).code)) continue;
       log.error({ err: error }, 'root could not be given its password: clients are refused until that works');
     }
     await delay(LOOK_EVERY_MS, undefined, { ref: false });
   }
 }
 
-async function trySecuring(api: EtcdApi, password: string, log: Logger): Promise<void> {
-  const [{ enabled }, { users }] = await Promise.all([api.authStatus(INTERNAL), api.userList(INTERNAL)]);
-  if (enabled) return;
-  if (!isUnconfigured(users)) {
-    return log.warn(
-      {},
-      'ETCD_ROOT_PASSWORD is ignored because there are users: authentication is off until `auth enable`',
-    );
-  }
-  // Members that start together race through these steps.
+/** Members that start together race through these steps. */
+async function enableWithRoot(api: EtcdApi, password: string): Promise<void> {
   await unless('USER_EXISTS', api.userAdd({ name: ROOT, password }, INTERNAL));
   await unless('ROLE_EXISTS', api.roleAdd({ name: ROOT }, INTERNAL));
   await api.userGrantRole({ user: ROOT, role: ROOT }, INTERNAL);
   await api.authEnable(INTERNAL);
-  log.info({}, 'authentication is now enabled: root has the password from ETCD_ROOT_PASSWORD');
 }
 
 async function unless(code: string, call: Promise<unknown>): Promise<void> {
