@@ -32,6 +32,14 @@ function rendered(...set: readonly string[]) {
   };
 }
 
+/** Returns the variables that a member gets, by name. */
+function variables(...set: readonly string[]): Readonly<Record<string, string | undefined>> {
+  const { spec } = rendered(...set).resources.find(({ kind }) => kind === 'StatefulSet') as Resource & {
+    readonly spec: { template: { spec: { containers: [{ env: readonly Variable[] }] } } };
+  };
+  return Object.fromEntries(spec.template.spec.containers[0].env.map(({ name, value }) => [name, value]));
+}
+
 describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () => {
   it('makes objects that Kubernetes knows, with few values and with many', () => {
     const kinds = (...set: readonly string[]) =>
@@ -137,6 +145,11 @@ describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () =
       assert.notEqual(status, 0, set);
       assert.match(stderr, expected);
     }
+  });
+
+  it('tells the members if they may not run without authentication', () => {
+    assert.equal(variables().ALLOW_NONE_AUTHENTICATION, undefined);
+    assert.equal(variables('auth.rbac.allowNoneAuthentication=false').ALLOW_NONE_AUTHENTICATION, 'no');
   });
 
   it('is what musterd init kubernetes writes', () => {

@@ -6,8 +6,10 @@ import { Child } from '../support/child.ts';
 import { freePorts } from '../support/ports.ts';
 import { MUSTERD } from '../support/programs.ts';
 
-/** Starts a container and returns its URL. */
-async function start(t: TestContext) {
+const PASSWORD = { ETCD_ROOT_PASSWORD: 'root-secret' };
+
+/** Returns a container's URL, and a function that starts it with the same data each time. */
+async function container(t: TestContext) {
   const [url, peerUrl] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   const flags = [
     `--data-dir=${temporaryDirectory('root-password')}`,
@@ -15,9 +17,18 @@ async function start(t: TestContext) {
     `--advertise-client-urls=${url}`,
     `--listen-peer-urls=${peerUrl}`,
   ];
-  const env = { ETCD_ROOT_PASSWORD: 'root-secret' };
-  const child = new Child(process.execPath, [MUSTERD, 'container', ...flags], { env });
-  t.after(() => child.stop('SIGKILL'));
+  const run = (env: NodeJS.ProcessEnv) => {
+    const child = new Child(process.execPath, [MUSTERD, 'container', ...flags], { env });
+    t.after(() => child.stop('SIGKILL'));
+    return child;
+  };
+  return { url, run };
+}
+
+/** Starts a container and returns its URL. */
+async function start(t: TestContext) {
+  const { url, run } = await container(t);
+  run(PASSWORD);
   return url;
 }
 
@@ -43,4 +54,19 @@ test('a container is neither ready nor healthy while it still refuses clients', 
   await Promise.race(['readyz', 'health'].map((path) => firstAnswer(t, `${url}/${path}`)));
   const response = await fetch(`${url}/v3/kv/range`, { method: 'POST', body: '{"key":"YQ=="}' });
   assert.match(await response.text(), /user name is empty/);
+});
+
+test('with ALLOW_NONE_AUTHENTICATION=no, users that keep authentication off do not open the store', {
+  timeout: 120_000,
+}, async (t) => {
+  const { url, run } = await container(t);
+  const open = run({});
+  const body = JSON.stringify({ name: 'early', options: { no_password: true } });
+  await firstAnswer(t, `${url}/v3/auth/user/add`, { method: 'POST', body });
+  await open.stop();
+  const closed = run({ ...PASSWORD, ALLOW_NONE_AUTHENTICATION: 'no' });
+  await closed.ready(async () => assert.match(closed.output, /`auth enable`/), 60_000);
+  const response = await fetch(`${url}/v3/kv/range`, { method: 'POST', body: '{"key":"YQ=="}' });
+  assert.equal(response.status, 503);
+  assert.equal((await fetch(`${url}/readyz`)).status, 503);
 });

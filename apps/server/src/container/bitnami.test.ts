@@ -18,6 +18,8 @@ test('a compose file for Bitnami’s image means the same here, or is refused by
   assert.deepEqual(env, { ALLOW_NONE_AUTHENTICATION: 'no', ETCD_NAME: 'a' });
   assert.equal(takeBitnamiVariables({ ALLOW_NONE_AUTHENTICATION: 'yes' }), undefined);
   assert.equal(takeBitnamiVariables({}), undefined);
+  assert.equal(takeBitnamiVariables({ ALLOW_NONE_AUTHENTICATION: 'yes', ETCD_ROOT_PASSWORD: '' }), undefined);
+  assert.equal(takeBitnamiVariables({ ETCD_ROOT_PASSWORD: '', ETCD_ROOT_PASSWORD_FILE: file }), 'secret');
   const refused = [
     [{ ALLOW_NONE_AUTHENTICATION: 'no' }, /set ETCD_ROOT_PASSWORD$/],
     [{ ETCD_START_FROM_SNAPSHOT: 'yes' }, /ETCD_START_FROM_SNAPSHOT is not supported: .*snapshot restore/],
@@ -25,6 +27,8 @@ test('a compose file for Bitnami’s image means the same here, or is refused by
     [{ ETCD_ROOT_PASSWORD_FILE: '/none' }, /ETCD_ROOT_PASSWORD_FILE: ENOENT/],
     // Without a password the registry would be open to everybody.
     [{ ETCD_ROOT_PASSWORD_FILE: '/dev/null' }, /ETCD_ROOT_PASSWORD_FILE: \/dev\/null is empty/],
+    [{ ETCD_ROOT_PASSWORD: '' }, /ETCD_ROOT_PASSWORD is empty: .*ALLOW_NONE_AUTHENTICATION=yes/],
+    [{ ETCD_ROOT_PASSWORD_FILE: '' }, /ETCD_ROOT_PASSWORD_FILE is empty/],
   ] as const;
   for (const [variables, expected] of refused) {
     assert.throws(() => takeBitnamiVariables({ ...variables }), expected);

@@ -16,6 +16,10 @@ const REFUSED: Readonly<Record<string, string>> = {
 
 const isYes = (text: string | undefined) => /^(yes|true|1)$/i.test(text ?? '');
 
+/** Whether the operator has ruled out serving clients without authentication. */
+export const needsLogin = ({ ALLOW_NONE_AUTHENTICATION: isOpen }: Environment): boolean =>
+  Boolean(isOpen) && !isYes(isOpen);
+
 /** Removes Bitnami's own variables from `env` and returns the password for root. Throws `StartRefused`. */
 export function takeBitnamiVariables(env: Environment): string | undefined {
   for (const [name, instead] of Object.entries(REFUSED)) {
@@ -30,9 +34,16 @@ export function takeBitnamiVariables(env: Environment): string | undefined {
     );
   }
   const { ALLOW_NONE_AUTHENTICATION: isOpen } = env;
-  if (!password && isOpen && !isYes(isOpen)) {
+  if (!password && needsLogin(env)) {
     throw new StartRefused(
       `ALLOW_NONE_AUTHENTICATION is "${isOpen}", and there is no password for root: set ETCD_ROOT_PASSWORD`,
+    );
+  }
+  // A template or a secret that lacks its value leaves the variable empty.
+  const empty = ['ETCD_ROOT_PASSWORD', 'ETCD_ROOT_PASSWORD_FILE'].find((name) => env[name] === '');
+  if (!password && empty && !isYes(isOpen)) {
+    throw new StartRefused(
+      `${empty} is empty: give root a password, or set ALLOW_NONE_AUTHENTICATION=yes to run without authentication`,
     );
   }
   delete env.ETCD_ROOT_PASSWORD;

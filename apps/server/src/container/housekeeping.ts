@@ -8,32 +8,41 @@ const INTERNAL = { internal: true } as const;
 const ROOT = 'root';
 const LOOK_EVERY_MS = 1_000;
 
+const IGNORED =
+  'ETCD_ROOT_PASSWORD is ignored because there are users: authentication is off until `auth enable`';
+const CLOSED =
+  'clients are refused because authentication is off, and there are users besides root: start a member without ' +
+  'ALLOW_NONE_AUTHENTICATION, check the users and their roles there, and run `auth enable`';
+
 /** The errors of a step that another member has overtaken, by deleting root or by enabling authentication. */
 const OVERTAKEN = ['USER_NOT_FOUND', 'ROOT_USER_MISSING', 'ROOT_ROLE_MISSING', 'INVALID_AUTH_MANAGEMENT'];
 
 /** A root alone may be left from an attempt that was interrupted. */
 export const isUnconfigured = (users: readonly string[]): boolean => users.every((name) => name === ROOT);
 
-/** Creates root and enables authentication, unless an operator has already set up users. It retries until it succeeds. */
-export async function secure(api: EtcdApi, password: string, log: Logger): Promise<void> {
+/**
+ * Creates root and enables authentication, and retries until it succeeds. If there are other users, who may have any
+ * role, that is left to an operator. With `needsLogin` it then waits for the operator.
+ */
+export async function secure(api: EtcdApi, password: string, log: Logger, needsLogin = false): Promise<void> {
+  let hasTold = false;
   // Each member deletes root at most once, so members that start together cannot undo each other's work for ever.
   let isFormerRootGone = false;
   for (;;) {
     try {
       const [{ enabled }, { users }] = await Promise.all([api.authStatus(INTERNAL), api.userList(INTERNAL)]);
       if (enabled) return;
-      if (!isUnconfigured(users)) {
-        return log.warn(
-          {},
-          'ETCD_ROOT_PASSWORD is ignored because there are users: authentication is off until `auth enable`',
-        );
+      if (isUnconfigured(users)) {
+        // Anybody may have added this root. A change of its password would miss a root that was added without one,
+        // and could arrive after another member has enabled authentication. A delete is refused from then on.
+        if (!isFormerRootGone && users.includes(ROOT)) await api.userDelete({ name: ROOT }, INTERNAL);
+        isFormerRootGone = true;
+        await enableWithRoot(api, password);
+        return log.info({}, 'authentication is now enabled: root has the password from ETCD_ROOT_PASSWORD');
       }
-      // Anybody may have added this root. A change of its password would miss a root that was added without one, and
-      // could arrive after another member has enabled authentication. A delete is refused from then on.
-      if (!isFormerRootGone && users.includes(ROOT)) await api.userDelete({ name: ROOT }, INTERNAL);
-      isFormerRootGone = true;
-      await enableWithRoot(api, password);
-      return log.info({}, 'authentication is now enabled: root has the password from ETCD_ROOT_PASSWORD');
+      if (!needsLogin) return log.warn({}, IGNORED);
+      if (!hasTold) log.error({}, CLOSED);
+      hasTold = true;
     } catch (error) {
       if (OVERTAKEN.includes(KvError.from(error).code)) continue;
       log.error({ err: error }, 'root could not be given its password: clients are refused until that works');

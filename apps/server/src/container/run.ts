@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { readCommandLine } from '../config/command-line.ts';
 import { configOf } from '../config/config.ts';
 import { runMember } from '../run.ts';
-import { bitnamiDataDir, takeBitnamiVariables } from './bitnami.ts';
+import { bitnamiDataDir, needsLogin, takeBitnamiVariables } from './bitnami.ts';
 import { isUnconfigured, promoteLearners, secure } from './housekeeping.ts';
 import { leaveWhenShrunk } from './leave.ts';
 import { isReady } from './ready.ts';
@@ -17,6 +17,7 @@ export async function runContainer(argv: readonly string[], program: string): Pr
   const flags = argv.filter((flag) => flag !== JOIN);
   const joins = flags.length < argv.length;
   let password: string | undefined;
+  const isStrict = needsLogin(env);
   let isSecured = false;
   await runMember(flags, {
     program,
@@ -26,13 +27,15 @@ export async function runContainer(argv: readonly string[], program: string): Pr
     },
     onServing: (_, { inside }, log) => {
       if (password === undefined) return;
-      void secure(inside.api, password, log).then(() => {
+      void secure(inside.api, password, log, isStrict).then(() => {
         isSecured = true;
       });
     },
     // A client that came first could add a user, which would keep authentication off, or choose root's password.
     isAboutToEnable: (auth) =>
-      password !== undefined && !isSecured && isUnconfigured(auth.users().map(({ name }) => name)),
+      password !== undefined &&
+      !isSecured &&
+      (isStrict || isUnconfigured(auth.users().map(({ name }) => name))),
     ...(joins && {
       place: async (arrival) => {
         const { placed } = await import('./place.ts');

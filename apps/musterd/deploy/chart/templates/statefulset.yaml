@@ -164,6 +164,10 @@ spec:
                 secretKeyRef:
                   name: {{ include "muster.passwordSecret" . }}
                   key: {{ include "muster.passwordKey" . }}
+            {{- if not $auth.rbac.allowNoneAuthentication }}
+            - name: ALLOW_NONE_AUTHENTICATION
+              value: "no"
+            {{- end }}
             - name: MUSTER_USER
               value: root
             - name: MUSTER_PASSWORD
