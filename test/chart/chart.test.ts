@@ -152,6 +152,11 @@ describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () =
     assert.equal(variables('auth.rbac.allowNoneAuthentication=false').ALLOW_NONE_AUTHENTICATION, 'no');
   });
 
+  it('can forbid the members to found a cluster', () => {
+    assert.equal(variables().ETCD_INITIAL_CLUSTER_STATE, undefined);
+    assert.equal(variables('initialClusterState=existing').ETCD_INITIAL_CLUSTER_STATE, 'existing');
+  });
+
   it('is what musterd init kubernetes writes', () => {
     const objects = (text: string) => parseAllDocuments(text).map((document) => document.toJS());
     const written = objects(readFileSync(MANIFESTS, 'utf8'));

@@ -51,6 +51,8 @@ autoCompactionMode: periodic
 # How much history is kept.
 autoCompactionRetention: 8h
 initialClusterToken: muster
+# Set it to existing once the cluster runs: pods that have lost their disks then never found a new, empty one.
+initialClusterState: ""
 logLevel: info
 
 # More variables of a member, such as ETCD_QUOTA_BACKEND_BYTES.

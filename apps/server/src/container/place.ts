@@ -36,8 +36,13 @@ export async function placed(arrival: Arrival, admin: ClusterAdmin): Promise<Con
     const found = await runningCluster(arrival);
     if (isKnown) return found ? memberOf(config, found.members) : config;
     if (found === undefined) {
-      if (config.initialCluster.has(config.name)) return config;
-      tell('waiting for a running cluster to join, because --initial-cluster does not name this member');
+      // A first start and a cluster whose other members are away look the same. Only the operator can tell.
+      const mayFound = config.initialClusterState === 'new';
+      if (mayFound && config.initialCluster.has(config.name)) return config;
+      const why = mayFound
+        ? '--initial-cluster does not name this member'
+        : '--initial-cluster-state is existing';
+      tell(`waiting for a running cluster to join, because ${why}`);
     } else {
       const self = await ownEntry(config, found.members);
       // This member was added earlier, or the other founders started without it.

@@ -105,6 +105,10 @@ spec:
               value: {{ include "muster.initialCluster" . }}
             - name: ETCD_INITIAL_CLUSTER_TOKEN
               value: {{ .Values.initialClusterToken | quote }}
+            {{- with .Values.initialClusterState }}
+            - name: ETCD_INITIAL_CLUSTER_STATE
+              value: {{ . }}
+            {{- end }}
             - name: ETCD_LISTEN_METRICS_URLS
               value: http://0.0.0.0:2381
             {{- if .Values.autoCompactionRetention }}
