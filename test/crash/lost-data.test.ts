@@ -33,6 +33,7 @@ test('a member whose data directory was emptied is refused, and the others go on
   rmSync(wiped.dataDir, { recursive: true });
   await assert.rejects(wiped.start(), /ended with 1.*already been bootstrapped/s);
   await assert.rejects(wiped.start(), /already been bootstrapped/, 'not at a second try either');
+  assert.doesNotMatch(wiped.log(), /unexpected error|"stack"/);
   await putKey(other.clientUrl, 'lost/2', 'x');
   assert.equal((await readAll(other.clientUrl, 'lost/')).size, 2);
 });

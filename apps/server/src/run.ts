@@ -58,10 +58,18 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
     outputs: config.logOutputs,
   });
   for (const warning of warnings) logger.warn(warning);
-  const lifecycle = new Lifecycle(logger, 'member', (error) => {
+  const lifecycle = new Lifecycle(logger, 'member');
+  const onFatal = (error: unknown): never => {
     // Importing the class would load the whole member even for a start that is refused.
-    if (error instanceof Error && error.name === 'DataLost') onUseless?.(config);
-  });
+    if (!(error instanceof Error && error.name === 'DataLost')) return lifecycle.fatal(error);
+    const next = onUseless ? ': its next start joins the cluster as a new member' : '';
+    logger.fatal(
+      { reason: error.message },
+      `the cluster does not accept this member's data, so it exits${next}`,
+    );
+    onUseless?.(config);
+    process.exit(1);
+  };
   // Importing these late keeps --help, --version and refused starts fast.
   const [compose, { openStorage }] = await Promise.all([
     import('./compose/server.ts'),
@@ -82,7 +90,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
       openStorage,
       place,
       isAboutToEnable,
-      onFatal: lifecycle.fatal,
+      onFatal,
       // Exit with status 0, as etcd does, so that no supervisor restarts the member.
       onRemoved: () => leave(0),
       onTwin: (reason) => {

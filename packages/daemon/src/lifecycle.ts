@@ -24,13 +24,11 @@ export class Lifecycle {
   server: Stoppable | undefined;
   readonly #log: Logger;
   readonly #slowStopText: string;
-  readonly #onFatal: ((error: unknown) => void) | undefined;
   #stopping = false;
 
-  constructor(log: Logger, role: 'member' | 'gateway', onFatal?: (error: unknown) => void) {
+  constructor(log: Logger, role: 'member' | 'gateway') {
     this.#log = log;
     this.#slowStopText = SLOW_STOP_TEXTS[role];
-    this.#onFatal = onFatal;
     // If a library lets input pollute this prototype, only that request fails. Freezing it would break ordinary code.
     Object.preventExtensions(Object.prototype);
     process.on('uncaughtException', this.fatal);
@@ -43,7 +41,6 @@ export class Lifecycle {
   readonly fatal = (error: unknown): never => {
     const text = error instanceof AssertionFailed ? 'a broken invariant' : 'an unexpected error';
     this.#log.fatal({ err: error }, `${text} ends this process`);
-    this.#onFatal?.(error);
     process.exit(1);
   };
 
