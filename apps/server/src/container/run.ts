@@ -6,7 +6,7 @@ import { runMember } from '../run.ts';
 import { bitnamiDataDir, needsLogin, takeBitnamiVariables } from './bitnami.ts';
 import { isUnconfigured, promoteLearners, secure } from './housekeeping.ts';
 import { leaveWhenShrunk } from './leave.ts';
-import { isReady } from './ready.ts';
+import { checkReady } from './ready.ts';
 import { setAside } from './set-aside.ts';
 
 const JOIN = '--join';
@@ -68,10 +68,15 @@ function openToOthers(flags: readonly string[], env: NodeJS.ProcessEnv): void {
 export async function checkContainer(): Promise<void> {
   const [, argv = ''] = readFileSync('/proc/1/cmdline', 'utf8').split('\0container\0');
   const flags = argv.split('\0').filter((flag) => flag !== '' && flag !== JOIN);
-  takeBitnamiVariables(process.env);
-  openToOthers(flags, process.env);
-  const isFine = await isReady(configOf(readCommandLine(flags, process.env))).catch(() => false);
-  process.exitCode = isFine ? 0 : 1;
+  try {
+    takeBitnamiVariables(process.env);
+    openToOthers(flags, process.env);
+    await checkReady(configOf(readCommandLine(flags, process.env)), process.env);
+  } catch (error) {
+    // `docker inspect` shows it.
+    process.stderr.write(`not ready: ${(error as Error).message}\n`);
+    process.exitCode = 1;
+  }
 }
 
 /** Runs as the pod's preStop hook. */
