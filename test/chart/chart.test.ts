@@ -157,6 +157,24 @@ describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () =
     assert.equal(variables('initialClusterState=existing').ETCD_INITIAL_CLUSTER_STATE, 'existing');
   });
 
+  it('lists the host names if neither a login nor TLS keeps web pages out', () => {
+    const hosts = (...set: readonly string[]) => variables(...set).ETCD_HOST_WHITELIST?.split(',');
+    const open = 'auth.rbac.create=false';
+    assert.deepEqual(hosts(open), [
+      'localhost',
+      '127.0.0.1',
+      '$(POD_IP)',
+      ...['my-muster', 'my-muster-headless', '$(ETCD_NAME).my-muster-headless'].flatMap((name) =>
+        ['', '.default', '.default.svc', '.default.svc.cluster.local'].map((suffix) => name + suffix),
+      ),
+    ]);
+    const names = Object.keys(variables(open));
+    assert.equal(names[names.indexOf('ETCD_HOST_WHITELIST') - 1], 'POD_IP');
+    assert.equal(hosts(), undefined);
+    assert.equal(hosts(open, 'auth.client.secureTransport=true', 'auth.client.existingSecret=a'), undefined);
+    assert.deepEqual(hosts('hostWhitelist={registry.example}'), [...(hosts(open) ?? []), 'registry.example']);
+  });
+
   it('is what musterd init kubernetes writes', () => {
     const objects = (text: string) => parseAllDocuments(text).map((document) => document.toJS());
     const written = objects(readFileSync(MANIFESTS, 'utf8'));

@@ -11,6 +11,8 @@ x-member: &member
 
 x-environment: &environment
   ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
+  # Keeps out web pages that point their own name at this port (DNS rebinding). Add any other name that clients use.
+  ETCD_HOST_WHITELIST: m1,m2,m3,localhost,127.0.0.1
   ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
   ETCD_INITIAL_CLUSTER: m1=http://m1:2380,m2=http://m2:2380,m3=http://m3:2380
   ETCD_INITIAL_CLUSTER_TOKEN: muster

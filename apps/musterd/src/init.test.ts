@@ -41,6 +41,7 @@ it('writes a compose file whose members know each other and keep their data', ()
     assert.deepEqual(config.autoCompaction, { mode: 'periodic', retentionMs: 8 * 3_600_000 });
     assert.deepEqual(mounted, [`${name}:${volume}`]);
     assert.ok(name in volumes);
+    assert.deepEqual(config.pages.hosts, [...Object.keys(services), 'localhost', '127.0.0.1']);
   }
   // The example of a service of somebody's own.
   const more = parse(text.replace(/^ {2}# (?=orders:| )/gm, '  '), { merge: true }).services;

@@ -47,6 +47,10 @@ auth:
     certKeyFilename: key.pem
     caFilename: ""
 
+# Not Bitnami's. Without logins and TLS, or if this is set, HTTP clients may call the members only by the names of the
+# services and pods, by localhost, and by these names or addresses, such as that of an ingress. "*" allows all.
+hostWhitelist: []
+
 autoCompactionMode: periodic
 # How much history is kept.
 autoCompactionRetention: 8h

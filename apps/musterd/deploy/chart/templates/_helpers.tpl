@@ -74,6 +74,17 @@ and with it the pods that run.
 {{- join "," $members -}}
 {{- end -}}
 
+{{/* The names by which a pod is called. Probes and Prometheus use its address. */}}
+{{- define "muster.hosts" -}}
+{{- $hosts := list "localhost" "127.0.0.1" "$(POD_IP)" -}}
+{{- $service := include "muster.fullname" . -}}
+{{- range $name := list $service (printf "%s-headless" $service) (printf "$(ETCD_NAME).%s-headless" $service) -}}
+{{- $long := printf "%s.%s" $name $.Release.Namespace -}}
+{{- $hosts = concat $hosts (list $name $long (printf "%s.svc" $long) (printf "%s.svc.%s" $long $.Values.clusterDomain)) -}}
+{{- end -}}
+{{- concat $hosts .Values.hostWhitelist | join "," -}}
+{{- end -}}
+
 {{- define "muster.passwordSecret" -}}
 {{- default (include "muster.fullname" .) .Values.auth.rbac.existingSecret -}}
 {{- end -}}

@@ -97,6 +97,15 @@ spec:
               value: {{ include "muster.clientScheme" . }}://0.0.0.0:2379
             - name: ETCD_ADVERTISE_CLIENT_URLS
               value: {{ include "muster.clientScheme" . }}://$(ETCD_NAME).{{ include "muster.domain" . }}:2379
+            {{- if or .Values.hostWhitelist (not (or $auth.rbac.create $auth.client.secureTransport)) }}
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
+            # Keeps out web pages that point their own name at a member (DNS rebinding), as through kubectl port-forward.
+            - name: ETCD_HOST_WHITELIST
+              value: {{ include "muster.hosts" . | quote }}
+            {{- end }}
             - name: ETCD_LISTEN_PEER_URLS
               value: {{ include "muster.peerScheme" . }}://0.0.0.0:2380
             - name: ETCD_INITIAL_ADVERTISE_PEER_URLS
