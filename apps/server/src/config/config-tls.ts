@@ -65,7 +65,7 @@ export function tlsConfigOf(values: FlagValues, port: Port, warnings: string[]):
 
 /** etcd starts with these flags too, but an operator must learn that they keep nobody out. */
 function warnIfUnchecked(port: Port, settings: Settings, hasTls: boolean, warnings: string[]): void {
-  const { requireCertificate, names, hosts } = settings;
+  const { requireCertificate, names, hosts, files } = settings;
   const prefix = port === 'client' ? '' : 'peer-';
   const open = `no ${port} is asked for a certificate, so anybody may connect`;
   if (requireCertificate && !hasTls) {
@@ -74,6 +74,8 @@ function warnIfUnchecked(port: Port, settings: Settings, hasTls: boolean, warnin
     );
   } else if (!requireCertificate && names.length + hosts.length > 0) {
     warnings.push(`${open}: the allowed names keep others out only with --${prefix}trusted-ca-file`);
+  } else if (!requireCertificate && files.crl !== undefined) {
+    warnings.push(`${open}: --${port}-crl-file keeps others out only with --${prefix}trusted-ca-file`);
   }
 }
 

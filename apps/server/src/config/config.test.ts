@@ -401,6 +401,8 @@ describe('TLS in the flags', () => {
       ['--client-cert-auth --trusted-ca-file=ca', /^no client is asked for a certificate.*--cert-file/],
       ['--peer-client-cert-auth', /^no peer is asked for a certificate.*--peer-cert-file/],
       [`${peers} --peer-cert-allowed-cn=a`, /^no peer is asked for a certificate.*--peer-trusted-ca-file/],
+      [`${peers} --peer-crl-file=l`, /^no peer is asked.*--peer-crl-file .*--peer-trusted-ca-file/],
+      ['--client-crl-file=l', /^no client is asked.*--client-crl-file .*--trusted-ca-file/],
     ] as const) {
       const warnings: string[] = [];
       configOf(readCommandLine(flags.split(' '), {}), warnings);
