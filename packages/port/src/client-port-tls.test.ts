@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { request as requestHttp, type ServerResponse } from 'node:http';
 import { type ClientHttp2Session, connect as connectHttp2, constants } from 'node:http2';
 import { request as requestHttps } from 'node:https';
@@ -536,6 +536,25 @@ describe('the client port with TLS', () => {
       },
       { ...LIMITS, headersTimeoutMs: 60_000 },
     );
+  });
+
+  it('notices a file that is rewritten with the same size and time of modification', (t) => {
+    const ca = join(temporaryDirectory('in-place'), 'ca.pem');
+    const write = (comment: string) => {
+      writeFileSync(ca, `# ${comment}\n${readFileSync(server.cert)}`);
+      utimesSync(ca, 1, 1);
+      return statSync(ca, { bigint: true }).ctimeNs;
+    };
+    const first = write('a');
+    const log = { info() {}, warn() {} } as unknown as TlsIdentityOptions['log'];
+    const identity = new TlsIdentity({ name: 'client port', files: { ...server, ca }, policy: POLICY, log });
+    const { edition } = identity;
+    // The clock of a file system is coarse.
+    while (write('b') === first);
+    const later = performance.now() + 1_000;
+    t.mock.method(performance, 'now', () => later);
+    identity.refresh();
+    assert.equal(identity.edition, edition + 1);
   });
 
   it('takes no empty or half-written file for a list of authorities', () => {

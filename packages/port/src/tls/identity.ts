@@ -413,7 +413,8 @@ function fingerprint(files: TlsFiles): string {
     .map((file) => {
       try {
         const stat = statSync(file, { bigint: true });
-        return `${stat.ino}/${stat.mtimeNs}/${stat.size}`;
+        // Tools that copy a file can preserve its mtime, but not its ctime.
+        return `${stat.ino}/${stat.mtimeNs}/${stat.ctimeNs}/${stat.size}`;
       } catch {
         // Reading the file reports the reason.
         return 'none';
