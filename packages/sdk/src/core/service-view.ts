@@ -32,7 +32,7 @@ export type InstanceFilter = {
 export type DiscoverOptions = InstanceFilter & {
   /**
    * Whether this program sends requests to the instances. If so, a draining instance waits until this view has seen the
-   * drain. The default is true in Node, except for `*`, and false in browsers.
+   * drain. The default is true in Node, except for `*`, and false in browsers and in `@muster/sdk/modular`.
    */
   readonly calls?: boolean;
   readonly signal?: AbortSignal;
