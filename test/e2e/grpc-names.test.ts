@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { after, afterEach, before, describe, test } from 'node:test';
 import {
   type ChannelCredentials,
@@ -273,6 +275,23 @@ describe('gRPC by name', { timeout: 60_000 }, () => {
     });
     const [{ id, weight, zone }, ...others] = told as [MusterEndpoint];
     assert.deepEqual([id, weight, zone, others], ['a', 3, 'eu-1a', []]);
+  });
+
+  test('reaches instances directly, and leaves other addresses to the proxy of the environment', async (t) => {
+    const asked: unknown[] = [];
+    const proxy = createServer().on('connect', ({ url }, socket) => {
+      asked.push(url);
+      socket.end('HTTP/1.1 502 Bad Gateway\r\n\r\n');
+    });
+    await once(proxy.listen(0, '127.0.0.1'), 'listening');
+    toClose.push(() => proxy.close());
+    const { port } = proxy.address() as AddressInfo;
+    t.mock.property(process, 'env', { grpc_proxy: `http://127.0.0.1:${port}` });
+    await instance('billing', 'a');
+    assert.equal(await client('muster:///billing').who(), 'a');
+    assert.equal(await client('muster:///billing', { 'grpc.default_authority': 'shop' }).who(), 'a');
+    await assert.rejects(client('outside.example:443').who(), { code: status.UNAVAILABLE });
+    assert.deepEqual(new Set(asked), new Set(['outside.example:443']));
   });
 
   test('refuses an address that names no service', () => {

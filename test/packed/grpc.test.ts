@@ -48,7 +48,9 @@ describe('the resolver for grpc-js as a package', () => {
       await run(process.execPath, [compiler, ...flags.split(' '), program]).catch((error) =>
         assert.fail(error.stdout),
       );
-      const env = { ...process.env, MUSTER_ENDPOINTS: cluster.endpoints.join() };
+      // Nothing listens at this proxy, so the call succeeds only if it goes straight to the instance.
+      const grpc_proxy = 'http://127.0.0.1:1';
+      const env = { ...process.env, MUSTER_ENDPOINTS: cluster.endpoints.join(), grpc_proxy };
       const node = await nodeOf('20.19.0');
       const { stdout } = await run(node, [join(project, 'example.js')], { env, timeout: 30_000 });
       assertPrints(EXAMPLE, stdout);

@@ -16,6 +16,8 @@ type Bundle = {
 };
 
 export async function bundle({ entries, outDir, platform, types, dependencies }: Bundle): Promise<void> {
+  // A subpath belongs to its package: a bundled copy of it would not share the package's state.
+  const external = new RegExp(`^(?:${['node:', ...dependencies.map((name) => `${name}(?:/|$)`)].join('|')})`);
   await build({
     config: false,
     entry: { ...entries },
@@ -31,14 +33,10 @@ export async function bundle({ entries, outDir, platform, types, dependencies }:
     hash: false,
     outputOptions: { minifyInternalExports: false },
     banner: { dts: '/// <reference lib="esnext.disposable" />' },
-    deps: { neverBundle: [/^node:/, ...dependencies], alwaysBundle: [allBut(dependencies)] },
+    deps: { neverBundle: [external], alwaysBundle: [new RegExp(`^(?!${external.source})`)] },
     logLevel: 'warn',
     // Lint finds `eval` in our own code.
     checks: { bundlerTimings: false, eval: false },
   });
 }
 
-/** Matches every import specifier except these packages and their subpaths. */
-function allBut(names: readonly string[]): RegExp {
-  return names.length === 0 ? /.*/ : new RegExp(`^(?!(?:${names.join('|')})(?:/|$))`);
-}

@@ -1,4 +1,5 @@
 import { type ChannelOptions, experimental } from '@grpc/grpc-js';
+import { bypassProxy } from './bypass-proxy.ts';
 import { type Registry, ServiceResolver } from './service-resolver.ts';
 import { SharedViews } from './shared-views.ts';
 
@@ -29,6 +30,7 @@ export function registerResolver(
     }
   }
   experimental.registerResolver(scheme, MusterResolver);
+  bypassProxy(scheme);
 }
 
 function serviceIn(target: experimental.GrpcUri): string {
