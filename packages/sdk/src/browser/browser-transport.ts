@@ -1,3 +1,4 @@
+import { errorOf } from '../core/errors.ts';
 import { RESPONSE_BYTES_MAX } from '../core/limits.ts';
 import { randomId } from '../core/random.ts';
 import {
@@ -38,7 +39,7 @@ async function send(what: HttpRequest): Promise<HttpResponse> {
     if (body.length > RESPONSE_BYTES_MAX) throw new Error(`response too large: ${body.length} bytes`);
     return { status: response.status, body, header: (name) => response.headers.get(name) ?? undefined };
   } catch (error) {
-    throw new TransportError(error instanceof Error ? error.message : String(error), true, error);
+    throw new TransportError(errorOf(error).message, true, error);
   }
 }
 

@@ -6,7 +6,7 @@ import {
   errorOf,
   MusterError,
   type MusterErrorCode,
-  type ProblemLike,
+  objectOf,
   REQUEST_TIMEOUT,
 } from './errors.ts';
 import {
@@ -280,7 +280,7 @@ export class RestCaller {
     if (response.status >= 500) endpoints.failed(endpoint);
     else endpoints.succeeded(endpoint);
     const error = MusterError.fromProblem(
-      problemOf(response),
+      objectOf(utf8Text(response.body)),
       response.status,
       endpoint,
       codeOfStatus(response.status),
@@ -368,15 +368,6 @@ function codeOfStatus(status: number): MusterErrorCode {
   if (status === 429) return 'RATE_LIMITED';
   if (status === 504) return 'DEADLINE';
   return status >= 500 ? 'INTERNAL' : 'BAD_REQUEST';
-}
-
-function problemOf(response: HttpResponse): ProblemLike {
-  try {
-    const parsed: unknown = JSON.parse(utf8Text(response.body));
-    return typeof parsed === 'object' && parsed !== null ? (parsed as ProblemLike) : {};
-  } catch {
-    return {};
-  }
 }
 
 function failedAttempt(thrown: unknown, endpoint: string): Attempt {

@@ -94,6 +94,15 @@ export class MusterError extends Error {
   }
 }
 
+/** Parses a body that should be a JSON object, such as a problem document. Any other body has no members. */
+export function objectOf(body: string): ProblemLike {
+  try {
+    return Object(JSON.parse(body));
+  } catch {
+    return {};
+  }
+}
+
 /** Converts any thrown value to a `MusterError`. */
 export function errorOf(thrown: unknown): MusterError {
   if (thrown instanceof MusterError) return thrown;

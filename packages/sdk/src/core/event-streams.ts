@@ -2,8 +2,9 @@
  * The fallback for proxies that block WebSockets. It carries the same frames over server-sent events, with one request
  * per subscription, behind the same `Socket` interface.
  */
-import { type Clock, concatBytes, utf8Text } from '@muster/base';
+import { type Clock, utf8Text } from '@muster/base';
 import { type ClientFrame, type ServerFrame, type SubFrame, WATCH_VERSION } from '@muster/contract';
+import { errorOf, objectOf } from './errors.ts';
 import { RESPONSE_BYTES_MAX, SOCKET_ANSWER_MS, STREAM_HEARTBEAT_MS, STREAM_SILENT_MS } from './limits.ts';
 import type { HttpStream, Socket, SocketHandlers, Transport } from './transport.ts';
 
@@ -16,7 +17,7 @@ type Options = {
   readonly onRefused: (endpoint: string, cause: string) => void;
 };
 
-const PROBLEM_BYTES_MAX = 64 * 1024;
+const PROBLEM_CHARS_MAX = 64 * 1024;
 /** The WebSocket close code for an abnormal closure. */
 const LOST = 1006;
 
@@ -113,18 +114,11 @@ async function isServing(
     const get = (path: string) =>
       transport.request({ method: 'GET', url: `${endpoint}${path}`, headers, signal });
     const { status, body } = await get('/v1/status');
-    const isMember = status === 200 ? 'epoch' in objectOf(body) : status === 401 && 'code' in objectOf(body);
+    const said = objectOf(utf8Text(body));
+    const isMember = status === 200 ? 'epoch' in said : status === 401 && 'code' in said;
     return isMember && (await get('/readyz')).status === 200;
   } catch {
     return false;
-  }
-}
-
-function objectOf(body: Uint8Array): object {
-  try {
-    return Object(JSON.parse(utf8Text(body)));
-  } catch {
-    return {};
   }
 }
 
@@ -213,7 +207,7 @@ class EventStreams implements Socket {
   readonly #lose = (reason: unknown): void => {
     if (this.#closed.signal.aborted) return;
     this.close();
-    this.#options.handlers.onClose(LOST, reason instanceof Error ? reason.message : String(reason));
+    this.#options.handlers.onClose(LOST, errorOf(reason).message);
   };
 
   #end(id: string): void {
@@ -229,7 +223,7 @@ class EventStreams implements Socket {
     const url = `${endpoint}/v1/status`;
     const { status, body } = await transport.request({ method: 'GET', url, headers: this.#headers, signal });
     if (signal.aborted) return;
-    const said = objectOf(body) as { readonly epoch?: string; readonly revision?: number };
+    const said = objectOf(utf8Text(body)) as { readonly epoch?: string; readonly revision?: number };
     if (said.epoch === undefined || said.revision === undefined) {
       this.#say({ t: 'err', problem: said } as ServerFrame);
       return this.#lose(`answered ${status}`);
@@ -270,10 +264,11 @@ class EventStreams implements Socket {
 
   /** A member refuses with a problem document. Any other body comes from a proxy that cannot reach the member. */
   async #refused(id: string, response: HttpStream): Promise<void> {
-    let body: Uint8Array = new Uint8Array();
+    const decoder = new TextDecoder();
+    let body = '';
     for (let piece = await this.#read(response); piece; piece = await this.#read(response)) {
-      body = concatBytes(body, piece);
-      if (body.length > PROBLEM_BYTES_MAX) break;
+      body += decoder.decode(piece, { stream: true });
+      if (body.length > PROBLEM_CHARS_MAX) break;
     }
     const problem = objectOf(body);
     if (!('code' in problem)) return this.#lose(`answered ${response.status}`);

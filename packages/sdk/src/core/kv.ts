@@ -10,7 +10,7 @@ import { type Codec, type RawValue, rawCodec, textCodec } from './codec.ts';
 import { type Duration, durationMs } from './duration.ts';
 import { type Entry, entryOf, type Key } from './entry.ts';
 import { errorOf, MusterError } from './errors.ts';
-import { checkOptions } from './options.ts';
+import { checkOptions, definedOf } from './options.ts';
 import type { Repeat } from './retry.ts';
 
 export type GetOptions<T> = CallOptions & {
@@ -163,9 +163,7 @@ export function createKv(caller: RestCaller): Kv {
 
 async function get<T>(caller: RestCaller, key: Key, options: GetOptions<T>): Promise<Entry<T> | null> {
   checkOptions('kv.get', options, GET_OPTIONS);
-  const query = keyQuery(key);
-  if (options.at !== undefined) query.set('at', String(options.at));
-  if (options.consistency) query.set('consistency', options.consistency);
+  const query = readQuery(keyQuery(key), options);
   const response = await caller.call(
     { method: 'GET', path: `/v1/kv?${query}`, headers: JSON_HEADERS, repeat: 'safe', accept: [404] },
     options,
@@ -174,7 +172,7 @@ async function get<T>(caller: RestCaller, key: Key, options: GetOptions<T>): Pro
   return entryOf(jsonOf<EntryResource>(response), codecOf(options.codec), epochIn(response));
 }
 
-const epochIn = (response: CallResult): string | undefined => response.header('x-store-epoch') ?? undefined;
+const epochIn = (response: CallResult): string | undefined => response.header('x-store-epoch');
 
 async function put<T>(caller: RestCaller, key: Key, value: T, options: PutOptions<T>): Promise<PutResult> {
   checkOptions('kv.put', options, {
@@ -207,15 +205,7 @@ async function put<T>(caller: RestCaller, key: Key, value: T, options: PutOption
   const result = jsonOf<PutResource>(response);
   const { lease: leaseId, created, revision, createRevision, modRevision, version } = result;
   const epoch = epochIn(response);
-  return {
-    revision,
-    modRevision,
-    ...(created !== undefined && { created }),
-    ...(createRevision !== undefined && { createRevision }),
-    ...(version !== undefined && { version }),
-    ...(leaseId !== undefined && { leaseId }),
-    ...(epoch !== undefined && { epoch }),
-  };
+  return { revision, modRevision, ...definedOf({ created, createRevision, version, leaseId, epoch }) };
 }
 
 async function remove(caller: RestCaller, key: Key, options: ConditionOptions): Promise<boolean> {
@@ -240,11 +230,9 @@ async function remove(caller: RestCaller, key: Key, options: ConditionOptions): 
 
 function list<T>(caller: RestCaller, selection: Selection, options: ListOptions<T>): Listing<T> {
   checkOptions('kv.list', options, { ...GET_OPTIONS, pageSize: 1, keysOnly: 1 });
-  const query = selectionQuery(selection);
+  const query = readQuery(selectionQuery(selection), options);
   if (options.pageSize !== undefined) query.set('limit', String(options.pageSize));
   if (options.keysOnly) query.set('keysOnly', 'true');
-  if (options.at !== undefined) query.set('at', String(options.at));
-  if (options.consistency) query.set('consistency', options.consistency);
   const page = async (cursor: string | undefined): Promise<Page<T>> => {
     if (cursor !== undefined) {
       query.set('cursor', cursor);
@@ -303,8 +291,7 @@ async function update<T>(
         createRevision,
         modRevision,
         version,
-        ...(leaseId !== undefined && { leaseId }),
-        ...(epoch !== undefined && { epoch }),
+        ...definedOf({ leaseId, epoch }),
       };
     } catch (thrown) {
       const error = errorOf(thrown);
@@ -365,6 +352,12 @@ function rawOf<T>(value: T, codec: Codec<T> | undefined): RawValue {
     throw new MusterError('BAD_REQUEST', `value: expected text, bytes or JSON, got ${raw}`);
   requireCharacters(raw, 'value');
   return raw;
+}
+
+function readQuery<T>(query: URLSearchParams, { at, consistency }: GetOptions<T>): URLSearchParams {
+  if (at !== undefined) query.set('at', String(at));
+  if (consistency) query.set('consistency', consistency);
+  return query;
 }
 
 function keyQuery(key: Key): URLSearchParams {

@@ -25,8 +25,10 @@ export const SOCKET_ANSWER_MS = 3_000;
 /** The heartbeat interval of an event stream, and the silence after which the stream counts as dead. */
 export const STREAM_HEARTBEAT_MS = 15_000;
 export const STREAM_SILENT_MS = 20_000;
+/** The longest wait before a reconnect or a new subscription. */
+const RETURN_WAIT_MAX_MS = 5_000;
 /** The backoff before a reconnect. The first attempt waits at most `firstMs`. */
-export const SOCKET_BACKOFF = { firstMs: 40, maxMs: 5_000 } as const;
+export const SOCKET_BACKOFF = { firstMs: 40, maxMs: RETURN_WAIT_MAX_MS } as const;
 /** A socket that stays open for this long resets the backoff. */
 export const SOCKET_SOUND_MS = 2_000;
 /** The client pings a member whose heartbeat is this late. */
@@ -34,7 +36,7 @@ export const HEARTBEAT_GRACE_MS = 2_000;
 /** The socket counts as dead if a ping gets no response for this long. */
 export const PING_ANSWER_MS = 3_000;
 /** The backoff before resubscribing after the server has ended a subscription. */
-export const SUBSCRIBE_BACKOFF = { firstMs: 100, maxMs: 5_000 } as const;
+export const SUBSCRIBE_BACKOFF = { firstMs: 100, maxMs: RETURN_WAIT_MAX_MS } as const;
 
 /** A subscription buffers at most this many revisions for its consumer. */
 export const WATCH_CREDIT = 256;
@@ -123,11 +125,12 @@ export const LATENCY_TOLERANCE = 2;
 export const FAILURES_IN_ROW = 5;
 /** A streamed response or a WebSocket that has lasted this long is a success, however it ends. */
 export const STREAM_SOUND_MS = 5_000;
+const LEFT_OUT_FIRST_MS = 30_000;
 /**
  * The duration of an ejection. It outlasts the default ttl of a dead instance, and doubles until the instance responds
  * again.
  */
-export const LEFT_OUT = { firstMs: 30_000, maxMs: 300_000 } as const;
+export const LEFT_OUT = { firstMs: LEFT_OUT_FIRST_MS, maxMs: 300_000 } as const;
 /** The retry budget is this fraction of recent requests, plus a reserve. */
 export const RETRY_PART = 0.2;
 export const RETRY_MEMORY_MS = 10_000;
@@ -151,7 +154,7 @@ export const NAME_CHECK_MS = 1_000;
 export const NAMES_KNOWN_MS = 1_000;
 
 // These assertions are marked as pure so that bundlers drop them. They compare constants, so checking them in tests is
-// enough.
+// enough. They read no members of objects, because a bundler would keep those reads.
 /* @__PURE__ */ assert(PATIENCE_MS < CALL_TIMEOUT_MS, 'there must be time left to ask another member');
 /* @__PURE__ */ assert(
   SOCKET_ANSWER_MS < SOCKET_OPEN_TIMEOUT_MS,
@@ -161,16 +164,12 @@ export const NAMES_KNOWN_MS = 1_000;
   3 * OBSERVERS_HELD_MS < OBSERVERS_HELD_MS + OBSERVERS_LATE_MS,
   'a long poll ends before it would be hedged',
 );
-/* @__PURE__ */ assert(SOCKET_BACKOFF.maxMs < CALLER_RETURN_MS, 'a caller reconnects while drains expect it');
-/* @__PURE__ */ assert(
-  SUBSCRIBE_BACKOFF.maxMs < CALLER_RETURN_MS,
-  'a caller resubscribes while drains expect it',
-);
+/* @__PURE__ */ assert(RETURN_WAIT_MAX_MS < CALLER_RETURN_MS, 'a caller returns while drains expect it');
 /* @__PURE__ */ assert(DRAIN_MS + FINISH_MS < 30_000, 'a shutdown fits the grace period of Kubernetes');
 /* @__PURE__ */ assert(2 * LEAVE_WAIT_MS < DEREGISTER_TIMEOUT_MS, 'there must be time left to delete it');
 /* @__PURE__ */ assert(LEASE_TTL_MIN_MS <= REGISTRATION_TTL_MS, 'the default ttl is one that is allowed');
 /* @__PURE__ */ assert(MASS_LOSS_WINDOW_MS < SUSPECT_MAX_MS, 'a suspect outlives the mass-loss window');
 /* @__PURE__ */ assert(
-  REGISTRATION_TTL_MS < LEFT_OUT.firstMs,
+  REGISTRATION_TTL_MS < LEFT_OUT_FIRST_MS,
   'a dead instance expires before its ejection ends',
 );

@@ -1,6 +1,6 @@
 import type { LoginRequest, LoginResult } from '@muster/contract';
 import { jsonOf, type RestCaller } from './caller.ts';
-import { MusterError } from './errors.ts';
+import { errorOf } from './errors.ts';
 
 /** A user name and password, with which the client logs in as needed, or a fixed token that it cannot renew. */
 export type Auth = { readonly name: string; readonly password: string } | { readonly token: string };
@@ -21,20 +21,19 @@ export class Login implements Tokens {
   readonly #caller: RestCaller;
   readonly #auth: Auth;
   #token: string | undefined;
-  #known: boolean;
+  #known = false;
   #running: Promise<string | undefined> | undefined;
 
   /** `caller` makes calls without a token. */
   constructor(auth: Auth, caller: RestCaller) {
     this.#auth = auth;
     this.#caller = caller;
-    this.#token = 'token' in auth ? auth.token : undefined;
-    this.#known = 'token' in auth;
   }
 
   async token(): Promise<string | undefined> {
+    if ('token' in this.#auth) return this.#auth.token;
     if (this.#known) return this.#token;
-    this.#running ??= this.#login().finally(() => {
+    this.#running ??= this.#login(this.#auth).finally(() => {
       this.#running = undefined;
     });
     return this.#running;
@@ -46,28 +45,21 @@ export class Login implements Tokens {
     return true;
   }
 
-  async #login(): Promise<string | undefined> {
-    this.#token = await this.#ask();
-    this.#known = true;
-    return this.#token;
-  }
-
-  async #ask(): Promise<string | undefined> {
-    if ('token' in this.#auth) return this.#auth.token;
-    const { name, password } = this.#auth;
-    const body: LoginRequest = { name, password };
+  async #login({ name, password }: LoginRequest): Promise<string | undefined> {
     try {
       const response = await this.#caller.call({
         method: 'POST',
         path: '/v1/auth/login',
         headers: { 'content-type': 'application/json' },
-        body: JSON.stringify(body),
+        body: JSON.stringify({ name, password }),
         repeat: 'safe',
       });
-      return jsonOf<LoginResult>(response).token;
+      this.#token = jsonOf<LoginResult>(response).token;
     } catch (error) {
-      if (error instanceof MusterError && error.code === 'AUTH_NOT_ENABLED') return undefined;
-      throw error;
+      if (errorOf(error).code !== 'AUTH_NOT_ENABLED') throw error;
+      this.#token = undefined;
     }
+    this.#known = true;
+    return this.#token;
   }
 }

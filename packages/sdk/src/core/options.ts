@@ -19,3 +19,10 @@ function checkName(lacks: string, name: string, known: readonly string[]): void 
   const near = nearest(name, known);
   throw new MusterError('BAD_REQUEST', `${lacks} ${name}${near ? `: did you mean ${near}?` : ''}`);
 }
+
+/** Leaves out the members that are `undefined`, which would otherwise override defaults and show up in comparisons. */
+export function definedOf<T extends object>(members: T): Defined<T> {
+  return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined)) as Defined<T>;
+}
+
+type Defined<T> = { [K in keyof T]?: Exclude<T[K], undefined> };

@@ -4,7 +4,7 @@ import { type Duration, durationMs } from './duration.ts';
 import { abortedError, MusterError } from './errors.ts';
 import { ttlSeconds } from './leases.ts';
 import { DEREGISTER_TIMEOUT_MS, LEAVE_WAIT_MS, REGISTRATION_TTL_MS } from './limits.ts';
-import { checkEvent, checkOptions } from './options.ts';
+import { checkEvent, checkOptions, definedOf } from './options.ts';
 import { pause } from './pause.ts';
 import { type Health, Reconciler, type RegistrarOptions, type RegistrationEvent } from './registration.ts';
 import type { RegistrationState } from './registration-session.ts';
@@ -191,16 +191,9 @@ async function register(
 function documentOf(what: InstanceDescription): Omit<InstancePut, 'ttl' | 'leaseId'> {
   const { url, address, port, version, zone, weight, tags, metadata, etcdNaming, status } = what;
   return {
-    ...(status !== undefined && { status }),
-    ...(url !== undefined && { url }),
-    ...(address !== undefined && { address }),
-    ...(port !== undefined && { port }),
-    ...(version !== undefined && { version }),
-    ...(zone !== undefined && { zone }),
-    ...(weight !== undefined && { weight }),
+    ...definedOf({ url, address, port, version, zone, weight, etcdNaming, status }),
     ...(tags !== undefined && { tags: [...tags] }),
     ...(metadata !== undefined && { metadata: { ...metadata } }),
-    ...(etcdNaming !== undefined && { etcdNaming }),
   };
 }
 

@@ -21,22 +21,11 @@ export type HttpResponse = {
 export class TransportError extends Error {
   override readonly name = 'TransportError';
   readonly sent: boolean;
-  /** The system's error code, such as `ECONNREFUSED`. Browsers provide none. */
-  readonly code: string | undefined;
 
   constructor(message: string, sent: boolean, cause?: unknown) {
     super(message, { cause });
     this.sent = sent;
-    this.code = codeOf(cause);
   }
-}
-
-function codeOf(error: unknown): string | undefined {
-  if (!(error instanceof Error)) return undefined;
-  const { code } = error as { code?: unknown };
-  if (typeof code === 'string') return code;
-  // An `AggregateError` means that every address of the host failed.
-  return codeOf(error instanceof AggregateError ? error.errors[0] : error.cause);
 }
 
 /** A streamed response. A slow reader applies backpressure to the server. */

@@ -31,7 +31,7 @@ const BY_CODE: Readonly<Record<string, readonly [cause: string, remedy: string]>
 
 /** Turns a network error into a cause and a remedy for a person to read. */
 export function explainFailure(error: unknown, endpoint: string): Diagnosis {
-  const code = error instanceof TransportError ? error.code : undefined;
+  const code = error instanceof TransportError ? codeOf(error.cause) : undefined;
   const known = code === undefined ? undefined : BY_CODE[code];
   if (known) return { cause: `${known[0]} (${code})`, remedy: known[1] };
   if (code === OTHER_PROJECT) {
@@ -58,4 +58,13 @@ export function explainFailure(error: unknown, endpoint: string): Diagnosis {
     cause: `cannot be used: ${text}${code === undefined || text.includes(code) ? '' : ` (${code})`}`,
     remedy: 'See the log of the member, or of the proxy.',
   };
+}
+
+/** Returns the system's error code, such as `ECONNREFUSED`. */
+function codeOf(error: unknown): string | undefined {
+  if (!(error instanceof Error)) return undefined;
+  const { code } = error as { code?: unknown };
+  if (typeof code === 'string') return code;
+  // An `AggregateError` means that every address of the host failed.
+  return codeOf(error instanceof AggregateError ? error.errors[0] : error.cause);
 }
