@@ -36,6 +36,9 @@ export type CallOptions = {
 /** The option names, for `checkOptions`. */
 export const CALL_OPTIONS = { timeout: 1, signal: 1, idempotent: 1 } as const;
 
+/** The headers of a call that sends and receives JSON. */
+export const JSON_BOTH_WAYS = { accept: 'application/json', 'content-type': 'application/json' } as const;
+
 type CallSpec = {
   /**
    * Proxies repeat PUT and DELETE when a member fails, and do not say so. A write must be a POST if a second copy could
@@ -175,7 +178,9 @@ export class RestCaller {
     for (;;) {
       const attempt = await first(clock, asked.keys(), waitMs, over);
       this.#throwIfEnded(spec, course.signal);
-      if (attempt?.ok) return answer(attempt, ambiguous || asked.size > 1);
+      if (attempt?.ok) {
+        return { ...attempt.response, endpoint: attempt.endpoint, repeated: ambiguous || asked.size > 1 };
+      }
       if (attempt === undefined) {
         if (latest !== undefined) endpoints.failed(latest);
         if (refusal) throw inDoubtAfter(refusal);
@@ -272,13 +277,10 @@ export class RestCaller {
 
   #judge(spec: CallSpec, endpoint: string, response: HttpResponse): Attempt {
     const { endpoints } = this.#options;
-    const fine = response.status >= 200 && response.status < 300;
-    if (fine || spec.accept?.includes(response.status)) {
-      endpoints.succeeded(endpoint);
-      return { ok: true, endpoint, response };
-    }
     if (response.status >= 500) endpoints.failed(endpoint);
     else endpoints.succeeded(endpoint);
+    const fine = response.status >= 200 && response.status < 300;
+    if (fine || spec.accept?.includes(response.status)) return { ok: true, endpoint, response };
     const error = MusterError.fromProblem(
       objectOf(utf8Text(response.body)),
       response.status,
@@ -348,16 +350,6 @@ export function jsonOf<T>(response: HttpResponse): T {
   } catch (cause) {
     throw new MusterError('BAD_RESPONSE', 'expected a JSON body', { status: response.status, cause });
   }
-}
-
-function answer({ endpoint, response }: Attempt & { readonly ok: true }, repeated: boolean): CallResult {
-  return {
-    status: response.status,
-    header: (name) => response.header(name),
-    body: response.body,
-    endpoint,
-    repeated,
-  };
 }
 
 /** Derives an error code for a response that has none, such as one from a proxy. */

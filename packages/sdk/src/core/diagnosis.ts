@@ -1,6 +1,6 @@
 import { type Clock, utf8Text } from '@muster/base';
 import type { Trouble } from './connection.ts';
-import type { MusterError, ProblemLike } from './errors.ts';
+import { MusterError, type ProblemLike } from './errors.ts';
 import { PROBE_TIMEOUT_MS } from './limits.ts';
 import type { HttpResponse, Transport } from './transport.ts';
 
@@ -130,8 +130,8 @@ async function ofSymptoms(
   };
 }
 
-function ofProblem({ title, detail, code }: ProblemLike): Diagnosis {
-  const text = [title, detail].filter((part) => typeof part === 'string' && part !== '').join(': ');
-  const cause = `refuses the request: ${text || 'no reason given'} (${code})`;
-  return { cause, remedy: BY_PROBLEM[String(code)] ?? 'See the log of the member.' };
+function ofProblem(problem: ProblemLike): Diagnosis {
+  const { message, code } = MusterError.fromProblem(problem);
+  const cause = `refuses the request: ${message} (${code})`;
+  return { cause, remedy: BY_PROBLEM[code] ?? 'See the log of the member.' };
 }

@@ -6,12 +6,10 @@ import type { WireShape } from './watch-session.ts';
 export const KV_SHAPE: WireShape<KvItem, KvEvent> = {
   identity: wireKeyIdentity,
   modRevision: (item) => item.modRevision,
-  event(event) {
-    const prev = event.prev && { prev: event.prev };
-    return event.type === 'put'
-      ? { type: 'put', identity: wireKeyIdentity(event.entry), item: event.entry, ...prev }
-      : { type: 'delete', identity: wireKeyIdentity(event), ...prev };
-  },
+  event: (event) =>
+    event.type === 'put'
+      ? { ...event, identity: wireKeyIdentity(event.entry), item: event.entry }
+      : { ...event, identity: wireKeyIdentity(event) },
 };
 
 /** The result is unique because neither part can contain a slash. */
@@ -22,15 +20,8 @@ export const instanceIdentity = ({ service, id }: { readonly service: string; re
 export const SERVICE_SHAPE: WireShape<ServiceItem, ServiceEvent> = {
   identity: instanceIdentity,
   modRevision: (item) => item.modRevision,
-  event(event) {
-    const prev = event.prev && { prev: event.prev };
-    return event.type === 'put'
-      ? { type: 'put', identity: instanceIdentity(event.instance), item: event.instance, ...prev }
-      : {
-          type: 'delete',
-          identity: instanceIdentity(event),
-          ...(event.filtered && { filtered: true }),
-          ...prev,
-        };
-  },
+  event: (event) =>
+    event.type === 'put'
+      ? { ...event, identity: instanceIdentity(event.instance), item: event.instance }
+      : { ...event, identity: instanceIdentity(event) },
 };

@@ -5,7 +5,14 @@ import {
   type TxnResultResource,
   toBase64,
 } from '@muster/contract';
-import { CALL_OPTIONS, type CallOptions, type CallResult, jsonOf, type RestCaller } from './caller.ts';
+import {
+  CALL_OPTIONS,
+  type CallOptions,
+  type CallResult,
+  JSON_BOTH_WAYS,
+  jsonOf,
+  type RestCaller,
+} from './caller.ts';
 import { type Codec, type RawValue, rawCodec, textCodec } from './codec.ts';
 import { type Duration, durationMs } from './duration.ts';
 import { type Entry, entryOf, type Key } from './entry.ts';
@@ -309,8 +316,7 @@ async function commit(caller: RestCaller, txn: Txn, options: TxnOptions): Promis
       method: 'POST',
       path: '/v1/txn',
       headers: {
-        ...JSON_HEADERS,
-        'content-type': 'application/json',
+        ...JSON_BOTH_WAYS,
         ...(options.epoch !== undefined && { 'x-store-epoch': options.epoch }),
       },
       body: JSON.stringify(txn),

@@ -1,6 +1,6 @@
 import { backoffDelayMs, type Chance, type Clock, type Timer } from '@muster/base';
 import type { KeepAliveResult } from '@muster/contract';
-import { jsonOf, type RestCaller } from './caller.ts';
+import { JSON_BOTH_WAYS, jsonOf, type RestCaller } from './caller.ts';
 import type { LeaseSession, LossReason } from './lease-session.ts';
 import { KEEPALIVE_BACKOFF, KEEPALIVE_IDS_MAX, PATIENCE_MS, RENEW_AFTER } from './limits.ts';
 import type { Logger } from './status.ts';
@@ -124,7 +124,7 @@ export class LeaseKeeper {
         {
           method: 'POST',
           path: '/v1/leases/keepalive',
-          headers: { accept: 'application/json', 'content-type': 'application/json' },
+          headers: JSON_BOTH_WAYS,
           body: JSON.stringify({ ids: leases.map((lease) => lease.id) }),
           repeat: 'safe',
           patienceMs: Math.min(PATIENCE_MS, shortestMs * PATIENCE_PART),

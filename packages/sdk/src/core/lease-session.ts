@@ -60,6 +60,6 @@ export class LeaseSession {
 
   /** Marks the lease as lost if its deadline has passed. Returns whether this call did so. */
   check(nowMs: number, stalled: boolean): boolean {
-    return !this.#loss && nowMs >= this.deadlineMs && this.lose(stalled ? 'stalled' : 'unconfirmed');
+    return nowMs >= this.deadlineMs && this.lose(stalled ? 'stalled' : 'unconfirmed');
   }
 }

@@ -1,6 +1,6 @@
 import { type Clock, type Deferred, deferred } from '@muster/base';
 import { idToHex, type LeaseResource } from '@muster/contract';
-import { CALL_OPTIONS, type CallOptions, jsonOf, type RestCaller } from './caller.ts';
+import { CALL_OPTIONS, type CallOptions, JSON_BOTH_WAYS, jsonOf, type RestCaller } from './caller.ts';
 import { type Duration, durationMs } from './duration.ts';
 import { MusterError } from './errors.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
@@ -35,8 +35,6 @@ type LeasesOptions = {
   readonly clock: Clock;
   readonly randomId: () => bigint;
 };
-
-const JSON_HEADERS = { accept: 'application/json', 'content-type': 'application/json' } as const;
 
 export function createLeases(options: LeasesOptions): Leases {
   return { grant: (ttl, callOptions = {}) => grant(options, ttl, callOptions) };
@@ -74,7 +72,7 @@ export async function requestLease(
     {
       method: 'POST',
       path: '/v1/leases',
-      headers: JSON_HEADERS,
+      headers: JSON_BOTH_WAYS,
       body: JSON.stringify({ id, ttl: seconds }),
       repeat: 'safe',
       accept: [409],

@@ -9,7 +9,7 @@ import {
   type RegistrationResult,
   servicesPrefix,
 } from '@muster/contract';
-import { jsonOf, type RestCaller } from './caller.ts';
+import { JSON_BOTH_WAYS, jsonOf, type RestCaller } from './caller.ts';
 import type { Connection } from './connection.ts';
 import { closedError, errorOf, type MusterError } from './errors.ts';
 import { KV_SHAPE } from './kv-shape.ts';
@@ -169,8 +169,7 @@ export class Reconciler {
           method: 'POST',
           path: this.#path(),
           headers: {
-            accept: 'application/json',
-            'content-type': 'application/json',
+            ...JSON_BOTH_WAYS,
             'x-timeout': `${REGISTER_TIMEOUT_MS}ms`,
           },
           body: JSON.stringify(body),
@@ -262,8 +261,6 @@ export class Reconciler {
           }
           this.#watch.consumed(batch);
         },
-        onBookmark: () => {},
-        onStatus: () => {},
         // The registration works without the watch, because renewals still reveal a lost lease.
         onFailed: (error) => {
           this.#watch.close();

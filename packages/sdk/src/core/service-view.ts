@@ -327,9 +327,9 @@ export class LiveServiceView implements ServiceView {
   }
 
   #setStale(cause: string | undefined): void {
-    if (cause === undefined ? this.#stale === false : this.#stale !== false && this.#stale.cause === cause)
-      return;
-    const since = this.#stale === false ? new Date(this.#clock.wallMs()) : this.#stale.since;
+    const before = this.#stale || undefined;
+    if (cause === before?.cause) return;
+    const since = before?.since ?? new Date(this.#clock.wallMs());
     this.#stale = cause === undefined ? false : { since, cause };
     this.#staleness.emit(this.#stale);
   }

@@ -1,5 +1,5 @@
 import { deferred } from '@muster/base';
-import type { InstancePut } from '@muster/contract';
+import { type InstancePut, idToHex } from '@muster/contract';
 import { type Duration, durationMs } from './duration.ts';
 import { abortedError, MusterError } from './errors.ts';
 import { ttlSeconds } from './leases.ts';
@@ -159,7 +159,7 @@ async function register(
     {
       name,
       // An id, like a name, has at most 128 characters.
-      id: id ?? `${name.slice(0, 119)}-${options.randomId().toString(16).padStart(16, '0').slice(-8)}`,
+      id: id ?? `${name.slice(0, 119)}-${idToHex(options.randomId()).slice(-8)}`,
       ttlSeconds: ttlSeconds(ttl),
       document: { status: 'up', ...documentOf(description) },
       ...(health && { health }),

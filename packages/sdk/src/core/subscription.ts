@@ -15,8 +15,8 @@ import {
 type SubscriptionHandlers<I> = {
   /** Receives a complete batch. The handler must pass it to `consumed` when it is done. */
   onBatch(batch: SessionBatch<I>): void;
-  onBookmark(at: Position): void;
-  onStatus(status: SessionStatus, cause: string | undefined): void;
+  onBookmark?(at: Position): void;
+  onStatus?(status: SessionStatus, cause: string | undefined): void;
   /** The server refused the subscription. It is retried unless the handler closes it. */
   onFailed(error: MusterError): void;
 };
@@ -87,14 +87,14 @@ export class Subscription<I, E> implements Subscriber {
   subscribe(id: string, epoch: string, newest: number): SubFrame | undefined {
     if (this.#session.full) return undefined;
     const frame = this.#session.subscribe(id, epoch, newest);
-    this.#handlers.onStatus(this.#session.status, undefined);
+    this.#tellStatus();
     return frame;
   }
 
   detached(cause: string): void {
     if (this.#closed) return;
     this.#session.detach();
-    this.#handlers.onStatus(this.#session.status, cause);
+    this.#tellStatus(cause);
   }
 
   refused(error: MusterError): void {
@@ -103,6 +103,10 @@ export class Subscription<I, E> implements Subscriber {
 
   closed(): void {
     this.#fail(closedError('the client'));
+  }
+
+  #tellStatus(cause?: string): void {
+    this.#handlers.onStatus?.(this.#session.status, cause);
   }
 
   #fail(error: MusterError): void {
@@ -126,10 +130,10 @@ export class Subscription<I, E> implements Subscriber {
           this.#handlers.onBatch(output.batch);
           break;
         case 'bookmark':
-          this.#handlers.onBookmark(output.at);
+          this.#handlers.onBookmark?.(output.at);
           break;
         case 'status':
-          this.#handlers.onStatus(this.#session.status, undefined);
+          this.#tellStatus();
           break;
         case 'send':
           this.#attachment.send(output.frame);
@@ -137,7 +141,7 @@ export class Subscription<I, E> implements Subscriber {
         case 'violation':
           return { violation: output.detail };
         case 'ended':
-          if (output.error.retryable) this.#handlers.onStatus(this.#session.status, output.error.message);
+          if (output.error.retryable) this.#tellStatus(output.error.message);
           else this.#handlers.onFailed(output.error);
           return 'again';
       }

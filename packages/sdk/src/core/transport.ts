@@ -13,7 +13,7 @@ export type HttpRequest = {
 export type HttpResponse = {
   readonly status: number;
   /** `name` must be lowercase. */
-  header(name: string): string | undefined;
+  readonly header: (name: string) => string | undefined;
   readonly body: Uint8Array;
 };
 

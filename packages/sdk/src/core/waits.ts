@@ -7,7 +7,7 @@ import type { Logger } from './status.ts';
 type Wait = {
   readonly what: string;
   readonly sinceMs: number;
-  readonly error: () => MusterError | undefined;
+  readonly error: (() => MusterError | undefined) | undefined;
   told: boolean;
 };
 
@@ -42,11 +42,7 @@ export class Waits {
   }
 
   /** Tracks `promise` and returns it. */
-  follow<T>(
-    what: string,
-    promise: Promise<T>,
-    error: () => MusterError | undefined = () => undefined,
-  ): Promise<T> {
+  follow<T>(what: string, promise: Promise<T>, error?: () => MusterError | undefined): Promise<T> {
     const wait: Wait = { what, sinceMs: this.#options.clock.nowMs(), error, told: false };
     this.#waiting.add(wait);
     this.#plan();
@@ -87,7 +83,7 @@ export class Waits {
     const first = this.#due()[0];
     if (first) {
       this.#asking = true;
-      const { endpoint, cause, remedy } = await this.#options.diagnose(first.error());
+      const { endpoint, cause, remedy } = await this.#options.diagnose(first.error?.());
       this.#asking = false;
       const due = this.#due();
       const [oldest] = due;

@@ -144,7 +144,6 @@ export class KvWatch<T> implements Watch<T> {
       {
         onBatch: (batch) => this.#push(batch),
         onBookmark: (at) => this.#onBookmark(at),
-        onStatus: () => {},
         // Closing the client ends the iteration without an error.
         onFailed: (error) => this.#finish(error.code === 'CLOSED' ? undefined : error),
       },
