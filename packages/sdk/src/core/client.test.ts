@@ -5,6 +5,7 @@ import { type Answer, FakeTransport, settle } from '../../test/fake-transport.ts
 import { explainFailure } from '../node/failures.ts';
 import { type ConnectOptions, createClient } from './client.ts';
 import type { Connection } from './connection.ts';
+import { SILENT_LOGGER } from './status.ts';
 import { TransportError } from './transport.ts';
 
 const ENDPOINTS = ['http://a:1', 'http://b:1', 'http://c:1'];
@@ -295,4 +296,58 @@ test('a short lease is not used up by a frozen member before it is granted', asy
   await time(granted);
   await pass(100);
   assert.equal((await granted).signal.aborted, false);
+});
+
+/** Opens a watch at the first endpoint, whose upgrades fail, so that the watch runs on an event stream. */
+async function onEventStreams({ client, transport }: ReturnType<typeof setup>) {
+  transport.respond = () => ({ status: 200, body: { epoch: 'e1', revision: 7 } });
+  const watch = client.watch('app/', { snapshot: false });
+  for (let i = 0; i < 2; i++) {
+    transport.socket.lose();
+    await settle();
+  }
+  const [stream] = transport.streams;
+  assert.ok(stream);
+  stream.event('subscribed', { mode: 'resume', rev: 7 });
+  await watch.ready;
+  return { watch, stream };
+}
+
+test('a watch on an event stream returns to a WebSocket once one works, and misses nothing', async () => {
+  const parts = setup({ logger: SILENT_LOGGER });
+  const { client, transport, pass } = parts;
+  const { watch, stream } = await onEventStreams(parts);
+  const put = (rev: number) => {
+    const entry = { key: 'app/a', value: '', createRevision: 8, modRevision: rev, version: rev - 7 };
+    return { rev, events: [{ type: 'put' as const, entry }] };
+  };
+  const seen: number[] = [];
+  const reading = (async () => {
+    for await (const change of watch) if (change.type === 'put') seen.push(change.entry.modRevision);
+  })();
+
+  await pass(2_000);
+  assert.equal(transport.sockets.length, 3, 'a WebSocket is tried again');
+  transport.socket.lose();
+  await pass(4_000);
+  const unanswered = transport.socket;
+  await pass(8_000);
+  assert.deepEqual([transport.sockets.length, unanswered.closed, stream.signal.aborted], [5, 1000, false]);
+
+  const probe = transport.socket;
+  probe.open();
+  stream.event('change', put(8));
+  await pass(100);
+  const { socket } = transport;
+  socket.welcome('e1', 9);
+  const [sub] = socket.subs;
+  assert.deepEqual([socket.endpoint, sub?.from], ['http://a:1', 'e1.8']);
+  assert.deepEqual([probe.closed, stream.signal.aborted], [1000, true]);
+  socket.say({ t: 'subd', id: String(sub?.id), mode: 'resume', rev: 8 });
+  socket.say({ t: 'ev', id: String(sub?.id), ...put(9) });
+  await pass(17_000);
+  assert.deepEqual([seen, client.status().state, transport.sockets.length], [[8, 9], 'open', 6]);
+  await watch.close();
+  await reading;
+  await client.close();
 });

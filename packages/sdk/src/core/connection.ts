@@ -6,7 +6,7 @@ import { SOCKET_BACKOFF, SOCKET_SOUND_MS, SUBSCRIBE_BACKOFF } from './limits.ts'
 import type { Tokens } from './login.ts';
 import { type LinkHandlers, SocketLink } from './socket-link.ts';
 import { type ConnectionStatus, Listeners, type Logger, type Off } from './status.ts';
-import type { Transport } from './transport.ts';
+import { type Transport, UPGRADE } from './transport.ts';
 
 /** A frame that names a subscription. */
 export type NamedFrame = Extract<ServerFrame, { readonly id: string }>;
@@ -72,8 +72,10 @@ type State =
       readonly kind: 'draining';
       readonly link: SocketLink;
       readonly sinceMs: number;
-      next: SocketLink | undefined;
-      timer: Timer | undefined;
+      /** Whether `next` may go to the same member. */
+      readonly mayStay: boolean;
+      next?: SocketLink | undefined;
+      timer?: Timer | undefined;
     }
   | { readonly kind: 'backoff'; readonly timer: Timer; readonly delayMs: number; readonly cause: string }
   | { readonly kind: 'closed' };
@@ -197,11 +199,11 @@ export class Connection {
   }
 
   #dial(): void {
-    this.#setState({ kind: 'connecting', link: this.#open(new Set()) });
+    this.#setState({ kind: 'connecting', link: this.#open([]) });
   }
 
-  #open(avoid: ReadonlySet<string>): SocketLink {
-    const endpoint = this.#options.endpoints.pick(avoid);
+  #open(avoid: readonly string[]): SocketLink {
+    const endpoint = this.#options.endpoints.pick(new Set(avoid));
     const handlers: LinkHandlers = {
       onWelcome: () => this.#adopt(link),
       onFrame: (frame) => this.#onFrame(link, frame),
@@ -247,7 +249,8 @@ export class Connection {
 
   #onFrame(link: SocketLink, frame: ServerFrame): void {
     if (link !== this.#liveLink()) return;
-    if (frame.t === 'goaway') this.#drain(this.#options.prng.float() * frame.afterMs);
+    if (frame.t === 'goaway')
+      this.#drain(this.#options.prng.float() * frame.afterMs, frame.reason === UPGRADE);
     else if (frame.t === 'err')
       this.#options.logger.warn('the server reports a problem', { ...frame.problem });
     else if (frame.t === 'bm') this.#onBookmark(frame.rev, frame.id);
@@ -334,11 +337,11 @@ export class Connection {
   }
 
   /** Opens the next socket before closing the current one, so that delivery does not pause. */
-  #drain(delayMs: number): void {
+  #drain(delayMs: number, mayStay = false): void {
     const state = this.#state;
     if (state.kind !== 'open') return;
     const { link, sinceMs } = state;
-    this.#setState({ kind: 'draining', link, sinceMs, next: undefined, timer: undefined });
+    this.#setState({ kind: 'draining', link, sinceMs, mayStay });
     this.#openNext(delayMs);
   }
 
@@ -348,7 +351,7 @@ export class Connection {
     state.timer = this.#options.clock.schedule(delayMs, () => {
       if (this.#state !== state) return;
       state.timer = undefined;
-      state.next = this.#open(new Set([state.link.endpoint]));
+      state.next = this.#open(state.mayStay ? [] : [state.link.endpoint]);
     });
   }
 

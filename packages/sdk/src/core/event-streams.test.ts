@@ -138,6 +138,22 @@ test('where sockets are refused, subscriptions go on over event streams, and it 
   );
 });
 
+test('streams that are closed or lost try no further WebSocket', async () => {
+  const { clock, transport, open, refuse } = setup();
+  const closed = open();
+  await refuse(2);
+  closed.socket.close();
+  const lost = open();
+  await refuse(1);
+  await lost.send({ t: 'hello', v: 1 });
+  await lost.send({ t: 'sub', id: 's1', sel: { cluster: {} } });
+  transport.streams[0]?.say(undefined);
+  await settle();
+  clock.advance(60_000);
+  await settle();
+  assert.deepEqual([lost.ends.length, transport.sockets.length], [1, 3]);
+});
+
 test('a proxy that never answers an upgrade is not waited for', async () => {
   const { clock, transport, told, open } = setup();
   const { opened } = open();

@@ -5,8 +5,15 @@
 import { type Clock, utf8Text } from '@muster/base';
 import { type ClientFrame, type ServerFrame, type SubFrame, WATCH_VERSION } from '@muster/contract';
 import { errorOf, objectOf } from './errors.ts';
-import { RESPONSE_BYTES_MAX, SOCKET_ANSWER_MS, STREAM_HEARTBEAT_MS, STREAM_SILENT_MS } from './limits.ts';
-import type { HttpStream, Socket, SocketHandlers, Transport } from './transport.ts';
+import {
+  RESPONSE_BYTES_MAX,
+  SOCKET_ANSWER_MS,
+  SOCKET_RETRY,
+  STREAM_HEARTBEAT_MS,
+  STREAM_SILENT_MS,
+} from './limits.ts';
+import { pause } from './pause.ts';
+import { type HttpStream, type Socket, type SocketHandlers, type Transport, UPGRADE } from './transport.ts';
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -21,7 +28,7 @@ const PROBLEM_CHARS_MAX = 64 * 1024;
 /** The WebSocket close code for an abnormal closure. */
 const LOST = 1006;
 
-/** Opens a WebSocket, or falls back to event streams if the upgrade is blocked. */
+/** Opens a WebSocket, or falls back to event streams for as long as the upgrade is blocked. */
 export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
   readonly #options: Options;
   readonly #refusing = new Set<string>();
@@ -85,8 +92,27 @@ export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
       }
       if (!this.#refusing.has(endpoint)) onRefused(endpoint, reason || `closed with ${code}`);
       this.#refusing.add(endpoint);
-      current = new EventStreams({ transport, clock, endpoint, headers, handlers });
+      current = new EventStreams({ transport, clock, endpoint, headers, handlers, closed });
+      void probe();
       handlers.onOpen();
+    };
+
+    /** Once a WebSocket opens, the connection moves as it does from a member that stops, so no event is lost. */
+    const probe = async (): Promise<void> => {
+      let socket: Socket | undefined;
+      for (let waitMs: number = SOCKET_RETRY.firstMs; ; waitMs = Math.min(2 * waitMs, SOCKET_RETRY.maxMs)) {
+        await pause(clock, waitMs, signal);
+        socket?.close();
+        if (signal.aborted) return;
+        socket = transport.openSocket(url, protocols, headers, {
+          onOpen: () => {
+            socket?.close();
+            handlers.onMessage(JSON.stringify({ t: 'goaway', afterMs: 0, reason: UPGRADE }));
+          },
+          onMessage: () => {},
+          onClose: () => {},
+        });
+      }
     };
 
     let current = dial(!this.#refusing.has(endpoint));
@@ -164,12 +190,13 @@ type StreamsOptions = Pick<Options, 'transport' | 'clock'> & {
   readonly endpoint: string;
   readonly headers: Headers;
   readonly handlers: SocketHandlers;
+  /** It is aborted when the streams are closed or lost. */
+  readonly closed: AbortController;
 };
 
 class EventStreams implements Socket {
   readonly #options: StreamsOptions;
   readonly #streams = new Map<string, Stream>();
-  readonly #closed = new AbortController();
   #headers: Headers;
   #epoch: string | undefined;
 
@@ -196,7 +223,7 @@ class EventStreams implements Socket {
   }
 
   close(): void {
-    this.#closed.abort();
+    this.#options.closed.abort();
     for (const id of [...this.#streams.keys()]) this.#end(id);
   }
 
@@ -205,7 +232,7 @@ class EventStreams implements Socket {
   }
 
   readonly #lose = (reason: unknown): void => {
-    if (this.#closed.signal.aborted) return;
+    if (this.#options.closed.signal.aborted) return;
     this.close();
     this.#options.handlers.onClose(LOST, errorOf(reason).message);
   };
@@ -218,8 +245,8 @@ class EventStreams implements Socket {
   }
 
   async #greet(): Promise<void> {
-    const { transport, endpoint } = this.#options;
-    const { signal } = this.#closed;
+    const { transport, endpoint, closed } = this.#options;
+    const { signal } = closed;
     const url = `${endpoint}/v1/status`;
     const { status, body } = await transport.request({ method: 'GET', url, headers: this.#headers, signal });
     if (signal.aborted) return;

@@ -22,6 +22,8 @@ export const RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
 export const SOCKET_OPEN_TIMEOUT_MS = 5_000;
 /** Some proxies never respond to an upgrade, so event streams are tried after this long. */
 export const SOCKET_ANSWER_MS = 3_000;
+/** On event streams, a WebSocket is tried again after this long. The wait doubles, because browsers log each failure. */
+export const SOCKET_RETRY = { firstMs: 2_000, maxMs: 30_000 } as const;
 /** The heartbeat interval of an event stream, and the silence after which the stream counts as dead. */
 export const STREAM_HEARTBEAT_MS = 15_000;
 export const STREAM_SILENT_MS = 20_000;

@@ -34,6 +34,9 @@ export type HttpStream = Pick<HttpResponse, 'status' | 'header'> & {
   read(): Promise<Uint8Array | undefined>;
 };
 
+/** The reason of the `goaway` frame by which event streams ask for a WebSocket to the same endpoint. No member sends it. */
+export const UPGRADE: string = 'upgrade';
+
 export type SocketHandlers = {
   onOpen(): void;
   onMessage(text: string): void;
