@@ -39,4 +39,3 @@ export async function bundle({ entries, outDir, platform, types, dependencies }:
     checks: { bundlerTimings: false, eval: false },
   });
 }
-

@@ -3,7 +3,7 @@ import { type Client, type ConnectOptions, checkConnectOptions, createClient } f
 import { randomId } from '../core/random.ts';
 import { browserClock } from './browser-clock.ts';
 import { createBrowserTransport } from './browser-transport.ts';
-import { explainTo } from './failures.ts';
+import { explainTo, STREAM_LIMIT } from './failures.ts';
 import { followVisibility } from './visibility.ts';
 
 /**
@@ -24,6 +24,7 @@ export function connect(options: ConnectOptions = {}): Client {
     transport: createBrowserTransport(),
     defaultEndpoints: () => location.origin,
     explain: explainTo(location.origin),
+    streamLimit: STREAM_LIMIT,
     supervise: (connection) => followVisibility(connection, browserClock),
   });
 }

@@ -1,5 +1,8 @@
 import type { Explain } from '../core/diagnosis.ts';
 
+/** A browser opens at most six HTTP/1.1 connections to a host, for all its tabs together. */
+export const STREAM_LIMIT = 'Without HTTP/2, six event streams block all calls and renewals.';
+
 /** Browsers do not reveal why a request failed, so the diagnosis names both likely causes. */
 export function explainTo(page: string): Explain {
   return () => ({

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { deferred, ManualClock, Prng } from '@muster/base';
 import { type Answer, FakeTransport, settle } from '../../test/fake-transport.ts';
+import { STREAM_LIMIT } from '../browser/failures.ts';
 import { explainFailure } from '../node/failures.ts';
 import { type ConnectOptions, createClient } from './client.ts';
 import type { Connection } from './connection.ts';
@@ -11,7 +12,11 @@ import { TransportError } from './transport.ts';
 const ENDPOINTS = ['http://a:1', 'http://b:1', 'http://c:1'];
 const silence = () => deferred<Answer>().promise;
 
-function setup(options: ConnectOptions = {}, supervise?: (connection: Connection) => () => void) {
+function setup(
+  options: ConnectOptions = {},
+  supervise?: (connection: Connection) => () => void,
+  streamLimit?: string,
+) {
   const clock = new ManualClock();
   const transport = new FakeTransport();
   let ids = 0n;
@@ -25,6 +30,7 @@ function setup(options: ConnectOptions = {}, supervise?: (connection: Connection
       defaultEndpoints: () => '',
       explain: explainFailure,
       ...(supervise && { supervise }),
+      ...(streamLimit && { streamLimit }),
     },
   );
   /** Responds like a healthy registry. */
@@ -350,4 +356,19 @@ test('a watch on an event stream returns to a WebSocket once one works, and miss
   await watch.close();
   await reading;
   await client.close();
+});
+
+test('in a browser, the warnings say that event streams can block calls, and how to get rid of them', async () => {
+  for (const limit of [STREAM_LIMIT, undefined]) {
+    const lines: string[] = [];
+    const parts = setup({ logger: { info() {}, warn: (line) => lines.push(line) } }, undefined, limit);
+    await onEventStreams(parts);
+    parts.transport.respond = silence;
+    parts.client.services.discover('orders').catch(() => {});
+    await parts.pass(4_100);
+    assert.match(lines.join('\n'), /refuses WebSockets.*\n.*does not answer within 1 s.*may be frozen/);
+    const named = /six event streams block all calls and renewals\. A proxy must forward upgrades/;
+    for (const line of lines) assert.equal(named.test(line), limit !== undefined, line);
+    await parts.client.close();
+  }
 });

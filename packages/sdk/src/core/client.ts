@@ -78,6 +78,8 @@ type Platform = {
   /** Supplies endpoints if the application gives none. It is called again when they fail. */
   readonly defaultEndpoints: () => string;
   readonly explain: Explain;
+  /** A sentence for warnings, if event streams can take all of the platform's connections. */
+  readonly streamLimit?: string;
   readonly keyMap?: KeyMapClass;
   /** Reorders the endpoints, so that clients spread over the members. Without it, the first endpoint is preferred. */
   readonly shuffle?: (urls: string[]) => string[];
@@ -89,8 +91,7 @@ export function createClient(options: ConnectOptions, platform: Platform): OwnCl
   const { clock, prng, transport } = platform;
   const logger = options.logger ?? SILENT_LOGGER;
   const { namespace } = options;
-  const { endpoints, caller, loginCaller, connection } = createChannels(options, platform);
-  const waits = createWaits(connection, endpoints, options.logger ?? CONSOLE, platform);
+  const { caller, loginCaller, connection, waits } = createChannels(options, platform);
   sayLosses(connection, waits);
   const keeper = new LeaseKeeper({ caller, clock, prng, logger });
   const closers = new Set<() => Promise<void>>();
@@ -147,11 +148,12 @@ export function createClient(options: ConnectOptions, platform: Platform): OwnCl
   return client;
 }
 
-/** Creates the ways to reach the registry: HTTP calls, logins, and the shared socket. */
+/** Creates the ways to reach the registry: HTTP calls, logins and the shared socket, with warnings if they stall. */
 function createChannels(options: ConnectOptions, platform: Platform) {
   const { clock, prng, transport } = platform;
   const { namespace } = options;
   const logger = options.logger ?? SILENT_LOGGER;
+  const warnings = options.logger ?? CONSOLE;
   const headers: Record<string, string> = namespace === undefined ? {} : { 'x-namespace': namespace };
   const { endpoints: named } = options;
   const found = () => listOf(named ?? platform.defaultEndpoints());
@@ -166,17 +168,20 @@ function createChannels(options: ConnectOptions, platform: Platform) {
     transport,
     clock,
     onRefused: (endpoint, cause) => {
-      const text = `${endpoint} refuses WebSockets (${cause}): watches use event streams instead. ${PASS_UPGRADES}`;
-      (options.logger ?? CONSOLE).warn(`Muster: ${text}.`, { endpoint });
+      const text = `Muster: ${endpoint} refuses WebSockets (${cause}): watches use event streams instead.`;
+      const sentences = [text, platform.streamLimit, `${PASS_UPGRADES}.`];
+      warnings.warn(sentences.filter(Boolean).join(' '), { endpoint });
     },
   });
   const connection = new Connection({ ...callerOptions, transport: sockets, logger, clientName, login });
-  return { endpoints, caller, loginCaller, connection };
+  const waits = createWaits(connection, endpoints, sockets, warnings, platform);
+  return { caller, loginCaller, connection, waits };
 }
 
 function createWaits(
   connection: Connection,
   endpoints: Endpoints,
+  sockets: SocketsOrStreams,
   logger: Logger,
   platform: Platform,
 ): Waits {
@@ -192,9 +197,10 @@ function createWaits(
         const cause = 'is not contacted while the page is hidden';
         return { endpoint, cause, remedy: 'Show the page to resume.' };
       }
+      const streamLimit = sockets.refusing.has(endpoint) ? platform.streamLimit : undefined;
       return {
         endpoint,
-        ...(await diagnose({ endpoint, trouble, error }, transport, clock, platform.explain)),
+        ...(await diagnose({ endpoint, trouble, error, streamLimit }, transport, clock, platform.explain)),
       };
     },
   });

@@ -18,6 +18,8 @@ type Symptoms = {
   readonly trouble: Trouble | undefined;
   /** The last error of the call that is being retried. */
   readonly error: MusterError | undefined;
+  /** The platform's limit on event streams, if it has one and the client uses them at this endpoint. */
+  readonly streamLimit?: string | undefined;
 };
 
 /** Turns a platform's network error into a diagnosis. */
@@ -67,11 +69,13 @@ export async function diagnose(
   } catch (error) {
     if (signal.aborted) {
       const within = `within ${PROBE_TIMEOUT_MS / 1000} s (ETIMEDOUT)`;
+      const { streamLimit } = symptoms;
+      const opening = streamLimit ? `${streamLimit} ${PASS_UPGRADES}. Otherwise its` : 'Its';
       return isThere
         ? { cause: `is reachable, but cannot read its store ${within}`, remedy: MAJORITY }
         : {
             cause: `does not answer ${within}`,
-            remedy: 'Its process may be frozen, or a firewall may block it.',
+            remedy: `${opening} process may be frozen, or a firewall may block it.`,
           };
     }
     return explain(error, symptoms.endpoint);

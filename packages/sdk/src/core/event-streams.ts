@@ -31,7 +31,8 @@ const LOST = 1006;
 /** Opens a WebSocket, or falls back to event streams for as long as the upgrade is blocked. */
 export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
   readonly #options: Options;
-  readonly #refusing = new Set<string>();
+  /** The endpoints at which the last connection fell back to event streams. */
+  readonly refusing = new Set<string>();
 
   constructor(options: Options) {
     this.#options = options;
@@ -54,7 +55,7 @@ export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
         onOpen: () => {
           opened = true;
           clock.cancel(timer);
-          this.#refusing.delete(endpoint);
+          this.refusing.delete(endpoint);
           handlers.onOpen();
         },
         onMessage: (text) => handlers.onMessage(text),
@@ -90,8 +91,8 @@ export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
         current = dial(false);
         return;
       }
-      if (!this.#refusing.has(endpoint)) onRefused(endpoint, reason || `closed with ${code}`);
-      this.#refusing.add(endpoint);
+      if (!this.refusing.has(endpoint)) onRefused(endpoint, reason || `closed with ${code}`);
+      this.refusing.add(endpoint);
       current = new EventStreams({ transport, clock, endpoint, headers, handlers, closed });
       void probe();
       handlers.onOpen();
@@ -115,7 +116,7 @@ export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
       }
     };
 
-    let current = dial(!this.#refusing.has(endpoint));
+    let current = dial(!this.refusing.has(endpoint));
     return {
       send: (text) => current.send(text),
       close(code, reason) {

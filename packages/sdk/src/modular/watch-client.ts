@@ -5,6 +5,7 @@
 import type { Clock } from '@muster/base';
 import { browserClock } from '../browser/browser-clock.ts';
 import { createBrowserTransport, openSocket } from '../browser/browser-transport.ts';
+import { STREAM_LIMIT } from '../browser/failures.ts';
 import { followVisibility } from '../browser/visibility.ts';
 import { Connection } from '../core/connection.ts';
 import { Endpoints, listOf } from '../core/endpoints.ts';
@@ -118,7 +119,8 @@ export function eventStreams(logger: Logger): Sockets {
   return new SocketsOrStreams({
     transport: createBrowserTransport(),
     clock: browserClock,
-    onRefused: (endpoint, cause) => logger.warn(`Muster: ${endpoint} refuses WebSockets (${cause})`),
+    onRefused: (endpoint, cause) =>
+      logger.warn(`Muster: ${endpoint} refuses WebSockets (${cause}). ${STREAM_LIMIT}`),
   });
 }
 
