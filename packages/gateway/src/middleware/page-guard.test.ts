@@ -281,3 +281,15 @@ test('a header that the platform wrongly takes for a URL is refused, and does no
     ['a referer', { host, referer: 'http://', 'sec-fetch-site': 'cross-site' }, 403],
   ]);
 });
+
+test('only the first eight forwarded hosts are compared, because each must be parsed', () => {
+  const behind = (proxies: number) => ({
+    host: 'a',
+    origin,
+    'x-forwarded-host': 'proxy, '.repeat(proxies) + host,
+  });
+  judged({}, REMOTE, [
+    ['the eighth', behind(7), undefined],
+    ['the ninth', behind(8), 403],
+  ]);
+});

@@ -219,6 +219,9 @@ function isUpstream({ host, connection }: IncomingHttpHeaders): boolean {
   return connection === 'close' && /^\w[\w-]*$/.test(host ?? '');
 }
 
+/** Each proxy adds one, and each is parsed. */
+const FORWARDED_HOSTS_MAX = 8;
+
 /** Whether this server served the page, possibly through a proxy. */
 function isOwnOrigin(origin: URL, headers: IncomingHttpHeaders, socket: Socket | undefined): boolean {
   // This header holds even if a proxy rewrites the host. WebSockets and plain HTTP do not carry it.
@@ -230,7 +233,7 @@ function isOwnOrigin(origin: URL, headers: IncomingHttpHeaders, socket: Socket |
   // list, in which the first entry is the client's scheme.
   if (origin.protocol === 'http:' && /^\s*(?:https|wss)\b/i.test(scheme)) return false;
   const host = headers.host ?? firstValue(headers[':authority']);
-  const hosts = [host, ...(firstValue(headers['x-forwarded-host'])?.split(',') ?? [])];
+  const hosts = [host, ...(firstValue(headers['x-forwarded-host'])?.split(',', FORWARDED_HOSTS_MAX) ?? [])];
   return hosts.some((one) => one !== undefined && isSameHost(origin, one.trim(), socket));
 }
 
