@@ -1,7 +1,8 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import { parseUrl } from '@muster/contract';
 
 /** Matches ordinary hosts, so that they need no parsing. */
-const USUAL = /^[\w.-]+(?::\d{1,4})?$/;
+const USUAL = /^[\w.-]{1,254}(?::\d{1,4})?$/;
 
 /**
  * Whether the `Host` header is invalid in a URL. Go's servers accept lists of addresses and
@@ -10,8 +11,8 @@ const USUAL = /^[\w.-]+(?::\d{1,4})?$/;
 export function hasOddHost({ headers }: IncomingMessage): boolean {
   const { host } = headers;
   if (host === undefined || host === '' || USUAL.test(host)) return false;
-  const url = URL.parse(`http://${host}`);
-  return url === null || url.hostname !== host.replace(/:\d*$/, '').toLowerCase();
+  const url = parseUrl(`http://${host}`);
+  return url === undefined || url.hostname !== host.replace(/:\d*$/, '').toLowerCase();
 }
 
 const replaced = new WeakSet<IncomingHttpHeaders>();
