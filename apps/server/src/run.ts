@@ -59,17 +59,11 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
   });
   for (const warning of warnings) logger.warn(warning);
   const lifecycle = new Lifecycle(logger, 'member');
-  const onFatal = (error: unknown): never => {
-    // Importing the class would load the whole member even for a start that is refused.
-    if (!(error instanceof Error && error.name === 'DataLost')) return lifecycle.fatal(error);
-    const next = onUseless ? ': its next start joins the cluster as a new member' : '';
-    logger.fatal(
-      { reason: error.message },
-      `the cluster does not accept this member's data, so it exits${next}`,
-    );
-    onUseless?.(config);
-    process.exit(1);
-  };
+  // Importing the class would load the whole member even for a start that is refused.
+  const onFatal = (error: unknown): never =>
+    error instanceof Error && error.name === 'DataLost'
+      ? exitWithLostData(error, logger, onUseless && (() => onUseless(config)))
+      : lifecycle.fatal(error);
   // Importing these late keeps --help, --version and refused starts fast.
   const [compose, { openStorage }] = await Promise.all([
     import('./compose/server.ts'),
@@ -115,4 +109,11 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
     },
     () => {},
   );
+}
+
+function exitWithLostData({ message }: Error, logger: Logger, setAside: (() => void) | undefined): never {
+  const next = setAside ? ': its next start joins the cluster as a new member' : '';
+  logger.fatal({ reason: message }, `the cluster does not accept this member's data, so it exits${next}`);
+  setAside?.();
+  process.exit(1);
 }
