@@ -43,6 +43,7 @@ export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
     const endpoint = url.replace(/^ws/, 'http').replace(/\/v1\/watch$/, '');
     const closed = new AbortController();
     const { signal } = closed;
+    const open = (to: SocketHandlers) => transport.openSocket(url, protocols, headers, to);
 
     const dial = (mayRepeat: boolean): Socket => {
       let opened = false;
@@ -51,14 +52,14 @@ export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
         isOver = true;
         clock.cancel(timer);
       };
-      const socket = transport.openSocket(url, protocols, headers, {
+      const socket = open({
         onOpen: () => {
           opened = true;
           clock.cancel(timer);
           this.refusing.delete(endpoint);
           handlers.onOpen();
         },
-        onMessage: (text) => handlers.onMessage(text),
+        onMessage: handlers.onMessage,
         onClose: (code, reason) => {
           end();
           if (opened) handlers.onClose(code, reason);
@@ -94,26 +95,8 @@ export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
       if (!this.refusing.has(endpoint)) onRefused(endpoint, reason || `closed with ${code}`);
       this.refusing.add(endpoint);
       current = new EventStreams({ transport, clock, endpoint, headers, handlers, closed });
-      void probe();
+      void probe(clock, open, handlers, signal);
       handlers.onOpen();
-    };
-
-    /** Once a WebSocket opens, the connection moves as it does from a member that stops, so no event is lost. */
-    const probe = async (): Promise<void> => {
-      let socket: Socket | undefined;
-      for (let waitMs: number = SOCKET_RETRY.firstMs; ; waitMs = Math.min(2 * waitMs, SOCKET_RETRY.maxMs)) {
-        await pause(clock, waitMs, signal);
-        socket?.close();
-        if (signal.aborted) return;
-        socket = transport.openSocket(url, protocols, headers, {
-          onOpen: () => {
-            socket?.close();
-            handlers.onMessage(JSON.stringify({ t: 'goaway', afterMs: 0, reason: UPGRADE }));
-          },
-          onMessage: () => {},
-          onClose: () => {},
-        });
-      }
     };
 
     let current = dial(!this.refusing.has(endpoint));
@@ -124,6 +107,29 @@ export class SocketsOrStreams implements Pick<Transport, 'openSocket'> {
         current.close(code, reason);
       },
     };
+  }
+}
+
+/** Tries WebSockets. Once one opens, the connection moves as it does from a member that stops, so no event is lost. */
+async function probe(
+  clock: Clock,
+  open: (handlers: SocketHandlers) => Socket,
+  handlers: SocketHandlers,
+  signal: AbortSignal,
+): Promise<void> {
+  let socket: Socket | undefined;
+  for (let waitMs: number = SOCKET_RETRY.firstMs; ; waitMs = Math.min(2 * waitMs, SOCKET_RETRY.maxMs)) {
+    await pause(clock, waitMs, signal);
+    socket?.close();
+    if (signal.aborted) return;
+    socket = open({
+      onOpen: () => {
+        socket?.close();
+        handlers.onMessage(JSON.stringify({ t: 'goaway', afterMs: 0, reason: UPGRADE }));
+      },
+      onMessage: () => {},
+      onClose: () => {},
+    });
   }
 }
 

@@ -39,7 +39,7 @@ export const UPGRADE: string = 'upgrade';
 
 export type SocketHandlers = {
   onOpen(): void;
-  onMessage(text: string): void;
+  readonly onMessage: (text: string) => void;
   /** Called once and last, even if the socket never opened. */
   onClose(code: number, reason: string): void;
 };
