@@ -21,6 +21,8 @@ export type HttpResponse = {
 export class TransportError extends Error {
   override readonly name = 'TransportError';
   readonly sent: boolean;
+  /** The system's error code, such as `ECONNREFUSED`. Browsers provide none. */
+  declare readonly code?: string | undefined;
 
   constructor(message: string, sent: boolean, cause?: unknown) {
     super(message, { cause });

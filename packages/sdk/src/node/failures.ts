@@ -1,6 +1,6 @@
 import type { Diagnosis } from '../core/diagnosis.ts';
 import { TransportError } from '../core/transport.ts';
-import { OTHER_PROJECT } from './undici-transport.ts';
+import { codeOf, OTHER_PROJECT } from './undici-transport.ts';
 
 const RUN_ONE =
   'Start a registry there, such as `npx musterd`, or point MUSTER_ENDPOINTS at a running one (in code: `endpoints`).';
@@ -58,13 +58,4 @@ export function explainFailure(error: unknown, endpoint: string): Diagnosis {
     cause: `cannot be used: ${text}${code === undefined || text.includes(code) ? '' : ` (${code})`}`,
     remedy: 'See the log of the member, or of the proxy.',
   };
-}
-
-/** Returns the system's error code, such as `ECONNREFUSED`. */
-function codeOf(error: unknown): string | undefined {
-  if (!(error instanceof Error)) return undefined;
-  const { code } = error as { code?: unknown };
-  if (typeof code === 'string') return code;
-  // An `AggregateError` means that every address of the host failed.
-  return codeOf(error instanceof AggregateError ? error.errors[0] : error.cause);
 }

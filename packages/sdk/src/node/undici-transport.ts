@@ -93,7 +93,7 @@ async function send(agent: Agent, what: HttpRequest): Promise<HttpResponse> {
     const { statusCode: status, headers, body } = await requested(agent, what);
     return { status, body: await body.bytes(), header: (name) => headerOf(headers, name) };
   } catch (error) {
-    throw new TransportError(describe(error), !notSent(error), error);
+    throw Object.assign(new TransportError(describe(error), !notSent(error), error), { code: codeOf(error) });
   }
 }
 
@@ -142,4 +142,13 @@ function describe(error: unknown): string {
   if (error instanceof Error)
     return error.cause ? `${error.message} (${describe(error.cause)})` : error.message;
   return String(error ?? '');
+}
+
+/** Returns the system's error code, such as `ECONNREFUSED`. */
+export function codeOf(error: unknown): string | undefined {
+  if (!(error instanceof Error)) return undefined;
+  const { code } = error as { code?: unknown };
+  if (typeof code === 'string') return code;
+  // An `AggregateError` means that every address of the host failed.
+  return codeOf(error instanceof AggregateError ? error.errors[0] : error.cause);
 }
