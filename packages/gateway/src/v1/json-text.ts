@@ -2,7 +2,7 @@
  * Preserves JSON values as the client wrote them. Parsing and serializing would change them: a number of twenty digits
  * loses precision, 1e400 becomes null, and duplicate members are dropped.
  */
-import { utf8TextOrUndefined } from '@muster/base';
+import { TextMap, utf8TextOrUndefined } from '@muster/base';
 
 /** A placeholder used during serialization. It is random, so that clients cannot forge it. */
 const MARK = `json ${crypto.randomUUID()} `;
@@ -95,11 +95,11 @@ function jsonMembers(text: string): Found {
 
 /** Returns, in quotes, a name that an object of valid JSON has twice. It skips `json` members, which are stored as they are. */
 export function repeatedName(text: string): string | undefined {
-  const open: Set<string>[] = [];
+  const open: TextMap<true>[] = [];
   for (let at = 0; at < text.length; ) {
     const char = text[at];
     if (char !== '"') {
-      if (char === '{') open.push(new Set());
+      if (char === '{') open.push(new TextMap());
       else if (char === '}') open.pop();
       at++;
       continue;
@@ -109,9 +109,9 @@ export function repeatedName(text: string): string | undefined {
     if (text[at] !== ':') continue;
     // Names are kept in quotes, because V8 hashes a string of few digits without its seed.
     const name = quoted.includes('\\') ? JSON.stringify(JSON.parse(quoted)) : quoted;
-    const names = open.at(-1) as Set<string>;
+    const names = open.at(-1) as TextMap<true>;
     if (names.has(name)) return name;
-    names.add(name);
+    names.set(name, true);
     if (name === '"json"') at = valueEnd(text, skipBlanks(text, at + 1));
   }
   return undefined;
