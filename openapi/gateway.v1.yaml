@@ -833,7 +833,8 @@ paths:
       tags: [services]
       summary: List overrides, including those of unregistered instances
       description: |
-        An override stays until it is cleared. For unregistered instances, only the newest 100 per service are kept.
+        An override stays until it is cleared. For unregistered instances, the newest 100 per service are kept, and
+        each new override deletes up to 16 older ones.
       parameters:
         - name: service
           in: query

@@ -354,7 +354,8 @@ export interface paths {
         };
         /**
          * List overrides, including those of unregistered instances
-         * @description An override stays until it is cleared. For unregistered instances, only the newest 100 per service are kept.
+         * @description An override stays until it is cleared. For unregistered instances, the newest 100 per service are kept, and
+         *     each new override deletes up to 16 older ones.
          */
         get: operations["listOverrides"];
         put?: never;

@@ -19,6 +19,8 @@ import { scanEach, startingOver } from './scan.ts';
  * every drained instance.
  */
 const UNREGISTERED_MAX = 100;
+/** A request waits for these deletions, one after the other. It adds one override, so any surplus still shrinks. */
+const PRUNED_MAX = 16;
 
 export type LastingOverride = {
   readonly override: InstanceOverride | undefined;
@@ -95,7 +97,7 @@ async function leftovers(
   return left;
 }
 
-/** Deletes the oldest overrides of unregistered instances beyond `UNREGISTERED_MAX`. */
+/** Deletes up to `PRUNED_MAX` of the oldest overrides of unregistered instances beyond `UNREGISTERED_MAX`. */
 export async function pruneOverrides(context: V1Context, of: InstanceId, call: CallOptions): Promise<void> {
   const { ns, service } = of;
   const left = await startingOver(context.limits, () => leftovers(context, of, call));
@@ -104,7 +106,7 @@ export async function pruneOverrides(context: V1Context, of: InstanceId, call: C
     call,
     sortInSteps(left, (a, b) => b.modRevision - a.modRevision),
   );
-  for (const { id } of newestFirst.slice(UNREGISTERED_MAX)) {
+  for (const { id } of newestFirst.slice(UNREGISTERED_MAX).slice(-PRUNED_MAX)) {
     if (call.caller?.over) return;
     await forgetOverride(context, { ns, service, id }, call);
   }

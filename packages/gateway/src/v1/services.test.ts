@@ -11,7 +11,7 @@ import {
 } from '@muster/contract';
 import type { EtcdApi, RangeRequest } from '@muster/kv';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
-import { matchesVersion } from './instances.ts';
+import { matchesVersion, overrideKey } from './instances.ts';
 
 function registry() {
   const clock = new ManualClock();
@@ -367,6 +367,17 @@ test('of instances that are gone for good so many overrides are kept, the newest
   // The last one was still there when it was set.
   assert.equal(ids.length, 102);
   assert.ok(ids.includes('stays') && ids.includes('x102') && !ids.includes('x0') && !ids.includes('x1'));
+});
+
+test('one PATCH deletes only some of very many old overrides, so that it answers in time', async () => {
+  const { ask, api } = testV1();
+  const key = (i: number) => overrideKey({ ns: 'default', service: 'orders', id: `x${i}` });
+  for (let i = 0; i < 300; i++) await api.put({ key: key(i), value: utf8('{"weight":0}') });
+  await ask('/v1/services/orders/instances/a', putJson({}));
+  await ask('/v1/services/orders/instances/a', putJson({ weight: 0 }, 'PATCH'));
+  const ids = (await json<OverrideList>(ask('/v1/overrides'))).overrides.map(({ id }) => id);
+  assert.equal(ids.length, 301 - 16);
+  assert.ok(!ids.includes('x15') && ids.includes('x16'), 'the oldest go first');
 });
 
 test("an operator's `up` does not hide that the owner is draining", async () => {
