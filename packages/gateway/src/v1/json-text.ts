@@ -54,11 +54,11 @@ export class JsonMembers {
 
 /**
  * An object or array, with the objects, arrays and `json` members in it by name or index. A map of whole pointers would
- * repeat a long name for each member below it, and no schema limits what a later duplicate replaces.
+ * repeat the path for each member below it.
  */
 type Found = Map<string, Found | string>;
 
-/** Finds the outermost `json` members. The last duplicate wins, as in `JSON.parse`. The body itself has the empty name. */
+/** Finds the outermost `json` members. The body itself has the empty name. */
 function jsonMembers(text: string): Found {
   /** The innermost open object or array, and its current member name or index. */
   let open: { readonly found: Found; name: string | number } = { found: new Map(), name: '' };
