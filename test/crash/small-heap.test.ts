@@ -12,8 +12,8 @@ import { GATEWAY } from '../support/programs.ts';
 
 const env = { NODE_OPTIONS: '--max-old-space-size=128' };
 const PER_SOCKET = 250;
-/** How many of 1,000 watches are refused, since one address gets nine tenths of the limit. */
-const beyond = (limit: number): number => 1000 - Math.ceil(0.9 * limit);
+/** How many of 1,250 watches are refused, since one address gets nine tenths of the limit. */
+const beyond = (limit: number): number => 1250 - Math.ceil(0.9 * limit);
 let cluster: MusterCluster;
 /** The gateway's member has a full heap, so that only the gateway refuses. */
 let roomy: MusterCluster;
@@ -22,7 +22,7 @@ let url: string;
 before(async () => {
   [cluster, roomy] = await Promise.all([
     startMuster(1, { env, flags: ['--max-streams=10000'] }),
-    startMuster(1, { env: { NODE_OPTIONS: '--max-old-space-size=2048' } }),
+    startMuster(1, { env: { NODE_OPTIONS: '--max-old-space-size=4096' } }),
   ]);
   url = cluster.endpoints[0] as string;
 });
@@ -30,10 +30,10 @@ after(() => Promise.all([cluster?.close(), roomy?.close()]));
 
 const loweredIn = (log = ''): unknown => JSON.parse(/"lowered":({.*?})/.exec(log)?.[1] ?? 'null');
 
-/** Subscribes to 1,000 keys, and returns how many subscriptions were refused. */
+/** Subscribes to 1,250 keys, and returns how many subscriptions were refused. */
 async function refusedWatches(t: TestContext, at: string): Promise<number> {
   let refused = 0;
-  for (let sockets = 0; sockets < 4; sockets++) {
+  for (let sockets = 0; sockets < 5; sockets++) {
     const ws = new WebSocket(`${at}/v1/watch`, 'watch.v1+json');
     t.after(() => ws.terminate());
     await once(ws, 'open');
@@ -65,8 +65,8 @@ test('a member lowers its limits for a small heap, except those that its flags g
   assert.deepEqual(loweredIn(cluster.members[0]?.log()), {
     'max-connections': 1250,
     'max-sockets': 625,
-    grpcCalls: 782,
-    watches: 782,
+    grpcCalls: 1105,
+    watches: 1105,
     waitingReads: 1250,
   });
 });
@@ -78,10 +78,10 @@ test('a member refuses gRPC calls and watches beyond them', { timeout: 120_000 }
     session
       .request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' })
       .on('error', () => {});
-  for (let i = 0; i < 782; i++) call('/etcdserverpb.Watch/Watch');
+  for (let i = 0; i < 1105; i++) call('/etcdserverpb.Watch/Watch');
   const [headers] = await once(call('/etcdserverpb.Maintenance/Status').end(Buffer.alloc(5)), 'response');
   assert.equal(headers['grpc-message'], 'grpc: too many calls are open');
-  assert.equal(await refusedWatches(t, url), beyond(782));
+  assert.equal(await refusedWatches(t, url), beyond(1105));
   await assertOtherIsServed(url);
 });
 
@@ -91,12 +91,12 @@ test('a stand-alone gateway lowers its limits too', { timeout: 120_000 }, async 
   const gateway = new Child(process.execPath, [GATEWAY, ...flags], { env });
   t.after(() => gateway.stop('SIGKILL'));
   await gateway.ready(async () => assert.match(gateway.output, /ready to serve/), 120_000);
-  assert.equal(await refusedWatches(t, at), beyond(586));
+  assert.equal(await refusedWatches(t, at), beyond(829));
   await assertOtherIsServed(at);
   assert.deepEqual(loweredIn(gateway.output), {
     'max-connections': 1250,
     'max-streams': 625,
-    watches: 586,
+    watches: 829,
     tokensWithStreams: 625,
   });
 });

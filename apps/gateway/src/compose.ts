@@ -13,7 +13,7 @@ import {
 import { createConcurrency } from '@muster/kv';
 import { ClientPort, TlsIdentity } from '@muster/port';
 import { type FlagValues, misused } from './flags.ts';
-import { COUNTS, Upstream } from './upstream.ts';
+import { countsFor, Upstream } from './upstream.ts';
 
 /** The time for clients to connect elsewhere. Each client adds a millisecond, so that they do not all come at once. */
 const DRAIN_MIN_MS = 500;
@@ -28,7 +28,7 @@ type RunningGateway = {
 export async function startGateway(values: FlagValues, log: Logger): Promise<RunningGateway> {
   const urls = values['listen-urls'];
   const limits = limitsOf(values);
-  logLoweredLimits(log, limits, { watches: COUNTS.watches, tokensWithStreams: COUNTS.streamGroups });
+  logLoweredLimits(log, limits, countsFor);
   const runtime = createRuntime(clientPolicyOf(values, urls), log, createMetrics({ member: false }));
   const { clock, metrics, budget } = runtime;
   const upstream = new Upstream(values, clock, log);

@@ -5,7 +5,7 @@ import type { Clock, Timer } from '@muster/base';
 import type { Logger } from '@muster/daemon/logger';
 import { asksForRights, turnsAtMember, type VersionInfo } from '@muster/gateway';
 import { tlsReason } from '@muster/port';
-import { fitHeap, fitHeapSteeply } from '@muster/port/heap';
+import { fitHeap, fitHeapSteeply, heapMib } from '@muster/port/heap';
 import { StartRefused } from '@muster/port/start-refused';
 import {
   CLIENT_LIMITS,
@@ -26,11 +26,13 @@ const UNKNOWN = '0.0.0';
 const LOSES_DELETIONS = /^3\.(?:[0-3]\.|4\.(?:[12]?\d|3[0-3])\b|5\.(?:\d|1[0-5])\b)/;
 const CHECKS_FEWER_RIGHTS = /^3\.[0-5]\./;
 
-/** How many watches, and how many tokens with streams, fit this process's heap. These limits have no flags. */
-export const COUNTS = {
-  watches: fitHeapSteeply(CLIENT_LIMITS.watches),
-  streamGroups: fitHeap(CLIENT_LIMITS.streamGroups),
-};
+/** How many watches, and how many tokens with streams, fit a heap of `mib`. These limits have no flags. */
+export const countsFor = (mib: number) => ({
+  watches: fitHeapSteeply(CLIENT_LIMITS.watches, mib),
+  tokensWithStreams: fitHeap(CLIENT_LIMITS.streamGroups, mib),
+});
+
+const COUNTS = countsFor(heapMib());
 
 export class Upstream {
   readonly remote: RemoteEtcd;
@@ -54,7 +56,7 @@ export class Upstream {
     try {
       this.remote = connectEtcd({
         ...options,
-        counts: COUNTS,
+        counts: { watches: COUNTS.watches, streamGroups: COUNTS.tokensWithStreams },
         watchesOverlap: () => LOSES_DELETIONS.test(this.#version.server),
       });
     } catch (error) {

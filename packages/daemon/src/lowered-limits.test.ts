@@ -8,7 +8,7 @@ function logged(limits: Partial<GatewayLimits>, mib: number): unknown[] {
   logLoweredLimits(
     { info: (fields: unknown) => void lines.push(fields) },
     gatewayLimits(limits),
-    { watches: 7 },
+    (heap) => ({ watches: heap < 4096 ? 7 : 8, reads: 9 }),
     mib,
   );
   return lines;
@@ -20,6 +20,7 @@ test('one line names the limits that a small heap has lowered, but none that the
   ]);
 });
 
-test('nothing is logged with a heap of 2 GiB', () => {
-  assert.deepEqual(logged({}, 2048), []);
+test('a limit that the heap has left alone is not named, and nothing is logged with a heap of 4 GiB', () => {
+  assert.deepEqual(logged({}, 2048), [{ heapMib: 2048, lowered: { watches: 7 } }]);
+  assert.deepEqual(logged({}, 4096), []);
 });

@@ -3,7 +3,7 @@ import { getHeapStatistics } from 'node:v8';
 
 const MIB = 2 ** 20;
 /** The usual limits apply from this size of the heap on. */
-export const FULL_HEAP_MIB = 2048;
+export const FULL_HEAP_MIB = 4096;
 const OLD_SPACE = /--max[-_]old[-_]space[-_]size=(\d+)/g;
 
 /**
@@ -18,12 +18,12 @@ export function heapMib(
   return Math.min(chosen, Math.floor(limitBytes / MIB));
 }
 
-/** Lowers a limit in proportion to the heap. This suits things that take under 1 GB together at their usual limit. */
+/** Lowers a limit in proportion below half of a full heap. This suits things that take under 1 GB together. */
 export function fitHeap(usual: number, mib = heapMib()): number {
-  return Math.ceil(usual * Math.min(1, mib / FULL_HEAP_MIB));
+  return Math.ceil(usual * Math.min(1, (2 * mib) / FULL_HEAP_MIB));
 }
 
-/** Lowers a limit by the square of that proportion. Calls and watches could fill even a full heap, so they need this. */
+/** Lowers a limit faster than the heap shrinks. Calls and watches take up to 2.6 GB, and must fit in beside the rest. */
 export function fitHeapSteeply(usual: number, mib = heapMib()): number {
-  return fitHeap(fitHeap(usual, mib), mib);
+  return Math.ceil(usual * Math.min(1, mib / FULL_HEAP_MIB) ** 1.5);
 }

@@ -1,11 +1,13 @@
 import { DEFAULT_WATCH_LIMITS } from '@muster/kv';
 import { DEFAULT_LIMITS } from '@muster/member';
-import { fitHeap, fitHeapSteeply } from '@muster/port/heap';
+import { fitHeap, fitHeapSteeply, heapMib } from '@muster/port/heap';
 import { GRPC_LIMITS } from '@muster/wire/server';
 
-/** How many things of each kind clients may hold open with this process's heap. These limits have no flags. */
-export const COUNTS = {
-  grpcCalls: fitHeapSteeply(GRPC_LIMITS.calls),
-  watches: fitHeapSteeply(DEFAULT_WATCH_LIMITS.watchers),
-  waitingReads: fitHeap(DEFAULT_LIMITS.pendingReadsMax),
-};
+/** How many things of each kind clients may hold open with a heap of `mib`. These limits have no flags. */
+export const countsFor = (mib: number) => ({
+  grpcCalls: fitHeapSteeply(GRPC_LIMITS.calls, mib),
+  watches: fitHeapSteeply(DEFAULT_WATCH_LIMITS.watchers, mib),
+  waitingReads: fitHeap(DEFAULT_LIMITS.pendingReadsMax, mib),
+});
+
+export const COUNTS = countsFor(heapMib());

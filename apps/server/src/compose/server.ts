@@ -11,7 +11,7 @@ import { StallMonitor } from '../monitoring/stall-monitor.ts';
 import { MUSTER_VERSION } from '../version.ts';
 import { AutoCompactor } from './auto-compactor.ts';
 import { serveClients } from './clients.ts';
-import { COUNTS } from './counts.ts';
+import { countsFor } from './counts.ts';
 import { openData } from './data.ts';
 import { openMember } from './member.ts';
 import { untilServing } from './ready.ts';
@@ -97,7 +97,7 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
     },
   });
   const startup = { ...options, undo, runtime: createRuntime(config, logger, metrics) };
-  logLoweredLimits(logger, config.gateway, COUNTS);
+  logLoweredLimits(logger, config.gateway, countsFor);
   const data = await openData(startup);
   let v1: V1 | undefined;
   // Only a store that is founded now can have had no callers. Those of any other cannot return until it serves.
