@@ -2,12 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { ByteBudget, FairTurns, ManualClock, Prng, utf8 } from '@muster/base';
+import { ERRORS } from '@muster/contract';
 import { countParses } from '../../../test/parses.ts';
 import { StoreApi } from '../../../test/store-api.ts';
 import { gatewayLimits } from '../../limits.ts';
 import { V1Context } from '../context.ts';
 import { Feed, type FeedOptions, type Outlet } from './feed.ts';
 import { type Selection, serviceSelection } from './selection.ts';
+
+const NO_HEADER = { clusterId: 0n, memberId: 0n, raftTerm: 0 };
 
 /** Time passes only when a selection looks at an entry, which takes a tenth of a millisecond. */
 class WorkClock extends ManualClock {
@@ -66,7 +69,7 @@ function setup(budget = new ByteBudget()) {
       subscribed() {},
       snapshot: (_rev, items) => told.push(`snapshot of ${JSON.parse(items).length}`),
       revision: ({ rev }) => told.push(rev),
-      gap() {},
+      gap: (reason) => told.push(`gap: ${reason}`),
       progress: (rev) => told.push(`progress ${rev}`),
       end: ({ code }) => told.push(code),
       replaced() {},
@@ -84,7 +87,7 @@ function setup(budget = new ByteBudget()) {
   };
   const crowd = (options: Partial<FeedOptions> = {}) =>
     Promise.all(Array.from({ length: 50 }, (_, i) => subscribe(`z${i}`, options)));
-  return { clock, context, subscribe, write, crowd };
+  return { api, clock, context, subscribe, write, crowd };
 }
 
 /** An iteration may finish the slice of the one before it, and then has its own. */
@@ -168,4 +171,31 @@ test('a subscription that waits for its turn claims no progress, and then misses
   await clock.settle();
   assert.deepEqual([told, closed.told], [[2, 3, 4, 'progress 4'], []]);
   assert.equal(context.budget.used, 0);
+});
+
+test('a revision that is too large for the budget becomes a gap, since a service cannot do without previous values', async () => {
+  const { api, clock, context, subscribe, write } = setup(new ByteBudget(100_000));
+  const value = utf8(JSON.stringify({ zone: 'eu', metadata: { junk: 'x'.repeat(10_000) } }));
+  const key = (name: string) => utf8(`/muster/default/services/orders/${name}`);
+  for (let i = 0; i < 20; i++) await api.put({ key: key(`big${i}`), value });
+  const { told } = await subscribe('eu');
+  await clock.settle();
+  await api.deleteRange({ key: key('big'), rangeEnd: key('bih') });
+  await clock.settle();
+  const { revision } = await write(1);
+  await clock.settle();
+  assert.deepEqual(told, ['gap: overflow', 'snapshot of 0', revision]);
+  assert.equal(context.budget.used, 0);
+});
+
+test('so does one that the store refuses to send, but only once, so that the client backs off', async (t) => {
+  const { api, clock, subscribe } = setup();
+  const watch = t.mock.method(api, 'watch');
+  const { told } = await subscribe('eu');
+  for (let i = 0; i < 2; i++) {
+    await clock.settle();
+    const reason = ERRORS.TOO_MANY_REQUESTS.text;
+    watch.mock.calls[i]?.arguments[1]({ type: 'canceled', header: NO_HEADER, compactRevision: 0, reason });
+  }
+  assert.deepEqual(told, ['gap: overflow', 'snapshot of 0', 'TOO_MANY_REQUESTS']);
 });

@@ -109,6 +109,7 @@ export class Feed {
   #subscribed = false;
   #isCutOff = false;
   #snapshotting = false;
+  #hasOverflowed = false;
   #delivered = 0;
   #newest = 0;
   #closed = false;
@@ -122,7 +123,9 @@ export class Feed {
     this.#selection = selection;
     this.#outlet = outlet;
     this.#options = options;
-    this.#held = context.budget.share(outlet.holder, () => this.#end(EVICTED));
+    this.#held = context.budget.share(outlet.holder, () =>
+      this.#encoding ? this.#overflow(EVICTED) : this.#end(EVICTED),
+    );
   }
 
   /** All events up to this revision have reached the outlet. It is `undefined` during a snapshot. */
@@ -268,9 +271,11 @@ export class Feed {
     this.#encodingBytes = 0;
     const rest = pace.run(this.#outlet.holder, this.#encode());
     if (rest === undefined) return this.#pending === undefined;
+    rest.then(() => this.pump()).catch((thrown) => this.#end(KvError.from(thrown)));
+    // The first steps may have been too much for the budget.
+    if (this.#snapshotting) return false;
     this.#stalled = true;
     this.#chargeEncoding(chargeForEvents(batch.events));
-    rest.then(() => this.pump()).catch((thrown) => this.#end(KvError.from(thrown)));
     return false;
   }
 
@@ -369,8 +374,29 @@ export class Feed {
       this.#newest = Math.max(this.#newest, compactRevision);
       this.#repair('compacted', formatCursor(this.#epoch, this.#delivered));
     } else {
-      this.#end(cancelReason(0, reason));
+      const error = cancelReason(0, reason);
+      if (error.code === 'TOO_MANY_REQUESTS' && this.#subscribed) this.#overflow(error);
+      else this.#end(error);
     }
+  }
+
+  /**
+   * Passes over a batch that does not fit in memory, with a gap and a snapshot. A client that resumed from its cursor
+   * would meet that batch again, for ever. A second refusal ends the feed, so that the client's backoff sets the pace.
+   */
+  #overflow(error: KvError): void {
+    if (!this.#selection.isPrevKvImplied || this.#hasOverflowed) {
+      this.#end(error);
+      return;
+    }
+    this.#hasOverflowed = this.#snapshotting = true;
+    this.#handle?.cancel();
+    this.#handle = this.#encoding = this.#heldCancel = undefined;
+    this.#stalled = false;
+    // The budget may be in the middle of making room, and a snapshot charges it.
+    this.#context.clock.defer(() => {
+      if (!this.#closed) this.#repair('overflow', formatCursor(this.#epoch, this.#delivered));
+    });
   }
 
   /** By default the gap ends at the newest known revision, which for a new feed is that of its snapshot. */

@@ -10,6 +10,8 @@ export type Selection = {
   readonly span: KeySpan;
   readonly filters: readonly WatchFilter[];
   readonly prevKv: boolean;
+  /** The client has not asked for the previous values, so it cannot do without them if they are too large. */
+  readonly isPrevKvImplied: boolean;
   /** Snapshots omit the values. */
   readonly keysOnly: boolean;
   /** A cache key: selections with the same shape serialize a batch identically. */
@@ -26,6 +28,7 @@ export function kvSelection(from: KvSelection): Selection {
     span: spanOf(from),
     filters: filtersOf(from.only),
     prevKv,
+    isPrevKvImplied: false,
     keysOnly,
     shape: `${keysOnly ? 'keys' : 'kv'} ${prevKv}`,
     item: (kv) => JSON.stringify(entryOf(kv, 'auto', keysOnly)),
@@ -61,6 +64,7 @@ export function serviceSelection(from: ServiceSelection): Selection {
     span: serviceSpan(ns, from.name),
     filters: [],
     prevKv: true,
+    isPrevKvImplied: true,
     keysOnly: false,
     shape: `service ${JSON.stringify([ns, filter])}`,
     item: (kv) => {
