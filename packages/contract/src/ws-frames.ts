@@ -121,6 +121,8 @@ export type StreamFrame =
       readonly t: 'subd';
       readonly mode: 'resume' | 'snapshot';
       readonly rev: number;
+      /** The store's revision, if it is ahead of a resumed `rev`. An event or bookmark that reaches it ends the replay. */
+      readonly newest?: number;
       readonly epoch?: string;
     }
   /** `more: false` completes the snapshot. A frame with another `rev` discards an unfinished snapshot. */

@@ -16,11 +16,8 @@ export type Verdict = 'ok' | 'again' | { readonly violation: string };
 
 /** A subscription as the connection sees it. It is resubscribed on each new socket. */
 export interface Subscriber {
-  /**
-   * Returns the `sub` frame, or `undefined` to wait for `Attachment.subscribe`. `newest` is the latest revision that
-   * the member has reported.
-   */
-  subscribe(id: string, epoch: string, newest: number): SubFrame | undefined;
+  /** Returns the `sub` frame, or `undefined` to wait for `Attachment.subscribe`. */
+  subscribe(id: string, epoch: string): SubFrame | undefined;
   receive(frame: NamedFrame): Verdict;
   bookmark(rev: number): void;
   /** The socket is gone; `subscribe` follows when there is another. */
@@ -240,7 +237,7 @@ export class Connection {
     if (slot.timer) this.#options.clock.cancel(slot.timer);
     slot.timer = undefined;
     const id = `s${++this.#nextId}`;
-    const frame = subscriber.subscribe(id, link.welcome.epoch, this.#revision);
+    const frame = subscriber.subscribe(id, link.welcome.epoch);
     if (!frame) return;
     slot.id = id;
     this.#byId.set(id, subscriber);

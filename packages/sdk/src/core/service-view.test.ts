@@ -186,7 +186,7 @@ test('after a reconnect a view is stale until what it missed has come', () => {
     clock.advance(1_000);
     transport.socket.welcome('e1', newest);
     const id = transport.socket.subs.at(-1)?.id ?? '';
-    transport.socket.say({ t: 'subd', id, mode: 'resume', rev: view.revision });
+    transport.socket.say({ t: 'subd', id, mode: 'resume', rev: view.revision, newest });
     return id;
   };
   begin(['a']);
@@ -204,6 +204,18 @@ test('after a reconnect a view is stale until what it missed has come', () => {
   transport.socket.say({ t: 'bm', id, rev: 20 });
   assert.equal(view.stale, false);
   assert.deepEqual(staleness, [true, false, true, false]);
+});
+
+test('a view that subscribes again on the same socket is stale until what it missed has come, too', () => {
+  const { view, transport, clock, begin } = setup();
+  begin(['a']);
+  transport.socket.say({ t: 'end', id: transport.socket.subs[0]?.id ?? '' });
+  clock.advance(5_000);
+  const id = transport.socket.subs[1]?.id ?? '';
+  transport.socket.say({ t: 'subd', id, mode: 'resume', rev: 10, newest: 20 });
+  assert.notEqual(view.stale, false);
+  transport.socket.say({ t: 'bm', id, rev: 20 });
+  assert.equal(view.stale, false);
 });
 
 test('a view that has to be compared with the whole is stale until then', () => {

@@ -84,9 +84,9 @@ export class Subscription<I, E> implements Subscriber {
     this.#attachment.close();
   }
 
-  subscribe(id: string, epoch: string, newest: number): SubFrame | undefined {
+  subscribe(id: string, epoch: string): SubFrame | undefined {
     if (this.#session.full) return undefined;
-    const frame = this.#session.subscribe(id, epoch, newest);
+    const frame = this.#session.subscribe(id, epoch);
     this.#tellStatus();
     return frame;
   }

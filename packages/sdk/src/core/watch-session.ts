@@ -84,7 +84,7 @@ export type SessionStatus =
 
 type Phase<I> =
   | { readonly kind: 'detached' }
-  | { readonly kind: 'subscribing'; readonly id: string; readonly epoch: string; readonly newest: number }
+  | { readonly kind: 'subscribing'; readonly id: string; readonly epoch: string }
   | {
       readonly kind: 'snapshot';
       readonly id: string;
@@ -194,13 +194,13 @@ export class WatchSession<I, E> {
     }
   }
 
-  /** Starts on a new socket whose member is at revision `newest`. Partial data from the previous socket is discarded. */
-  subscribe(id: string, epoch: string, newest = 0): SubFrame {
+  /** Starts on a socket. Partial data from the previous socket is discarded. */
+  subscribe(id: string, epoch: string): SubFrame {
     /* @__PURE__ */ assert(!this.full, 'a full session subscribes');
     this.#parts = undefined;
     this.#foreign = false;
     this.#carried = this.#outstanding;
-    this.#phase = { kind: 'subscribing', id, epoch, newest };
+    this.#phase = { kind: 'subscribing', id, epoch };
     return {
       t: 'sub',
       id,
@@ -246,7 +246,7 @@ export class WatchSession<I, E> {
     if (phase.kind === 'detached' || phase.kind === 'ended' || phase.id !== frame.id) return [];
     switch (frame.t) {
       case 'subd':
-        return this.#onSubscribed(phase, frame.mode, frame.rev);
+        return this.#onSubscribed(phase, frame);
       case 'snap':
         return this.#onSnapshot(phase, frame.rev, frame.items as readonly I[], frame.more);
       case 'ev':
@@ -272,17 +272,19 @@ export class WatchSession<I, E> {
     return [{ type: 'bookmark', at: this.#received }, ...this.#caughtUp(phase, rev)];
   }
 
-  #onSubscribed(phase: Attached<I>, mode: 'resume' | 'snapshot', rev: number): SessionOutput<I>[] {
+  #onSubscribed(
+    phase: Attached<I>,
+    { mode, rev, newest = 0 }: Extract<ServerFrame, { t: 'subd' }>,
+  ): SessionOutput<I>[] {
     if (phase.kind !== 'subscribing') return violation(phase, 'subd');
-    const { id, epoch, newest } = phase;
+    const { id, epoch } = phase;
     if (mode === 'snapshot') return this.#expectSnapshot(phase);
     // A watch without a cursor starts at this revision, and must resume from it if the socket breaks before any event.
     this.#received ??= { epoch, rev };
-    const missedTo = this.#received.rev < newest ? newest : 0;
-    this.#phase = { kind: 'live', id, epoch, missedTo };
+    this.#phase = { kind: 'live', id, epoch, missedTo: newest };
     const outputs: SessionOutput<I>[] = [...STATUS];
     // The missed revisions may not concern the selection. `progress` reveals that without waiting for a heartbeat.
-    if (missedTo > 0) outputs.push({ type: 'send', frame: { t: 'progress', id } });
+    if (newest > 0) outputs.push({ type: 'send', frame: { t: 'progress', id } });
     if (!this.#everSynced || !this.#options.repair) {
       this.#everSynced = true;
       outputs.push({ type: 'batch', batch: { at: this.#received, changes: [], synced: true, credit: 0 } });

@@ -37,7 +37,8 @@ export interface Outlet {
   readonly turns: FairTurns;
   /** The client whose budget is charged. */
   readonly holder: Holder;
-  subscribed(mode: 'resume' | 'snapshot', rev: number): void;
+  /** `newest` is the store's revision, if that is ahead of `rev`. */
+  subscribed(mode: 'resume' | 'snapshot', rev: number, newest?: number): void;
   snapshot(rev: number, items: string, more: boolean, replace: boolean): void;
   revision(encoded: EncodedRevision): void;
   gap(reason: GapReason, from: string, to: number): void;
@@ -309,7 +310,7 @@ export class Feed {
     if (this.#subscribed) return;
     this.#subscribed = true;
     this.#delivered = startRevision === 0 ? current : startRevision - 1;
-    this.#outlet.subscribed('resume', this.#delivered);
+    this.#outlet.subscribed('resume', this.#delivered, current > this.#delivered ? current : undefined);
     const far = current - this.#delivered > this.#context.limits.replayRevisions;
     if (!far || !this.#options.coalesce) return;
     this.#handle?.cancel();

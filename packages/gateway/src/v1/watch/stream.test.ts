@@ -65,7 +65,7 @@ test('since and snapshot', async () => {
   const made = testV1();
   for (let i = 0; i < 5; i++) await put(made, 'k', String(i));
   const since = new Lines(await made.ask(`/v1/watch?key=k&since=${EPOCH}.3`));
-  assert.deepEqual(await since.frame(), { t: 'subd', mode: 'resume', rev: 3, epoch: EPOCH });
+  assert.deepEqual(await since.frame(), { t: 'subd', mode: 'resume', rev: 3, newest: 6, epoch: EPOCH });
   for (const rev of [4, 5, 6]) assert.equal(((await since.frame()) as { rev: number }).rev, rev);
   const snapshot = new Lines(await made.ask('/v1/watch?prefix=k&snapshot=1'));
   assert.equal(((await snapshot.frame()) as { mode: string }).mode, 'snapshot');

@@ -138,8 +138,11 @@ export class HttpWatch implements Outlet {
     return this.hasRoom;
   }
 
-  subscribed(mode: 'resume' | 'snapshot', rev: number): void {
-    this.#frame({ t: 'subd', mode, rev, epoch: this.#epoch }, mode === 'resume' ? rev : undefined);
+  subscribed(mode: 'resume' | 'snapshot', rev: number, newest?: number): void {
+    this.#frame(
+      { t: 'subd', mode, rev, ...(newest && { newest }), epoch: this.#epoch },
+      mode === 'resume' ? rev : undefined,
+    );
   }
 
   snapshot(rev: number, items: string, more: boolean, replace: boolean): void {

@@ -172,8 +172,8 @@ class KeySubscription implements SocketSubscription, Outlet {
     for (const frame of frames) this.#hooks.outbox.push(frame);
   }
 
-  subscribed(mode: 'resume' | 'snapshot', rev: number): void {
-    this.#send({ t: 'subd', id: this.id, mode, rev });
+  subscribed(mode: 'resume' | 'snapshot', rev: number, newest?: number): void {
+    this.#send({ t: 'subd', id: this.id, mode, rev, ...(newest && { newest }) });
   }
 
   snapshot(rev: number, items: string, more: boolean, replace: boolean): void {

@@ -58,7 +58,7 @@ test('a resume after a cursor misses nothing and repeats nothing', async () => {
   for (let i = 0; i < 50; i++) await put(server, `k${i % 7}`, String(i));
   const watcher = await Watcher.open(server.port);
   watcher.send({ t: 'sub', id: 'x', sel: kv('k'), from: 'abcdef0123456789.11' });
-  assert.deepEqual(await watcher.next('subd'), { t: 'subd', id: 'x', mode: 'resume', rev: 11 });
+  assert.deepEqual(await watcher.next('subd'), { t: 'subd', id: 'x', mode: 'resume', rev: 11, newest: 51 });
   for (let rev = 12; rev <= 51; rev++) assert.equal((await watcher.next('ev')).rev, rev);
   await put(server, 'k');
   assert.equal((await watcher.next('ev')).rev, 52);
