@@ -52,6 +52,14 @@ async function calling({ port }: TestServer, client: string, service: object = {
 
 const names = ({ observers }: ObserverList) => observers.map(({ client, seen }) => `${client}: ${seen}`);
 
+test('nobody is said to have seen a revision that the store has not reached', async () => {
+  const { server, observers } = await serve();
+  assert.equal((await observers('?revision=2')).allSeen, true);
+  const response = await server.ask('/v1/services/orders/observers?revision=3');
+  assert.equal(response.status, 400);
+  assert.match(await response.text(), /the store is at 2/);
+});
+
 test('who calls a service has seen a change once he has acknowledged it, and who only looks is not asked', async () => {
   const { server, set, observers } = await serve();
   assert.deepEqual(await observers(), {

@@ -3,7 +3,7 @@ import { deferred, networkOf, type Owner, Shares, slicesOf } from '@muster/base'
 import { KvError, type ObserverList } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
 import { holderIn } from '../../middleware/request-body.ts';
-import type { V1Context, V1Deps } from '../context.ts';
+import { revisionOf, type V1Context, type V1Deps } from '../context.ts';
 import { forMany } from '../for-many.ts';
 import { serviceSpan } from '../instances.ts';
 import type { ObserverQuestion, Observers } from '../observers.ts';
@@ -54,6 +54,10 @@ export class ObserversRoute {
     const first = await this.#newestChange(ns, service, request);
     const revision = request.query.revision ?? first.revision;
     let { header } = first;
+    if (revision > revisionOf(header)) {
+      const detail = `query /revision: ${revision} given, but the store is at ${revisionOf(header)}: omit it to ask about all changes so far`;
+      throw new KvError('FUTURE_REVISION', { detail });
+    }
     if (waitMs > 0) {
       await this.#hold({ ns, service, revision, named: false }, holder, waitMs, request);
       // The caller may have lost the permission while waiting.
