@@ -60,6 +60,11 @@ export class ByteBudget {
     return this.used > this.#max * CROWDED;
   }
 
+  /** Whether so much would crowd the budget all by itself. */
+  isCrowdedBy(bytes: number): boolean {
+    return bytes > this.#max * CROWDED;
+  }
+
   /**
    * Opens the account of one request or stream. If it is evicted, its share is set to zero and `cut` is called,
    * possibly from inside `hold`. `cut` must release the buffers and tell the client.

@@ -8,7 +8,7 @@ import { StoreApi } from '../../../test/store-api.ts';
 import { gatewayLimits } from '../../limits.ts';
 import { V1Context } from '../context.ts';
 import { Feed, type FeedOptions, type Outlet } from './feed.ts';
-import { type Selection, serviceSelection } from './selection.ts';
+import { kvSelection, type Selection, serviceSelection } from './selection.ts';
 
 const NO_HEADER = { clusterId: 0n, memberId: 0n, raftTerm: 0 };
 
@@ -59,6 +59,7 @@ function setup(budget = new ByteBudget()) {
     options: Partial<FeedOptions> = {},
     address = 'a',
     hasRoom = true,
+    selection = serviceSelection({ name: 'orders', zone }),
   ) => {
     const told: (string | number)[] = [];
     const outlet: Outlet = {
@@ -75,7 +76,7 @@ function setup(budget = new ByteBudget()) {
       replaced() {},
     };
     const all = { from: undefined, snapshot: false, coalesce: false, call: {}, ...options };
-    const feed = new Feed(context, counted(serviceSelection({ name: 'orders', zone })), outlet, all);
+    const feed = new Feed(context, counted(selection), outlet, all);
     feed.start(await context.epoch());
     return { feed, told };
   };
@@ -198,4 +199,20 @@ test('so does one that the store refuses to send, but only once, so that the cli
     watch.mock.calls[i]?.arguments[1]({ type: 'canceled', header: NO_HEADER, compactRevision: 0, reason });
   }
   assert.deepEqual(told, ['gap: overflow', 'snapshot of 0', 'TOO_MANY_REQUESTS']);
+});
+
+test('a watch of keys gets a gap only if the revision itself is too large, and otherwise resumes from history', async () => {
+  for (const [keys, othersBytes, expected] of [
+    [20, 0, ['gap: overflow', 'snapshot of 0']],
+    [2, 90_000, ['TOO_MANY_REQUESTS']],
+  ] as const) {
+    const { api, clock, context, subscribe } = setup(new ByteBudget(100_000));
+    for (let i = 0; i < keys; i++) await api.put({ key: utf8(`k${i}`.padEnd(10_000)), value: utf8('') });
+    const { told } = await subscribe('', {}, 'a', true, kvSelection({ prefix: 'k' }));
+    await clock.settle();
+    context.budget.reserve('b', othersBytes);
+    await api.deleteRange({ key: utf8('k'), rangeEnd: utf8('l') });
+    await clock.settle();
+    assert.deepEqual(told, expected);
+  }
 });

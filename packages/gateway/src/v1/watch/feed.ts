@@ -124,9 +124,7 @@ export class Feed {
     this.#selection = selection;
     this.#outlet = outlet;
     this.#options = options;
-    this.#held = context.budget.share(outlet.holder, () =>
-      this.#encoding ? this.#overflow(EVICTED) : this.#end(EVICTED),
-    );
+    this.#held = context.budget.share(outlet.holder, () => this.#evicted());
   }
 
   /** All events up to this revision have reached the outlet. It is `undefined` during a snapshot. */
@@ -376,9 +374,16 @@ export class Feed {
       this.#repair('compacted', formatCursor(this.#epoch, this.#delivered));
     } else {
       const error = cancelReason(0, reason);
-      if (error.code === 'TOO_MANY_REQUESTS' && this.#subscribed) this.#overflow(error);
+      // The store does not say whether the previous values were the cause.
+      const mayBeTooLarge = this.#subscribed && this.#selection.isPrevKvImplied;
+      if (error.code === 'TOO_MANY_REQUESTS' && mayBeTooLarge) this.#overflow(error);
       else this.#end(error);
     }
+  }
+
+  #evicted(): void {
+    if (this.#encoding && this.#context.budget.isCrowdedBy(this.#encodingBytes)) this.#overflow(EVICTED);
+    else this.#end(EVICTED);
   }
 
   /**
@@ -386,7 +391,7 @@ export class Feed {
    * would meet that batch again, for ever. A second refusal ends the feed, so that the client's backoff sets the pace.
    */
   #overflow(error: KvError): void {
-    if (!this.#selection.isPrevKvImplied || this.#hasOverflowed) {
+    if (this.#hasOverflowed) {
       this.#end(error);
       return;
     }
