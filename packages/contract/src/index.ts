@@ -34,7 +34,7 @@ export {
   shownInstance,
   withMembers,
 } from './instance-document.ts';
-export { hasInexactNumber, JSON_PARTS_MAX, LONG_JSON_NAME, passedBound } from './json-bounds.ts';
+export { countParts, hasInexactNumber, JSON_PARTS_MAX, LONG_JSON_NAME, passedBound } from './json-bounds.ts';
 export {
   fromBase64,
   idFromHex,

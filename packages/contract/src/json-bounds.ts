@@ -57,6 +57,17 @@ export function passedBound(
   return undefined;
 }
 
+/** Counts the arrays, objects, strings and commas of a UTF-8 text, on which the memory of its parsed value depends. */
+export function countParts(bytes: Uint8Array): number {
+  let count = 0;
+  for (let i = 0; i < bytes.length; i++) {
+    const byte = bytes[i] as number;
+    if (byte === QUOTE) i = endOfString(bytes, i + 1);
+    if (byte === QUOTE || byte === COMMA || (byte | 0x20) === 0x7b) count++;
+  }
+  return count;
+}
+
 function startsWithColon(bytes: Uint8Array, from: number): boolean {
   let at = from;
   while ((bytes[at] as number) <= SPACE) at++;

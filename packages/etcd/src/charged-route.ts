@@ -2,7 +2,7 @@ import { type ByteBudget, type Holder, keyCharge } from '@muster/base';
 import type { UnaryRoute } from './routes.ts';
 import { tooManyRequests } from './status.ts';
 
-/** Shorter requests are bounded well enough by the limits on pending reads and writes. */
+/** Smaller requests are bounded well enough by the limits on pending reads and writes. */
 export const FREE_BYTES = 16 * 1024;
 
 /** Returns a route that charges one request of `length` bytes to its client for as long as the store works on it. */
@@ -16,7 +16,8 @@ export function chargedRoute(
     const bytes = keyCharge(length);
     return bytes === 0 ? route : { ...route, call: evictable(route, bytes, budget, holder) };
   }
-  return length <= FREE_BYTES ? route : { ...route, call: reserved(route, length, budget, holder) };
+  if (length <= FREE_BYTES && route.method.decodedBytes === undefined) return route;
+  return { ...route, call: reserved(route, length, budget, holder) };
 }
 
 /** A wait for a lock or an election can last forever, and aborting it frees its request. */
@@ -37,8 +38,10 @@ function evictable(route: UnaryRoute, bytes: number, budget: ByteBudget, holder:
 }
 
 /** A queued read or a proposed write cannot be taken back, so it is refused before it starts or not at all. */
-function reserved(route: UnaryRoute, bytes: number, budget: ByteBudget, holder: Holder): UnaryRoute['call'] {
+function reserved(route: UnaryRoute, length: number, budget: ByteBudget, holder: Holder): UnaryRoute['call'] {
   return async (request, options) => {
+    const bytes = length + (route.method.decodedBytes?.(request) ?? 0);
+    if (bytes <= FREE_BYTES) return await route.call(request, options);
     const release = budget.reserve(holder.address, bytes);
     if (release === undefined) throw tooManyRequests();
     try {

@@ -2,6 +2,7 @@
  * The one table of etcd's methods. The gRPC routes, the JSON routes, the method labels of the metrics and the remote
  * client all derive from it. CONTRIBUTING.md shows how to add a row.
  */
+
 import type { DescMethod } from '@bufbuild/protobuf';
 import type { CallOptions, ConcurrencyApi, EtcdApi, RangeRequest, RequestOp, TxnRequest } from '@muster/kv';
 import {
@@ -19,6 +20,7 @@ import { Lock } from './gen/lock_pb.js';
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from './gen/rpc_pb.js';
 import type { RangePart } from './protobuf/kv-responses.ts';
 import type { WatchMessage, WatchStreamRequest } from './protobuf/watch.ts';
+import { txnRequestBytes } from './sizes.ts';
 
 /** A method as metrics and logs name it. */
 export type GrpcMethod = {
@@ -48,10 +50,14 @@ export type Method<Request = unknown, Response = unknown> = GrpcMethod & {
   repeatable(request: Request): boolean;
   /** Whether the request changes nothing, so that it may be canceled at any time. */
   onlyReads(request: Request): boolean;
+  /** The memory of a decoded request besides its bytes. It is given where that can be far more than those. */
+  decodedBytes?(request: Request): number;
 };
 
 /** What a row may override. By default both codecs are derived from the proto files, and only reads are repeatable. */
-type Traits<Request, Response> = Partial<Pick<Method<Request>, 'duration' | 'repeatable' | 'onlyReads'>> & {
+type Traits<Request, Response> = Partial<
+  Pick<Method<Request>, 'duration' | 'repeatable' | 'onlyReads' | 'decodedBytes'>
+> & {
   readonly request?: Partial<RequestCodec<Request>>;
   readonly response?: Partial<ResponseCodec<Response>>;
 };
@@ -84,6 +90,7 @@ function method<Request, Response, Rpc extends DescMethod>(
     duration: traits.duration ?? 'normal',
     repeatable: traits.repeatable ?? traits.onlyReads ?? (() => false),
     onlyReads: traits.onlyReads ?? (() => false),
+    ...(traits.decodedBytes && { decodedBytes: traits.decodedBytes }),
   };
 }
 
@@ -129,7 +136,12 @@ export const METHODS = {
     ...HAND_WRITTEN.deleteRange,
     duration: 'brief',
   }),
-  txn: method(KV.method.txn, ['kv/txn'], { ...HAND_WRITTEN.txn, duration: 'brief', onlyReads: txnOnlyReads }),
+  txn: method(KV.method.txn, ['kv/txn'], {
+    ...HAND_WRITTEN.txn,
+    duration: 'brief',
+    onlyReads: txnOnlyReads,
+    decodedBytes: txnRequestBytes,
+  }),
   compact: method(KV.method.compact, ['kv/compaction'], HAND_WRITTEN.compact),
 
   watch: method(Watch.method.watch, ['watch'], HAND_WRITTEN.watch),

@@ -1,12 +1,14 @@
 /** Estimates the size of results, to decide how to encode them and to charge them to a client's memory budget. */
 import { notedPayloadBytes } from '@muster/base';
-import type { KeyValue, ResponseOp, TxnResult } from '@muster/kv';
+import type { KeyValue, RequestOp, ResponseOp, TxnRequest, TxnResult } from '@muster/kv';
 
 /** Results up to this many items and bytes are encoded at once. */
 export const SHORT_ITEMS = 256;
 export const SHORT_BYTES = 64 * 1024;
 /** Roughly the memory that a key-value pair takes besides its payload. */
 export const ITEM_BYTES = 200;
+/** Roughly the memory that a decoded operation or compare takes, which can be two bytes on the wire. */
+const OPERATION_BYTES = 512;
 /** Roughly the memory that a lease id takes in a list. */
 export const LEASE_ID_BYTES = 32;
 
@@ -27,6 +29,14 @@ export const bytesOf = (kvs: readonly KeyValue[]): number =>
 
 export const txnBytes = ({ responses }: TxnResult): number =>
   sum(responses, (op) => ITEM_BYTES + (op.type === 'txn' ? txnBytes(op.txn) : bytesOf(pairsOf(op))));
+
+/** Estimates the memory of a decoded transaction, besides its keys and values. */
+export function txnRequestBytes({ compare, success, failure }: TxnRequest): number {
+  return compare.length * OPERATION_BYTES + sum(success, operationBytes) + sum(failure, operationBytes);
+}
+
+const operationBytes = (op: RequestOp): number =>
+  OPERATION_BYTES + (op.type === 'txn' ? txnRequestBytes(op.txn) : 0);
 
 /** Returns the pairs in the response to one operation, without those of a nested transaction. */
 function pairsOf(op: ResponseOp): readonly KeyValue[] {

@@ -1,5 +1,5 @@
 import { runSteps, type Steps, slicesOf, utf8 } from '@muster/base';
-import { KvError, type OpenApiOperations, parseDurationMs } from '@muster/contract';
+import { countParts, KvError, type OpenApiOperations, parseDurationMs } from '@muster/contract';
 import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import type { Context, Hono } from 'hono';
@@ -32,6 +32,9 @@ type BodyOf<Op extends OperationId> = OpenApiOperations[Op] extends {
 /** A body of this size is read before its sender is known. The longest login fits. */
 export const ANONYMOUS_BYTES = 32 * 1024;
 
+/** Roughly the memory of one part of parsed JSON, with its share of the operation that is made of it. */
+const PART_BYTES = 100;
+
 /** A request that has passed the document's checks. */
 export class V1Request<Op extends OperationId> {
   readonly hono: Context;
@@ -42,7 +45,7 @@ export class V1Request<Op extends OperationId> {
   readonly #context: V1Context;
   readonly #validator: OperationValidator;
   readonly #caller: HttpCaller | undefined;
-  #releaseBody: (() => void) | undefined;
+  readonly #releases: (() => void)[] = [];
 
   constructor(hono: Context, context: V1Context, validator: OperationValidator) {
     this.hono = hono;
@@ -67,7 +70,7 @@ export class V1Request<Op extends OperationId> {
 
   /** Releases the budget held for the request's body and reads. Called when the handler is done. */
   over(): void {
-    this.#releaseBody?.();
+    for (const release of this.#releases.splice(0)) release();
     this.#caller?.hold(0);
   }
 
@@ -88,13 +91,17 @@ export class V1Request<Op extends OperationId> {
   async bytes(limit = this.#context.limits.bodyBytes): Promise<Uint8Array> {
     if (limit > ANONYMOUS_BYTES && this.#mayBeLong()) await this.#requireLogin();
     const { budget, clock } = this.#context;
-    const address = this.#caller?.address ?? '';
     const body = await readBody(this.hono, { maxBytes: limit, budget, clock });
-    if (body.length <= FREE_BYTES) return body;
-    // The body stays in memory while its call waits for the store, even if the client leaves.
-    this.#releaseBody = budget.reserve(address, body.length);
-    if (this.#releaseBody === undefined) throw new KvError('TOO_MANY_REQUESTS');
+    this.#keep(body.length);
     return body;
+  }
+
+  /** A body and what is parsed from it stay in memory while the call waits for the store, even if the client leaves. */
+  #keep(bytes: number): void {
+    if (bytes <= FREE_BYTES) return;
+    const release = this.#context.budget.reserve(this.#caller?.address ?? '', bytes);
+    if (release === undefined) throw new KvError('TOO_MANY_REQUESTS');
+    this.#releases.push(release);
   }
 
   /** A body without a content type is never parsed, and most such requests have none. */
@@ -132,8 +139,10 @@ export class V1Request<Op extends OperationId> {
     return this.decode(converted(), bytes.length);
   }
 
-  #parsed(bytes: Uint8Array): Steps<BodyOf<Op>> {
-    return this.#validator.jsonBody(bytes, this.header('content-type')) as Steps<BodyOf<Op>>;
+  *#parsed(bytes: Uint8Array): Steps<BodyOf<Op>> {
+    const body = yield* this.#validator.jsonBody(bytes, this.header('content-type'));
+    this.#keep(countParts(bytes) * PART_BYTES);
+    return body as BodyOf<Op>;
   }
 
   /** Runs the steps that decode a body of `length` bytes, in slices if it is long. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { utf8 } from '@muster/base';
+import { ByteBudget, deferred, utf8 } from '@muster/base';
 import type { BatchResultResource, TxnResultResource } from '@muster/contract';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
 
@@ -144,4 +144,19 @@ test('a repeated member cannot replace a condition, but may be part of a stored 
     assert.match(String((await json(txn(body))).detail), /has the member "(if|key)" twice/, body);
   assert.equal((await txn(`{"then":[${put},{"put":{"key":"key","value":"key"}}]}`)).status, 200);
   assert.equal(await (await ask('/v1/kv/k')).text(), '{"a":1,"a":2}');
+});
+
+test('a short body with many parts is charged for them while it waits for the store', async () => {
+  const budget = new ByteBudget();
+  const { ask, api } = testV1({ deps: { budget } });
+  const { txn } = api;
+  const charged = deferred<number>();
+  api.txn = (...args) => {
+    charged.resolve(budget.used);
+    return txn.apply(api, args);
+  };
+  const body = { ops: [{ put: { key: 'a', json: Array(3000).fill({}) } }] };
+  assert.equal((await ask('/v1/batch', putJson(body, 'POST'))).status, 200);
+  assert.ok((await charged.promise) > 3000 * 100);
+  assert.equal(budget.used, 0);
 });
