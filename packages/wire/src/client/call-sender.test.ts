@@ -13,7 +13,14 @@ const key = Uint8Array.of(1);
 const reading = { compare: [], success: [{ type: 'range', range: { key } } as const], failure: [] };
 const writing = { ...reading, failure: [{ type: 'put', put: { key } } as const] };
 
+/** Its time passes only when the test says so. */
 class HastyClock extends NodeClock {
+  passedMs = 0;
+
+  override nowMs(): number {
+    return this.passedMs;
+  }
+
   override schedule(delayMs: number, run: () => void) {
     return super.schedule(delayMs === CLIENT_LIMITS.silenceMs ? 1 : delayMs, run);
   }
@@ -27,7 +34,8 @@ async function connect(t: TestContext) {
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const endpoints = [`127.0.0.1:${(server.address() as AddressInfo).port}`];
-  const remote = connectEtcd({ endpoints, clock: new HastyClock() });
+  const clock = new HastyClock();
+  const remote = connectEtcd({ endpoints, clock });
   t.after(() => {
     remote.close();
     server.close();
@@ -37,7 +45,7 @@ async function connect(t: TestContext) {
     while (streams.length < count) await once(server, 'stream');
     return streams;
   };
-  return { api: remote.api, concurrency: remote.concurrency, received };
+  return { api: remote.api, concurrency: remote.concurrency, received, clock };
 }
 
 function answer(stream: ServerHttp2Stream): void {
@@ -73,6 +81,46 @@ test(
     ]);
     streams.slice(0, kept.length).forEach(answer);
     await Promise.all(kept);
+  },
+);
+
+test(
+  'a write whose client has gone is canceled after a grace period, unless it cleans up',
+  LIMIT,
+  async (t) => {
+    const { api, received, clock } = await connect(t);
+    const caller = { connection: {}, over: false };
+    const kept = [
+      api.leaseRevoke({ id: 1n }, { caller, internal: true }),
+      api.txn(writing, { caller: { connection: {}, over: false } }),
+    ];
+    await received(kept.length);
+    const writes = [api.txn(writing, { caller }), api.deleteRange({ key, prevKv: true }, { caller })];
+    await received(kept.length + writes.length);
+    /** Resolves when the open calls have been looked at, which the cancellation of a read shows. */
+    const looked = async (count: number) => {
+      const reader = { connection: {}, over: false };
+      const read = api.hash({ caller: reader });
+      const streams = await received(count);
+      reader.over = true;
+      await assert.rejects(read, { code: 'CANCELED' });
+      return streams;
+    };
+    const codes: string[] = [];
+    for (const write of writes) write.catch(({ code }) => codes.push(code));
+    // The time before the client left does not count.
+    clock.passedMs += 60_000;
+    caller.over = true;
+    await looked(5);
+    clock.passedMs += 2999;
+    await looked(6);
+    assert.equal(codes.length, 0);
+    clock.passedMs += 1;
+    const streams = await looked(7);
+    streams.slice(0, kept.length).forEach(answer);
+    await Promise.all(kept);
+    assert.deepEqual(codes, ['CANCELED', 'CANCELED']);
+    await Promise.all(streams.slice(2, 4).map((stream) => stream.closed || once(stream, 'close')));
   },
 );
 

@@ -26,8 +26,14 @@ export class CallSender {
 
   /** Rejects with a `KvError`. */
   async unary<Q, A>(method: Method<Q, A>, request: Q, options: CallOptions | undefined): Promise<A> {
-    // As on a member, an `internal` read goes on, because it may belong to the cleanup after a write.
-    const isUnwanted = () => options?.caller?.over === true && !options.internal && method.onlyReads(request);
+    let goneSinceMs: number | undefined;
+    const isUnwanted = () => {
+      // As on a member, an `internal` call goes on, because it may belong to the cleanup after a write.
+      if (!options?.caller?.over || options.internal) return false;
+      if (method.onlyReads(request)) return true;
+      goneSinceMs ??= this.clock.nowMs();
+      return this.clock.nowMs() - goneSinceMs >= CLIENT_LIMITS.writeGraceMs;
+    };
     return this.attempt(method.repeatable(request), options, (channel, sending) =>
       channel.unary(method, request, sending, isUnwanted),
     );

@@ -21,7 +21,12 @@ export const CLIENT_LIMITS = {
   /** This many tokens, of at most this length, are remembered for each connection as having been judged by etcd. */
   judgedTokensMax: 4_096,
   judgedTokenCharsMax: 2_048,
-  /** The most abandoned reads that are canceled per `silenceMs`. A member closes a connection at 1,000 resets a second. */
+  /**
+   * A write goes on for this long after its client has gone, which outlasts an election, because its outcome decides what
+   * has to be cleaned up. It is canceled then, because the ranges in a transaction can keep a member busy for minutes.
+   */
+  writeGraceMs: 3_000,
+  /** The most abandoned calls that are canceled per `silenceMs`. A member closes a connection at 1,000 resets a second. */
   cancelsMax: 500,
   /** If no majority of the endpoints names one store, the first call waits this long for the others to answer. */
   firstChoiceMs: 500,
