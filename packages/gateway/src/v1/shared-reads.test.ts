@@ -78,3 +78,66 @@ test('a read is abandoned only when all of its clients have left', () => {
   }
   assert.equal(reads.isAbandoned('name'), true);
 });
+
+/** Requests for one name, whose reads end only when the test says so. */
+function crowd() {
+  const clock = new ManualClock();
+  const reads = new SharedReads(clock);
+  const begun = new Map<string, Deferred<string>>();
+  const answers: string[] = [];
+  const ask = (address: string, over = false) => {
+    const read = () => {
+      const result = deferred<string>();
+      begun.set(address, result);
+      return result.promise;
+    };
+    void reads
+      .get('a', 10_000, read, { address, connection: {}, over })
+      .catch((error) => error.code)
+      .then((answer) => answers.push(`${address}: ${answer}`));
+  };
+  const end = (address: string, error?: KvError) => {
+    if (error) begun.get(address)?.reject(error);
+    else begun.get(address)?.resolve(`read of ${address}`);
+    return turn();
+  };
+  return { clock, ask, end, answers, readers: () => [...begun.keys()] };
+}
+
+test('a read that waits in the queue of one address does not hold up other addresses', async () => {
+  const { clock, ask, end, answers, readers } = crowd();
+  for (const address of ['2001:db8::1', '2001:db8::2']) ask(address);
+  ask('gone', true);
+  for (const address of ['x', 'y', 'z']) ask(address);
+  clock.advance(1000);
+  await end('x');
+  await end('y');
+  assert.deepEqual(answers, ['x: read of x', 'y: read of y', 'z: read of y']);
+  ask('late');
+  await end('late');
+  assert.equal(answers.at(-1), 'late: read of late');
+  clock.advance(9000);
+  assert.deepEqual(readers(), ['2001:db8::1', 'x', 'y', 'late']);
+});
+
+test('nor does it if it was begun while they waited', async () => {
+  const { clock, ask, end, answers } = crowd();
+  for (const address of ['first', 'blocked', 'x']) ask(address);
+  clock.advance(900);
+  await end('first');
+  clock.advance(1000);
+  await end('x');
+  assert.deepEqual(answers, ['first: read of first', 'x: read of x']);
+});
+
+test('a read that is slow for everybody is begun only a few more times, and the first result counts', async () => {
+  const { clock, ask, end, answers, readers } = crowd();
+  ask('first');
+  for (let i = 0; i < 100; i++) ask(`${i}`);
+  await end('first');
+  clock.advance(9000);
+  assert.deepEqual(readers(), ['first', '0', '1', '2', '3']);
+  await end('1', new KvError('TOO_MANY_REQUESTS'));
+  await end('0');
+  assert.equal(answers.filter((answer) => answer.endsWith('read of 0')).length, 100);
+});

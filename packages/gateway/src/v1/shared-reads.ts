@@ -1,7 +1,16 @@
-import type { Clock, Owner } from '@muster/base';
+import { type Clock, deferred, networkOf, type Owner, type Timer } from '@muster/base';
 import { KvError } from '@muster/contract';
 
-type Run = { next: Promise<unknown> | undefined; readonly over: Promise<void> };
+/** Other addresses wait this long for a read. It doubles with each further one, since the read may be slow for all. */
+const PATIENCE_MS = 1000;
+
+type Run = {
+  next: Promise<unknown> | undefined;
+  readonly over: Promise<void>;
+  /** The network whose turns the read takes. */
+  readonly network: string;
+  readonly beganMs: number;
+};
 
 /** A read was refused because of what the client that it was charged to holds. */
 class Refused extends Error {
@@ -47,10 +56,14 @@ export class SharedReads {
         throw error.cause;
       return next();
     };
-    const result = this.#join(name, own)
-      .catch(orElse(() => this.#join(JSON.stringify({ name, address: payer?.address }), own)))
+    const network = networkOf(payer?.address ?? '');
+    const bypass = this.#bypass(name, network, own, payer);
+    const result = Promise.race([this.#join(name, network, own), bypass.result])
+      .finally(bypass.stop)
+      .catch(orElse(() => this.#join(JSON.stringify({ name, address: payer?.address }), network, own)))
       .catch(orElse(read));
     return this.#inTime(result, timeoutMs).finally(() => {
+      bypass.stop();
       waiting.delete(waiter);
       if (waiting.size === 0) this.#waiting.delete(name);
     });
@@ -62,19 +75,48 @@ export class SharedReads {
     return true;
   }
 
-  #join<T>(name: string, read: () => Promise<T>): Promise<T> {
+  /**
+   * A read waits in the queues of the address that began it. So if it takes long, the callers from other addresses also
+   * share a second read, and a third if that one takes long too. `result` is the first outcome of those.
+   */
+  #bypass<T>(name: string, network: string, read: () => Promise<T>, payer: Owner | undefined) {
+    const { promise, resolve, reject } = deferred<T>();
+    let timer: Timer | undefined;
+    const look = (joined: string, patienceMs: number): void => {
+      const run = this.#runs.get(joined);
+      if (payer?.over) return;
+      const heldMs = run && run.network !== network ? this.#clock.nowMs() - run.beganMs : 0;
+      if (heldMs < patienceMs) {
+        timer = this.#clock.schedule(patienceMs - heldMs, () => look(joined, patienceMs));
+        return;
+      }
+      const further = JSON.stringify({ name, patienceMs });
+      // A refusal of this read leaves the earlier ones to wait for.
+      this.#join(further, network, read).then(resolve, (error) => error instanceof Refused || reject(error));
+      look(further, 2 * patienceMs);
+    };
+    look(name, PATIENCE_MS);
+    return { result: promise, stop: () => timer && this.#clock.cancel(timer) };
+  }
+
+  #join<T>(name: string, network: string, read: () => Promise<T>): Promise<T> {
     const run = this.#runs.get(name);
-    if (run === undefined) return this.#start(name, read);
-    run.next ??= run.over.then(() => this.#start(name, read));
+    if (run === undefined) return this.#start(name, network, read);
+    run.next ??= run.over.then(() => this.#start(name, network, read));
     return run.next as Promise<T>;
   }
 
-  #start<T>(name: string, read: () => Promise<T>): Promise<T> {
+  #start<T>(name: string, network: string, read: () => Promise<T>): Promise<T> {
     const result = read();
     const ended = (): void => {
       if (run.next === undefined) this.#runs.delete(name);
     };
-    const run: Run = { next: undefined, over: result.then(ended, ended) };
+    const run: Run = {
+      next: undefined,
+      over: result.then(ended, ended),
+      network,
+      beganMs: this.#clock.nowMs(),
+    };
     this.#runs.set(name, run);
     return result;
   }
