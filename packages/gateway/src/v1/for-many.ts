@@ -3,10 +3,10 @@ import type { CallOptions } from '@muster/kv';
 import type { V1Context } from './context.ts';
 
 /**
- * Options for a shared read, which must survive the deadline and the disconnect of the caller that started it. With
- * the read's `name`, it ends when nobody waits for it any more.
+ * Options for a shared read, which must survive the deadline and the disconnect of the caller that started it. It
+ * ends when nobody waits for it any more.
  */
-export function forMany({ limits, reads }: V1Context, call: CallOptions, name?: string): CallOptions {
+function forMany({ limits, reads }: V1Context, call: CallOptions, name: string): CallOptions {
   const { caller } = call;
   return {
     ...call,
@@ -16,7 +16,7 @@ export function forMany({ limits, reads }: V1Context, call: CallOptions, name?: 
         connection: caller.connection,
         address: caller.address,
         get over() {
-          return name !== undefined && reads.isAbandoned(name);
+          return reads.isAbandoned(name);
         },
       },
     }),

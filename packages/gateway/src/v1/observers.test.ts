@@ -12,7 +12,7 @@ import {
   type ObserverList,
   WATCH_PROTOCOL,
 } from '@muster/contract';
-import type { EtcdApi } from '@muster/kv';
+import type { CallOptions, EtcdApi } from '@muster/kv';
 import { WebSocket } from 'ws';
 import { RealClock } from '../../../../test/support/real-clock.ts';
 import { json, putJson, serveV1, type TestOptions, type TestServer, Watcher } from '../../test/v1-harness.ts';
@@ -418,4 +418,20 @@ test('a wait for observers ends if its client has left during the first read', {
   await calling(server, 'shop');
   const url = 'http://test/v1/services/orders/observers?wait=10m';
   assert.equal((await server.v1.app.request(url, { signal: AbortSignal.abort() })).status, 200);
+});
+
+test('the read of the newest change learns that its clients have gone', { timeout: 30_000 }, async (t) => {
+  const { server } = await serve();
+  const [asked, answer] = [deferred<CallOptions>(), deferred<never>()];
+  t.after(() => answer.reject(new KvError('CANCELED')));
+  t.mock.method(server.api, 'range', (_: unknown, options: CallOptions) => {
+    asked.resolve(options);
+    return answer.promise;
+  });
+  const request = get(`http://127.0.0.1:${server.port}/v1/services/orders/observers`).on('error', () => {});
+  const { caller } = await asked.promise;
+  assert.equal(caller?.over, false);
+  request.destroy();
+  // A departure is a flag and not an event.
+  while (!caller?.over) await nextTurn(undefined, { signal: t.signal });
 });

@@ -4,7 +4,7 @@ import { KvError, type ObserverList } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
 import { holderIn } from '../../middleware/request-body.ts';
 import { revisionOf, type V1Context, type V1Deps } from '../context.ts';
-import { forMany } from '../for-many.ts';
+import { readShared } from '../for-many.ts';
 import { serviceSpan } from '../instances.ts';
 import type { ObserverQuestion, Observers } from '../observers.ts';
 import type { OtherObservers } from '../other-observers.ts';
@@ -73,11 +73,9 @@ export class ObserversRoute {
     service: string,
     { call }: ObserversRequest,
   ): Promise<{ readonly header: ResponseHeader; readonly revision: number }> {
-    const { api, reads, limits } = this.#context;
-    const shared = forMany(this.#context, call);
+    const { api } = this.#context;
     const newest = { sortTarget: 'mod', sortOrder: 'descend', limit: 1, keysOnly: true } as const;
-    const name = JSON.stringify(['newest change', ns, service, call.token, call.epoch]);
-    return reads.get(name, call.timeoutMs ?? limits.deadlineMs, async () => {
+    return readShared(this.#context, ['newest change', ns, service], call, async (shared) => {
       const { header, kvs } = await api.range({ ...serviceSpan(ns, service), ...newest }, shared);
       // A deletion leaves no revision in the keys, so only the store's own covers it. But the watches of a stand-alone
       // gateway reach that one late, and its reports never claim `allSeen` anyway.
