@@ -150,6 +150,8 @@ test('a stream is ended when what it holds has to go', async () => {
   const lines = new Lines(await made.ask('/v1/watch?prefix=k'));
   assert.equal((await lines.frame()).t, 'subd');
   await put(made, 'k', 'x'.repeat(100_000));
+  // The value fits in the snapshot no better than in the event.
+  assert.deepEqual([(await lines.frame()).t, (await lines.frame()).t], ['gap', 'end']);
   assert.equal(made.v1.stats().streams, 0);
   assert.equal(budget.used, 0);
   await lines.close();
