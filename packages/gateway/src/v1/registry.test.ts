@@ -152,3 +152,33 @@ test('an instance on a shorter lease than it asked for is listed with the TTL th
   assert.equal((await put({ leaseId: '77', ttl: 60 })).status, 200);
   assert.deepEqual(await json(ask(AT)), listed, 'a repetition writes nothing');
 });
+
+/** Lease 77 has expired and cannot be renewed, but its revoke comes only after `renewals` attempts to do so. */
+async function withExpiredLease(renewals: number) {
+  const { api, clock, put } = registry();
+  await put({ leaseId: '77', ttl: 5 });
+  const renew = api.leaseKeepAlive.bind(api);
+  let attempts = 0;
+  const revoke = () => api.leaseRevoke({ id: 0x77n });
+  api.leaseKeepAlive = async (request) => {
+    const renewed = await renew(request);
+    if (++attempts === renewals) await revoke();
+    return { ...renewed, ttlSeconds: 0 };
+  };
+  let response: Response | undefined;
+  void Promise.resolve(put({ leaseId: '77', ttl: 5, load: 1 })).then((answer) => (response = answer));
+  for (; response === undefined; clock.advance(1)) await nextTurn();
+  return { api, response, attempts };
+}
+
+test('a registration is not put on an expired lease that is about to be revoked', async () => {
+  const { api, response, attempts } = await withExpiredLease(4);
+  assert.deepEqual([response.ok, attempts], [true, 4], 'it is acknowledged only after the revoke');
+  assert.equal((await api.leaseTimeToLive({ id: 0x77n, keys: true })).keys.length, 1);
+});
+
+test('a registration whose expired lease is not revoked soon is told to try again', async () => {
+  const { response } = await withExpiredLease(Number.POSITIVE_INFINITY);
+  assert.equal(response.status, 503);
+  assert.match(String((await json(response)).detail), /has expired.*try again, or choose another id/);
+});

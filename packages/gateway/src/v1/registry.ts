@@ -60,6 +60,10 @@ export type Registered = {
 type Held = { readonly lease: bigint; readonly ttlSeconds: number };
 type Current = { readonly header: ResponseHeader; readonly kv: KeyValue | undefined };
 
+/** The first and the longest pause while a registration waits for the revoke of its expired lease. */
+const REVOKE_PAUSE_MS = 25;
+const REVOKE_PAUSE_MS_MAX = 400;
+
 export class Registry {
   readonly #context: V1Context;
 
@@ -394,8 +398,9 @@ export class Registry {
     wanted: bigint | undefined,
     ttlSeconds: number,
     call: CallOptions,
+    pauseMs = REVOKE_PAUSE_MS,
   ): Promise<Held> {
-    const { api, prng } = this.#context;
+    const { api, clock, prng } = this.#context;
     const id = wanted ?? ownLeaseId(prng, instanceKey(name));
     try {
       const granted = await api.leaseGrant({ id, ttlSeconds }, call);
@@ -413,8 +418,12 @@ export class Registry {
           `choose another id, omit it, or, if the lease is yours, send "ttl": ${renewed.ttlSeconds}`;
         throw new KvError('LEASE_EXISTS', { detail });
       }
-      // If the lease has just expired, the put fails and the next attempt grants it.
-      return { lease: wanted, ttlSeconds: renewed.ttlSeconds || ttlSeconds };
+      if (renewed.ttlSeconds > 0) return { lease: wanted, ttlSeconds: renewed.ttlSeconds };
+      // An expired lease still accepts keys, and takes them along when the leader revokes it. A revoke from here would
+      // not help, because the leader's could then follow the new grant.
+      if (pauseMs > REVOKE_PAUSE_MS_MAX || call.caller?.over) throw notRevokedYet(wanted);
+      await new Promise<void>((resolve) => clock.schedule(pauseMs, resolve));
+      return this.#grant(name, wanted, ttlSeconds, call, 2 * pauseMs);
     }
   }
 
@@ -481,6 +490,11 @@ function expired(name: InstanceId): KvError {
   return new KvError('INSTANCE_EXPIRED', {
     detail: `${name.service}/${name.id} is not registered: PUT it again`,
   });
+}
+
+function notRevokedYet(lease: bigint): KvError {
+  const detail = `body /leaseId: lease ${idToHex(lease)} has expired, and the cluster has not revoked it yet: try again, or choose another id`;
+  return new KvError('UNAVAILABLE', { detail });
 }
 
 function takenOver(name: InstanceId, lease: bigint): KvError {
