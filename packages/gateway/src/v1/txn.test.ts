@@ -160,3 +160,12 @@ test('a short body with many parts is charged for them while it waits for the st
   assert.ok((await charged.promise) > 3000 * 100);
   assert.equal(budget.used, 0);
 });
+
+test('a nested transaction reports the revision of the whole', async () => {
+  const { ask } = testV1();
+  const nested = { txn: { then: [{ put: { key: 'a', value: '1' } }] } };
+  const { revision, results } = await json<TxnResultResource>(
+    ask('/v1/txn', putJson({ then: [nested] }, 'POST')),
+  );
+  assert.deepEqual([revision, results[0]?.txn?.revision], [2, 2]);
+});

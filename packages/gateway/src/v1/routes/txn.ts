@@ -40,7 +40,7 @@ export async function batch(context: V1Context, request: V1Request<'batch'>): Pr
   const encoding = request.query.encoding ?? 'auto';
   const body: BatchResultResource = {
     revision: revisionOf(result.header),
-    results: result.responses.map((response, i) => opResult(response, encoding, ops[i])),
+    results: result.responses.map((response, i) => opResult(response, encoding, ops[i], result.revision)),
   };
   const headers = storeHeaders(context, result.header);
   return jsonOfParts(context, request.hono, jsonParts(body), txnBytes(result), headers);
@@ -152,12 +152,14 @@ function txnResult(
   result: TxnResult,
   encoding: Encoding,
   request: TxnRequestResource | undefined,
+  // The store, like etcd, gives a nested transaction no revision.
+  revision = result.revision,
 ): TxnResultResource {
   const ops = result.succeeded ? request?.then : request?.else;
   return {
     succeeded: result.succeeded,
-    revision: result.revision,
-    results: result.responses.map((response, i) => opResult(response, encoding, ops?.[i])),
+    revision,
+    results: result.responses.map((response, i) => opResult(response, encoding, ops?.[i], revision)),
   };
 }
 
@@ -167,6 +169,7 @@ function opResult(
   response: ResponseOp,
   encoding: Encoding,
   op: TxnOpResource | undefined,
+  revision: number,
 ): TxnOpResultResource {
   switch (response.type) {
     case 'put':
@@ -182,6 +185,6 @@ function opResult(
       return { delete: { deleted, ...(prevKvs.length > 0 && { prev }) } };
     }
     case 'txn':
-      return { txn: txnResult(response.txn, encoding, op?.txn) };
+      return { txn: txnResult(response.txn, encoding, op?.txn, revision) };
   }
 }
