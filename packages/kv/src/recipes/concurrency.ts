@@ -20,6 +20,8 @@ export function createConcurrency(api: EtcdApi, clock?: Clock): ConcurrencyApi {
   return new Recipes(api, clock);
 }
 
+const KEY_GONE: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'ELECTION_NOT_LEADER']);
+
 class Recipes implements ConcurrencyApi {
   readonly #api: EtcdApi;
   readonly #clock: Clock | undefined;
@@ -126,25 +128,42 @@ class Recipes implements ConcurrencyApi {
     };
   }
 
-  /** Joins the queue and waits to be first. If the wait fails for any reason, it leaves the queue. */
+  /**
+   * Joins the queue and waits to be first. A retry finds the key of the call that it replaces, which another member may
+   * be about to remove. It then joins again, at the end.
+   */
   async #first(
     request: QueueRequest,
     given: CallOptions,
   ): Promise<{ readonly place: Place; readonly header: ResponseHeader }> {
     const options = { ...given, login: { isProven: false } };
-    const place = await this.#queue.enter(request, options);
+    let place = await this.#queue.enter(request, options);
     options.login.isProven = true;
+    for (;;) {
+      try {
+        return { place, header: await this.#turnOf(place, request.value, options) };
+      } catch (lost) {
+        if (place.created || !KEY_GONE.has(KvError.from(lost).code)) throw lost;
+        place = await this.#queue.enter(request, options).catch((error) => {
+          throw KvError.from(error).code === 'LEASE_NOT_FOUND' ? lost : error;
+        });
+      }
+    }
+  }
+
+  /** Waits until the place is first. If that fails for any reason, it leaves the queue. */
+  async #turnOf(place: Place, value: Uint8Array, options: CallOptions): Promise<ResponseHeader> {
     let waiting = !place.first;
     try {
       throwIfAborted(options.signal);
-      if (!place.hasValue) await this.#proclaim(place, request.value, options);
+      if (!place.hasValue) await this.#proclaim(place, value, options);
       const header = waiting ? await this.#queue.turn(place, options) : place.header;
       waiting = false;
       if (!place.created && place.hasValue) await this.#queue.adopt(place, options);
       await this.#newsOfClients();
       throwIfAborted(options.signal);
       this.#queue.hold(place, options);
-      return { place, header };
+      return header;
     } catch (error) {
       mark('kv: turn-given-back');
       // What the lease held before this call stays held.

@@ -304,7 +304,7 @@ for (const recipe of ['lock', 'campaign'] as const) {
       delay.resolve();
       return canceled;
     };
-    return { api, keys, request, remove };
+    return { api, turns, keys, request, remove };
   }
 
   test(`a late removal does not take what a retry through another member holds: ${recipe}`, async () => {
@@ -321,10 +321,31 @@ for (const recipe of ['lock', 'campaign'] as const) {
     assert.deepEqual(await keys(), ['my/1']);
   });
 
-  test(`a retry fails if the removal comes just before it reports the key as held: ${recipe}`, async () => {
+  test(`a retry queues again if the removal comes just before it reports the key as held: ${recipe}`, async () => {
     const { api, keys, request, remove } = await withLateRemoval();
     const overtaken = withCall(api, 'txn', (txn) => api.txn(txn).finally(remove));
-    await assert.rejects(createConcurrency(overtaken)[recipe](request), { code: 'SESSION_EXPIRED' });
-    assert.deepEqual(await keys(), []);
+    await createConcurrency(overtaken)[recipe]({ ...request, value: utf8('another') });
+    assert.deepEqual(await keys(), ['my/2']);
+  });
+
+  test(`a waiting retry queues again after the removal: ${recipe}`, async () => {
+    const { api, turns, keys, request, remove } = await withLateRemoval(false);
+    const retry = createConcurrency(api)[recipe](request);
+    await turns();
+    await remove();
+    await turns();
+    assert.deepEqual(await keys(), ['my/1', 'my/2']);
+    await api.leaseRevoke({ id: 1n });
+    await turns();
+    await retry;
+  });
+
+  test(`a waiting retry is told when its lease ends: ${recipe}`, async () => {
+    const { api, turns, request } = await withLateRemoval(false);
+    const retry = assert.rejects(createConcurrency(api)[recipe](request), { code: 'SESSION_EXPIRED' });
+    await turns();
+    await api.leaseRevoke({ id: 2n });
+    await turns();
+    await retry;
   });
 }
