@@ -157,6 +157,27 @@ describe('pages in a browser', { skip: CHROMIUM === undefined }, () => {
     }
   });
 
+  test('a foreign page cannot tell from a download that a key exists', async () => {
+    await fetch(`${member}/v1/kv/binary`, { method: 'PUT', body: new Uint8Array([255, 254]) });
+    for (const target of [member, member.replace('127.0.0.1', '[::ffff:127.0.0.1]')]) {
+      const page = await open('evil.example');
+      const outcome = Promise.race([
+        page.waitForEvent('download').then(() => 'downloaded'),
+        page.waitForURL(/binary$/).then(
+          () => 'shown',
+          () => 'downloaded',
+        ),
+      ]);
+      await page.evaluate((url) => void setTimeout(() => location.assign(url)), `${target}/v1/kv/binary`);
+      assert.equal(await outcome, 'shown', target);
+      await page.close();
+    }
+    assert.equal(
+      (await fetch(`${member}/v1/kv/binary`)).headers.get('content-type'),
+      'application/octet-stream',
+    );
+  });
+
   test('a page that had its own name point here gets nothing', async () => {
     const page = await browser.newPage();
     const { port } = new URL(member);

@@ -184,6 +184,7 @@ function composeApp(options: GatewayOptions, cors: Cors, pages: PageGuard): Hono
     // etcd's paths serve nothing that a page could embed.
     const isShown = !isEtcdPath(path) && !pages.isEmbedderKnown(headers, socketOf(c));
     if (isShown) withHeaders(c.res, NOT_EMBEDDED);
+    if (path.startsWith('/v1/') && pages.mayBeForeign(headers, socketOf(c))) neverDownloaded(c.res);
     return undefined;
   });
   app.use(
@@ -254,6 +255,12 @@ function withHeaders(response: Response, headers: RawHeaders): Response {
   for (let i = 0; i < headers.length; i += 2)
     response.headers.set(headers[i] as string, headers[i + 1] as string);
   return response;
+}
+
+/** A page can tell whether its link or frame led to a download, so the browser must show whatever it gets. */
+function neverDownloaded({ headers }: Response): void {
+  if (!/^(text\/(plain|html)|application\/json)(;|$)/.test(headers.get('content-type') ?? ''))
+    headers.set('Content-Type', 'text/plain; charset=utf-8');
 }
 
 function turnedAway({ status, text }: PageRefusal): Response {

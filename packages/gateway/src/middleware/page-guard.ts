@@ -80,19 +80,24 @@ export class PageGuard {
     socket: Socket | undefined,
     waits: () => boolean,
   ): PageRefusal | undefined {
-    if (this.everyone || headers.origin !== undefined) return undefined;
-    const site = headers['sec-fetch-site'];
-    if (site === undefined ? !isBrowser(headers) : site === 'same-origin' || site === 'none')
-      return undefined;
-    const page = originUrl(headers.referer ?? '');
-    if (page !== undefined && this.#isOriginKnown(page, headers, socket)) return undefined;
+    if (!this.mayBeForeign(headers, socket)) return undefined;
     // A page cannot add this header to a request, and browsers add it to navigations only.
-    const isNavigation = site !== undefined || headers['upgrade-insecure-requests'] !== undefined;
+    const isNavigation =
+      headers['sec-fetch-site'] !== undefined || headers['upgrade-insecure-requests'] !== undefined;
     if (isNavigation && !waits()) return undefined;
     const text =
       'this request of a browser does not come from a page that is known to be allowed; expected an Origin or a Referer ' +
       "of this server or one listed in --cors, or --cors='*' for every page. Other programs, such as curl, need neither\n";
     return { status: 403, reason: 'origin', text };
+  }
+
+  /** Whether a request that `judge` has passed is a browser's, and may have been caused by a page that is not allowed. */
+  mayBeForeign(headers: IncomingHttpHeaders, socket: Socket | undefined): boolean {
+    if (this.everyone || headers.origin !== undefined) return false;
+    const site = headers['sec-fetch-site'];
+    if (site === undefined ? !isBrowser(headers) : site === 'same-origin' || site === 'none') return false;
+    const page = originUrl(headers.referer ?? '');
+    return page === undefined || !this.#isOriginKnown(page, headers, socket);
   }
 
   /** Counts and logs a refusal that is about to be sent. */
