@@ -192,9 +192,17 @@ function collect(
     into.push({ in: where, pointer: pointer + error.instancePath, expected: expected(error, errors) });
 }
 
+/** What the keywords `minLength`, `maxItems` and the like count. */
+const UNITS: Record<string, string> = { Length: 'character', Items: 'item', Properties: 'member' };
+
 /** Describes what the schema expected, for the error message. */
 function expected(error: ErrorObject, all: readonly ErrorObject[]): string {
   const params = error.params as Record<string, unknown>;
+  if (params.limit !== undefined) {
+    const bound = `at ${error.keyword.startsWith('min') ? 'least' : 'most'} ${params.limit}`;
+    const unit = UNITS[error.keyword.slice('min'.length)];
+    return unit === undefined ? bound : `${bound} ${unit}${params.limit === 1 ? '' : 's'}`;
+  }
   switch (error.keyword) {
     case 'enum':
       return `one of ${(params.allowedValues as unknown[]).join(', ')}`;
