@@ -58,6 +58,18 @@ function suite(kind: ClusterKind): void {
     await Promise.all([lost(byKey), lost(byLease)]);
   });
 
+  test('a holder is not overlooked among many keys that one transaction created with its key', async () => {
+    await using lease = await other.leases.grant('60s');
+    const inKey = lease.id.replace(/^0+/, '');
+    const nested = (side: string) => Array.from({ length: 40 }, (_, i) => `tied/${side}${i}/${inKey}`);
+    const all = [...nested('0'), `tied/${inKey}`, ...nested('z')];
+    await other.kv.txn({ then: all.map((key) => ({ put: { key, value: key, lease: lease.id } })) });
+    assert.equal((await muster.holderOf('tied'))?.value, `tied/${inKey}`);
+    await assert.rejects(muster.lock('tied', { wait: 0 }), { code: 'LOCKED' });
+    await other.kv.delete(`tied/${inKey}`);
+    await (await muster.lock('tied', { wait: 0 })).release();
+  });
+
   test('who waits too long is told who has it, and leaves nothing behind', async () => {
     await using held = await muster.lock('busy', { value: 'the holder' });
     const refused = (turn: Promise<Lock>) =>

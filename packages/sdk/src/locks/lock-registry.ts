@@ -160,30 +160,31 @@ export class LockRegistry {
     });
   }
 
-  /** Yields the entries of a queue by create revision. */
+  /**
+   * Yields the entries of a queue by create revision. If the first page does not suffice, it starts over with all keys:
+   * a next page could not continue by revision, because any number of keys can share one.
+   */
   async *#standing(
     prefix: string,
     order: 'asc' | 'desc',
     options: CallOptions,
-    newest?: number,
+    newest = Number.MAX_SAFE_INTEGER,
   ): AsyncGenerator<Entry<RawValue>> {
     const query = new URLSearchParams({ prefix, sort: 'create', order, limit: String(LOCK_LOOK_ITEMS) });
-    if (newest !== undefined) query.set('maxCreateRevision', String(newest));
-    for (;;) {
-      const response = await this.#caller.call(
-        { method: 'GET', path: `/v1/kv?${query}`, headers: { accept: 'application/json' }, repeat: 'safe' },
-        options,
-      );
-      const { items, more } = jsonOf<KeyPage>(response);
-      for (const item of items) {
-        const entry = entryOf(item, rawCodec);
-        if (standsIn(prefix)(entry)) yield entry;
-      }
-      const last = items.at(-1);
-      if (!more || !last) return;
-      if (order === 'desc') query.set('maxCreateRevision', String(last.createRevision - 1));
-      else query.set('minCreateRevision', String(last.createRevision + 1));
+    if (order === 'desc') query.set('maxCreateRevision', String(newest));
+    const response = await this.#caller.call(
+      { method: 'GET', path: `/v1/kv?${query}`, headers: { accept: 'application/json' }, repeat: 'safe' },
+      options,
+    );
+    const { items, more } = jsonOf<KeyPage>(response);
+    yield* items.map((item) => entryOf(item, rawCodec)).filter(standsIn(prefix));
+    if (!more) return;
+    const all: Entry<RawValue>[] = [];
+    for await (const entry of this.#kv.list(prefix, { ...options, codec: rawCodec })) {
+      if (standsIn(prefix)(entry) && entry.createRevision <= newest) all.push(entry);
     }
+    all.sort((a, b) => a.createRevision - b.createRevision);
+    yield* order === 'asc' ? all : all.reverse();
   }
 }
 
