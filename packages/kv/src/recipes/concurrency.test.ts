@@ -66,6 +66,16 @@ describe('locks', () => {
     await assert.rejects(recipes.unlock({ key: new Uint8Array() }), code('EMPTY_KEY'));
   });
 
+  test('a Lock with the lease of a leader keeps the value that the leader proclaimed', async () => {
+    const { api, recipes } = made();
+    await api.leaseGrant({ id: 1n, ttlSeconds: 60 });
+    await recipes.campaign({ name, lease: 1n, value: utf8('here') });
+    for (const member of [recipes, createConcurrency(api)]) {
+      await member.lock({ name, lease: 1n });
+      assert.equal(utf8Text((await recipes.leader({ name })).kv.value), 'here');
+    }
+  });
+
   test('lease 0 is one of a minute that the server grants', async () => {
     const { api, recipes } = made();
     const { key } = await recipes.lock({ name, lease: 0n });

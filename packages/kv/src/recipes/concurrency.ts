@@ -4,7 +4,7 @@ import type { CallOptions, ConcurrencyApi, EtcdApi, LeaderKey, ResponseHeader, W
 import type { KeyValue } from '../types.ts';
 import { onAbort, throwIfAborted } from './abort.ts';
 import { Leaders } from './leaders.ts';
-import { createdAt, firstUnder, NO_VALUE, type Place, prefixOf, Queue, type QueueRequest } from './queue.ts';
+import { createdAt, firstUnder, type Place, prefixOf, Queue, type QueueRequest } from './queue.ts';
 
 /**
  * etcd's lock and election services over any store (docs/etcd-behaviour.md#211-lock-and-election). They throw the
@@ -37,7 +37,7 @@ class Recipes implements ConcurrencyApi {
     request: { readonly name: Uint8Array; readonly lease: bigint },
     options: CallOptions = {},
   ): Promise<WithHeader<{ readonly key: Uint8Array }>> {
-    const { place, header } = await this.#first({ ...request, value: NO_VALUE }, options);
+    const { place, header } = await this.#first(request, options);
     return { header, key: place.key };
   }
 
@@ -50,7 +50,7 @@ class Recipes implements ConcurrencyApi {
   }
 
   async campaign(
-    request: QueueRequest,
+    request: Required<QueueRequest>,
     options: CallOptions = {},
   ): Promise<WithHeader<{ readonly leader: LeaderKey }>> {
     const { place } = await this.#first(request, options);
@@ -152,11 +152,11 @@ class Recipes implements ConcurrencyApi {
   }
 
   /** Waits until the place is first. If that fails for any reason, it leaves the queue. */
-  async #turnOf(place: Place, value: Uint8Array, options: CallOptions): Promise<ResponseHeader> {
+  async #turnOf(place: Place, value: Uint8Array | undefined, options: CallOptions): Promise<ResponseHeader> {
     let waiting = !place.first;
     try {
       throwIfAborted(options.signal);
-      if (!place.hasValue) await this.#proclaim(place, value, options);
+      if (value && !place.hasValue) await this.#proclaim(place, value, options);
       const header = waiting ? await this.#queue.turn(place, options) : place.header;
       waiting = false;
       if (!place.created && place.hasValue) await this.#queue.adopt(place, options);

@@ -43,7 +43,7 @@ export type Place = {
   readonly createRevision: number;
   /** False if the lease already had a key in the queue. */
   readonly created: boolean;
-  /** False if that key has another value than the request. */
+  /** False if that key has another value than the request asks for. */
   readonly hasValue: boolean;
   /** Whether the key was first in the queue when the call entered it. */
   readonly first: boolean;
@@ -71,7 +71,8 @@ type Standing = {
 export type QueueRequest = {
   readonly name: Uint8Array;
   readonly lease: bigint;
-  readonly value: Uint8Array;
+  /** Without a value, a new key is empty and an existing one keeps its value. */
+  readonly value?: Uint8Array;
 };
 
 export function prefixOf(name: Uint8Array): Uint8Array {
@@ -189,7 +190,10 @@ export class Queue {
       result = await this.#api.txn(
         {
           compare: [createdAt(key, 0)],
-          success: [{ type: 'put', put: { key, value, lease: id } }, last ? readOneOr(last, owner) : owner],
+          success: [
+            { type: 'put', put: { key, value: value ?? NO_VALUE, lease: id } },
+            last ? readOneOr(last, owner) : owner,
+          ],
           failure: [read({ key }), owner],
         },
         { ...patiently(options), tookPlace },
@@ -208,7 +212,7 @@ export class Queue {
       ...taken,
       createRevision,
       created: result.succeeded,
-      hasValue: own === undefined || equalBytes(own.value, value),
+      hasValue: own === undefined || value === undefined || equalBytes(own.value, value),
       first: before === undefined || before.createRevision === createRevision,
       behind: isBehindLast ? last : undefined,
       header: result.header,
@@ -448,4 +452,4 @@ function housekeeping(options: CallOptions): CallOptions {
   return { ...patiently(options), internal: true };
 }
 
-export const NO_VALUE = EMPTY_BYTES;
+const NO_VALUE = EMPTY_BYTES;
