@@ -22,6 +22,14 @@ test('ordinary URLs and addresses are handed out', () => {
   }
 });
 
+test('an instance is down if its stored address and port give a URL with another host or port', () => {
+  const statusOf = (members: object) => decodeStored(utf8(JSON.stringify({ port: 80, ...members })))?.status;
+  for (const address of ['a@b', 'a/b', 'a#', 'a:81', ''])
+    assert.equal(statusOf({ address }), 'down', address);
+  for (const members of [{ address: 'a' }, { address: '::1' }, { address: 'a@b', url: 'http://a' }])
+    assert.equal(statusOf(members), 'up', JSON.stringify(members));
+});
+
 test('a stored document cannot give its readers names, zones or tags that are too long to be hashed', () => {
   const decoded = (document: object) => decodeStored(utf8(JSON.stringify(document)));
   const long = 'n'.repeat(16_384);

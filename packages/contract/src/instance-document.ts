@@ -2,7 +2,7 @@
 import { HASHED_CHARS_MAX, utf8, utf8TextOrUndefined } from '@muster/base';
 import { KvError } from './errors.ts';
 import { parseExactJson } from './exact-json.ts';
-import { isHarmless, isInstanceUrl } from './instance-address.ts';
+import { isHarmless, isInstanceHost, isInstanceUrl } from './instance-address.ts';
 import { passedBound } from './json-bounds.ts';
 import { idToHex } from './json-codec.ts';
 import {
@@ -152,8 +152,9 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
     'registeredAt',
     'etcdNaming',
   ]);
-  // Nobody can call an instance whose URL is invalid, unless the URL is dropped and its address serves instead.
-  const isUncallable = Boolean(from.url) && !(isPlace(url) ? isInstanceUrl(url) : isPlace(address));
+  // Nobody can call an instance whose URL is invalid. If the URL is dropped, address and port make one.
+  const isAddressBad = isPlace(address) ? Boolean(port) && !isInstanceHost(address) : Boolean(from.url);
+  const isUncallable = url && isPlace(url) ? !isInstanceUrl(url) : isAddressBad;
   const own = mutable(from);
   const health = INSTANCE_HEALTHS.find((h) => h === from.health);
   // Each of these can keep calls away, which a writer of `DOWN` or `"0"` has probably meant.
