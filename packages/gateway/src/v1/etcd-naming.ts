@@ -2,6 +2,7 @@
 import { equalBytes, utf8 } from '@muster/base';
 import {
   DEFAULT_NAMESPACE,
+  decodeStored,
   etcdEndpoint,
   type InstancePut,
   ifModRevision,
@@ -49,12 +50,32 @@ export async function mirrored(
     const isOwn = kv !== undefined && kv.lease !== 0n && [before.kv?.lease, after.lease].includes(kv.lease);
     const mayWrite = isOwner || isOwn;
     if (value !== undefined ? !mayWrite : !isOwn) continue;
-    if (value !== undefined && kv?.lease === after.lease && equalBytes(kv.value, value)) continue;
     also.push(ifModRevision(key, kv?.modRevision));
+    if (value !== undefined && kv?.lease === after.lease && equalBytes(kv.value, value)) continue;
     if (value === undefined) ops.push({ type: 'deleteRange', deleteRange: { key } });
     else ops.push({ type: 'put', put: { key, value, lease: after.lease } });
   }
   return { also, with: ops };
+}
+
+/**
+ * Runs `write` with the deletion of the instance's mirror key, so that both take one revision. The document could name
+ * any key, so the caller's rights apply. Without them the key stays until its lease ends.
+ */
+export async function withoutMirror<T extends object | string>(
+  context: V1Context,
+  name: InstanceId,
+  kv: KeyValue,
+  call: CallOptions,
+  write: (mirror: Mirrored) => Promise<T>,
+): Promise<T> {
+  const alone = () => write({ also: [], with: [] });
+  const stored = decodeStored(kv.value);
+  if (!stored?.etcdNaming) return alone();
+  const after = { lease: kv.lease, stored: { ...stored, etcdNaming: '' } };
+  return (
+    (await permitted(mirrored(context, name, false, { kv, stored }, after, call).then(write))) ?? alone()
+  );
 }
 
 /**

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock, utf8, utf8Text } from '@muster/base';
-import { servicesPrefix } from '@muster/contract';
+import { KvError, servicesPrefix } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
 import { json, putJson, serveV1, testV1 } from '../../test/v1-harness.ts';
 
@@ -181,4 +181,76 @@ test('a registration whose expired lease is not revoked soon is told to try agai
   const { response } = await withExpiredLease(Number.POSITIVE_INFINITY);
   assert.equal(response.status, 503);
   assert.match(String((await json(response)).detail), /has expired.*try again, or choose another id/);
+});
+
+const NAMED = { url: 'http://a', etcdNaming: true, leaseId: '77' };
+
+/** A registry that runs `hook.next`, once, after `hook.passed` more transactions. */
+function interrupted() {
+  const hook: { passed: number; next?: (() => Promise<unknown>) | undefined } = { passed: 0 };
+  const made = registry((api) => {
+    const original = api.txn.bind(api);
+    const txn: EtcdApi['txn'] = async (...call) => {
+      const { next } = hook;
+      if (next && hook.passed-- === 0) {
+        hook.next = undefined;
+        await next();
+      }
+      return original(...call);
+    };
+    return Object.assign(api, { txn });
+  });
+  const has = async (key: string) => (await made.api.range({ key: utf8(key) })).count === 1;
+  const isUp = async () => (await json(made.ask(AT))).status === 'up';
+  return { ...made, hook, has, isUp };
+}
+
+for (const others of [0, 20]) {
+  test(`a deregistration that fails midway leaves no key for Go's resolver, beside ${others} instances`, async () => {
+    for (const passed of [0, 1, 2]) {
+      const { ask, put, hook, has, isUp } = interrupted();
+      for (let i = 0; i < others; i++) await ask(`${AT}${i}`, putJson({}));
+      await put(NAMED);
+      const failFromNowOn = async (): Promise<never> => {
+        Object.assign(hook, { passed: 0, next: failFromNowOn });
+        throw new KvError('UNAVAILABLE');
+      };
+      Object.assign(hook, { passed, next: failFromNowOn });
+      await ask(AT, { method: 'DELETE' });
+      assert.equal(await has('orders/a'), await isUp(), `after ${passed} writes`);
+    }
+  });
+}
+
+test("an instance and its key for Go's resolver agree after a registration overtakes a deregistration", async () => {
+  for (const passed of [0, 1]) {
+    for (const etcdNaming of ['orders', 'shop']) {
+      const { ask, put, hook, has, isUp } = interrupted();
+      await put(NAMED);
+      Object.assign(hook, { passed, next: () => put({ ...NAMED, etcdNaming, weight: 2 }) });
+      assert.equal((await ask(AT, { method: 'DELETE' })).status, 204);
+      assert.equal(await has(`${etcdNaming}/a`), await isUp(), `${etcdNaming} after ${passed} writes`);
+    }
+  }
+});
+
+test("a registration writes a key for Go's resolver that is deleted while it runs", async () => {
+  const { api, put, hook, has } = interrupted();
+  await put(NAMED);
+  hook.next = () => api.deleteRange({ key: utf8('orders/a') });
+  await put({ ...NAMED, weight: 2 });
+  assert.ok(await has('orders/a'));
+});
+
+test('an instance that changes all the time can be deregistered', async () => {
+  const { api, ask, put, hook, has } = interrupted();
+  await put(NAMED);
+  const key = utf8(`${servicesPrefix('default', 'orders')}a`);
+  const change = async () => {
+    await api.put({ key, value: new Uint8Array(), ignoreValue: true, ignoreLease: true });
+    Object.assign(hook, { passed: 0, next: change });
+  };
+  hook.next = change;
+  assert.equal((await ask(AT, { method: 'DELETE' })).status, 204);
+  assert.equal(await has('orders/a'), false);
 });

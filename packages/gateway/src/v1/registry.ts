@@ -1,5 +1,5 @@
 /** Implements registration, heartbeats, overrides and deregistration with leases and transactions. */
-import { equalBytes, utf8 } from '@muster/base';
+import { equalBytes } from '@muster/base';
 import {
   applying,
   decodeStored,
@@ -24,7 +24,7 @@ import type { CallOptions, Compare, KeyValue, PutRequest, RequestOp, ResponseHea
 import { permitted } from '../ops/health.ts';
 import { revisionOf, type V1Context } from './context.ts';
 import { badRequest } from './errors.ts';
-import { mirrored, requireMirror } from './etcd-naming.ts';
+import { mirrored, requireMirror, withoutMirror } from './etcd-naming.ts';
 import { readShared } from './for-many.ts';
 import {
   encodeStored,
@@ -187,7 +187,7 @@ export class Registry {
     const listed = decodeStored(kv.value);
     if (!listed || !wantsCalls(listed) || wantsCalls(wanted)) throw error;
     // A write that crosses the quota is applied although it is refused, and then the revision differs.
-    if ((await this.#deleteIf(name, undefined, kv.modRevision, call)) === 'conflict') throw error;
+    if ((await this.#deleteIf(name, kv, undefined, kv.modRevision, call)) === 'conflict') throw error;
     const detail = `${name.service}/${name.id} asks for no more calls and was removed, since that cannot be stored. It can register again when there is room, but ${FULL}`;
     this.#context.log.warn(
       { ...name },
@@ -264,13 +264,15 @@ export class Registry {
     conditions: Preconditions | undefined,
     call: CallOptions,
   ): Promise<ResponseHeader> {
-    for (let attempt = 0; attempt < this.#context.limits.casAttempts; attempt++) {
+    for (let left = this.#context.limits.casAttempts; left > 0; left--) {
       const current = await this.#read(name, call);
       const { kv } = current;
       if (!kv) throw noSuchInstance(name);
       this.#require(conditions, current);
       const marked = (lease ?? kv.lease) === kv.lease ? await this.#markLeaving(name, kv, call) : undefined;
-      const header = await this.#deleteIf(name, lease, conditions && (marked ?? kv.modRevision), call);
+      // A newer document may have another mirror key. But one that changes all the time must not prevent its deletion.
+      const modRevision = conditions || left > 1 ? (marked ?? kv.modRevision) : undefined;
+      const header = await this.#deleteIf(name, kv, lease, modRevision, call);
       if (header !== 'conflict') return header;
     }
     throw conflict();
@@ -288,7 +290,9 @@ export class Registry {
       const size = await permitted(this.#context.api.range({ ...span, countOnly: true }, call));
       if (size !== undefined && size.count < MASS_LOSS_MIN) return undefined;
       const value = withMembers(kv.value, { status: 'draining' });
-      const header = await this.#putIf(name, kv, { value, ignoreLease: true }, call);
+      const header = await withoutMirror(this.#context, name, kv, call, (mirror) =>
+        this.#putIf(name, kv, { value, ignoreLease: true }, call, mirror),
+      );
       return typeof header === 'string' ? undefined : revisionOf(header);
     } catch (error) {
       // A full store or an oversized document must not keep the instance from being deleted.
@@ -306,6 +310,7 @@ export class Registry {
 
   async #deleteIf(
     name: InstanceId,
+    read: KeyValue,
     lease: bigint | undefined,
     modRevision: number | undefined,
     call: CallOptions,
@@ -313,13 +318,15 @@ export class Registry {
     const key = instanceKey(name);
     const compare: Compare[] = lease === undefined ? [] : [ifLease(key, lease)];
     if (modRevision !== undefined) compare.push(ifModRevision(key, modRevision));
-    const result = await this.#context.api.txn(
-      {
-        compare,
-        success: [{ type: 'deleteRange', deleteRange: { key, prevKv: true } }],
-        failure: [{ type: 'range', range: { key, keysOnly: true } }],
-      },
-      call,
+    const result = await withoutMirror(this.#context, name, read, call, (mirror) =>
+      this.#context.api.txn(
+        {
+          compare: [...compare, ...mirror.also],
+          success: [{ type: 'deleteRange', deleteRange: { key, prevKv: true } }, ...mirror.with],
+          failure: [{ type: 'range', range: { key, keysOnly: true } }],
+        },
+        call,
+      ),
     );
     const response = result.responses[0];
     const kv =
@@ -330,29 +337,10 @@ export class Registry {
           : undefined;
     if (!kv) throw noSuchInstance(name);
     if (modRevision !== undefined && kv.modRevision !== modRevision) return 'conflict';
-    if (!result.succeeded) throw takenOver(name, kv.lease);
-    await this.#forgetMirror(name, kv, call);
+    if (lease !== undefined && kv.lease !== lease) throw takenOver(name, kv.lease);
+    if (!result.succeeded) return 'conflict';
     if (kv.lease !== 0n) await revokeUnused(this.#context, kv.lease, call);
     return result.header;
-  }
-
-  /** The mirror key would keep the lease in use. The document could name any key, so the caller's rights apply. */
-  async #forgetMirror({ id }: InstanceId, kv: KeyValue, call: CallOptions): Promise<void> {
-    const stored = decodeStored(kv.value);
-    const endpoint = stored && etcdEndpoint(id, stored);
-    if (!endpoint || kv.lease === 0n) return;
-    const key = utf8(endpoint.key);
-    const isOwn = ifLease(key, kv.lease);
-    const success = [{ type: 'deleteRange', deleteRange: { key } } as const];
-    try {
-      await this.#context.api.txn({ compare: [isOwn], success, failure: [] }, call);
-    } catch (error) {
-      // The request has succeeded, and the key expires with its lease.
-      this.#context.log.debug(
-        { err: error, key: endpoint.key },
-        "could not delete the key for etcd's resolver",
-      );
-    }
   }
 
   #ttl(ttl: string | number | undefined): number {
