@@ -864,9 +864,9 @@ paths:
       summary: Renew a registration
       description: |
         The body is optional. A changed `health` or `load` is stored. If the instance has expired, the response is 404
-        `INSTANCE_EXPIRED`; register again with PUT. An instance with `etcdNaming` gets the same response when it reports
-        its `health` and lacks its key for Go's resolver, as it does after it was `critical`. The health is stored then,
-        but only PUT brings back the key.
+        `INSTANCE_EXPIRED`; register again with PUT. An instance with `etcdNaming` gets the same response while it may be
+        called but lacks its key for Go's resolver, as it does after it was `critical` or drained. The lease is renewed and
+        the body is stored then, but only PUT brings back the key.
 
         Send the `leaseId` that PUT returned. If another client has taken the registration over, you then get 409 and
         nothing is renewed. Without it, a replaced owner would keep its successor registered even after that one has

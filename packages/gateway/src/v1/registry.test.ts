@@ -254,3 +254,12 @@ test('an instance that changes all the time can be deregistered', async () => {
   assert.equal((await ask(AT, { method: 'DELETE' })).status, 204);
   assert.equal(await has('orders/a'), false);
 });
+
+test("any heartbeat asks for a registration if the key for Go's resolver is lost", async () => {
+  const { api, put, beat } = registry();
+  await put(NAMED);
+  await api.deleteRange({ key: utf8('orders/a') });
+  assert.deepEqual([(await beat({})).status, (await beat({ load: 1 })).status], [404, 404]);
+  await put(NAMED);
+  assert.equal((await beat({})).status, 200);
+});

@@ -152,7 +152,7 @@ export class Registry {
       const registered = { created: false, lease: kv.lease, ttlSeconds: kept.ttlSeconds };
       const before = decodeStored(kv.value);
       if (before === undefined || equalBytes(encodeStored(before), encodeStored({ ...before, ...beat }))) {
-        if (before && beat.health) await requireMirror(this.#context, name, before, call);
+        if (before) await requireMirror(this.#context, name, before, call);
         return { ...registered, header: current.header, modRevision: kv.modRevision };
       }
       const value = withMembers(kv.value, beat);
@@ -166,7 +166,7 @@ export class Registry {
         this.#removeIfMisleading(error, name, kv, after.stored, call),
       );
       if (typeof header === 'string') continue;
-      if (beat.health) await requireMirror(this.#context, name, after.stored, call);
+      await requireMirror(this.#context, name, after.stored, call);
       return { ...registered, header, modRevision: revisionOf(header) };
     }
     throw conflict();
