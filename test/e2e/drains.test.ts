@@ -175,3 +175,19 @@ test("the key for Go's resolver returns when an operator undoes a drain", { time
   const since = drained.headers.get('x-store-cursor');
   assert.equal((await fetch(`${base}/kv/quotes/q1?since=${since}&wait=50s`)).status, 200);
 });
+
+test("the key for Go's resolver returns when somebody deletes it", { timeout: 20_000 }, async () => {
+  const instance = { name: 'rates', id: 'r1', url: 'http://a/', etcdNaming: true, shutdown: false } as const;
+  await using registration = await muster.services.register(instance);
+  const returns = async (key: string) => {
+    const url = `${cluster.endpoints[0]}/v1/kv/${key}`;
+    const deleted = await fetch(url, { method: 'DELETE' });
+    assert.ok(deleted.ok);
+    const since = deleted.headers.get('x-store-cursor');
+    assert.equal((await fetch(`${url}?since=${since}&wait=10s`)).status, 200);
+  };
+  await returns('rates/r1');
+  await returns('rates/r1');
+  await registration.update({ etcdNaming: 'shop/rates' });
+  await returns('shop/rates/r1');
+});

@@ -77,7 +77,7 @@ export function connect(options: ConnectOptions = {}): Client {
   Object.assign(client, { kv: withRelisting(client.kv) });
   const { logger = CONSOLE, clientName: self = programName() } = options;
   const parts = { caller: caller as unknown as RestCaller, prng, logger };
-  return withLocks(withCalls(client, { ...parts, ...calls }), {
+  return withLocks(withCalls(client, { ...parts, ...calls, namespace: options.namespace }), {
     ...parts,
     randomId,
     self,

@@ -15,6 +15,7 @@ import {
 import type { Logger } from '../core/status.ts';
 import { Departure, type DrainOptions, type DrainReport, type Work } from './departure.ts';
 import { healthAt, type NodeServer, OwnServer } from './own-server.ts';
+import { ResolverKey, type ResolverKeyParts } from './resolver-key.ts';
 import { checkDescription, checkSegment, intervalMs, settingMs } from './settings.ts';
 import { onShutdown } from './shutdown.ts';
 
@@ -69,7 +70,8 @@ export interface Registration extends Omit<CommonRegistration, 'drain'> {
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 const SHUTDOWN_OPTIONS = { signals: 1, drain: 1, linger: 1, finish: 1, stop: 1 } as const;
 
-export function registrar(services: OwnServices, caller: RestCaller, logger: Logger) {
+export function registrar(services: OwnServices, caller: RestCaller, parts: ResolverKeyParts) {
+  const { logger } = parts;
   return async (what: RegisterOptions): Promise<Registration> => {
     const { server, check, shutdown, ...common } = what;
     checkName(what.name);
@@ -92,11 +94,14 @@ export function registrar(services: OwnServices, caller: RestCaller, logger: Log
       if (state !== 'gone' || cause === 'deregistered') return;
       logger.warn(`Muster: ${registration.name}/${registration.id} was ${cause}`);
     });
+    const resolverKey = new ResolverKey(registration, parts);
+    resolverKey.follow(what.etcdNaming);
     const update = registration.update.bind(registration);
     return Object.assign(registration, {
       update: async (part: InstanceDescription) => {
         checkDescription('update', part);
-        return update(part);
+        await update(part);
+        resolverKey.follow(part.etcdNaming);
       },
       drain: (options?: DrainOptions) => (departure as Departure).drain(options),
     });

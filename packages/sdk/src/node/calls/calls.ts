@@ -80,11 +80,15 @@ type Options = {
   readonly prng: Chance;
   readonly zone: string | undefined;
   readonly tlsOf: TlsOfInstance;
+  readonly namespace: string | undefined;
   readonly logger: Logger;
 };
 
 /** Extends a client and its views with calls to services. */
-export function withCalls(client: OwnClient, { caller, prng, zone, tlsOf, logger }: Options): Client {
+export function withCalls(
+  client: OwnClient,
+  { caller, prng, zone, tlsOf, namespace, logger }: Options,
+): Client {
   const options: ServiceCallsOptions = { prng, zone, tlsOf, names: new ServiceNames(caller) };
   const { discover } = client.services;
   const open = async (name: string, signal: AbortSignal) =>
@@ -109,7 +113,7 @@ export function withCalls(client: OwnClient, { caller, prng, zone, tlsOf, logger
   const installed = new Set<Off>();
   const { close } = client;
   const services: Services = {
-    register: registrar(client.services, caller, logger),
+    register: registrar(client.services, caller, { client, namespace, logger }),
     names: () => options.names.ask(),
     discover: async (name, how) => {
       const view = await discover(name, { calls: name !== '*', ...how });
