@@ -1722,6 +1722,7 @@ components:
         revision: { type: integer }
         cursor: { $ref: "#/components/schemas/Cursor" }
         instances: { type: array, items: { $ref: "#/components/schemas/Instance" } }
+        more: { type: boolean, description: Present if `limit` has left out instances that match the filters }
     OverrideList:
       type: object
       required: [revision, overrides]

@@ -844,6 +844,8 @@ export interface components {
             revision: number;
             cursor: components["schemas"]["Cursor"];
             instances: components["schemas"]["Instance"][];
+            /** @description Present if `limit` has left out instances that match the filters */
+            more?: boolean;
         };
         OverrideList: {
             revision: number;

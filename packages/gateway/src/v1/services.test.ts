@@ -510,6 +510,19 @@ test('filters find a tag with a comma, and do not ignore the name __proto__', as
   assert.equal(await ids('?meta.__proto__=q'), '');
 });
 
+test('a list of instances says that its limit has cut it, and so does its ETag', async () => {
+  const { put, ask } = registry();
+  const limited = (headers = {}) => ask('/v1/services/orders/instances?limit=1&zone=x', { headers });
+  await put('a', { zone: 'x' });
+  await put('b', { zone: 'y' });
+  const whole = await limited();
+  assert.equal((await json(whole)).more, undefined);
+  await put('c', { zone: 'x' });
+  const cut = await limited({ 'if-none-match': whole.headers.get('etag') });
+  assert.equal(cut.status, 200);
+  assert.equal((await json(cut)).more, true);
+});
+
 test('filters, their ETag, and an unknown service', async () => {
   const { put, ask, list } = registry();
   await put('a', { zone: 'x', version: '2.1.0', tags: ['blue', 'new'], metadata: { team: 'red' } });

@@ -1,4 +1,5 @@
 /** `/v1/services`: discovery and registration. */
+import { utf8 } from '@muster/base';
 import {
   DEFAULT_NAMESPACE,
   decodeOverride,
@@ -138,12 +139,13 @@ async function readListing(
     return keeps;
   });
   const epoch = context.epochOf(header);
-  const position = { revision, cursor: formatCursor(epoch, revision) };
+  const content = body({ revision, cursor: formatCursor(epoch, revision) });
+  if ('more' in content) tag.add(utf8('more'), 0);
   return {
     header,
     revision,
     etag: tag.text(epoch),
-    parts: new SharedParts(jsonParts(body(position))),
+    parts: new SharedParts(jsonParts(content)),
     heldBytes,
     unchargedBytes,
   };
@@ -186,16 +188,19 @@ export function listInstances(context: V1Context, request: V1Request<'listInstan
   const limit = request.query.limit ?? Number.POSITIVE_INFINITY;
   return answerListing(context, request, service, () => {
     const instances: Instance[] = [];
+    let more = false;
     const see = (kv: KeyValue): boolean => {
-      const instance = instances.length < limit ? instanceOf(kv, ns) : undefined;
+      const instance = more ? undefined : instanceOf(kv, ns);
       if (!instance || !matchesFilter(instance, filter)) return false;
-      instances.push(instance);
-      return true;
+      more = instances.length === limit;
+      if (!more) instances.push(instance);
+      return !more;
     };
     const body = (position: Position): InstanceList => ({
       service,
       ...position,
       instances: laterEach(instances, (instance) => instance),
+      ...(more && { more }),
     });
     return { see, keeps: true, body };
   });
