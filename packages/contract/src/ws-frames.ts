@@ -149,7 +149,7 @@ export type StreamFrame =
 
 type WithId<T> = T extends { readonly t: 'bm' } ? T & { readonly id?: string } : T & { readonly id: string };
 
-/** `bm` without `id` moves the cursor of every subscription that has had its snapshot. */
+/** `bm` without `id` moves the cursor of every subscription that has had its `subd` and its snapshot. */
 export type ServerFrame =
   | {
       readonly t: 'welcome';

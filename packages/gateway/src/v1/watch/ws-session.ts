@@ -366,11 +366,12 @@ export class WsSession {
     if (this.#bookmarkTimer) this.#context.clock.cancel(this.#bookmarkTimer);
     this.#bookmarkTimer = undefined;
     const positions: { id: string; rev: number }[] = [];
-    for (const { id, delivered } of this.#subscriptions.values()) {
+    let slowest = Number.POSITIVE_INFINITY;
+    for (const { id, delivered, resumesFrom } of this.#subscriptions.values()) {
       if (delivered !== undefined) positions.push({ id, rev: delivered });
+      slowest = Math.min(slowest, delivered ?? resumesFrom ?? slowest);
     }
-    const slowest = positions.reduce((min, { rev }) => Math.min(min, rev), Number.POSITIVE_INFINITY);
-    this.#data({ t: 'bm', rev: positions.length === 0 ? this.#newest : slowest });
+    this.#data({ t: 'bm', rev: positions.length === 0 ? Math.min(slowest, this.#newest) : slowest });
     for (const { id, rev } of positions) if (rev > slowest) this.#data({ t: 'bm', id, rev });
   }
 

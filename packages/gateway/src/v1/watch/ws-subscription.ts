@@ -29,6 +29,8 @@ export interface SocketSubscription extends Permission {
   requestProgress(): void;
   /** The revision for bookmarks, or `undefined` if they do not apply at present. */
   readonly delivered: number | undefined;
+  /** The revision of the client's cursor, until `subd` is sent. */
+  readonly resumesFrom?: number | undefined;
   readonly lagging: boolean;
   /** The client has processed all events up to this revision. */
   readonly seen: number;
@@ -72,6 +74,7 @@ export function makeSubscription(
 
 class KeySubscription implements SocketSubscription, Outlet {
   readonly id: string;
+  resumesFrom: number | undefined;
   readonly #hooks: SessionHooks;
   readonly #feed: Feed;
   readonly #prefix: string;
@@ -89,8 +92,10 @@ class KeySubscription implements SocketSubscription, Outlet {
     const { credit, creditDefault } = hooks.context.limits;
     this.#window = Math.min(frame.credit ?? creditDefault, credit);
     this.#prefix = `{"t":"ev","id":${JSON.stringify(frame.id)},`;
+    const from = frame.from === undefined ? undefined : parseCursor(frame.from);
+    this.resumesFrom = from?.revision;
     this.#feed = new Feed(hooks.context, selection, this, {
-      from: frame.from === undefined ? undefined : parseCursor(frame.from),
+      from,
       snapshot: frame.snapshot === true,
       coalesce: frame.coalesce === 'key',
       call: hooks.call(),
@@ -173,6 +178,7 @@ class KeySubscription implements SocketSubscription, Outlet {
   }
 
   subscribed(mode: 'resume' | 'snapshot', rev: number, newest?: number): void {
+    this.resumesFrom = undefined;
     this.#send({ t: 'subd', id: this.id, mode, rev, ...(newest && { newest }) });
   }
 

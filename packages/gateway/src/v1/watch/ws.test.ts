@@ -278,6 +278,17 @@ test('bookmarks move idle cursors, and never past what a slow subscription was s
   assert.deepEqual(await watcher.next('bm'), { t: 'bm', id: 'idle', rev: 11 });
 });
 
+test('a bookmark does not pass the cursor of a subscription that has yet to start', async (t) => {
+  const server = await serve();
+  const from = (await server.ask('/v1/kv?prefix=k')).headers.get('x-store-cursor');
+  for (let i = 0; i < 3; i++) await put(server, 'k');
+  const watcher = await Watcher.open(server.port);
+  t.mock.method(server.api, 'range', () => new Promise(() => {}));
+  watcher.send({ t: 'sub', id: 'a', sel: kv('k'), from });
+  watcher.send({ t: 'progress' });
+  assert.deepEqual(await watcher.next('bm'), { t: 'bm', rev: 1 });
+});
+
 test('bookmarks come by themselves, and a silent client is closed', async () => {
   const server = await serve({ limits: { heartbeatMs: 200 } });
   const watcher = await Watcher.open(server.port);
