@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ByteBudget, deferred, ManualClock, utf8 } from '@muster/base';
+import { ByteBudget, deferred, ManualClock, slicesOf, utf8 } from '@muster/base';
 import { KvError, servicesPrefix } from '@muster/contract';
 import type { CallOptions, RangeRequest } from '@muster/kv';
 import { putJson, serveV1, testV1 } from '../../test/v1-harness.ts';
@@ -240,4 +240,15 @@ test('a long body counts against the budget for as long as its call waits for th
   assert.ok((await first).ok);
   await Promise.all(others);
   assert.equal(budget.used, 0);
+});
+
+test("a small batch of renewals does not wait behind its address's other work", async (t) => {
+  const clock = new ManualClock();
+  const { api, ask } = testV1({ clock });
+  await api.leaseGrant({ id: 1n, ttlSeconds: 5 });
+  t.mock.getter(slicesOf(clock), 'spent', () => true);
+  const turn = t.mock.method(slicesOf(clock), 'turn', async () => {});
+  const response = await ask('/v1/leases/keepalive', putJson({ ids: ['0000000000000001'] }, 'POST'));
+  assert.match(await response.text(), /"ttl":5/);
+  assert.equal(turn.mock.callCount(), 0);
 });

@@ -3,7 +3,7 @@
  * random bits plus a checksum of those bits and the key. Any gateway can thus recognize such a lease and revoke it when
  * the key no longer uses it, without touching leases that clients granted.
  */
-import { crc32c, type Prng, utf8 } from '@muster/base';
+import { crc32c, deferred, type Prng, utf8 } from '@muster/base';
 import { GrpcCode, idToHex, KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import type { V1Context } from './context.ts';
@@ -109,7 +109,8 @@ const RENEW_AFTER_MS = 250;
 
 /**
  * Awaits `read`, a linearizable read of `key`. The key must not expire for want of it, so if it is slow or fails, the
- * lease that this member knows for the key is renewed, unless that differs from `lease`.
+ * lease that this member knows for the key is renewed, unless that differs from `lease`. Even that local read can wait
+ * behind other requests from the caller's address. Then `lease` is renewed unchecked, as the caller could do itself.
  */
 export async function renewingIfLate<T>(
   context: V1Context,
@@ -120,7 +121,11 @@ export async function renewingIfLate<T>(
 ): Promise<T> {
   let renewing: Promise<void> | undefined;
   const renew = async (): Promise<void> => {
-    const id = (await leaseNear(context, key, call, false))?.lease;
+    const near = deferred<{ readonly lease: bigint } | undefined>();
+    const late = context.clock.schedule(RENEW_AFTER_MS, () => lease && near.resolve({ lease }));
+    void leaseNear(context, key, call, false).then(near.resolve);
+    const id = (await near.promise)?.lease;
+    context.clock.cancel(late);
     // The caller's own calls report what is wrong.
     if (id && (lease ?? id) === id) await context.api.leaseKeepAlive({ id }, call).catch(() => {});
   };

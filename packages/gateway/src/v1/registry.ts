@@ -90,9 +90,7 @@ export class Registry {
     let used: Held | undefined;
     try {
       for (let attempt = 0; attempt < this.#context.limits.casAttempts; attempt++) {
-        const current = await this.#read(name, call);
-        this.#require(conditions, current);
-        const lasting = await readOverride(this.#context, name, call);
+        const { current, lasting } = await this.#readForOwner(name, wanted, conditions, call);
         const before = withOverride(current.kv && decodeStored(current.kv.value), lasting);
         const own = isOwner(put, wanted, current.kv, before) ? current.kv : undefined;
         const health = put.health ?? (own && before?.health) ?? 'unknown';
@@ -363,6 +361,20 @@ export class Registry {
     const { header, kvs } = await this.#context.api.range({ key }, call);
     await this.#context.turnFor(kvs[0], call);
     return { header, kv: kvs[0] };
+  }
+
+  /** A repeated registration may be its owner's only renewal. Unless it names its lease, it may be a stranger's. */
+  #readForOwner(
+    name: InstanceId,
+    wanted: bigint | undefined,
+    conditions: Preconditions | undefined,
+    call: CallOptions,
+  ): Promise<{ readonly current: Current; readonly lasting: LastingOverride }> {
+    const read = this.#read(name, call).then(async (current) => {
+      this.#require(conditions, current);
+      return { current, lasting: await readOverride(this.#context, name, call) };
+    });
+    return wanted === undefined ? read : renewingIfLate(this.#context, instanceKey(name), wanted, call, read);
   }
 
   /** Renews and returns the current lease if the registration can keep it. */

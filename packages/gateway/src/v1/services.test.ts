@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { deferred, ManualClock, utf8, utf8Text } from '@muster/base';
 import {
   type Instance,
@@ -248,6 +249,28 @@ test('a heartbeat renews its lease even if the current state is slow to come or 
   current.reject(new KvError('NO_LEADER'));
   for (const answer of [await slow, await beat('a1'), await beat('b1')]) assert.equal(answer.status, 503);
   assert.equal(renewals.mock.callCount(), 2, 'each heartbeat of the owner renews once');
+});
+
+test('a heartbeat or registration renews the lease that it names even if no read gets its turn', async (t) => {
+  for (const [path, method] of [
+    ['/heartbeat', 'POST'],
+    ['', 'PUT'],
+  ] as const) {
+    const { put, ask, at, api, clock } = registry();
+    await put('a', { leaseId: 'a1' });
+    const asked = deferred<void>();
+    t.mock.method(api, 'range', () => new Promise(() => asked.resolve()));
+    const renewals = t.mock.method(api, 'leaseKeepAlive');
+    void ask(at('a') + path, putJson({ leaseId: 'a1' }, method));
+    await asked.promise;
+    clock.advance(500);
+    await nextTurn();
+    assert.deepEqual(
+      renewals.mock.calls.map((call) => call.arguments[0]),
+      [{ id: 0xa1n }],
+      method,
+    );
+  }
 });
 
 test('a member that is behind does not take the new owner for another', async () => {

@@ -14,6 +14,8 @@ import type { V1Request } from '../router.ts';
 
 /** A batch renews this many leases in one turn of `V1Context.renewals`. */
 const RENEWED_AT_ONCE = 50;
+/** A batch of this size costs little more than any request, so it need not wait behind its address's other work. */
+const SMALL_BATCH = 16;
 
 type Problem = ReturnType<typeof problemOf>;
 type Renewal = { readonly id: bigint; readonly ttl: number; readonly problem?: Problem | undefined };
@@ -100,15 +102,19 @@ export async function keepAliveLeases(
       return { id, ttl: 0, problem: latest };
     }
   };
+  let isPrompt = ids.length <= SMALL_BATCH;
   const renew = async () => {
     // A store that refuses at once never makes this wait, so all queued batches would run in one turn of the event loop.
-    await context.turn(request.call);
+    if (!isPrompt) await context.turn(request.call);
     if (caller?.over || leftMs() <= 0) return [];
     const [some, timeoutMs] = [ids.slice(results.length, results.length + RENEWED_AT_ONCE), leftMs()];
     return Promise.all(some.map((text) => one(text, timeoutMs)));
   };
   while (results.length < ids.length && !caller?.over && leftMs() > 0) {
-    results.push(...(await inTurn(context, { caller, timeoutMs: leftMs() }, renew)));
+    const renewing = inTurn(context, { caller, timeoutMs: leftMs() }, renew);
+    // With a free turn, `renew` has begun by now.
+    isPrompt = false;
+    results.push(...(await renewing));
   }
   // Batches that arrive together also run out of time together.
   if (results.length < ids.length) await context.turn(request.call);
