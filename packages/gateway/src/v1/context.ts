@@ -15,6 +15,7 @@ import type { GatewayLimits } from '../limits.ts';
 import { turnsByName } from '../upstream-turns.ts';
 import type { AskOthers } from './other-observers.ts';
 import { Pace } from './pace.ts';
+import { ScanTurns } from './scan-turns.ts';
 import { SharedReads } from './shared-reads.ts';
 
 export type V1Deps = {
@@ -53,6 +54,7 @@ export class V1Context {
   readonly budget: ByteBudget;
   readonly log: Log<'debug' | 'info' | 'warn'>;
   readonly reads: SharedReads;
+  readonly scans: ScanTurns;
   readonly pace: Pace;
   /** Batches of renewals take turns, because a few would fill the store's queue of reads for everybody. */
   readonly renewals = new FairTurns(RENEWING_MAX);
@@ -68,6 +70,7 @@ export class V1Context {
     this.api = deps.api;
     this.clock = deps.clock;
     this.reads = new SharedReads(deps.clock);
+    this.scans = new ScanTurns(deps.clock, deps.limits.deadlineMs);
     this.pace = new Pace(deps.clock);
     this.prng = deps.prng;
     this.limits = deps.limits;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ByteBudget, deferred, ManualClock, slicesOf, utf8 } from '@muster/base';
+import { ByteBudget, deferred, ManualClock, slicesOf, utf8, utf8Text } from '@muster/base';
 import { KvError, servicesPrefix } from '@muster/contract';
 import type { CallOptions, RangeRequest } from '@muster/kv';
 import { putJson, serveV1, testV1 } from '../../test/v1-harness.ts';
@@ -251,4 +251,27 @@ test("a small batch of renewals does not wait behind its address's other work", 
   const response = await ask('/v1/leases/keepalive', putJson({ ids: ['0000000000000001'] }, 'POST'));
   assert.match(await response.text(), /"ttl":5/);
   assert.equal(turn.mock.callCount(), 0);
+});
+
+test('a flood of listings runs a few at a time, refuses the rest in time, and lets other services pass', async (t) => {
+  const { api, port, stop } = await serveV1({ limits: { deadlineMs: 1000 } });
+  t.after(stop);
+  const list = (path: string) =>
+    fetch(`http://127.0.0.1:${port}/v1/services/${path}`, { headers: { 'x-timeout': '20s' } });
+  const released = deferred<void>();
+  const range = api.range.bind(api);
+  let begun = 0;
+  t.mock.method(api, 'range', async (request: RangeRequest) => {
+    if (utf8Text(request.key).includes('/big/') && ++begun) await released.promise;
+    return range(request);
+  });
+  const flood = Array.from({ length: 80 }, (_, i) => list(`big/instances?zone=z${i}`));
+  const refused = await Promise.race(flood);
+  assert.equal(refused.status, 429);
+  assert.match(await refused.text(), /send fewer at a time/);
+  assert.equal((await list('small/instances')).status, 200);
+  assert.ok(begun <= 8, `${begun} listings ran at once`);
+  released.resolve();
+  const answered = (await Promise.all(flood)).filter(({ ok }) => ok).length;
+  assert.ok(answered >= 8, `${answered} listings were answered`);
 });

@@ -5,6 +5,7 @@ import { bytesOf } from '@muster/etcd';
 import type { Caller, CallOptions, EtcdApi, KeyValue, RangeRequest, ResponseHeader } from '@muster/kv';
 import type { GatewayLimits } from '../limits.ts';
 import { type KeySpan, keyAfter } from './keys.ts';
+import type { ScanTurns } from './scan-turns.ts';
 
 /** The entries that have been read so far. Their average size decides how many the next slice asks for. */
 export type Sample = { items: number; bytes: number };
@@ -121,6 +122,7 @@ type Scanner = {
   readonly limits: GatewayLimits;
   readonly clock: Clock;
   readonly budget: ByteBudget;
+  readonly scans: ScanTurns;
 };
 
 /** A scan yields to other work after this many bytes. */
@@ -141,11 +143,13 @@ type See = (kv: KeyValue) => boolean;
 
 /**
  * Calls `see` for every entry of a span. The current slice and the kept entries are charged to the client meanwhile.
- * Throws TOO_MANY_REQUESTS if they do not fit, and UNPROCESSABLE beyond `scanItemsTotal` keys.
+ * Throws TOO_MANY_REQUESTS if they do not fit or the scan gets no turn, and UNPROCESSABLE beyond `scanItemsTotal` keys.
  */
 export function scanEach(scanner: Scanner, options: ScanOptions, call: CallOptions, see: See): Promise<Seen> {
-  return gathering(scanner.budget, call, (charged, keep) =>
-    scanCharged(scanner, options, charged, (kv) => keep(kv.key.length + (see(kv) ? decodedBytes(kv) : 0))),
+  return scanner.scans.run(options.span, call, () =>
+    gathering(scanner.budget, call, (charged, keep) =>
+      scanCharged(scanner, options, charged, (kv) => keep(kv.key.length + (see(kv) ? decodedBytes(kv) : 0))),
+    ),
   );
 }
 
