@@ -126,6 +126,7 @@ paths:
         "410": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
     put:
       operationId: putKeyByQuery
       tags: [kv]
@@ -157,6 +158,7 @@ paths:
         "415": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
     delete:
       operationId: deleteKeys
@@ -194,6 +196,7 @@ paths:
         "410": { $ref: "#/components/responses/Problem" }
         "412": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
 
   /v1/kv/{key}:
     parameters:
@@ -247,6 +250,7 @@ paths:
         "410": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
     put:
       operationId: putKey
       tags: [kv]
@@ -282,6 +286,7 @@ paths:
         "415": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
     delete:
       operationId: deleteKey
@@ -305,6 +310,7 @@ paths:
         "410": { $ref: "#/components/responses/Problem" }
         "412": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
 
   /v1/put:
     post:
@@ -342,6 +348,7 @@ paths:
         "415": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
 
   /v1/delete:
@@ -371,6 +378,7 @@ paths:
         "410": { $ref: "#/components/responses/Problem" }
         "412": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
 
   /v1/txn:
     post:
@@ -400,6 +408,7 @@ paths:
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
   /v1/batch:
     post:
@@ -429,6 +438,7 @@ paths:
         "422": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
 
   /v1/leases:
@@ -446,6 +456,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
     post:
       operationId: grantLease
       tags: [leases]
@@ -471,6 +482,7 @@ paths:
         "415": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
   /v1/leases/keepalive:
     post:
@@ -496,6 +508,7 @@ paths:
         "415": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
   /v1/leases/{id}:
     parameters:
       - $ref: "#/components/parameters/leaseId"
@@ -516,6 +529,7 @@ paths:
         "403": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
     delete:
       operationId: revokeLease
       tags: [leases]
@@ -529,6 +543,7 @@ paths:
         "403": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
   /v1/leases/{id}/keepalive:
     parameters:
       - $ref: "#/components/parameters/leaseId"
@@ -549,6 +564,7 @@ paths:
         "403": { $ref: "#/components/responses/Problem" }
         "410": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
 
   /v1/services:
     get:
@@ -581,6 +597,7 @@ paths:
         "410": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
   /v1/services/{name}/instances:
     parameters:
       - $ref: "#/components/parameters/serviceName"
@@ -623,6 +640,7 @@ paths:
         "410": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
   /v1/services/{name}/instances/{id}:
     parameters:
       - $ref: "#/components/parameters/serviceName"
@@ -652,6 +670,7 @@ paths:
         "404": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
     put:
       operationId: putInstance
       tags: [services]
@@ -700,6 +719,7 @@ paths:
         "415": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
     post:
       operationId: putInstanceByPost
@@ -739,6 +759,7 @@ paths:
         "415": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
     patch:
       operationId: patchInstance
@@ -777,6 +798,7 @@ paths:
         "415": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
     delete:
       operationId: deleteInstance
@@ -805,6 +827,7 @@ paths:
         "412": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
   /v1/services/{name}/instances/{id}/override:
     parameters:
       - $ref: "#/components/parameters/serviceName"
@@ -826,6 +849,7 @@ paths:
         "409": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
   /v1/overrides:
     get:
@@ -854,6 +878,7 @@ paths:
         "403": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
   /v1/services/{name}/instances/{id}/heartbeat:
     parameters:
       - $ref: "#/components/parameters/serviceName"
@@ -893,6 +918,7 @@ paths:
         "415": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
   /v1/services/{name}/observers:
     parameters:
@@ -930,6 +956,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
   /v1/services/{name}/pick:
     parameters:
       - $ref: "#/components/parameters/serviceName"
@@ -959,6 +986,7 @@ paths:
         "403": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
 
   /v1/watch:
     get:
@@ -1046,6 +1074,7 @@ paths:
         "403": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
 
   /v1/members:
     get:
@@ -1062,6 +1091,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
   /v1/status:
     get:
       operationId: getStatus
@@ -1077,6 +1107,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
   /openapi.json:
     get:
       operationId: getDocument
@@ -1117,6 +1148,7 @@ paths:
         "415": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
 
 components:
   securitySchemes:
