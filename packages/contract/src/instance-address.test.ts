@@ -16,6 +16,10 @@ test('a URL or address that a command would read as an option or a pattern is re
   }
 });
 
+test('a URL whose path curl would send as raw bytes is refused', () => {
+  for (const place of ['gopher://a/', 'GOPHERS://a/']) assert.equal(handedOut(place)[0], undefined, place);
+});
+
 test('ordinary URLs and addresses are handed out', () => {
   for (const place of ['a-b', 'a:80', '::1', '[::1]:80', '[fe80::1%eth0]', 'http://[::1]/?a[]=*', 'a/?b']) {
     assert.deepEqual(handedOut(place), [place, place]);

@@ -3,8 +3,8 @@ import { parseUrl } from './parse-url.ts';
 
 /** Requires `scheme://`, so that `localhost:80` does not pass as a URL. */
 const URL_BEGINS = /^[a-z][a-z\d+.-]*:\/\/./i;
-/** These schemes act on the caller's own machine instead of naming a network location. */
-const LOCAL_SCHEMES = /^(?:file|javascript):/i;
+/** These schemes act on the caller's own machine instead of naming a network location, or make curl send raw bytes. */
+const UNSAFE_SCHEMES = /^(?:file|javascript|gophers?):/i;
 /** In `curl $(musterd url orders)` a space ends the URL and begins an option. */
 const SPACE_OR_CONTROL = /[\s\p{C}]/u;
 /** A leading dash is an option. A shell or curl can expand a pattern at the start to an option or a local scheme. */
@@ -18,7 +18,7 @@ export function isInstanceUrl(url: string): boolean {
 /** Whether a stored URL or address is safe to hand out. A direct write to the store bypasses validation. */
 export function isHarmless(place: string): boolean {
   if (OPTION_OR_PATTERN.test(place) && !BRACKETED_IPV6.test(place)) return false;
-  return !LOCAL_SCHEMES.test(place) && !SPACE_OR_CONTROL.test(place);
+  return !UNSAFE_SCHEMES.test(place) && !SPACE_OR_CONTROL.test(place);
 }
 
 /** Whether the address can be the host of a URL. */
