@@ -894,8 +894,8 @@ paths:
         the body is stored then, but only PUT brings back the key.
 
         Send the `leaseId` that PUT returned. If another client has taken the registration over, you then get 409 and
-        nothing is renewed. Without it, a replaced owner would keep its successor registered even after that one has
-        died.
+        that client's lease is not renewed. Without `leaseId`, a replaced owner would keep its successor registered even
+        after that one has died. If the instance cannot be read in time, the lease that you name is renewed unchecked.
       parameters:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/namespace"

@@ -1,5 +1,18 @@
 import { applying, type StoredInstance } from './instance-document.ts';
 import { parseUrl } from './parse-url.ts';
+import { DEFAULT_NAMESPACE } from './service-keys.ts';
+
+/**
+ * Returns the target under which Go's etcd resolver finds an instance, or `undefined` if `etcdNaming` asks for none.
+ * The resolver knows no namespaces, so `true` means `SERVICE` in the default namespace and `NAMESPACE/SERVICE` elsewhere.
+ */
+export function namingTarget(
+  { ns, service }: { readonly ns: string; readonly service: string },
+  etcdNaming: boolean | string | undefined,
+): string | undefined {
+  if (etcdNaming === true) return ns === DEFAULT_NAMESPACE ? service : `${ns}/${service}`;
+  return etcdNaming === false ? undefined : etcdNaming;
+}
 
 /**
  * Returns an instance's record for Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`), or `undefined` if the

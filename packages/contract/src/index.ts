@@ -23,7 +23,7 @@ export {
   KvError,
   type KvErrorOptions,
 } from './errors.ts';
-export { etcdEndpoint } from './etcd-naming.ts';
+export { etcdEndpoint, namingTarget } from './etcd-naming.ts';
 export { parseExactJson } from './exact-json.ts';
 export { isInstanceHost, isInstanceUrl } from './instance-address.ts';
 export {

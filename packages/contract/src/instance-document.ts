@@ -153,8 +153,9 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
     'etcdNaming',
   ]);
   // Nobody can call an instance whose URL is invalid. If the URL is dropped, address and port make one.
-  const isAddressBad = isPlace(address) ? Boolean(port) && !isInstanceHost(address) : Boolean(from.url);
-  const isUncallable = url && isPlace(url) ? !isInstanceUrl(url) : isAddressBad;
+  const isAddressBad = () =>
+    isPlace(address) ? Boolean(port) && !isInstanceHost(address) : Boolean(from.url);
+  const isUncallable = url && isPlace(url) ? !isInstanceUrl(url) : isAddressBad();
   const own = mutable(from);
   const health = INSTANCE_HEALTHS.find((h) => h === from.health);
   // Each of these can keep calls away, which a writer of `DOWN` or `"0"` has probably meant.

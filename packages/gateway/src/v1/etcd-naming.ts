@@ -1,27 +1,10 @@
 /** Mirrors instances to the keys that etcd's resolver for Go reads. A mirror key shares its instance's lease. */
 import { equalBytes, utf8 } from '@muster/base';
-import {
-  DEFAULT_NAMESPACE,
-  decodeStored,
-  etcdEndpoint,
-  type InstancePut,
-  ifModRevision,
-  KvError,
-  type StoredInstance,
-} from '@muster/contract';
+import { decodeStored, etcdEndpoint, ifModRevision, KvError, type StoredInstance } from '@muster/contract';
 import type { CallOptions, Compare, KeyValue, RequestOp } from '@muster/kv';
 import { permitted } from '../ops/health.ts';
 import type { V1Context } from './context.ts';
 import type { InstanceId } from './instances.ts';
-
-/** The resolver knows no namespaces, so the default target includes any namespace but the default one. */
-export function namingTarget(
-  { ns, service }: InstanceId,
-  wanted: InstancePut['etcdNaming'],
-): string | undefined {
-  if (wanted === true) return ns === DEFAULT_NAMESPACE ? service : `${ns}/${service}`;
-  return wanted === false ? undefined : wanted;
-}
 
 type Mirrored = { readonly also: readonly Compare[]; readonly with: readonly RequestOp[] };
 

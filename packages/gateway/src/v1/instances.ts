@@ -5,13 +5,13 @@ import {
   type InstanceOverride,
   type InstancePut,
   instanceOfKey,
+  namingTarget,
   OVERRIDE_SUFFIX,
   type StoredInstance,
   servicesPrefix,
   shownInstance,
 } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
-import { namingTarget } from './etcd-naming.ts';
 import { type KeySpan, prefixSpan } from './keys.ts';
 
 export type InstanceId = { readonly ns: string; readonly service: string; readonly id: string };

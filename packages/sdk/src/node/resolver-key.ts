@@ -1,4 +1,4 @@
-import { DEFAULT_NAMESPACE } from '@muster/contract';
+import { DEFAULT_NAMESPACE, namingTarget } from '@muster/contract';
 import type { Client } from '../core/client.ts';
 import { type RawValue, rawCodec } from '../core/codec.ts';
 import { errorOf } from '../core/errors.ts';
@@ -34,10 +34,10 @@ export class ResolverKey {
     if (etcdNaming === undefined) return;
     void this.#watch?.close();
     const { name, id, state } = this.#registration;
-    if (etcdNaming === false || state === 'gone') return;
     const { client, namespace = DEFAULT_NAMESPACE, logger } = this.#parts;
-    const usual = namespace === DEFAULT_NAMESPACE ? name : `${namespace}/${name}`;
-    const key = `${etcdNaming === true ? usual : etcdNaming}/${id}`;
+    const target = namingTarget({ ns: namespace, service: name }, etcdNaming);
+    if (target === undefined || state === 'gone') return;
+    const key = `${target}/${id}`;
     this.#watch = client.watch({ key }, { codec: rawCodec });
     this.#restore(this.#watch).catch((thrown) => {
       const { code, message } = errorOf(thrown);
