@@ -188,17 +188,20 @@ export class V1Router {
 
   on<Op extends OperationId>(operationId: Op, handler: Handler<Op>): this {
     const validator = this.#validators.get(operationId) as OperationValidator;
-    const { method, path } = validator.operation;
+    const { method, path, parameters } = validator.operation;
     this.#paths.add(path);
     const route = `${method.toUpperCase()} ${path}`;
     const unsupported = unsupportedPreconditions(validator.operation);
+    const variesByNamespace = method === 'get' && parameters.some(({ name }) => name === 'X-Namespace');
     this.#app.on(method.toUpperCase(), honoPath(path), async (c) => {
       try {
         refusePreconditions(c.req, route, unsupported);
         const request = new V1Request<Op>(c, this.#context, validator);
         if (request.call.epoch !== undefined) await this.#requireEpoch(request.call.epoch);
         try {
-          return await handler(request);
+          const response = await handler(request);
+          if (variesByNamespace) response.headers.append('vary', 'X-Namespace');
+          return response;
         } finally {
           request.over();
         }

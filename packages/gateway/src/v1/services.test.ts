@@ -597,6 +597,17 @@ test('namespaces are apart, by query or header', async () => {
   assert.equal((await ask(`${at('a')}?ns=a/b`)).status, 400);
 });
 
+test('a cache is told that listings and instances depend on X-Namespace, also by a 304', async () => {
+  const { ask, put, at } = registry();
+  await put('a', {});
+  for (const path of ['/v1/services', '/v1/services/orders/instances', at('a')]) {
+    const first = await ask(path);
+    const again = await ask(path, { headers: { 'if-none-match': first.headers.get('etag') as string } });
+    assert.deepEqual([first.status, again.status], [200, 304]);
+    for (const { headers } of [first, again]) assert.equal(headers.get('vary'), 'Accept, X-Namespace');
+  }
+});
+
 test('pick takes only what is up, not critical and can be called, by weight', async () => {
   const { put, ask } = registry();
   assert.equal((await ask('/v1/services/orders/pick')).status, 503);
