@@ -58,3 +58,21 @@ test('moving the leadership to a member with a full disk names the cause', async
   const moved = cluster.wait(leader.api.moveLeader({ targetId: full.id }));
   await assert.rejects(moved, { code: 'BAD_LEADER_TRANSFEREE', message: /the disk of member \w+ is full/ });
 });
+
+test('a member with a full disk does not count as healthy when the voters change', async () => {
+  const cluster = new SimCluster(3, 19);
+  const leader = await cluster.elect();
+  const [full, healthy] = cluster.members.filter((m) => m !== leader) as [SimMember, SimMember];
+  await cluster.run(6000);
+  full.disk.full = true;
+  await cluster.wait(put(leader, 'a', 'x'));
+  await cluster.run(500);
+  const refusal = { code: 'UNHEALTHY_CLUSTER', detail: /full disk/ };
+  await assert.rejects(cluster.wait(leader.api.memberRemove({ id: healthy.id })), refusal);
+  await assert.rejects(
+    cluster.wait(leader.api.memberAdd({ peerUrls: ['http://new:2380'], isLearner: false })),
+    refusal,
+  );
+  await cluster.wait(leader.api.memberRemove({ id: full.id }));
+  await cluster.wait(put(leader, 'b', 'x'));
+});

@@ -161,7 +161,7 @@ async function strictly<T>(
   }
 }
 
-/** Throws unless a majority of the voters that there will be after the change answers now. */
+/** Throws unless a majority of the voters that there will be after the change answers now and can write. */
 async function requireAnswers(
   member: Member,
   command: VoterChange,
@@ -178,7 +178,9 @@ async function requireAnswers(
   const after = command.type === 'memberRemove' ? others : [...others, id];
   const needed = majority(after.length);
   if (await enoughAnswer(member, after, needed, timeoutMs)) return;
-  const detail = `the change needs ${needed} of ${after.length} voters, but fewer answer: start or remove those that are down`;
+  const detail = `the change needs ${needed} of ${after.length} voters, but fewer answer and can write: mend or remove those that are down or have a full disk`;
+  // etcd's clients get only etcd's text.
+  member.options.log('warn', `a change of members was refused: ${detail}`);
   throw new KvError('UNHEALTHY_CLUSTER', { detail });
 }
 

@@ -2,8 +2,8 @@ import type { NodeId } from '@muster/raft';
 import type { Requesting } from '../requests/requests.ts';
 
 /**
- * Resolves with whether `needed` of the members answer within `timeoutMs`, as soon as that is known. An open connection
- * proves less: that of a frozen process or a dead machine stays up for seconds.
+ * Resolves with whether `needed` of the members answer within `timeoutMs` that they can write, as soon as that is known.
+ * An open connection proves less: that of a frozen process or a dead machine stays up for seconds.
  */
 export function enoughAnswer(
   member: Requesting,
@@ -22,10 +22,13 @@ export function enoughAnswer(
     };
     if (ids.length < needed) return resolve(false);
     for (const id of ids) {
-      // Any call would do. Every member answers this one from memory, and this member answers itself at once.
-      const call = { type: 'isKnown', id: member.id } as const;
       if (id !== member.id && !member.isConnected(id)) count(false);
-      else member.memberCalls.callPeer(id, call, timeoutMs, (answer) => count(answer !== undefined));
+      else {
+        member.memberCalls.callPeer(id, { type: 'room', id: 0n }, timeoutMs, (answer, error) =>
+          // An older member refuses the call, which still proves that it runs.
+          count(answer?.type === 'room' ? answer.hasRoom : error?.code === 'BAD_REQUEST'),
+        );
+      }
     }
   });
 }
