@@ -3,6 +3,7 @@
  * chain even if its root is unknown, with keys that the client chose. Here only trusted keys are used.
  */
 import { X509Certificate } from 'node:crypto';
+import { pemOf } from './pem.ts';
 
 /** Real chains have up to four. */
 export const CERTIFICATES_MAX = 10;
@@ -25,8 +26,7 @@ export const VERIFY_REASONS = {
 
 /** Parses DER. Node would prefer PEM text inside the bytes, which is not what OpenSSL reads in a handshake. */
 export function certificateOf(der: Buffer): X509Certificate {
-  const body = der.toString('base64').replace(/.{64}(?=.)/g, '$&\n');
-  return new X509Certificate(`-----BEGIN CERTIFICATE-----\n${body}\n-----END CERTIFICATE-----\n`);
+  return new X509Certificate(pemOf('CERTIFICATE', der));
 }
 
 /**

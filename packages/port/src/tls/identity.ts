@@ -20,7 +20,7 @@ import { chainRefusal, VERIFY_REASONS } from './chain.ts';
 import { cipherList, opensslCipher } from './cipher-suites.ts';
 import { type ChainCheck, HandshakeRefused } from './handshake-screen.ts';
 import { checkHost } from './host-check.ts';
-import { chainOf, type Issued, newestFirst, Revocations, shownBy } from './revocations.ts';
+import { chainOf, type Issued, Revocations, revocationLists, shownBy } from './revocations.ts';
 import { type CertificateFile, Validity } from './validity.ts';
 
 type TlsFiles = {
@@ -288,7 +288,7 @@ export class TlsIdentity {
       return file && bytes ? [{ file, kind: role === 'ca' ? 'authority' : 'own', bytes }] : [];
     });
     const trusted = ca && checkedAuthorities(this.#files.ca ?? '', ca);
-    const lists = crl === undefined ? [] : revocationLists(crl);
+    const lists = crl === undefined ? [] : revocationLists(this.#files.crl ?? '', crl);
     const common: SecureContextOptions = {
       minVersion,
       ...(maxVersion === undefined ? {} : { maxVersion }),
@@ -436,13 +436,4 @@ function read(file: string): Buffer {
 function lacksDescriptors(cause: unknown): boolean {
   const code = (cause as NodeJS.ErrnoException | undefined)?.code;
   return code === 'EMFILE' || code === 'ENFILE';
-}
-
-/** Returns one PEM string per list, because Node reads only the first list of each string. */
-function revocationLists(bytes: Buffer): string[] {
-  const text = bytes.toString('latin1');
-  const lists = text.match(/-----BEGIN X509 CRL-----[\s\S]*?-----END X509 CRL-----/g);
-  if (lists !== null) return newestFirst(lists);
-  const body = bytes.toString('base64').replace(/.{64}/g, '$&\n');
-  return [`-----BEGIN X509 CRL-----\n${body}\n-----END X509 CRL-----\n`];
 }

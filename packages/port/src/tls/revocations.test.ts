@@ -141,3 +141,55 @@ test('a list is reported before and after it expires, once for each authority', 
   writeFileSync(crl, Buffer.concat([old, old]));
   assert.equal(warningsAt(endMs + 1000).length, 1);
 });
+
+const derOf = (pem: Buffer) => Buffer.from(pem.toString().replace(/-----[^-]+-----/g, ''), 'base64');
+
+function load(ca: string, crl: string, ...parts: Buffer[]): void {
+  writeFileSync(crl, Buffer.concat(parts));
+  new TlsIdentity({ name: 'test', files: { ca, crl }, policy: POLICY, log: { info() {}, warn() {} } });
+}
+
+test('a list in DER is read whatever its length is', () => {
+  const root = new CertificateAuthority();
+  const crl = root.revoke();
+  const der = derOf(readFileSync(crl));
+  // Loading checks no signature, so the list can grow there. It is the last element, and both lengths end in one byte.
+  const grown = (bytes: number) => {
+    const signed = der.subarray(der[1] === 0x81 ? 3 : 4, der.lastIndexOf('2a8648ce3d040302', -1, 'hex') + 8);
+    const body = Buffer.concat([signed, Buffer.of(3, 64 + bytes), Buffer.alloc(64 + bytes)]);
+    const length = body.length < 256 ? [0x81, body.length] : [0x82, body.length >> 8, body.length & 255];
+    return Buffer.concat([Buffer.of(0x30, ...length), body]);
+  };
+  for (let bytes = 0; bytes < 50; bytes++) load(root.cert, crl, grown(bytes));
+});
+
+for (const [first, second] of [
+  ['DER', 'DER'],
+  ['PEM', 'DER'],
+  ['DER', 'PEM'],
+]) {
+  test(`a list in ${second} counts behind one in ${first}`, { timeout: 10_000 }, async (t) => {
+    const { root, open, files } = await serve(t);
+    const stolen = root.issue({ name: 'stolen' });
+    const thief = await open(stolen);
+    const as = (format: unknown, file: string) =>
+      format === 'DER' ? derOf(readFileSync(file)) : readFileSync(file);
+    writeFileSync(files.crl, Buffer.concat([as(first, root.revoke()), as(second, root.revoke(stolen.cert))]));
+    await new Promise((resolve) => thief.once('close', resolve));
+    await assert.rejects(open(stolen));
+    await open(root.issue({ name: 'honest' }));
+  });
+}
+
+test('a file of lists may hold comments, but no list that was cut short', () => {
+  const root = new CertificateAuthority();
+  const crl = root.revoke();
+  const pem = readFileSync(crl);
+  load(root.cert, crl, Buffer.from('0 revoked\r\n# révoqués\n'), pem, readFileSync(root.cert), pem);
+  for (const cut of [pem.subarray(0, 100), derOf(pem).subarray(0, -1)])
+    assert.throws(
+      () => load(root.cert, crl, pem, cut),
+      /crl\.pem.*expected whole revocation lists in PEM or DER/,
+    );
+  assert.throws(() => load(root.cert, crl), /expected whole revocation lists/);
+});

@@ -1,9 +1,11 @@
 /** Finds revoked certificates for connections that are already open. OpenSSL consults its lists only in a handshake. */
 import type { X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import { StartRefused } from '../start-refused.ts';
 import { certificateOf } from './chain.ts';
+import { pemOf } from './pem.ts';
 
-type Element = { readonly tag: number; readonly body: Buffer };
+type Element = { readonly tag: number; readonly body: Buffer; readonly end: number };
 
 /** A certificate as a revocation list names it. Both parts are DER in hexadecimal. */
 export type Issued = { readonly issuer: string; readonly serial: string };
@@ -12,6 +14,7 @@ export type Issued = { readonly issuer: string; readonly serial: string };
 export type ListDates = { readonly subject: string; readonly fromMs: number; readonly toMs: number };
 
 const INTEGER = 0x02;
+const BIT_STRING = 0x03;
 const SEQUENCE = 0x30;
 const UTC_TIME = 0x17;
 const GENERALIZED_TIME = 0x18;
@@ -53,10 +56,48 @@ export class Revocations {
 }
 
 /**
+ * Returns one PEM string for each list in `bytes`, because Node reads only the first list of a string. Lists in PEM and
+ * DER may follow each other, with lines of text between them.
+ *
+ * @throws StartRefused if there is no list or a part of one, since skipping it would admit revoked certificates
+ */
+export function revocationLists(file: string, bytes: Buffer): string[] {
+  const text = bytes.toString('latin1');
+  const pem = /-----BEGIN X509 CRL-----[^-]*-----END X509 CRL-----/y;
+  const comment = /(?:(?!-----BEGIN X509 CRL)[\t\r -\xff])*(?:\n|$|(?=-----BEGIN X509 CRL))/y;
+  const lengthOf = (pattern: RegExp, at: number) => {
+    pattern.lastIndex = at;
+    return pattern.exec(text)?.[0].length ?? 0;
+  };
+  const lists: string[] = [];
+  let at = 0;
+  while (at < bytes.length) {
+    const [ofDer, ofPem] = [signedLength(bytes.subarray(at)), lengthOf(pem, at)];
+    if (ofDer > 0) lists.push(pemOf('X509 CRL', bytes.subarray(at, at + ofDer)));
+    else if (ofPem > 0) lists.push(text.slice(at, at + ofPem));
+    const length = ofDer || ofPem || lengthOf(comment, at);
+    if (length === 0) break;
+    at += length;
+  }
+  if (at === bytes.length && lists.length > 0) return newestFirst(lists);
+  const found = at < bytes.length ? `the part from byte ${at} on cannot be read` : 'there is no list';
+  throw new StartRefused(`${file}: ${found}; expected whole revocation lists in PEM or DER`);
+}
+
+/** Returns the length of the signed DER structure with which `bytes` begins, or 0 if there is no whole one. */
+function signedLength(bytes: Buffer): number {
+  if (bytes[0] !== SEQUENCE || bytes.length < 2) return 0;
+  const { body, end } = elementAt(bytes, 0);
+  if (end > bytes.length) return 0;
+  const tags = elementsOf(body).map(({ tag }) => tag);
+  return tags.join() === [SEQUENCE, SEQUENCE, BIT_STRING].join() ? end : 0;
+}
+
+/**
  * Orders PEM lists by their numbers, and those without one from the last to the first. OpenSSL uses the list of an
  * authority with the latest date, and the first one of those that were made in the same second.
  */
-export function newestFirst(lists: readonly string[]): string[] {
+function newestFirst(lists: readonly string[]): string[] {
   return lists
     .map((pem, place) => ({ pem, place, number: numberOf(pem) }))
     .sort((a, b) => Number(b.number - a.number) || b.place - a.place)
@@ -112,14 +153,20 @@ function signedFields(der: Buffer): Element[] {
 function elementsOf(der: Buffer = Buffer.alloc(0)): Element[] {
   const elements: Element[] = [];
   for (let at = 0; at + 2 <= der.length; ) {
-    const first = der[at + 1] as number;
-    const start = at + 2 + (first < 0x80 ? 0 : first - 0x80);
-    const length =
-      first < 0x80 ? first : der.subarray(at + 2, start).reduce((sum, byte) => sum * 256 + byte, 0);
-    elements.push({ tag: der[at] as number, body: der.subarray(start, start + length) });
-    at = start + length;
+    const element = elementAt(der, at);
+    elements.push(element);
+    at = element.end;
   }
   return elements;
+}
+
+/** `end` lies beyond the bytes if the element was cut short. */
+function elementAt(der: Buffer, at: number): Element {
+  const first = der[at + 1] as number;
+  const start = at + 2 + (first < 0x80 ? 0 : first - 0x80);
+  const length =
+    first < 0x80 ? first : der.subarray(at + 2, start).reduce((sum, byte) => sum * 256 + byte, 0);
+  return { tag: der[at] as number, body: der.subarray(start, start + length), end: start + length };
 }
 
 /** Returns `undefined` for anything but a time. RFC 5280 lets years of two digits begin with 1950. */

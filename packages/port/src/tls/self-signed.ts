@@ -2,6 +2,7 @@
 import { generateKeyPairSync, randomBytes, sign } from 'node:crypto';
 import { isIP } from 'node:net';
 import { assert, concatBytes } from '@muster/base';
+import { pemOf } from './pem.ts';
 
 type SelfSigned = {
   /** The certificate and the key are both PEM. */
@@ -68,7 +69,7 @@ export function selfSigned(hosts: readonly string[], years: number, nowMs: numbe
   const signature = sign('sha256', toBeSigned, privateKey);
   const certificate = der(TAG.sequence, toBeSigned, algorithm, der(TAG.bits, Uint8Array.of(0), signature));
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' });
-  return { cert: pem('CERTIFICATE', certificate), key: key.toString() };
+  return { cert: pemOf('CERTIFICATE', certificate), key: key.toString() };
 }
 
 function extensions(hosts: readonly string[]): Uint8Array[] {
@@ -131,11 +132,4 @@ function addressBytes(ip: string): Uint8Array {
 
 function ascii(text: string): Uint8Array {
   return new TextEncoder().encode(text);
-}
-
-function pem(label: string, bytes: Uint8Array): string {
-  const lines = Buffer.from(bytes)
-    .toString('base64')
-    .replace(/.{64}(?=.)/g, '$&\n');
-  return `-----BEGIN ${label}-----\n${lines}\n-----END ${label}-----\n`;
 }
