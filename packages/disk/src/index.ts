@@ -28,5 +28,6 @@ export {
   type SnapshotWriter,
 } from './snapshot.ts';
 export { SnapshotDamaged } from './snapshot-format.ts';
+export { openStrays, type StraysFile } from './strays.ts';
 export { type OpenWalOptions, openWal } from './wal/open.ts';
 export { WalDamaged } from './wal/reader.ts';

@@ -20,6 +20,10 @@ export type MemberOptions = {
   readonly isCopy?: boolean;
   /** With `isCopy`, this is called once when the store has a new epoch or another member leads. */
   readonly onCopySettled?: () => void;
+  /** These peers were proven to report this member's removal falsely, because they left with `forceNewCluster`. */
+  readonly strays?: readonly NodeId[];
+  /** Gets the new `strays` whenever they change, to keep them for the next start. */
+  readonly onStrays?: (strays: readonly NodeId[]) => void;
   /** One tick of raft, in milliseconds. */
   readonly heartbeatMs: number;
   readonly electionMs: number;

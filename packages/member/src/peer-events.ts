@@ -23,6 +23,7 @@ export function onPeerEvent(member: Member, event: PeerEvent): void {
       break;
     case 'connected':
       admission.ask(event.peer);
+      member.membership.onConnected(event.peer);
       break;
     case 'removed':
       member.membership.onToldOfRemoval(event.by);

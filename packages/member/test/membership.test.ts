@@ -482,6 +482,26 @@ describe('members', () => {
     assertAgreed(others);
   });
 
+  test('members that have disproved a stray outlive the loss of their majority, and a restart', async (t) => {
+    expectMarks(t, 'member: report-of-removal-disproved');
+    const cluster = new SimCluster(3, 57);
+    const leader = await cluster.elect();
+    await cluster.run(500);
+    const [astray, follower] = cluster.members.filter((m) => m !== leader) as [SimMember, SimMember];
+    cluster.crash(astray);
+    cluster.start(astray, { forceNewCluster: true });
+    await cluster.wait(put(leader, 'a', 'newer'));
+    await cluster.run(2000);
+    cluster.crash(leader);
+    await cluster.run(10_000);
+    assert.equal(follower.removed, false);
+    cluster.start(leader);
+    await cluster.run(10_000);
+    assert.equal(leader.removed, false);
+    await cluster.wait(put(follower, 'b', '1'));
+    assertAgreed([leader, follower]);
+  });
+
   test('a joiner catches up while writes go on', async () => {
     const cluster = new SimCluster(1, 50, { logEntriesMax: 40, logCatchUpEntries: 10 });
     const first = await cluster.elect();

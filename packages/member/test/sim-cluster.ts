@@ -25,6 +25,8 @@ export type SimMember = {
   joining: readonly MemberInfo[] | undefined;
   /** The member has learned of its removal. */
   removed: boolean;
+  /** The member keeps these across restarts. */
+  strays?: readonly bigint[];
 };
 
 /** Some members in one process on one manual clock, with a hostile network and disks that forget. */
@@ -110,6 +112,10 @@ export class SimCluster {
       clientUrls: [`http://127.0.0.1:${2379 + Number(m.id)}`],
       initialMembers: m.joining ? [] : this.#infos,
       ...options,
+      strays: m.strays ?? [],
+      onStrays: (strays) => {
+        m.strays = strays;
+      },
       ...(m.joining && { joining: m.joining }),
       membership: {
         strictReconfigCheck: this.strict,

@@ -176,8 +176,10 @@ export class SimNetwork {
     this.#members.set(transport.id, transport);
     for (const other of this.#members.values()) {
       if (other === transport) continue;
-      this.#clock.defer(() => other.deliver({ type: 'connected', peer: transport.id }));
-      this.#clock.defer(() => transport.deliver({ type: 'connected', peer: other.id }));
+      if (!other.removed.has(transport.id) && !transport.removed.has(other.id)) {
+        this.#clock.defer(() => other.deliver({ type: 'connected', peer: transport.id }));
+        this.#clock.defer(() => transport.deliver({ type: 'connected', peer: other.id }));
+      }
       if (!this.#admits(other.id, transport.id)) continue;
       this.#admits(transport.id, other.id);
     }

@@ -46,6 +46,18 @@ export async function openMember(startup: Startup, data: MemberData, gateway: Ga
   return { member, transport, api, corruption };
 }
 
+function saveStrays(
+  file: MemberData['parts']['strays'],
+  ids: readonly bigint[],
+  logger: Startup['logger'],
+): void {
+  file.save(ids).catch(({ message }: Error) => {
+    const text =
+      'the file STRAYS cannot be written: stop the member that has --force-new-cluster before this one restarts';
+    logger.warn({ error: message }, text);
+  });
+}
+
 function createMember(
   { config, logger, runtime: { clock, metrics }, onFatal, onRemoved }: Startup,
   { identity, start, parts }: MemberData,
@@ -62,6 +74,8 @@ function createMember(
     forceNewCluster: config.membership.forceNewCluster,
     isCopy: parts.place.isCopy,
     onCopySettled: () => void parts.place.settle(),
+    strays: parts.strays.ids,
+    onStrays: (ids) => saveStrays(parts.strays, ids, logger),
     membership: {
       strictReconfigCheck: config.membership.strictReconfig,
       learnersMax: config.membership.maxLearners,

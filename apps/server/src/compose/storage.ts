@@ -10,9 +10,11 @@ import {
   openDataDir,
   openEngine,
   openImageStore,
+  openStrays,
   openWal,
   type Place,
   placeOf,
+  type StraysFile,
 } from '@muster/disk';
 import type { Engine } from '@muster/kv';
 import type { ImageStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
@@ -30,6 +32,7 @@ export type OpenParts = {
   readonly imageFiles: ImageFiles;
   readonly upkeep: StorageUpkeep;
   readonly place: Place;
+  readonly strays: StraysFile;
 };
 
 export type Storage = {
@@ -116,7 +119,8 @@ export const openStorage: OpenStorage = async (places, logger, hooks) => {
     }
     const place = await placeOf(directory.path, ...(walDir ? [walDir] : []));
     if (!place.isCopy) await place.settle();
-    return { engine, wal, walContents: contents, snapshots, imageFiles: snapshots, upkeep, place };
+    const strays = await openStrays(directory.path);
+    return { engine, wal, walContents: contents, snapshots, imageFiles: snapshots, upkeep, place, strays };
   }
 };
 

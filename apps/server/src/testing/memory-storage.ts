@@ -28,6 +28,7 @@ export function memoryStorage(): OpenStorage {
         imageFiles: noImages,
         upkeep,
         place: { isCopy: false, settle: async () => {} },
+        strays: { ids: [], save: async () => {} },
       };
     },
     close: async () => {},

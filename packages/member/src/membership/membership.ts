@@ -14,8 +14,12 @@ type Parts = Requesting & { readonly watchdog: LeaderWatchdog };
 /** Follows the table of members: it tells the transport whom to connect to, and ends this member when it is removed. */
 export class Membership {
   readonly #member: Parts;
-  /** This peer reported the member's removal while a majority still worked with the member. */
-  #doubted: NodeId | undefined;
+  /** These peers reported the member's removal while a majority still worked with the member. */
+  readonly #doubted = new Set<NodeId>();
+  /** The reports of these peers were proven false. */
+  readonly #strays: Set<NodeId>;
+  readonly #reported = new Set<NodeId>();
+  #isChecking = false;
   #departure: Timer | undefined;
   /** These peers have confirmed that this member's removal is durable on them. */
   readonly #knowing = new Set<NodeId>();
@@ -27,6 +31,7 @@ export class Membership {
 
   constructor(member: Parts) {
     this.#member = member;
+    this.#strays = new Set(member.options.strays);
   }
 
   /** Returns the members. A joining member uses the list from its peers until it has received the state. */
@@ -96,14 +101,11 @@ export class Membership {
    * member that is part of a majority does not believe it.
    */
   onToldOfRemoval(peer: NodeId): void {
+    if (this.#strays.has(peer)) return this.#reportStray(peer);
     if (!this.#member.removed) {
       if (!this.#member.watchdog.hasMajority) return this.#believe(peer);
-      if (this.#doubted === undefined) {
-        mark('member: majority-does-not-believe-in-its-removal');
-        const by = peer.toString(16);
-        this.#member.options.log('error', DOUBTED_TEXT, { by });
-      }
-      this.#doubted = peer;
+      mark('member: majority-does-not-believe-in-its-removal');
+      this.#doubted.add(peer);
       return;
     }
     const isFirst = this.#knowing.size === 0;
@@ -113,10 +115,38 @@ export class Membership {
     else if (isFirst) this.#departIn(SPREAD_ELECTIONS * this.#member.options.electionMs);
   }
 
-  /** Believes a doubted removal once the member has lost its majority too. */
+  /** A peer that accepts this member again has got its former data back. */
+  onConnected(peer: NodeId): void {
+    this.#reported.delete(peer);
+    if (this.#strays.delete(peer)) this.#member.options.onStrays?.([...this.#strays]);
+  }
+
+  /** Tries to disprove a doubted removal, and believes it if the member loses its majority before that. */
   tick(): void {
-    if (this.#doubted !== undefined && !this.#member.removed && !this.#member.watchdog.hasMajority)
-      this.#believe(this.#doubted);
+    const [peer] = this.#doubted;
+    if (peer === undefined || this.#member.removed) return;
+    if (!this.#member.watchdog.hasMajority) this.#believe(peer);
+    else if (!this.#isChecking) this.#check(peer);
+  }
+
+  /** A true removal was committed before it was reported, so a linearizable read that begins later reveals it. */
+  #check(peer: NodeId): void {
+    this.#isChecking = true;
+    this.#member.reads.wait(undefined, (error) => {
+      this.#isChecking = false;
+      if (error !== undefined || this.#removedMembers().has(this.#member.id)) return;
+      mark('member: report-of-removal-disproved');
+      this.#doubted.delete(peer);
+      this.#strays.add(peer);
+      this.#member.options.onStrays?.([...this.#strays]);
+      this.#reportStray(peer);
+    });
+  }
+
+  #reportStray(peer: NodeId): void {
+    if (this.#reported.has(peer)) return;
+    this.#reported.add(peer);
+    this.#member.options.log('error', STRAY_TEXT, { by: peer.toString(16) });
   }
 
   #believe(peer: NodeId): void {
@@ -158,6 +188,6 @@ export class Membership {
 /** This is etcd's text. */
 export const REMOVED_TEXT = 'the member has been permanently removed from the cluster';
 
-const DOUBTED_TEXT =
+const STRAY_TEXT =
   'a member says that this one was removed, but there is a majority with it: was that member started with ' +
   '--force-new-cluster? Stop it, empty its data directory, and add it again';
