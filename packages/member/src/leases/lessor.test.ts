@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { expectMarks, IntegerMap, ManualClock } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Command } from '@muster/kv';
@@ -222,6 +224,43 @@ describe('lessor', () => {
     assert.deepEqual(answers, [0]);
     applyNext();
     lessor.onRevoked(1n);
+    assert.equal(lessor.remainingSeconds(1n), -1);
+  });
+});
+
+describe('the memory of the lessor', () => {
+  const YEAR = 365 * 86_400;
+  const keptBytes = (flood: () => void): number => {
+    setFlagsFromString('--expose-gc');
+    const collectGarbage = runInNewContext('gc') as () => void;
+    collectGarbage();
+    const before = process.memoryUsage().heapUsed;
+    flood();
+    collectGarbage();
+    return process.memoryUsage().heapUsed - before;
+  };
+
+  test('does not grow with the renewals of a long lease', () => {
+    const { leases, lessor } = harness();
+    leases.grant(1n, YEAR);
+    lessor.promote();
+    const kept = keptBytes(() => {
+      for (let i = 0; i < 100_000; i++) lessor.renew(1n, () => {});
+    });
+    assert.ok(kept < 2 ** 20, `${kept} bytes were kept`);
+    assert.equal(lessor.remainingSeconds(1n), YEAR);
+  });
+
+  test('does not grow with long leases that were revoked', () => {
+    const { lessor } = harness();
+    lessor.promote();
+    const kept = keptBytes(() => {
+      for (let i = 0; i < 100_000; i++) {
+        lessor.onGranted(1n, YEAR + 100 * i);
+        lessor.onRevoked(1n);
+      }
+    });
+    assert.ok(kept < 2 ** 20, `${kept} bytes were kept`);
     assert.equal(lessor.remainingSeconds(1n), -1);
   });
 });

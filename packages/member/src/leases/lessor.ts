@@ -3,6 +3,7 @@ import { KvError } from '@muster/contract';
 import type { Command, Lease } from '@muster/kv';
 import type { Requesting } from '../requests/requests.ts';
 import { Expiries } from './expiries.ts';
+import { Slots } from './slots.ts';
 
 type Deadline = {
   readonly id: bigint;
@@ -17,6 +18,9 @@ type Deadline = {
   renewing: number;
   /** The lease has expired, and its revoke has been proposed. */
   revoking: boolean;
+  slot: number;
+  next: Deadline | undefined;
+  previous: Deadline | undefined;
 };
 
 /** Deadlines are grouped into slots of this length, so that a tick visits only those that may be due. */
@@ -48,8 +52,8 @@ const SORTED_MAX = 10_000;
 export class Lessor {
   readonly #member: Requesting;
   readonly #deadlines = new IntegerMap<bigint, Deadline>();
-  /** Groups deadlines by when they are due. Those renewed or revoked in the meantime are skipped then. */
-  readonly #slots = new IntegerMap<number, Deadline[]>();
+  /** Groups deadlines by when they are due. Replaced ones leave at once, since their slot may be years ahead. */
+  readonly #slots = new Slots<Deadline>();
   /** All slots before this one are empty. */
   #slot = 0;
   #expiries: Expiries<Deadline>;
@@ -114,6 +118,7 @@ export class Lessor {
   }
 
   onRevoked(id: bigint): void {
+    this.#unfile(id);
     this.#deadlines.delete(id);
   }
 
@@ -215,9 +220,7 @@ export class Lessor {
     const early: Deadline[] = [];
     const last = slotOf(now);
     for (; this.#slot <= last; this.#slot++) {
-      const deadlines = this.#slots.get(this.#slot) ?? [];
-      this.#slots.delete(this.#slot);
-      for (const deadline of deadlines) {
+      for (const deadline of this.#slots.take(this.#slot)) {
         if (!this.#isCurrent(deadline)) continue;
         if (isExpired(deadline, now)) this.#expiries.add(deadline);
         else if (deadline.expiresMs <= now || deadline.checkpointDueMs > now) early.push(deadline);
@@ -295,7 +298,11 @@ export class Lessor {
       checkpointed: false,
       renewing: 0,
       revoking: false,
+      slot: 0,
+      next: undefined,
+      previous: undefined,
     };
+    this.#unfile(id);
     this.#deadlines.set(id, deadline);
     this.#file(deadline);
     return deadline;
@@ -307,9 +314,12 @@ export class Lessor {
 
   #file(deadline: Deadline): void {
     const slot = Math.max(this.#slot, slotOf(Math.min(deadline.expiresMs, deadline.checkpointDueMs)));
-    const others = this.#slots.get(slot);
-    if (others) others.push(deadline);
-    else this.#slots.set(slot, [deadline]);
+    this.#slots.add(slot, deadline);
+  }
+
+  #unfile(id: bigint): void {
+    const deadline = this.#deadlines.get(id);
+    if (deadline) this.#slots.remove(deadline);
   }
 
   #clear(): void {
