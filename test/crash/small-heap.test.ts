@@ -68,6 +68,7 @@ test('a member lowers its limits for a small heap, except those that its flags g
     grpcCalls: 1105,
     watches: 1105,
     waitingReads: 1250,
+    leases: 31_250,
   });
 });
 
@@ -83,6 +84,25 @@ test('a member refuses gRPC calls and watches beyond them', { timeout: 120_000 }
   assert.equal(headers['grpc-message'], 'grpc: too many calls are open');
   assert.equal(await refusedWatches(t, url), beyond(1105));
   await assertOtherIsServed(url);
+});
+
+test('a member evicts leases before they fill a small heap', { timeout: 120_000 }, async (t) => {
+  const session = connect(url);
+  t.after(() => session.destroy());
+  // This is a LeaseGrantRequest for one hour.
+  const grant = Buffer.of(0, 0, 0, 0, 3, 0x08, 0x90, 0x1c);
+  const headers = {
+    ':method': 'POST',
+    ':path': '/etcdserverpb.Lease/LeaseGrant',
+    'content-type': 'application/grpc',
+  };
+  const grantMany = async () => {
+    for (let i = 0; i < 165; i++) await once(session.request(headers).end(grant).resume(), 'close');
+  };
+  await Promise.all(Array.from({ length: 200 }, grantMany));
+  const listed = await fetch(`${url}/v3/lease/leases`, { method: 'POST', body: '{}' });
+  const { length } = ((await listed.json()) as { leases: unknown[] }).leases;
+  assert.ok(length >= 31_250 && length <= 31_250 + 200, `${length} leases exist`);
 });
 
 test('a stand-alone gateway lowers its limits too', { timeout: 120_000 }, async (t) => {

@@ -23,6 +23,11 @@ export function fitHeap(usual: number, mib = heapMib()): number {
   return Math.ceil(usual * Math.min(1, (2 * mib) / FULL_HEAP_MIB));
 }
 
+/** Lowers a limit in proportion to the heap. This suits stored things, which stay when their client has gone. */
+export function fitHeapEvenly(usual: number, mib = heapMib()): number {
+  return Math.ceil(usual * Math.min(1, mib / FULL_HEAP_MIB));
+}
+
 /** Lowers a limit faster than the heap shrinks. Calls and watches take up to 2.6 GB, and must fit in beside the rest. */
 export function fitHeapSteeply(usual: number, mib = heapMib()): number {
   return Math.ceil(usual * Math.min(1, mib / FULL_HEAP_MIB) ** 1.5);

@@ -1,6 +1,6 @@
 import { DEFAULT_WATCH_LIMITS } from '@muster/kv';
 import { DEFAULT_LIMITS } from '@muster/member';
-import { fitHeap, fitHeapSteeply, heapMib } from '@muster/port/heap';
+import { fitHeap, fitHeapEvenly, fitHeapSteeply, heapMib } from '@muster/port/heap';
 import { GRPC_LIMITS } from '@muster/wire/server';
 
 /** How many things of each kind clients may hold open with a heap of `mib`. These limits have no flags. */
@@ -8,6 +8,7 @@ export const countsFor = (mib: number) => ({
   grpcCalls: fitHeapSteeply(GRPC_LIMITS.calls, mib),
   watches: fitHeapSteeply(DEFAULT_WATCH_LIMITS.watchers, mib),
   waitingReads: fitHeap(DEFAULT_LIMITS.pendingReadsMax, mib),
+  leases: fitHeapEvenly(DEFAULT_LIMITS.leasesMax, mib),
 });
 
 export const COUNTS = countsFor(heapMib());

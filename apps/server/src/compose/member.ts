@@ -94,6 +94,7 @@ function createMember(
     watchLimits: { watchers: COUNTS.watches },
     limits: {
       pendingReadsMax: COUNTS.waitingReads,
+      leasesMax: COUNTS.leases,
       requestBytesMax: config.maxRequestBytes,
       proposalBatchBytesMax: Math.max(PROPOSAL_BATCH_BYTES, config.maxRequestBytes),
       txnOpsMax: config.maxTxnOps,
