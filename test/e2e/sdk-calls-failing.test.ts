@@ -171,7 +171,15 @@ test("a path does not escape an instance's base path", async () => {
   }))
     assert.equal(await seen(path), expected, path);
   const refusal = { code: 'BAD_REQUEST', message: /base path/ };
-  for (const path of ['-admin', '/..%2fadmin', '/%2e%2e%5Cadmin', '/..;/admin', '//.%2f..%2fadmin'])
+  for (const path of [
+    '-admin',
+    '/..%2fadmin',
+    '/%2e%2e%5Cadmin',
+    '/..;/admin',
+    '/..%3B/admin',
+    '/..%00/admin',
+    '//.%2f..%2fadmin',
+  ])
     await assert.rejects(seen(path), refusal, path);
   await assert.rejects(muster.fetch(`${origin}/..%2fadmin`), refusal);
   await assert.rejects(request(`${origin}/..%2fadmin`, { dispatcher: muster.dispatcher }), refusal);

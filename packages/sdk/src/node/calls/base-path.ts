@@ -18,12 +18,12 @@ export function underBasePath(prefix: string, target: string): string | MusterEr
   return new MusterError('BAD_REQUEST', `${path} would leave the instance's base path: ${expected}`);
 }
 
-/** Some servers decode slashes, merge them or drop `;parameters` before they resolve dot segments. */
+/** Some servers decode slashes, merge them, or cut a segment at `;` or NUL before they resolve dot segments. */
 function climbsOut(path: string): boolean {
   let depth = 0;
   for (const segment of path.replace(/%2e/gi, '.').split(/[/\\]|%2f|%5c/i)) {
-    if (/^\.\.($|;)/.test(segment)) depth--;
-    else if (!/^\.?($|;)/.test(segment)) depth++;
+    if (/^\.\.($|;|%3b|%00)/i.test(segment)) depth--;
+    else if (!/^\.?($|;|%3b|%00)/i.test(segment)) depth++;
     if (depth < 0) return true;
   }
   return false;
