@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { Writable } from 'node:stream';
 import { test } from 'node:test';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { ManualClock } from '@muster/base';
 import { httpChunks } from './framing.ts';
 import { Outbox, Outboxes } from './outbox.ts';
@@ -199,4 +201,29 @@ test('a flush that took long is followed by a pause, a short one by none', () =>
   clock.advance(100);
   box.push(one);
   assert.equal(writesAfter(0), 6, 'no pause after silence');
+});
+
+test('the pieces of a stream that ended during its first pause are not kept', async () => {
+  setFlagsFromString('--expose-gc');
+  const gc = runInNewContext('gc') as () => void;
+  const clock = new ManualClock();
+  const shared = new Outboxes(clock, httpChunks);
+  const respond = (): WeakRef<Buffer>[] => {
+    const [first, second] = [Buffer.from('first\n'), Buffer.from('second\n')];
+    const box = outbox(shared, new Target());
+    box.pushFirst(first);
+    box.push(second);
+    box.flush();
+    return [new WeakRef(first), new WeakRef(second)];
+  };
+  const pieces = respond();
+  clock.advance(1000);
+  await new Promise((resolve) => setImmediate(resolve));
+  gc();
+  assert.deepEqual(
+    pieces.map((piece) => piece.deref()?.toString()),
+    [undefined, undefined],
+  );
+  // This keeps `shared` alive until here.
+  assert.equal(shared.root.size, 0);
 });

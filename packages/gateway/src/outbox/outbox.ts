@@ -90,7 +90,11 @@ export class Outboxes {
 
   /** @internal */
   later(run: () => void): void {
-    this.#clock.schedule(APART_MS, run);
+    this.#clock.schedule(APART_MS, () => {
+      run();
+      // No flush is due that would drop the pieces of a stream that has ended or is quiet.
+      if (this.#waiting.length === 0) this.#root = new Run();
+    });
   }
 
   #flush(): void {
