@@ -289,13 +289,13 @@ export class WsSession {
     if (!subscription) return;
     subscription.close();
     this.#forget(id, false);
-    this.#progressAsked.delete(id);
     this.#data({ t: 'end', id });
     this.#bookmarkAnswered(id);
   }
 
   #forget(id: string, isLost: boolean): void {
     this.#subscriptions.delete(id);
+    this.#progressAsked.delete(id);
     this.#observing.get(id)?.(isLost);
     this.#observing.delete(id);
   }

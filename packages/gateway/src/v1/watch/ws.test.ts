@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, test } from 'node:test';
-import { utf8 } from '@muster/base';
+import { deferred, utf8 } from '@muster/base';
 import { CloseCode, KvError, type ServerFrame } from '@muster/contract';
 import { WebSocket } from 'ws';
 import { putJson, serveV1, type TestOptions, type TestServer, Watcher } from '../../../test/v1-harness.ts';
@@ -276,6 +276,25 @@ test('bookmarks move idle cursors, and never past what a slow subscription was s
   assert.deepEqual(await watcher.next('bm'), { t: 'bm', id: 'idle', rev: 11 });
   watcher.send({ t: 'progress', id: 'idle' });
   assert.deepEqual(await watcher.next('bm'), { t: 'bm', id: 'idle', rev: 11 });
+});
+
+test('a request for progress is forgotten when the server ends its subscription', async (t) => {
+  const server = await serve();
+  const watcher = await Watcher.open(server.port);
+  const read = deferred<never>();
+  const range = t.mock.method(server.api, 'range', () => read.promise);
+  watcher.send({ t: 'sub', id: 'a', sel: kv('k'), snapshot: true });
+  watcher.send({ t: 'progress', id: 'a' });
+  watcher.send({ t: 'ping', n: 1 });
+  await watcher.next('pong');
+  read.reject(new KvError('PERMISSION_DENIED'));
+  await watcher.next('end');
+  range.mock.restore();
+  // A request that was kept would be answered for the next subscription with this id.
+  watcher.send({ t: 'sub', id: 'a', sel: kv('k') });
+  await watcher.next('subd');
+  watcher.send({ t: 'progress' });
+  assert.deepEqual(await watcher.next('bm'), { t: 'bm', rev: 1 });
 });
 
 test('a bookmark does not pass the cursor of a subscription that has yet to start', async (t) => {
