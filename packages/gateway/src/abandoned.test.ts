@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { connect } from 'node:http2';
+import { createConnection } from 'node:net';
 import { test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { deferred, ManualClock } from '@muster/base';
@@ -56,3 +57,43 @@ test('a request that is abandoned while it waits for its turn is not kept until 
   collectGarbage();
   assert.ok(requests[1]?.deref() === undefined, 'the request is still reachable');
 });
+
+for (const path of ['/v3/nothing', '/v3/watch', '/nothing']) {
+  test(`a client that is refused at ${path} and leaves in the middle of its body is not kept`, async (t) => {
+    setFlagsFromString('--expose-gc');
+    const collectGarbage = runInNewContext('gc') as () => void;
+    const { gateway } = testGateway();
+    const requests: WeakRef<IncomingMessage>[] = [];
+    const closed = deferred<void>();
+    const port = await ClientPort.open({
+      urls: ['http://127.0.0.1:0'],
+      http: {
+        request(req, res) {
+          gateway.listener(req, res);
+          requests.push(new WeakRef(req));
+          req.socket.once('close', () => closed.resolve());
+        },
+        upgrade: gateway.upgrade,
+        shouldUpgrade: () => false,
+      },
+      places: new Places(1),
+      limits: { headerBytes: 16_384, headersTimeoutMs: 60_000 },
+    });
+    t.after(() => {
+      port.destroy();
+      gateway.close();
+    });
+    const socket = createConnection(Number(new URL(`http://${port.addresses[0]}`).port), '127.0.0.1');
+    socket.write(`POST ${path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n\r\n{]`);
+    await once(socket, 'data');
+    socket.destroy();
+    await closed.promise;
+    assert.equal(requests.length, 1);
+    // Short timers may still refer to the connection. The body's deadline is a minute away.
+    for (let look = 0; look < 100 && requests[0]?.deref() !== undefined; look++) {
+      await sleep(50);
+      collectGarbage();
+    }
+    assert.ok(requests[0]?.deref() === undefined, 'the request is still reachable');
+  });
+}

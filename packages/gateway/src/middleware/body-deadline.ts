@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
 import type { Clock, Timer } from '@muster/base';
 
 /**
@@ -11,6 +12,8 @@ export class BodyDeadline {
   readonly #timeoutMs: number;
   #young = new Set<IncomingMessage>();
   #old = new Set<IncomingMessage>();
+  /** The request that each connection added last. Only its body can be incomplete. */
+  readonly #latest = new WeakMap<Socket, IncomingMessage>();
   #timer: Timer | undefined;
 
   constructor(clock: Clock, timeoutMs: number) {
@@ -19,8 +22,15 @@ export class BodyDeadline {
   }
 
   add(req: IncomingMessage): void {
+    const { socket } = req;
+    if (socket.destroyed) return;
     this.#young.add(req);
     if (this.#timer === undefined) this.#schedule();
+    if (req.httpVersionMajor !== 1) return;
+    // Node emits no `close` for a request whose connection ends after the response and before the end of the body.
+    if (!this.#latest.has(socket))
+      socket.once('close', () => this.settle(this.#latest.get(socket) as IncomingMessage));
+    this.#latest.set(socket, req);
   }
 
   /** Call this when the response has ended. If the body is still arriving, its deadline stays in force. */
