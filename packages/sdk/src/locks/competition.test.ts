@@ -128,3 +128,16 @@ test('a candidate for leader outlasts a full store', async (t) => {
   assert.equal(await led, 'led');
   assert.match(warnings.join(), /cannot join the election yet.*full/);
 });
+
+test('a call that is aborted at once leaves the lock to the next', async (t) => {
+  t.mock.method(LockRegistry.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
+  const { competition } = setup();
+  const stop = new AbortController();
+  const aborted = competition.acquire({ name: 'job', signal: stop.signal });
+  stop.abort();
+  await assert.rejects(aborted, { code: 'ABORTED' });
+  let isHeld = false;
+  void competition.acquire({ name: 'job' }).then(() => (isHeld = true));
+  await settle();
+  assert.equal(isHeld, true);
+});

@@ -118,13 +118,15 @@ export class Competition {
     signal?.addEventListener('abort', onAbort, { once: true });
     if (signal?.aborted) onAbort();
     if (this.#isClosed) over.abort(closedError('the client'));
+    let leave: (() => void) | undefined;
     try {
       over.signal.throwIfAborted();
-      const leave = await this.#line.turn(line, deadlineMs - this.#parts.clock.nowMs(), over.signal);
+      leave = await this.#line.turn(line, deadlineMs - this.#parts.clock.nowMs(), over.signal);
       over.signal.throwIfAborted();
       if (!leave) throw await this.#lockedError(wanted);
-      return await this.#compete(wanted, deadlineMs, over.signal).finally(leave);
+      return await this.#compete(wanted, deadlineMs, over.signal);
     } finally {
+      leave?.();
       this.#waiting.delete(over);
       signal?.removeEventListener('abort', onAbort);
     }
