@@ -1,4 +1,4 @@
-import { type Clock, deferred } from '@muster/base';
+import type { Clock } from '@muster/base';
 import { MusterError } from '../core/errors.ts';
 import { LOCK_WAITERS_MAX } from '../core/limits.ts';
 import { pause } from '../core/pause.ts';
@@ -9,8 +9,8 @@ import { pause } from '../core/pause.ts';
  */
 export class LocalLine {
   readonly #clock: Clock;
-  /** For each lock, a promise that resolves when its last waiter is done. */
-  readonly #last = new Map<string, Promise<void>>();
+  /** For each lock, its calls in order. A call's controller fires when it becomes the first. */
+  readonly #lines = new Map<string, Set<AbortController>>();
   #waiting = 0;
 
   constructor(clock: Clock) {
@@ -26,18 +26,21 @@ export class LocalLine {
       const text = `${LOCK_WAITERS_MAX} calls of this client wait for locks: expected fewer at a time`;
       throw new MusterError('RATE_LIMITED', text, { retryable: true });
     }
-    const before = this.#last.get(name);
-    const done = deferred<void>();
-    this.#last.set(name, done.promise);
-    void done.promise.then(() => this.#last.get(name) === done.promise && this.#last.delete(name));
-    if (!before) return done.resolve;
+    const line = this.#lines.get(name) ?? new Set();
     const isNext = new AbortController();
-    void before.then(() => isNext.abort(0));
+    this.#lines.set(name, line.add(isNext));
+    const leave = () => {
+      line.delete(isNext);
+      const [first] = line;
+      if (first) first.abort(0);
+      else this.#lines.delete(name);
+    };
+    if (line.size === 1) return leave;
     this.#waiting++;
     await pause(this.#clock, waitMs, AbortSignal.any([isNext.signal, signal]));
     this.#waiting--;
-    if (isNext.signal.aborted && !signal.aborted) return done.resolve;
-    void before.then(done.resolve);
+    if (isNext.signal.aborted && !signal.aborted) return leave;
+    leave();
     return undefined;
   }
 }
