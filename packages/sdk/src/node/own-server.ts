@@ -5,6 +5,7 @@ import http, { type IncomingMessage, type ServerResponse } from 'node:http';
 import https from 'node:https';
 import type { AddressInfo, Server } from 'node:net';
 import os from 'node:os';
+import { isDeepStrictEqual } from 'node:util';
 import { deferred } from '@muster/base';
 import { abortedError, MusterError } from '../core/errors.ts';
 import { CHECK_TIMEOUT_MS, IDLE_LOOK_MS } from '../core/limits.ts';
@@ -21,9 +22,23 @@ export type NodeServer = {
   close(done?: (error?: Error) => void): object;
 };
 
+/** What a registration does when its server is closed or the process is told to stop. */
+type Duty = {
+  readonly leave: () => Promise<void>;
+  /** Duties with equal `steps` stop the server in the same way. */
+  readonly steps: readonly unknown[];
+  /** Whether the instance is gone, and no shutdown is running for it. */
+  readonly isIdle: () => boolean;
+  /** Removes the hook for signals. */
+  readonly off: () => void;
+};
+
+/** For each server, its original `close` and the duties of its registrations, oldest first. */
+const guards = new WeakMap<Server, { readonly close: Server['close']; readonly duties: Duty[] }>();
+
 export class OwnServer {
   readonly #server: Server & Partial<Pick<http.Server, 'closeIdleConnections' | 'closeAllConnections'>>;
-  readonly #close: Server['close'];
+  #duty: Duty | undefined;
 
   constructor(given: NodeServer) {
     const server = given as Server;
@@ -32,7 +47,6 @@ export class OwnServer {
       throw new MusterError('BAD_REQUEST', `server: expected a server of node:http, ${example}`);
     }
     this.#server = server;
-    this.#close = server.close.bind(server);
   }
 
   /**
@@ -68,7 +82,7 @@ export class OwnServer {
   async finish(patienceMs: number): Promise<void> {
     const server = this.#server;
     const closed = deferred<void>();
-    this.#close(() => closed.resolve());
+    closeAfter(server, this.#duty, () => closed.resolve());
     // A keep-alive connection would otherwise stay open after its last response.
     const idle = setInterval(() => server.closeIdleConnections?.(), IDLE_LOOK_MS);
     const late = setTimeout(() => {
@@ -81,17 +95,19 @@ export class OwnServer {
   }
 
   /** Makes `server.close()` drain first, because many programs call it as soon as they get SIGTERM. */
-  beforeClose(leave: () => Promise<void>): void {
+  beforeClose(duty: Duty): void {
     const server = this.#server;
-    server.close = (done) => {
-      void leave().then(() => (server.listening ? this.#close(done) : done?.()));
-      return server;
-    };
+    if (!guards.has(server)) guard(server);
+    this.#duty = duty;
+    guards.get(server)?.duties.push(duty);
+    dropNeedless(server);
   }
 
-  whenClosed(done: () => void): void {
-    if (this.#server.listening) this.#server.once('close', done);
-    else done();
+  /** Call this when the instance is gone. A signal still stops the server gracefully, as long as it listens. */
+  retire({ off }: Duty): void {
+    if (this.#server.listening) this.#server.once('close', off);
+    else off();
+    dropNeedless(this.#server);
   }
 
   /** Resolves with the server's address once it listens. */
@@ -109,6 +125,34 @@ export class OwnServer {
   #urlAt(host: string, port: number): string {
     const scheme = 'setSecureContext' in this.#server ? 'https' : 'http';
     return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`;
+  }
+}
+
+/** Replaces the server's `close`, once for all its registrations. */
+function guard(server: Server): void {
+  guards.set(server, { close: server.close.bind(server), duties: [] });
+  server.close = (done) => {
+    closeAfter(server, undefined, done);
+    return server;
+  };
+}
+
+/** Closes the server after the duties that are older than `own`, or after all. Each of them waits for the one before. */
+function closeAfter(server: Server, own: Duty | undefined, done?: (error?: Error) => void): void {
+  const { close, duties = [] } = guards.get(server) ?? {};
+  const before = duties[(own ? duties.indexOf(own) : duties.length) - 1];
+  if (own && !before) close?.(done);
+  else void Promise.resolve(before?.leave()).then(() => (server.listening ? close?.(done) : done?.()));
+}
+
+/** Drops each idle duty that another one repeats, so that a server can be registered any number of times. */
+function dropNeedless(server: Server): void {
+  const duties = guards.get(server)?.duties ?? [];
+  for (const duty of duties.filter((each) => each.isIdle())) {
+    if (!duties.some((other) => other !== duty && isDeepStrictEqual(other.steps, duty.steps))) continue;
+    duties.splice(duties.indexOf(duty), 1);
+    server.off('close', duty.off);
+    duty.off();
   }
 }
 

@@ -4,6 +4,8 @@ import { Agent, createServer, get, type IncomingMessage, type Server, type Serve
 import type { AddressInfo } from 'node:net';
 import os from 'node:os';
 import { after, before, test } from 'node:test';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { serveV1, type TestServer } from '../../../gateway/test/v1-harness.ts';
 import { RestCaller } from '../core/caller.ts';
 import { type Client, connect, MusterError, type ServiceView, textCodec } from './index.ts';
@@ -233,4 +235,32 @@ test('a drain does not give up on the callers of a member that is silent for a w
   const registration = await client.services.register({ name: 'patient', url: 'http://a/' });
   const { allSeen, unknown } = await registration.drain({ waitForObservers: true, timeout: '1m' });
   assert.deepEqual([allSeen, unknown], [true, []]);
+});
+
+test('a server that is registered again and again keeps no earlier registration', async () => {
+  setFlagsFromString('--expose-gc');
+  const collectGarbage = runInNewContext('gc') as () => void;
+  const server = createServer(hello).listen(0, '127.0.0.1').unref();
+  let stops = 0;
+  const other = await muster.services.register({
+    name: 'other',
+    server,
+    shutdown: { stop: () => void stops++ },
+  });
+  await other.close();
+  const registerBriefly = async () => {
+    await using registration = await muster.services.register({ name: 'again', server });
+    return new WeakRef(registration);
+  };
+  const earlier = [await registerBriefly(), await registerBriefly(), await registerBriefly()];
+  const last = await muster.services.register({ name: 'again', server });
+  earlier.push(await registerBriefly());
+  // The timer that removes the signal listeners refers to the latest hook.
+  await registerBriefly();
+  await new Promise((resolve) => setImmediate(resolve));
+  collectGarbage();
+  assert.equal(earlier.filter((each) => each.deref()).length, 0);
+
+  await new Promise((resolve) => server.close(resolve));
+  assert.deepEqual([last.state, server.listening, stops], ['gone', false, 1]);
 });

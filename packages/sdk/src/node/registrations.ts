@@ -178,11 +178,17 @@ function departing(
     : stop && { stop };
   const departure = new Departure(begun, caller, work);
   if (shutdown === false) return departure;
-  const off = onShutdown(signals, (cut) => departure.shutDown(leaving, cut));
-  own?.beforeClose(() => departure.shutDown(leaving));
+  let running = 0;
+  const leave = (cut?: AbortSignal) => {
+    running++;
+    return departure.shutDown(leaving, cut).finally(() => running--);
+  };
+  const off = onShutdown(signals, leave);
+  const duty = { leave, off, steps: [signals, stop], isIdle: () => begun.state === 'gone' && running === 0 };
+  own?.beforeClose(duty);
   begun.on('state', ({ state }) => {
     if (state !== 'gone') return;
-    if (own) own.whenClosed(off);
+    if (own) own.retire(duty);
     else off();
   });
   return departure;
