@@ -13,6 +13,7 @@ import {
 import { checkOptions } from '../core/options.ts';
 import { pause } from '../core/pause.ts';
 import type { OwnRegistration } from '../core/services.ts';
+import { withEither } from './either-signal.ts';
 import { nodeClock } from './node-clock.ts';
 import { settingMs } from './settings.ts';
 
@@ -68,12 +69,13 @@ export class Departure {
     const { waitForObservers = false, timeout = DRAIN_MS, linger = 0, stop, signal } = options;
     const timeoutMs = durationMs(timeout, 'timeout');
     const wait = { patienceMs: waitForObservers ? timeoutMs : 0, lingerMs: settingMs(linger, 'linger') };
-    this.#left ??= this.#depart(async (closed) => {
-      const cut = signal ? AbortSignal.any([closed, signal]) : closed;
-      const report = await this.#waitFor(wait, cut);
-      if (stop && !cut.aborted) await ended(stop, cut);
-      return report;
-    });
+    this.#left ??= this.#depart((closed) =>
+      withEither(closed, signal, async (cut) => {
+        const report = await this.#waitFor(wait, cut);
+        if (stop && !cut.aborted) await ended(stop, cut);
+        return report;
+      }),
+    );
     return this.#left;
   }
 

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import type { CompetitionOptions } from '../locks/competition.ts';
 import { createLocks, type LeaderOptions, type Locks, optionsAndRun, type Run } from '../locks/locks.ts';
 import type { Client as CallingClient } from './calls/calls.ts';
+import { withEither } from './either-signal.ts';
 import { nodeClock } from './node-clock.ts';
 import { beforeEnd, onShutdown } from './shutdown.ts';
 
@@ -40,8 +41,7 @@ async function untilShutdown<T>(
   lead: (options: LeaderOptions) => Promise<T>,
 ): Promise<T> {
   const stop = new AbortController();
-  const signal = options.signal ? AbortSignal.any([options.signal, stop.signal]) : stop.signal;
-  const led = lead({ ...options, signal });
+  const led = withEither(stop.signal, options.signal, (signal) => lead({ ...options, signal }));
   // This hook does not wait. The hook that releases all locks gives the function time to return.
   const off = onShutdown(SIGNALS, async () => stop.abort(TOLD_TO_STOP));
   try {

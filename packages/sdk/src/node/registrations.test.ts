@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
+import { getEventListeners, once } from 'node:events';
 import { Agent, createServer, get, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import os from 'node:os';
@@ -263,4 +263,15 @@ test('a server that is registered again and again keeps no earlier registration'
 
   await new Promise((resolve) => server.close(resolve));
   assert.deepEqual([last.state, server.listening, stops], ['gone', false, 1]);
+});
+
+test('a signal that outlives a drain or a leadership keeps nothing of them', async (t) => {
+  const { signal } = new AbortController();
+  const derive = t.mock.method(AbortSignal, 'any');
+  const registration = await muster.services.register({ name: 'brief', url: 'http://a/' });
+  await registration.drain({ signal, stop() {} });
+  await muster.leader('brief', { signal }, () => {});
+  assert.deepEqual(getEventListeners(signal, 'abort'), []);
+  // Node keeps a derived signal for as long as it has a listener, and Node 20 keeps a record of each in any case.
+  assert.equal(derive.mock.calls.filter((call) => call.arguments[0].includes(signal)).length, 0);
 });
