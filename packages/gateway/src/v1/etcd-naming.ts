@@ -1,10 +1,13 @@
 /** Mirrors instances to the keys that etcd's resolver for Go reads. A mirror key shares its instance's lease. */
-import { equalBytes, utf8 } from '@muster/base';
+import { equalBytes, utf8, utf8Text } from '@muster/base';
 import { decodeStored, etcdEndpoint, ifModRevision, KvError, type StoredInstance } from '@muster/contract';
 import type { CallOptions, Compare, KeyValue, RequestOp } from '@muster/kv';
 import { permitted } from '../ops/health.ts';
 import type { V1Context } from './context.ts';
 import type { InstanceId } from './instances.ts';
+
+/** etcd's clients write `Addr` before any metadata, so it is within this many bytes. */
+const ENDPOINT_START_BYTES = 256;
 
 type Mirrored = { readonly also: readonly Compare[]; readonly with: readonly RequestOp[] };
 
@@ -12,6 +15,7 @@ type Mirrored = { readonly also: readonly Compare[]; readonly with: readonly Req
  * Returns the compares and operations that update an instance's mirror key. `isOwner` means that the caller is
  * registering the instance. Other callers may have more rights than the owner, who chose the target, so they change
  * only a key that the instance already has. Even the default target may be a prefix that the owner cannot write.
+ * Throws CONFLICT if the owner would replace unrelated data, which would then end with the instance.
  */
 export async function mirrored(
   { api }: V1Context,
@@ -33,12 +37,23 @@ export async function mirrored(
     const isOwn = kv !== undefined && kv.lease !== 0n && [before.kv?.lease, after.lease].includes(kv.lease);
     const mayWrite = isOwner || isOwn;
     if (value !== undefined ? !mayWrite : !isOwn) continue;
+    if (kv && !isOwn && !isEndpoint(kv.value)) throw keyInUse(text);
     also.push(ifModRevision(key, kv?.modRevision));
     if (value !== undefined && kv?.lease === after.lease && equalBytes(kv.value, value)) continue;
     if (value === undefined) ops.push({ type: 'deleteRange', deleteRange: { key } });
     else ops.push({ type: 'put', put: { key, value, lease: after.lease } });
   }
   return { also, with: ops };
+}
+
+/** A search is enough to tell, and is much cheaper than parsing a large value. */
+function isEndpoint(value: Uint8Array): boolean {
+  return /^\s*\{[^{]*"Addr"\s*:/.test(utf8Text(value.subarray(0, ENDPOINT_START_BYTES)));
+}
+
+function keyInUse(key: string): KvError {
+  const detail = `the key ${key} holds something other than an endpoint: give etcdNaming another target, or delete that key`;
+  return new KvError('CONFLICT', { detail });
 }
 
 /**

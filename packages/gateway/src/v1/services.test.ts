@@ -742,3 +742,20 @@ test('versions', () => {
   }
   assert.equal(matchesVersion(undefined, '^2'), false);
 });
+
+test('etcdNaming does not replace a key that holds something other than an endpoint', async () => {
+  const { put, api, ask, at } = registry();
+  const key = utf8('orders/a');
+  const instance = { url: 'http://10.0.0.1:80', etcdNaming: true };
+  for (const value of ['precious', '{"replicas":3}', 'null', '']) {
+    await api.put({ key, value: utf8(value), lease: 0n });
+    const refusal = await json<{ status: number; detail: string }>(put('a', instance));
+    assert.equal(refusal.status, 409);
+    assert.match(refusal.detail, /orders\/a .* another target/);
+    assert.deepEqual((await api.range({ key })).kvs[0]?.value, utf8(value));
+    assert.equal((await ask(at('a'))).status, 404);
+  }
+  assert.deepEqual((await api.leaseLeases()).leases, []);
+  await api.put({ key, value: utf8('{"Op":0,"Addr":"10.0.0.9:80"}'), lease: 0n });
+  assert.equal((await put('a', instance)).status, 201);
+});
