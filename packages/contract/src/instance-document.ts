@@ -133,6 +133,9 @@ function parsedObject(value: Uint8Array): Record<string, unknown> | undefined {
   return isObject(parsed) ? parsed : undefined;
 }
 
+/** This is the shape of a time in RFC 3339. */
+const DATE_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/i;
+
 function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
@@ -144,7 +147,7 @@ function isObject(value: unknown): value is Record<string, unknown> {
 function cleaned(from: Record<string, unknown>): StoredInstance {
   const { override } = from;
   const { port, ttl, load } = from;
-  const { url, address, ...said } = texts(from, [
+  const { url, address, registeredAt, ...said } = texts(from, [
     'url',
     'address',
     'version',
@@ -166,7 +169,8 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
     ...(isPlace(url) ? { url } : {}),
     ...(isPlace(address) ? { address } : {}),
     ...(isWithin(port, 1, 65_535) && Number.isInteger(port) ? { port } : {}),
-    ...(Number.isInteger(ttl) ? { ttl: ttl as number } : {}),
+    ...(Number.isInteger(ttl) && (ttl as number) > 0 ? { ttl: ttl as number } : {}),
+    ...(registeredAt !== undefined && DATE_TIME.test(registeredAt) ? { registeredAt } : {}),
     ...(isWithin(load, 0, Number.MAX_VALUE) ? { load } : {}),
     ...(isObject(from.metadata) ? { metadata: textMembers(from.metadata) } : {}),
     ...own,

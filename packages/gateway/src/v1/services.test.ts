@@ -759,3 +759,11 @@ test('etcdNaming does not replace a key that holds something other than an endpo
   await api.put({ key, value: utf8('{"Op":0,"Addr":"10.0.0.9:80"}'), lease: 0n });
   assert.equal((await put('a', instance)).status, 201);
 });
+
+test('a hand-written ttl or date that is none is left out', async () => {
+  const { api, ask, at } = registry();
+  const value = utf8('{"url":"http://10.0.0.1:80","ttl":-1,"registeredAt":"x"}');
+  await api.put({ key: utf8('/muster/default/services/orders/a'), value, lease: 0n });
+  const { status, ttl, registeredAt } = await json<Instance>(ask(at('a')));
+  assert.deepEqual([status, ttl, registeredAt], ['up', undefined, undefined]);
+});
