@@ -1225,7 +1225,7 @@ components:
       {
         name: ttl,
         in: query,
-        description: "Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease, if the caller may read the key. Replacing or deleting the single key through this API revokes it, unless other keys are attached.",
+        description: "Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease, if the caller may read the key. Replacing or deleting the single key through this API revokes it, unless other keys are attached. In front of etcd the lease is left to expire.",
         schema: { $ref: "#/components/schemas/SecondsText" },
       }
     prev: { name: prev, in: query, description: Return the previous entries., schema: { type: boolean } }

@@ -1083,7 +1083,7 @@ export interface components {
         since: components["schemas"]["Cursor"];
         /** @description Attach the key to this lease. The id 0 is refused. */
         lease: components["schemas"]["LeaseId"];
-        /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease, if the caller may read the key. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
+        /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease, if the caller may read the key. Replacing or deleting the single key through this API revokes it, unless other keys are attached. In front of etcd the lease is left to expire. */
         ttl: components["schemas"]["SecondsText"];
         /** @description Return the previous entries. */
         prev: boolean;
@@ -1249,7 +1249,7 @@ export interface operations {
                 keyB64?: components["parameters"]["keyB64"];
                 /** @description Attach the key to this lease. The id 0 is refused. */
                 lease?: components["parameters"]["lease"];
-                /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease, if the caller may read the key. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
+                /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease, if the caller may read the key. Replacing or deleting the single key through this API revokes it, unless other keys are attached. In front of etcd the lease is left to expire. */
                 ttl?: components["parameters"]["ttl"];
                 /** @description Return the previous entries. */
                 prev?: components["parameters"]["prev"];
@@ -1433,7 +1433,7 @@ export interface operations {
             query?: {
                 /** @description Attach the key to this lease. The id 0 is refused. */
                 lease?: components["parameters"]["lease"];
-                /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease, if the caller may read the key. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
+                /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease, if the caller may read the key. Replacing or deleting the single key through this API revokes it, unless other keys are attached. In front of etcd the lease is left to expire. */
                 ttl?: components["parameters"]["ttl"];
                 /** @description Return the previous entries. */
                 prev?: components["parameters"]["prev"];
@@ -1549,7 +1549,7 @@ export interface operations {
                 keyB64?: components["parameters"]["keyB64"];
                 /** @description Attach the key to this lease. The id 0 is refused. */
                 lease?: components["parameters"]["lease"];
-                /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease, if the caller may read the key. Replacing or deleting the single key through this API revokes it, unless other keys are attached. */
+                /** @description Give the key its own lease with this TTL, in whole seconds: `15`, `15s`, `2m`. An unconditional write with the same TTL renews that lease, if the caller may read the key. Replacing or deleting the single key through this API revokes it, unless other keys are attached. In front of etcd the lease is left to expire. */
                 ttl?: components["parameters"]["ttl"];
                 /** @description Return the previous entries. */
                 prev?: components["parameters"]["prev"];
