@@ -5,9 +5,8 @@ import { connect } from 'node:http2';
 import { createConnection } from 'node:net';
 import { test } from 'node:test';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { deferred, ManualClock } from '@muster/base';
+import { collectGarbage } from '../../../test/support/garbage.ts';
 import { ClientPort, Places } from '../../port/src/index.ts';
 import { testGateway } from '../test/gateway-harness.ts';
 
@@ -22,8 +21,6 @@ class OverloadedClock extends ManualClock {
 }
 
 test('a request that is abandoned while it waits for its turn is not kept until then', async (t) => {
-  setFlagsFromString('--expose-gc');
-  const collectGarbage = runInNewContext('gc') as () => void;
   const { gateway } = testGateway({ clock: new OverloadedClock() });
   const requests: WeakRef<IncomingMessage>[] = [];
   const [arrived, closed] = [deferred<void>(), deferred<void>()];
@@ -60,8 +57,6 @@ test('a request that is abandoned while it waits for its turn is not kept until 
 
 for (const path of ['/v3/nothing', '/v3/watch', '/nothing']) {
   test(`a client that is refused at ${path} and leaves in the middle of its body is not kept`, async (t) => {
-    setFlagsFromString('--expose-gc');
-    const collectGarbage = runInNewContext('gc') as () => void;
     const { gateway } = testGateway();
     const requests: WeakRef<IncomingMessage>[] = [];
     const closed = deferred<void>();

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { KvError } from '@muster/contract';
 import type { GrpcMethod } from '@muster/etcd';
 import type { Alarm, AlarmRequest, RangeRequest, WithHeader } from '@muster/kv';
+import { collectGarbage } from '../../../../test/support/garbage.ts';
 import { RealClock } from '../../../../test/support/real-clock.ts';
 import { startServer, testGateway } from '../../test/gateway-harness.ts';
 import { StoreApi } from '../../test/store-api.ts';
@@ -213,8 +212,6 @@ test("/metrics under etcd's names", async () => {
 });
 
 test('nothing measures on for a server that is gone', async () => {
-  setFlagsFromString('--expose-gc');
-  const collectGarbage = runInNewContext('gc') as () => void;
   const gone = new WeakRef(createMetrics());
   // It is kept for the turn in which it was made.
   await new Promise((resolve) => setImmediate(resolve));

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { Writable } from 'node:stream';
 import { test } from 'node:test';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { ManualClock } from '@muster/base';
+import { collectGarbage } from '../../../../test/support/garbage.ts';
 import { httpChunks } from './framing.ts';
 import { Outbox, Outboxes } from './outbox.ts';
 
@@ -204,8 +203,6 @@ test('a flush that took long is followed by a pause, a short one by none', () =>
 });
 
 test('the pieces of a stream that ended during its first pause are not kept', async () => {
-  setFlagsFromString('--expose-gc');
-  const gc = runInNewContext('gc') as () => void;
   const clock = new ManualClock();
   const shared = new Outboxes(clock, httpChunks);
   const respond = (): WeakRef<Buffer>[] => {
@@ -219,7 +216,7 @@ test('the pieces of a stream that ended during its first pause are not kept', as
   const pieces = respond();
   clock.advance(1000);
   await new Promise((resolve) => setImmediate(resolve));
-  gc();
+  collectGarbage();
   assert.deepEqual(
     pieces.map((piece) => piece.deref()?.toString()),
     [undefined, undefined],

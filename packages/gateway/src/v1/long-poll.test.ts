@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { ByteBudget, deferred, ManualClock, utf8 } from '@muster/base';
+import { collectGarbage } from '../../../../test/support/garbage.ts';
 import { startServer } from '../../test/gateway-harness.ts';
 import { json, testV1 } from '../../test/v1-harness.ts';
 
@@ -112,8 +111,7 @@ test('a held read does not keep the value that it has seen', async (t) => {
   void ask('/v1/kv/k?wait=30s');
   await settle(clock);
   assert.equal(v1.stats().streams, 1);
-  setFlagsFromString('--expose-gc');
-  runInNewContext('gc')();
+  collectGarbage();
   assert.deepEqual(
     read.map((each) => each.deref()),
     [undefined],

@@ -1,23 +1,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { utf8 } from '@muster/base';
+import { collectGarbage } from '../../../../test/support/garbage.ts';
 import { testV1 } from '../../test/v1-harness.ts';
 import { DEFAULT_LIMITS } from '../limits.ts';
 import { scan } from './scan.ts';
 
 test('a scan that waits for its client does not keep the slice that it has given out', async () => {
-  setFlagsFromString('--expose-gc');
-  const collect = runInNewContext('gc') as () => void;
   const { api } = testV1();
   for (const key of ['a', 'b']) await api.put({ key: utf8(key), value: utf8('v') });
   const span = { key: utf8('a'), rangeEnd: utf8('c') };
   const slices = scan(api, { span }, { ...DEFAULT_LIMITS, sliceItemsFirst: 1 }, {});
   const first = await slices.next().then(({ value }) => new WeakRef(value?.kvs as object));
   await nextTurn();
-  collect();
+  collectGarbage();
   assert.equal(first.deref(), undefined);
   assert.equal((await slices.next()).value?.kvs.length, 1);
 });

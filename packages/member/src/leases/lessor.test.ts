@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { expectMarks, IntegerMap, ManualClock } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Command } from '@muster/kv';
 import { collectionWorkOf } from '../../../../test/support/collection-work.ts';
+import { collectGarbage } from '../../../../test/support/garbage.ts';
 import { standIn } from '../../test/stand-in.ts';
 import { DEFAULT_LIMITS } from '../limits.ts';
 import { Lessor } from './lessor.ts';
@@ -231,8 +230,6 @@ describe('lessor', () => {
 describe('the memory of the lessor', () => {
   const YEAR = 365 * 86_400;
   const keptBytes = (flood: () => void): number => {
-    setFlagsFromString('--expose-gc');
-    const collectGarbage = runInNewContext('gc') as () => void;
     collectGarbage();
     const before = process.memoryUsage().heapUsed;
     flood();

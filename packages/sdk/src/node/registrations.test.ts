@@ -4,8 +4,7 @@ import { Agent, createServer, get, type IncomingMessage, type Server, type Serve
 import type { AddressInfo } from 'node:net';
 import os from 'node:os';
 import { after, before, test } from 'node:test';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
+import { collectGarbage } from '../../../../test/support/garbage.ts';
 import { serveV1, type TestServer } from '../../../gateway/test/v1-harness.ts';
 import { RestCaller } from '../core/caller.ts';
 import { type Client, connect, MusterError, type ServiceView, textCodec } from './index.ts';
@@ -238,8 +237,6 @@ test('a drain does not give up on the callers of a member that is silent for a w
 });
 
 test('a server that is registered again and again keeps no earlier registration', async () => {
-  setFlagsFromString('--expose-gc');
-  const collectGarbage = runInNewContext('gc') as () => void;
   const server = createServer(hello).listen(0, '127.0.0.1').unref();
   let stops = 0;
   const other = await muster.services.register({
