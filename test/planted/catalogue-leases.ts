@@ -94,8 +94,8 @@ export const LEASES: readonly Planted[] = [
     edits: [
       {
         file: LESSOR,
-        find: '        if (!this.#isCurrent(deadline)) continue;\n',
-        replace: '        if (!this.#isCurrent(deadline) || deadline.checkpointed) continue;\n',
+        find: '      deadline.checkpointed = true;\n      this.#file(deadline);\n',
+        replace: '      deadline.checkpointed = true;\n',
       },
     ],
     oracle: ['lease'],

@@ -221,7 +221,6 @@ export class Lessor {
     const last = slotOf(now);
     for (; this.#slot <= last; this.#slot++) {
       for (const deadline of this.#slots.take(this.#slot)) {
-        if (!this.#isCurrent(deadline)) continue;
         if (isExpired(deadline, now)) this.#expiries.add(deadline);
         else if (deadline.expiresMs <= now || deadline.checkpointDueMs > now) early.push(deadline);
         else if (deadline.renewing === 0 && due.length < most) due.push(deadline);
@@ -246,10 +245,6 @@ export class Lessor {
     if (committed >= this.#awaited.index || memoryLog.lastIndex < this.#awaited.index)
       this.#awaited = { index: memoryLog.lastIndex, sinceMs: now };
     return writeFailure !== undefined || now - this.#awaited.sinceMs >= STUCK_MS;
-  }
-
-  #isCurrent(deadline: Deadline): boolean {
-    return !deadline.revoking && this.#deadlines.get(deadline.id) === deadline;
   }
 
   #expire(deadline: Deadline, done: (again: boolean) => void): void {
@@ -333,7 +328,7 @@ export class Lessor {
 
   #noExpiries(): Expiries<Deadline> {
     return new Expiries(this.#member, {
-      isDue: (deadline) => this.#isCurrent(deadline),
+      isDue: (deadline) => !deadline.revoking && this.#deadlines.get(deadline.id) === deadline,
       revoke: (deadline, done) => this.#expire(deadline, done),
     });
   }
