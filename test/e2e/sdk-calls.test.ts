@@ -306,9 +306,12 @@ describe('calls by name', () => {
     const server = createTlsServer({ ...pairOf('vault.internal'), ca, requestCert: true }, echo('vault'));
     const url = `https://127.0.0.1:${await listen(server as unknown as Server)}`;
     await muster.services.register({ name: 'vault', url, shutdown: false });
-    const outcome = async (options: ConnectOptions) => {
+    await instance('detour', 'a', (_req, res) =>
+      res.writeHead(307, { location: 'https://vault.muster/' }).end(),
+    );
+    const outcome = async (options: ConnectOptions, from = 'https://vault.muster/') => {
       await using client = connect({ endpoints: cluster.endpoints, ...options });
-      return await client.fetch('https://vault.muster/').then(
+      return await client.fetch(from).then(
         ({ status }) => String(status),
         (error) => error.cause.code,
       );
@@ -316,6 +319,7 @@ describe('calls by name', () => {
     const tls = { ca, ...pairOf('caller') };
     const servername = 'vault.internal';
     assert.equal(await outcome({ instanceTls: { ...tls, servername } }), '200');
+    assert.equal(await outcome({ instanceTls: { ...tls, servername } }, 'http://detour.muster/'), '200');
     assert.equal(
       await outcome({ instanceTls: ({ service }) => ({ ...tls, servername: `${service}.internal` }) }),
       '200',
