@@ -1,4 +1,4 @@
-/** Lowers the limits on what clients hold open if the JavaScript heap is too small for them. */
+/** Lowers the limits on what clients hold open or store if the JavaScript heap is too small for them. */
 import { getHeapStatistics } from 'node:v8';
 
 const MIB = 2 ** 20;
@@ -20,7 +20,7 @@ export function heapMib(
 
 /** Lowers a limit in proportion below half of a full heap. This suits things that take under 1 GB together. */
 export function fitHeap(usual: number, mib = heapMib()): number {
-  return Math.ceil(usual * Math.min(1, (2 * mib) / FULL_HEAP_MIB));
+  return fitHeapEvenly(usual, 2 * mib);
 }
 
 /** Lowers a limit in proportion to the heap. This suits stored things, which stay when their client has gone. */

@@ -3,7 +3,7 @@ import { DEFAULT_LIMITS } from '@muster/member';
 import { fitHeap, fitHeapEvenly, fitHeapSteeply, heapMib } from '@muster/port/heap';
 import { GRPC_LIMITS } from '@muster/wire/server';
 
-/** How many things of each kind clients may hold open with a heap of `mib`. These limits have no flags. */
+/** How many things of each kind clients may hold with a heap of `mib` MiB. These limits have no flags. */
 export const countsFor = (mib: number) => ({
   grpcCalls: fitHeapSteeply(GRPC_LIMITS.calls, mib),
   watches: fitHeapSteeply(DEFAULT_WATCH_LIMITS.watchers, mib),

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { hex, idText, Prng } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Logger } from '@muster/daemon/logger';
+import type { StraysFile } from '@muster/disk';
 import { memberIdOf } from '@muster/disk/member-ids';
 import { CorruptionMonitor, localApi, Member, type MemberLog, type MemberOptions } from '@muster/member';
 import { bindRefusal, tcpAddress } from '@muster/port';
@@ -46,11 +47,7 @@ export async function openMember(startup: Startup, data: MemberData, gateway: Ga
   return { member, transport, api, corruption };
 }
 
-function saveStrays(
-  file: MemberData['parts']['strays'],
-  ids: readonly bigint[],
-  logger: Startup['logger'],
-): void {
+function saveStrays(file: StraysFile, ids: readonly bigint[], logger: Logger): void {
   file.save(ids).catch(({ message }: Error) => {
     const text =
       'the file STRAYS cannot be written: stop the member that has --force-new-cluster before this one restarts';

@@ -153,7 +153,7 @@ test('a list in DER is read whatever its length is', () => {
   const root = new CertificateAuthority();
   const crl = root.revoke();
   const der = derOf(readFileSync(crl));
-  // Loading checks no signature, so the list can grow there. It is the last element, and both lengths end in one byte.
+  // Loading checks no signature, so one of any length can replace it. It follows the identifier of ECDSA with SHA-256.
   const grown = (bytes: number) => {
     const signed = der.subarray(der[1] === 0x81 ? 3 : 4, der.lastIndexOf('2a8648ce3d040302', -1, 'hex') + 8);
     const body = Buffer.concat([signed, Buffer.of(3, 64 + bytes), Buffer.alloc(64 + bytes)]);
