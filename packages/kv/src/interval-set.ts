@@ -1,6 +1,8 @@
 /** Sorts after the binary string of every key. */
 export const AFTER_ALL_KEYS = '\u0100';
 
+type Interval = readonly [start: string, end: string];
+
 /** A set of strings, stored as sorted, disjoint, half-open intervals. */
 export class IntervalSet {
   readonly #starts: string[] = [];
@@ -10,7 +12,7 @@ export class IntervalSet {
     return this.#starts.length === 0;
   }
 
-  get intervals(): readonly (readonly [start: string, end: string])[] {
+  get intervals(): readonly Interval[] {
     return this.#starts.map((start, i) => [start, this.#ends[i] as string]);
   }
 
@@ -40,15 +42,18 @@ export class IntervalSet {
   }
 
   /** Returns the parts of an interval that are not covered, in order. */
-  gaps(start: string, end: string): readonly (readonly [start: string, end: string])[] {
-    const gaps: [string, string][] = [];
-    let from = start;
-    for (let at = firstAtLeast(this.#ends, `${start}\0`); from < end; at++) {
-      const next = this.#starts[at] ?? end;
-      if (next > from) gaps.push([from, next < end ? next : end]);
-      from = this.#ends[at] ?? end;
-    }
+  gaps(start: string, end: string): readonly Interval[] {
+    const gaps: Interval[] = [];
+    for (let gap = this.firstGap(start, end); gap; gap = this.firstGap(gap[1], end)) gaps.push(gap);
     return gaps;
+  }
+
+  /** Returns the first part of an interval that is not covered, if there is one. */
+  firstGap(start: string, end: string): Interval | undefined {
+    const from = this.nextGap(start);
+    if (from >= end) return undefined;
+    const next = this.#starts[firstAtLeast(this.#starts, from)] ?? end;
+    return [from, next < end ? next : end];
   }
 
   /** Whether every key of a non-empty interval is covered. */

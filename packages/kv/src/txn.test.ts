@@ -430,20 +430,68 @@ test('the trial counts the values that puts return or copy', () => {
   assert.ok(!needsTrial(puts({})));
 });
 
+/** Applies a transaction, and counts the iterators that it opens and the records that they return. */
+function scansOf(h: Harness, request: Partial<TxnRequest>): { opened: number; visited: number } {
+  const iterate = h.engine.iterate.bind(h.engine);
+  const scans = { opened: 0, visited: 0 };
+  h.engine.iterate = function* (table, bounds) {
+    scans.opened++;
+    for (const entry of iterate(table, bounds)) {
+      scans.visited++;
+      yield entry;
+    }
+  };
+  h.txn(request);
+  h.engine.iterate = iterate;
+  return scans;
+}
+
+const numbered = (i: number) => `k/${String(i).padStart(4, '0')}`;
+
+test('the compares of a transaction pass the same deleted keys once, however their ranges overlap', () => {
+  const h = new Harness();
+  for (let i = 0; i < 2000; i++) h.put(numbered(i));
+  h.delete('k/', 'k0');
+  h.put(numbered(1000));
+  const within = (from: string, to: string) => compare(from, 'version', 'less', 2, to);
+  const shapes: Record<string, (i: number) => Compare> = {
+    equal: () => within('k/', 'k0'),
+    growing: (i) => within(numbered(999 - 10 * i), numbered(1001 + 10 * i)),
+    shrinking: (i) => within(numbered(i), '\0'),
+    failing: (i) => compare(numbered(i), 'version', 'equal', 0, 'k0'),
+  };
+  for (const [shape, make] of Object.entries(shapes)) {
+    const success = [op.put('a'), ...times(100, (i) => op.txn({ compare: [make(i)] }))];
+    const { visited } = scansOf(h, { success });
+    assert.ok(visited <= 2000 + 100, `${shape}: ${visited} records`);
+  }
+  const narrow = times(50, (i) => within(numbered(20 * i), numbered(20 * i + 19)));
+  const wide = times(50, () => within('k/', numbered(1000)));
+  const { opened } = scansOf(h, { compare: [...narrow, ...wide], success: [op.put('a')] });
+  assert.ok(opened < 200, `the gaps between narrow ranges took ${opened} iterators`);
+});
+
+test('a compare sees every live key between the deleted ones that earlier compares have passed', () => {
+  const h = new Harness();
+  const live = [0, 1, 40, 41, 43, 100, 199];
+  for (let i = 0; i < 200; i++) h.put(numbered(i));
+  for (let i = 0; i < 200; i++) if (!live.includes(i)) h.delete(numbered(i));
+  const edges = [70, 2, 41, 99, 100, 101, 44, 0, 42, 199, 40, 200, 1, 43];
+  const ranges = edges.flatMap((from) => edges.map((to) => [from, to] as const));
+  const isEmpty = ([from, to]: readonly [number, number]) =>
+    op.txn({ compare: [compare(numbered(from), 'version', 'equal', 0, numbered(to))] });
+  const { responses } = h.txn({ success: [...ranges.map(isEmpty), op.put('a')] });
+  assert.deepEqual(
+    responses.flatMap((response) => (response.type === 'txn' ? [response.txn.succeeded] : [])),
+    ranges.map(([from, to]) => !live.some((i) => from <= i && i < to)),
+  );
+});
+
 test('a range that a transaction deletes over and over is looked through once', () => {
   const scanned = (count: number) => {
     const h = new Harness();
     for (let i = 0; i < 1000; i++) h.put(`k/${i}`);
-    const success = times(count, () => op.delete('k/', 'k0'));
-    const iterate = h.engine.iterate.bind(h.engine);
-    let visited = 0;
-    h.engine.iterate = function* (table, bounds) {
-      for (const entry of iterate(table, bounds)) {
-        visited++;
-        yield entry;
-      }
-    };
-    h.txn({ success });
+    const { visited } = scansOf(h, { success: times(count, () => op.delete('k/', 'k0')) });
     return { visited, deleted: 1000 - h.list('k/', { end: 'k0' }).length };
   };
   const once = scanned(1);

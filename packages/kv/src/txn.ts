@@ -6,6 +6,7 @@ import { AFTER_ALL_KEYS, IntervalSet } from './interval-set.ts';
 import { checkKept, keptBy } from './kept-values.ts';
 import { type KeyRange, keyRange } from './key-range.ts';
 import { type LateRead, leaveRead } from './late-reads.ts';
+import { LiveScan } from './live-scan.ts';
 import { type MvccStore, type RevisionWriter, SHORT_VALUE_READS_MAX } from './mvcc-store.ts';
 import { eachHead } from './range.ts';
 import { decodeHead, isDeletion, type KeyHead } from './records.ts';
@@ -51,7 +52,7 @@ type PlannedOp =
 export function* planTxn(store: MvccStore, request: TxnRequest, putTotalMax?: number): Steps<PlannedTxn> {
   // An entry without `putTotalMax` may also be applied by an older member, which does not limit the bytes.
   const bytes = putTotalMax === undefined ? Number.NEGATIVE_INFINITY : 0;
-  const looked = { keys: 0, bytes, keptBytes: 0 };
+  const looked = { keys: 0, bytes, keptBytes: 0, scan: new LiveScan(store) };
   const planned = yield* planWithin(store, request, new IntervalSet(), looked);
   // Ranges are checked after all puts, as in etcd, so that clients get the same error when several apply.
   checkRanges(store, planned);
@@ -61,6 +62,9 @@ export function* planTxn(store: MvccStore, request: TxnRequest, putTotalMax?: nu
 
 /** The keys that all compares have visited so far, and the stored bytes that compares and puts have read. */
 export type Looked = { keys: number; bytes: number };
+
+/** What the planning of one transaction keeps across its nested ones. */
+type Planning = Looked & { keptBytes: number; readonly scan: LiveScan };
 
 /** Counts one compared key. Throws `TOO_MANY_OPS` beyond the limit. */
 export function look(looked: Looked): void {
@@ -82,7 +86,7 @@ function* planWithin(
   store: MvccStore,
   request: TxnRequest,
   deleted: IntervalSet,
-  looked: Looked & { keptBytes: number },
+  looked: Planning,
 ): Steps<PlannedTxn> {
   let succeeded = true;
   for (const compare of request.compare) {
@@ -152,21 +156,19 @@ export function* limitTxn(store: MvccStore, { ops }: PlannedTxn, limit: DeleteLi
 // --- compares ---
 
 /** etcd's compare: true when every key of the range satisfies it; an empty range is compared as a missing key. */
-function* holds(store: MvccStore, compare: Compare, looked: Looked): Steps<boolean> {
+function* holds(store: MvccStore, compare: Compare, looked: Planning): Steps<boolean> {
   if (store.meter.spend()) yield;
   const range = keyRange(compare.key, compare.rangeEnd);
   if (range.kind === 'single') return holdsFor(store, compare, store.liveHead(compare.key), looked);
   let found = false;
   let holdsForAll = true;
   if (range.kind === 'interval') {
-    yield* eachHead(store, range, (key, record) => {
-      const head = decodeHead(record);
-      if (head.deleted) return 1;
+    yield* looked.scan.each(range, (key, head) => {
       look(looked);
       addBytes(looked, key.length);
       found = true;
       holdsForAll = holdsFor(store, compare, head, looked);
-      return holdsForAll ? 1 : undefined;
+      return holdsForAll;
     });
   }
   return found ? holdsForAll : holdsFor(store, compare, undefined, looked);
