@@ -69,6 +69,18 @@ describe('which web pages may call', () => {
       ['any address', { host: '192.168.1.7:2379' }, undefined],
       ['a name that a member advertises', { host: 'M1.example:2379' }, undefined],
       [
+        'a page at 127.0.0.1, mapped to IPv6',
+        { host: 'localhost', origin: 'http://[::ffff:7f00:1]' },
+        undefined,
+      ],
+      ...['::ffff:7f1:1', '::ffff:7f:1', '::ffff:7f00:1:1', '::ffff:7f00'].map(
+        (address): Case => [
+          `a page at ${address}`,
+          { host: 'localhost', origin: `http://[${address}]` },
+          403,
+        ],
+      ),
+      [
         'a page that had its name point here',
         { host: 'evil.example:2379', origin: 'http://evil.example:2379' },
         421,

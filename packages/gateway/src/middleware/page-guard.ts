@@ -263,6 +263,6 @@ function nameOf(host: string): string {
 
 /** Subdomains of `localhost` are loopback names too (RFC 6761). `name` must be in lower case. */
 function isLoopback(name: string): boolean {
-  if (isIP(name) !== 0) return /^(::ffff:)?127\.|^::1$|^::ffff:7f/.test(name);
+  if (isIP(name) !== 0) return /^(::ffff:)?127\.|^::1$|^::ffff:7f[\da-f]{2}:[\da-f]+$/.test(name);
   return name === 'localhost' || name.endsWith('.localhost');
 }
