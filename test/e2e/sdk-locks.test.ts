@@ -47,6 +47,16 @@ function suite(kind: ClusterKind): void {
     await (await waiting).release();
   });
 
+  test('a leader of etcd whose key moved to another lease still excludes the SDK', async () => {
+    await using campaigned = await other.leases.grant('60s');
+    await using resumed = await other.leases.grant('60s');
+    const key = `moved/${campaigned.id.replace(/^0+/, '')}`;
+    // Proclaim writes the key like this after `ResumeElection` with a new session, or without a lease in its request.
+    for (const lease of [campaigned, resumed]) await other.kv.put(key, 'the leader', { lease: lease.id });
+    await assert.rejects(muster.lock('moved', { wait: 0 }), { code: 'LOCKED' });
+    assert.equal((await muster.holderOf('moved'))?.value, 'the leader');
+  });
+
   test('a holder hears that somebody took the lock from it', async () => {
     const [byKey, byLease] = await Promise.all([
       muster.lock('taken/1'),
@@ -117,8 +127,10 @@ function suite(kind: ClusterKind): void {
   });
 
   test('one instance of a service leads the others under the name by which Go finds them', async () => {
-    const at = { id: 'q1', url: 'http://10.0.0.7:9000', shutdown: false } as const;
+    const at = { id: 'c0ffee', url: 'http://10.0.0.7:9000', shutdown: false } as const;
     const registration = await muster.services.register({ name: 'quotes', ...at, etcdNaming: true });
+    await registration.update({ url: 'http://10.0.0.7:9001' });
+    assert.equal((await other.kv.get('quotes/c0ffee'))?.version, 2);
     assert.equal(await other.holderOf('quotes'), null);
     const fence = await muster.leader('quotes', ({ fence }) => fence);
     assert.ok(Number(fence) > 0);

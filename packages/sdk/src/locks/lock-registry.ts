@@ -203,15 +203,20 @@ const leaseInKey = (leaseId: string) => leaseId.replace(/^0+/, '');
 const namesLease = (text: string, leaseId: string) =>
   text === leaseInKey(leaseId) || text === BigInt.asIntN(64, BigInt(`0x${leaseId}`)).toString(16);
 
+/** etcd's Proclaim can move a leader's key to another lease than the one that the key names. */
+const mayHaveMoved = (text: string, { version, value }: Entry<RawValue>) =>
+  version > 1 && /^-?[1-9a-f][\da-f]{0,15}$/.test(text) && !textOf(value).startsWith('{"Op":0,"Addr":');
+
 /**
  * Tells queue entries from other keys under the same prefix, such as nested locks or instances registered with
  * `etcdNaming`.
  */
 const standsIn =
   (prefix: string) =>
-  ({ key, leaseId }: Entry<RawValue>): boolean => {
-    const last = key.slice(prefix.length);
-    return prefix.endsWith(PLACES) ? !last.includes('/') : !!leaseId && namesLease(last, leaseId);
+  (entry: Entry<RawValue>): boolean => {
+    const last = entry.key.slice(prefix.length);
+    if (prefix.endsWith(PLACES)) return !last.includes('/');
+    return !!entry.leaseId && (namesLease(last, entry.leaseId) || mayHaveMoved(last, entry));
   };
 
 const PLACES = '/places/';
