@@ -128,3 +128,22 @@ test('of a torn write that replaces entries no beginning commits those that it r
   }
   assert.deepEqual([...outcomes], ['1 of term 1', '3 of term 2']);
 });
+
+test('a log whose newest segment is missing is refused, wherever a crash interrupted its making', async (t) => {
+  expectMarks(t, 'disk: newest-segment-missing');
+  const fs = new MemoryFs();
+  const { wal } = await open(fs);
+  for (const i of [1, 2]) await append(wal, { hardState: state(1, 0), entries: [entry(i, 1, 3000)] });
+  const crashes: MemoryFs[] = [];
+  fs.onOperation = fs.onWrite = () => void crashes.push(fs.copy());
+  await append(wal, { entries: [entry(3, 1, 3000)] });
+  await close(wal);
+  assert.ok(crashes.length > 3);
+  for (const crashed of crashes) {
+    const { wal, contents } = await open(crashed);
+    await append(wal, { entries: [entry(contents.entries.length + 1, 1, 3000)] });
+    await close(wal);
+    crashed.files.delete(names(crashed).at(-1) as string);
+    await assert.rejects(open(crashed), refused(/segment 2 is missing.*remove this member/s));
+  }
+});

@@ -14,6 +14,7 @@ import {
   type SegmentHeader,
   SPARE_SUFFIX,
   type Spare,
+  sealSegment,
   segmentName,
 } from './segment.ts';
 import { type OpenSegment, WalWriter } from './writer.ts';
@@ -79,6 +80,12 @@ async function goOn(fs: Fs, directory: string, tail: WalTail): Promise<Start> {
   await called((done) => file.sync(done));
   await removeLeftovers(fs, directory, tail);
   await called((done) => fs.syncDirectory(directory, done));
+  // It may also have been killed before it sealed the segment before.
+  const former = tail.segments.at(-2);
+  if (former) {
+    const unsealed = await called<FsFile>((done) => fs.open(`${directory}/${former.name}`, 'update', done));
+    await called((done) => sealSegment(unsealed, done));
+  }
   const { header, offset, crc } = tail;
   return { current: { file, header, offset, crc }, segments: tail.segments };
 }

@@ -25,6 +25,7 @@ import {
 import {
   decodeSegmentHeader,
   headerCrc,
+  isSealed,
   parseSegmentName,
   readSegmentFile,
   SEGMENT_HEADER_BYTES,
@@ -211,6 +212,11 @@ function readSegment(
       bytes.length,
       `the file has ${bytes.length} bytes, it was made with ${header.capacity}`,
     );
+  }
+  if (last && isSealed(bytes)) {
+    mark('disk: newest-segment-missing');
+    const missing = `the log went on after this file, but segment ${header.sequence + 1} is missing`;
+    throw new WalDamaged(`${path}: ${missing}. Put that file back if it was moved. ${REPLACE}`);
   }
   if (!before) state.begin(header);
   else if (before.crc !== header.previousCrc) {

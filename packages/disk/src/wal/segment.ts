@@ -5,7 +5,7 @@
  */
 import { crc32c, mark } from '@muster/base';
 import type { HardState } from '@muster/raft';
-import { called, type Done, type DoneWith, type Fs, type FsFile } from '../fs.ts';
+import { called, type Done, type DoneWith, type Fs, type FsFile, isFull } from '../fs.ts';
 import {
   decodeHardState,
   decodePosition,
@@ -20,6 +20,9 @@ const MAGIC = Buffer.from('MUSTRWAL', 'latin1');
 const WAL_VERSION = 1;
 export const SEGMENT_HEADER_BYTES = 128;
 const HEADER_CRC_AT = SEGMENT_HEADER_BYTES - 4;
+/** The seal is written later than the header, whose checksum therefore takes its bytes for zeros. */
+const SEAL_AT = 104;
+const SEAL = Buffer.from('CONTINUE', 'latin1');
 /** A spare is filled in writes of this size unless it is behind, so that the log's own writes do not wait for long ones. */
 const ZERO_CHUNK_BYTES = 256 * 1024;
 const FLAG_START_OVER = 1;
@@ -83,7 +86,8 @@ export function headerCrc(encoded: Buffer): number {
 export function decodeSegmentHeader(b: Buffer): SegmentHeader | string {
   if (b.length < SEGMENT_HEADER_BYTES) return `the file ends within its header (${b.length} bytes)`;
   if (b.compare(MAGIC, 0, 8, 0, 8) !== 0) return 'this is not a log segment: its magic number is wrong';
-  const crc = crc32c(b, 0, 0, HEADER_CRC_AT);
+  const unsealed = Buffer.from(b.subarray(0, HEADER_CRC_AT)).fill(0, SEAL_AT, SEAL_AT + SEAL.length);
+  const crc = crc32c(unsealed);
   if (crc !== headerCrc(b)) {
     return `the header's checksum is ${headerCrc(b).toString(16)}, but its bytes give ${crc.toString(16)}`;
   }
@@ -100,6 +104,19 @@ export function decodeSegmentHeader(b: Buffer): SegmentHeader | string {
     hardState: flags & FLAG_HARD_STATE ? decodeHardState(b, 80) : undefined,
     startOver: (flags & FLAG_START_OVER) !== 0,
   };
+}
+
+/**
+ * Records in a segment that it has a successor, so that the loss of the newest file is noticed, and closes it. Call it
+ * once the successor's name is durable. A full disk is no failure, because the log is valid without the seal.
+ */
+export function sealSegment(file: FsFile, done: Done): void {
+  file.write(SEAL, SEAL_AT, (error) => file.close(() => done(isFull(error) ? undefined : error)));
+}
+
+/** A part of the seal counts, since a crash can tear it. */
+export function isSealed(segment: Buffer): boolean {
+  return segment.subarray(SEAL_AT, SEAL_AT + SEAL.length).some((byte) => byte !== 0);
 }
 
 /** A file filled with zeros that waits to become a segment. */

@@ -20,6 +20,7 @@ import {
   type SegmentHeader,
   SPARE_SUFFIX,
   type Spare,
+  sealSegment,
   segmentName,
 } from './segment.ts';
 
@@ -369,11 +370,11 @@ export class WalWriter implements Wal {
       commissionSpare(this.#fs, spare, encoded, directory, name, (error) => {
         if (error) return done(error);
         this.#spare = undefined;
-        this.#current.file.close(() => {});
+        const former = this.#current.file;
         this.#current = { file: spare.file, header, offset: SEGMENT_HEADER_BYTES, crc: headerCrc(encoded) };
         this.#touchedEnd = 0;
         this.#segments.push({ name, sequence, base: header.base });
-        done();
+        sealSegment(former, done);
       });
     });
   }
