@@ -1,5 +1,5 @@
 /** Replication: what a leader sends and how a follower takes it (Raft section 5.3). */
-import { mark } from '@muster/base';
+import { assert, mark } from '@muster/base';
 import { entryBytes, type Message } from './messages.ts';
 import type { Progress } from './progress.ts';
 import type { RaftState } from './state.ts';
@@ -69,6 +69,7 @@ export function acceptAppend(s: RaftState, m: Append): void {
     rejectAppend(s, { ...m, prevIndex: 0, prevTerm: 0 });
     return;
   }
+  if (m.prevIndex <= log.committed) checkCommitted(s, m);
   if (m.prevIndex < log.committed) {
     mark('raft: append-below-the-commit-index');
     acknowledge(s, m, log.committed);
@@ -83,6 +84,22 @@ export function acceptAppend(s: RaftState, m: Append): void {
   const last = m.prevIndex + m.entries.length;
   log.commitTo(Math.min(m.commit, last));
   acknowledge(s, m, last);
+}
+
+/**
+ * A leader has every committed entry (Raft section 5.4), unless a disk has lost acknowledged writes. A follower that
+ * went on after that would serve another history than its peers. Logs that agree on one entry agree on all before it.
+ */
+function checkCommitted({ log }: RaftState, m: Append): void {
+  const index = Math.min(log.committed, m.prevIndex + m.entries.length);
+  const theirs = index > m.prevIndex ? m.entries[index - m.prevIndex - 1]?.term : m.prevTerm;
+  const own = log.term(index) ?? theirs;
+  assert(
+    own === theirs,
+    () =>
+      `entry ${index} is committed here with term ${own}, but the leader's has term ${theirs}: the other members ` +
+      'have lost acknowledged writes. Keep this data directory, which has them, and replace this member',
+  );
 }
 
 /** The response only confirms the sender's leadership, so it need not wait for the disk. */

@@ -115,3 +115,14 @@ test('a joint configuration that cannot be left during a transfer is left after 
   }
   assert.deepEqual([leader.confState.voters, leader.confState.votersOutgoing], [[1n, 2n], []]);
 });
+
+test('a follower stops if its leader lacks a committed entry, instead of serving another history', () => {
+  const follower = () => new Lone({ terms: [1, 1, 1], hardState: { term: 1, vote: 0n, commit: 3 } });
+  const lost = /entry 2 is committed here with term 1, but the leader's has term 2/;
+  const append = { type: 'append', term: 2, prevIndex: 1, prevTerm: 1 } as const;
+  assert.throws(() => follower().step({ ...append, entries: [entry(2, 2)] }), lost);
+  assert.throws(() => follower().step({ ...append, prevIndex: 2, prevTerm: 2 }), lost);
+  assert.throws(() => follower().step({ ...append, prevIndex: 3, prevTerm: 2 }), /entry 3 is committed/);
+  const late = follower().step({ ...append, entries: [entry(2, 1), entry(3, 1), entry(4, 2)] });
+  assert.equal(late.drain('appendResponse')[0]?.index, 3);
+});
