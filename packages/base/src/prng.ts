@@ -3,6 +3,7 @@ export type Chance = { /** In [0, 1). */ float(): number };
 
 /**
  * Seeded pseudo-random numbers (sfc32): the only randomness below the adapters. Equal seeds give equal sequences.
+ * A few outputs reveal all later ones, so servers use a subclass that draws from the system.
  */
 export class Prng {
   #a: number;
@@ -17,10 +18,15 @@ export class Prng {
     this.#a = h;
     this.#b = Math.imul(h, 0x9e3779b1) >>> 0;
     this.#c = 0x2545f491 ^ h;
-    for (let i = 0; i < 12; i++) this.uint32();
+    for (let i = 0; i < 12; i++) this.#next();
   }
 
+  /** All other methods draw from this one, so a subclass can replace the source. */
   uint32(): number {
+    return this.#next();
+  }
+
+  #next(): number {
     const sum = (((this.#a + this.#b) >>> 0) + this.#counter) >>> 0;
     this.#counter = (this.#counter + 1) >>> 0;
     this.#a = this.#b ^ (this.#b >>> 9);

@@ -1,6 +1,5 @@
 /** Builds the HTTP API on an `EtcdApi`, which is a local member's or a remote cluster's. */
-import { randomBytes } from 'node:crypto';
-import { ByteBudget, hex, Prng, Refusals } from '@muster/base';
+import { ByteBudget, Refusals } from '@muster/base';
 import {
   createGateway,
   createV1,
@@ -15,6 +14,7 @@ import { NodeClock } from '@muster/port/clock';
 import type { ClientPolicy } from './flags.ts';
 import type { Logger } from './logger.ts';
 import { failingReadiness } from './readiness-gate.ts';
+import { SecurePrng } from './secure-prng.ts';
 
 /** What all parts of one server share. */
 export type Runtime = Readonly<ReturnType<typeof createRuntime>>;
@@ -29,7 +29,7 @@ export function createRuntime(policy: ClientPolicy, log: Logger, metrics: Metric
     'Bytes of partial requests and unread responses.',
     () => budget.used,
   );
-  return { policy, log, metrics, clock, refusals, budget, prng: new Prng(hex(randomBytes(16))) };
+  return { policy, log, metrics, clock, refusals, budget, prng: new SecurePrng() };
 }
 
 type FrontendOptions = Omit<GatewayOptions & V1Deps, keyof Runtime | 'pages' | 'rate' | 'v1'> & {

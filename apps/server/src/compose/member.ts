@@ -1,5 +1,4 @@
-import { randomBytes } from 'node:crypto';
-import { hex, idText, Prng } from '@muster/base';
+import { idText } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Logger } from '@muster/daemon/logger';
 import type { StraysFile } from '@muster/disk';
@@ -56,7 +55,7 @@ function saveStrays(file: StraysFile, ids: readonly bigint[], logger: Logger): v
 }
 
 function createMember(
-  { config, logger, runtime: { clock, metrics }, onFatal, onRemoved }: Startup,
+  { config, logger, runtime: { clock, metrics, prng }, onFatal, onRemoved }: Startup,
   { identity, start, parts }: MemberData,
   transport: TcpPeerTransport,
   gateway: GatewayHooks,
@@ -99,7 +98,7 @@ function createMember(
       logCatchUpEntries: config.snapshotCatchUpEntries,
     },
     clock,
-    prng: new Prng(hex(randomBytes(16))),
+    prng,
     engine: parts.engine,
     wal: parts.wal,
     walContents: parts.walContents,
