@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import { type Answer, FakeTransport, settle } from '../../test/fake-transport.ts';
 import { type CallOptions, type CallResult, RestCaller } from './caller.ts';
-import { Endpoints } from './endpoints.ts';
+import { Endpoints, MovingEndpoints } from './endpoints.ts';
 import { MusterError } from './errors.ts';
 import type { Repeat } from './retry.ts';
 import { TransportError } from './transport.ts';
@@ -215,7 +215,7 @@ test('a call goes on where the registry has moved to', async () => {
   const prng = new Prng(3);
   const transport = new FakeTransport();
   let urls = ['a:1', 'b:1'];
-  const endpoints = new Endpoints(urls, clock, prng, () => urls);
+  const endpoints = new MovingEndpoints(urls, clock, prng, () => urls);
   const caller = new RestCaller({ endpoints, transport, clock, prng, headers: {} });
   const answerTo = async (repeat: Repeat) => {
     const answer = caller.call({ method: 'GET', path: '/v1/x', repeat });

@@ -3,7 +3,7 @@ import { RestCaller } from './caller.ts';
 import { type ClusterView, LiveClusterView } from './cluster-view.ts';
 import { Connection } from './connection.ts';
 import { diagnose, type Explain, PASS_UPGRADES } from './diagnosis.ts';
-import { Endpoints, listOf } from './endpoints.ts';
+import { Endpoints, listOf, MovingEndpoints } from './endpoints.ts';
 import { closedError } from './errors.ts';
 import { SocketsOrStreams } from './event-streams.ts';
 import { createKv, type Kv } from './kv.ts';
@@ -158,7 +158,8 @@ function createChannels(options: ConnectOptions, platform: Platform) {
   const { endpoints: named } = options;
   const found = () => listOf(named ?? platform.defaultEndpoints());
   const urls = platform.shuffle?.([...found()]) ?? found();
-  const endpoints = new Endpoints(urls, clock, prng, named === undefined ? found : undefined);
+  const endpoints =
+    named === undefined ? new MovingEndpoints(urls, clock, prng, found) : new Endpoints(urls, clock, prng);
   const callerOptions = { endpoints, transport, clock, prng, headers };
   const loginCaller = new RestCaller(callerOptions);
   const login = options.auth && new Login(options.auth, loginCaller);

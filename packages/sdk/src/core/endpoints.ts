@@ -11,65 +11,84 @@ type Endpoint = { readonly url: string; failures: number; coolUntilMs: number };
 export class Endpoints {
   readonly #clock: Clock;
   readonly #prng: Chance;
-  readonly #lookAgain: (() => readonly string[]) | undefined;
-  #endpoints: readonly Endpoint[];
-  #preferred: Endpoint;
-  /** Whether an endpoint has failed and none has responded since. */
-  #isLost = false;
+  protected list: readonly Endpoint[];
+  /** The preferred endpoint, which is the last one that worked. */
+  protected last: Endpoint;
 
-  /** The first of `urls` is preferred until it fails. After a failure, `lookAgain` supplies the current URLs. */
-  constructor(urls: readonly string[], clock: Clock, prng: Chance, lookAgain?: () => readonly string[]) {
-    this.#endpoints = endpointsAt(urls);
+  /** The first of `urls` is preferred until it fails. */
+  constructor(urls: readonly string[], clock: Clock, prng: Chance) {
+    this.list = endpointsAt(urls);
     this.#clock = clock;
     this.#prng = prng;
-    this.#lookAgain = lookAgain;
-    this.#preferred = this.#endpoints[0] as Endpoint;
+    this.last = this.list[0] as Endpoint;
   }
 
   get urls(): readonly string[] {
-    return this.#endpoints.map((e) => e.url);
+    return this.list.map((e) => e.url);
   }
 
   /** Returns the endpoint to use next, avoiding those in `tried` if possible. */
-  pick(tried: ReadonlySet<string> = new Set()): string {
-    if (this.#isLost && this.#lookAgain) this.#moveTo(endpointsAt(this.#lookAgain()));
-    const fresh = this.#endpoints.filter((e) => !tried.has(e.url));
-    const pool = fresh.length > 0 ? fresh : this.#endpoints;
+  pick(tried?: ReadonlySet<string>): string {
+    const fresh = this.list.filter((e) => !tried?.has(e.url));
+    const pool = fresh.length > 0 ? fresh : this.list;
     const firstMs = Math.min(...pool.map((e) => e.coolUntilMs));
     const best = pool.filter((e) => e.coolUntilMs === firstMs);
     return (
-      best.includes(this.#preferred)
-        ? this.#preferred
-        : (best[Math.floor(this.#prng.float() * best.length)] as Endpoint)
+      best.includes(this.last) ? this.last : (best[Math.floor(this.#prng.float() * best.length)] as Endpoint)
     ).url;
   }
 
   succeeded(url: string): void {
-    this.#isLost = false;
-    const endpoint = this.#find(url);
+    const endpoint = this.find(url);
     if (!endpoint) return;
     endpoint.failures = 0;
     endpoint.coolUntilMs = 0;
-    this.#preferred = endpoint;
+    this.last = endpoint;
   }
 
   failed(url: string): void {
-    this.#isLost = true;
-    const endpoint = this.#find(url);
+    const endpoint = this.find(url);
     if (!endpoint) return;
     const delay = backoffDelayMs(ENDPOINT_COOLDOWN, endpoint.failures++, this.#prng);
     endpoint.coolUntilMs = this.#clock.nowMs() + delay;
   }
 
-  /** Replaces the list. Endpoints that remain in it keep their cooldowns. */
-  #moveTo(endpoints: readonly Endpoint[]): void {
-    if (endpoints.length === this.#endpoints.length && endpoints.every(({ url }) => this.#find(url))) return;
-    this.#endpoints = endpoints.map((one) => this.#find(one.url) ?? one);
-    this.#preferred = this.#endpoints[0] as Endpoint;
+  protected find(url: string): Endpoint | undefined {
+    return this.list.find((e) => e.url === url);
+  }
+}
+
+/** Endpoints whose URLs are looked up again after a failure. This is a subclass so that pages need not ship it. */
+export class MovingEndpoints extends Endpoints {
+  readonly #lookAgain: () => readonly string[];
+  /** Whether an endpoint has failed and none has responded since. */
+  #isLost = false;
+
+  constructor(urls: readonly string[], clock: Clock, prng: Chance, lookAgain: () => readonly string[]) {
+    super(urls, clock, prng);
+    this.#lookAgain = lookAgain;
   }
 
-  #find(url: string): Endpoint | undefined {
-    return this.#endpoints.find((e) => e.url === url);
+  override pick(tried?: ReadonlySet<string>): string {
+    if (this.#isLost) this.#moveTo(endpointsAt(this.#lookAgain()));
+    return super.pick(tried);
+  }
+
+  override succeeded(url: string): void {
+    this.#isLost = false;
+    super.succeeded(url);
+  }
+
+  override failed(url: string): void {
+    this.#isLost = true;
+    super.failed(url);
+  }
+
+  /** Replaces the list. Endpoints that remain in it keep their cooldowns. */
+  #moveTo(endpoints: readonly Endpoint[]): void {
+    if (endpoints.length === this.list.length && endpoints.every(({ url }) => this.find(url))) return;
+    this.list = endpoints.map((one) => this.find(one.url) ?? one);
+    this.last = this.list[0] as Endpoint;
   }
 }
 
@@ -89,7 +108,7 @@ function endpointUrl(text: string): string {
   const full = trimmed.includes('://') ? trimmed : `http://${trimmed}`;
   // Early releases of Node 20 lack `URL.parse`.
   const url = URL.canParse(full) ? new URL(full) : undefined;
-  if (!url || (url.protocol !== 'http:' && url.protocol !== 'https:')) {
+  if (!url || !/^https?:$/.test(url.protocol)) {
     throw new MusterError(
       'BAD_REQUEST',
       `endpoints: expected http://host:port or host:port, got ${text || 'none'}`,
