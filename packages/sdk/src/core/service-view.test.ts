@@ -47,9 +47,10 @@ function setup(login?: Tokens) {
       snapshot(ids);
     },
     snapshot,
-    event(...events: ((rev: number) => ServiceEvent)[]) {
+    event(...events: ((rev: number) => ServiceEvent | ServiceEvent[])[]) {
       rev++;
-      transport.socket.say({ t: 'ev', id: id(), rev, events: events.map((make) => make(rev)) });
+      transport.socket.say({ t: 'ev', id: id(), rev, events: events.flatMap((make) => make(rev)) });
+      clock.advance(0);
     },
     get ids() {
       return view.instances.map((each) => (each.suspect ? `${each.id}?` : each.id));
@@ -326,3 +327,27 @@ test('those to call are up, and all are there to be seen', () => {
     ['a draining', 'b up'],
   );
 });
+
+for (const [what, serviceOf, together] of [
+  ['many services at once', (i: number) => `s${i}`, true],
+  ['one large service at once', () => 'orders', true],
+  ['one large service, an instance at a time', () => 'orders', false],
+] as const) {
+  test(`the expiry of ${what} costs a view about as much as their arrival`, () => {
+    const { view, begin, event } = setup();
+    begin([]);
+    const all = Array.from({ length: together && serviceOf(0) === 'orders' ? 100_000 : 10_000 }, (_, i) => ({
+      ...instance(`${i}`, 1),
+      service: serviceOf(i),
+    }));
+    const cost = (events: ServiceEvent[]) => {
+      const before = process.cpuUsage();
+      for (const batch of together ? [events] : events.map((one) => [one])) event(() => batch);
+      return process.cpuUsage(before).user;
+    };
+    const arrival = cost(all.map((instance) => ({ type: 'put', instance })));
+    const expiry = cost(all.map(({ service, id }) => ({ type: 'delete', service, id, modRevision: 1e6 })));
+    assert.equal(view.all.length, serviceOf(0) === 'orders' ? all.length : 0);
+    assert.ok(expiry < 5 * arrival + 100_000, `${expiry} µs against ${arrival} µs`);
+  });
+}

@@ -82,11 +82,14 @@ type ServiceViewOptions = {
 type Draft = {
   readonly added: Instance[];
   readonly changed: { before: Instance; after: Instance }[];
-  readonly removed: { instance: Instance; reason: RemovalReason }[];
+  removed: { instance: Instance; reason: RemovalReason }[];
   readonly revision: number;
 };
 
 type Suspect = { readonly instance: Instance; readonly goneAtMs: number };
+
+/** Counts a service's live and recently expired instances. `pending` holds the expired ones that are not suspects yet. */
+type Counters = { live: number; lost: number; readonly pending: Set<Suspect> };
 
 /** Resolves when the first snapshot is complete. */
 export async function discover(
@@ -117,8 +120,9 @@ export class LiveServiceView implements ServiceView {
   readonly #clock: Clock;
   readonly #live = new Map<string, Instance>();
   readonly #suspects = new Map<string, Suspect>();
-  /** The instances that expired within the mass-loss window, whether or not they became suspects. */
-  #expired = new Map<string, Suspect>();
+  /** The instances that expired within the mass-loss window, whether or not they became suspects, oldest first. */
+  readonly #expired = new Map<string, Suspect>();
+  readonly #counters = new Map<string, Counters>();
   readonly #changes = new Listeners<Diff>();
   readonly #staleness = new Listeners<Stale>();
   readonly #ready: Deferred<void> = deferred();
@@ -137,7 +141,7 @@ export class LiveServiceView implements ServiceView {
     this.#anyStatus = filter.status !== undefined;
     this.#stale = { since: new Date(this.#clock.wallMs()), cause: 'not loaded yet' };
     this.#ready.promise.catch(() => {});
-    const ns = options.namespace === undefined ? {} : { ns: options.namespace };
+    const ns = options.namespace !== undefined && { ns: options.namespace };
     this.#subscription = new Subscription(
       {
         ...options,
@@ -241,15 +245,34 @@ export class LiveServiceView implements ServiceView {
     const identity = instanceIdentity(instance);
     const before = this.#take(identity);
     this.#live.set(identity, instance);
+    this.#count(instance, 1, 0);
     return before;
   }
 
   /** Forgets an instance, and returns it if it was live or a suspect. */
   #take(identity: string): Instance | undefined {
     const instance = this.#live.get(identity) ?? this.#suspects.get(identity)?.instance;
-    for (const map of [this.#live, this.#suspects, this.#expired]) map.delete(identity);
-    this.#changed();
+    if (this.#live.delete(identity)) this.#count(instance as Instance, -1, 0);
+    this.#suspects.delete(identity);
+    this.#forgetExpiry(identity);
+    this.#all = this.#toCall = undefined;
     return instance;
+  }
+
+  #forgetExpiry(identity: string): void {
+    const expiry = this.#expired.get(identity);
+    if (expiry) this.#count(expiry.instance, 0, -1).pending.delete(expiry);
+    this.#expired.delete(identity);
+  }
+
+  /** Adds to the counters of the instance's service, and returns them. */
+  #count({ service }: Instance, live: number, lost: number): Counters {
+    const counters = this.#counters.get(service) ?? { live: 0, lost: 0, pending: new Set() };
+    counters.live += live;
+    counters.lost += lost;
+    if (counters.live + counters.lost > 0) this.#counters.set(service, counters);
+    else this.#counters.delete(service);
+    return counters;
   }
 
   #remove(identity: string, filtered: boolean): { instance: Instance; reason: RemovalReason } | undefined {
@@ -258,35 +281,36 @@ export class LiveServiceView implements ServiceView {
     if (!instance) return undefined;
     if (filtered) return { instance, reason: 'filtered' };
     const meant = instance.status === 'draining' || instance.status === 'down';
-    if (!meant) this.#expired.set(identity, { instance, goneAtMs: this.#clock.nowMs() });
-    return { instance, reason: meant ? 'deregistered' : 'expired' };
+    if (meant) return { instance, reason: 'deregistered' };
+    const expiry = { instance, goneAtMs: this.#clock.nowMs() };
+    this.#expired.set(identity, expiry);
+    this.#count(instance, 0, 1).pending.add(expiry);
+    return { instance, reason: 'expired' };
   }
 
   /**
    * Guards against mass loss. If at least three instances and more than half of a service expire within the window,
    * they stay for a while as suspects. Those already reported as removed are added again.
    */
-  #guard({ added, changed, removed }: Draft): void {
-    const now = this.#clock.nowMs();
-    this.#expired = new Map([...this.#expired].filter(([, s]) => now - s.goneAtMs < MASS_LOSS_WINDOW_MS));
-    if (!removed.some(({ reason }) => reason === 'expired')) return;
-    for (const service of new Set([...this.#expired.values()].map((s) => s.instance.service))) {
-      const lost = [...this.#expired.values()].filter((s) => s.instance.service === service);
-      const live = [...this.#live.values()].filter((i) => i.service === service).length;
-      if (lost.length < MASS_LOSS_MIN || lost.length <= (lost.length + live) * MASS_LOSS_PART) continue;
-      for (const { instance, goneAtMs } of lost) {
-        const identity = instanceIdentity(instance);
-        if (this.#suspects.has(identity)) continue;
-        const suspect: Instance = { ...instance, suspect: true };
-        this.#suspects.set(identity, { instance: suspect, goneAtMs });
-        const at = removed.findIndex((gone) => gone.instance === instance);
-        if (at < 0) added.push(suspect);
-        else {
-          removed.splice(at, 1);
-          changed.push({ before: instance, after: suspect });
-        }
-      }
+  #guard(diff: Draft): void {
+    for (const [identity, { goneAtMs }] of this.#expired) {
+      if (this.#clock.nowMs() - goneAtMs < MASS_LOSS_WINDOW_MS) break;
+      this.#forgetExpiry(identity);
     }
+    const removed = new Map(diff.removed.map((gone) => [gone.instance, gone]));
+    for (const gone of diff.removed) {
+      const { live, lost, pending } = this.#count(gone.instance, 0, 0);
+      if (gone.reason !== 'expired' || lost < MASS_LOSS_MIN || lost <= (lost + live) * MASS_LOSS_PART)
+        continue;
+      for (const { instance, goneAtMs } of pending) {
+        const suspect: Instance = { ...instance, suspect: true };
+        this.#suspects.set(instanceIdentity(instance), { instance: suspect, goneAtMs });
+        if (removed.delete(instance)) diff.changed.push({ before: instance, after: suspect });
+        else diff.added.push(suspect);
+      }
+      pending.clear();
+    }
+    diff.removed = [...removed.values()];
     if (!this.#timer) this.#dropSuspects();
   }
 
@@ -296,7 +320,7 @@ export class LiveServiceView implements ServiceView {
     const removed: { instance: Instance; reason: RemovalReason }[] = [];
     for (const [identity, { instance, goneAtMs }] of this.#suspects) {
       if (now - goneAtMs < SUSPECT_MAX_MS) continue;
-      this.#suspects.delete(identity);
+      this.#take(identity);
       removed.push({ instance, reason: 'expired' });
     }
     this.#emit({ added: [], changed: [], removed, revision: this.#revision });
@@ -305,13 +329,7 @@ export class LiveServiceView implements ServiceView {
   }
 
   #emit(diff: Diff): void {
-    if (diff.added.length + diff.changed.length + diff.removed.length === 0) return;
-    this.#changed();
-    this.#changes.emit(diff);
-  }
-
-  #changed(): void {
-    this.#all = this.#toCall = undefined;
+    if (diff.added.length + diff.changed.length + diff.removed.length > 0) this.#changes.emit(diff);
   }
 
   #onStatus(status: SessionStatus, cause: string | undefined): void {
