@@ -53,6 +53,8 @@ export type SessionBatch<I> = {
   readonly synced: boolean;
   /** How much of the flow-control window the batch occupies until it is consumed. */
   readonly credit: number;
+  /** All identities that exist, if this is a repair that may have missed deletions. */
+  readonly keys?: readonly string[];
 };
 
 export type SessionOutput<I> =
@@ -140,6 +142,7 @@ type WatchSessionOptions<I, E> = {
  * - After a repair, applying all outputs gives exactly the server's state.
  *
  * A session that starts without a snapshot does not know the earlier keys, so a repair cannot report their deletion.
+ * It names the remaining keys instead.
  */
 export class WatchSession<I, E> {
   readonly #options: WatchSessionOptions<I, E>;
@@ -205,8 +208,7 @@ export class WatchSession<I, E> {
       t: 'sub',
       id,
       sel: this.#options.selection,
-      ...(this.#received && { from: cursorOf(this.#received) }),
-      ...(!this.#received && this.#options.snapshot && { snapshot: true }),
+      ...(this.received ? { from: this.received } : this.#options.snapshot && { snapshot: true }),
       credit: this.#window(),
     };
   }
@@ -267,7 +269,7 @@ export class WatchSession<I, E> {
   bookmark(rev: number): SessionOutput<I>[] {
     const phase = this.#phase;
     if (phase.kind !== 'live' || phase.behind !== undefined || this.#parts) return [];
-    if (this.#received && this.#received.epoch === phase.epoch && rev <= this.#received.rev) return [];
+    if (this.#received?.epoch === phase.epoch && rev <= this.#received.rev) return [];
     this.#received = { epoch: phase.epoch, rev };
     return [{ type: 'bookmark', at: this.#received }, ...this.#caughtUp(phase, rev)];
   }
@@ -329,13 +331,17 @@ export class WatchSession<I, E> {
     }
     if (this.#overflows()) return this.#tooSlow();
     const changes = this.#diff(phase.items, sameStore);
+    const keys = received && !this.#complete && [...phase.items].map(([identity]) => identity);
     const at = { epoch: phase.epoch, rev };
     this.#received = at;
     this.#foreign = false;
     this.#complete = true;
     this.#everSynced = true;
     this.#phase = { kind: 'live', id: phase.id, epoch: phase.epoch, missedTo: 0 };
-    return [{ type: 'batch', batch: { at, changes, synced: true, credit: 1 } }, ...STATUS];
+    return [
+      { type: 'batch', batch: { at, changes, synced: true, credit: 1, ...(keys && { keys }) } },
+      ...STATUS,
+    ];
   }
 
   /** Replaces the known items with `items`, and returns the minimal list of changes. */
@@ -373,16 +379,12 @@ export class WatchSession<I, E> {
     if (whole === undefined) return violation(phase, `a part of ${rev}`);
     if (whole === 'more') return [];
     const received = this.#received;
-    const again = received !== undefined && received.epoch === phase.epoch && rev <= received.rev;
+    const again = received?.epoch === phase.epoch && rev <= received.rev;
     // A duplicate becomes an empty batch, so that it is still acknowledged.
     if (again) return [{ type: 'batch', batch: { at: received, changes: [], synced: false, credit: 0 } }];
     if (this.#overflows()) return this.#tooSlow();
     const at = { epoch: phase.epoch, rev };
-    const changes: SessionChange<I>[] = [];
-    for (const event of whole) {
-      const change = this.#apply(this.#options.shape.event(event), rev);
-      if (change) changes.push(change);
-    }
+    const changes = whole.flatMap((event) => this.#apply(this.#options.shape.event(event), rev) ?? []);
     this.#received = at;
     return [
       { type: 'batch', batch: { at, changes, synced: false, credit: 1 } },

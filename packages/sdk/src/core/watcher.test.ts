@@ -55,3 +55,23 @@ test('a value that is not text ends a watch of its prefix, unless the watch has 
   await assert.rejects(first({}), { code: 'BAD_RESPONSE', message: /k1 is not UTF-8 text/ });
   assert.deepEqual(await first({ codec: rawCodec }), Uint8Array.of(255));
 });
+
+for (const reason of ['compacted', 'epoch'] as const) {
+  test(`a watch without a snapshot names the keys that are left after a gap: ${reason}`, async () => {
+    const { watch, socket, id } = watching();
+    const item = (key: string) => ({ key, value: '', createRevision: 2, modRevision: 2, version: 1 });
+    const repair = (rev: number, keys: string[]) => {
+      socket.say({ t: 'gap', id, reason, from: 'e1.4', to: rev });
+      socket.say({ t: 'snap', id, rev, items: keys.map(item), more: false });
+    };
+    repair(9, ['k2', 'k3']);
+    repair(12, ['k3']);
+    const seen: unknown[] = [];
+    for await (const change of watch) {
+      if (change.type === 'delete') seen.push(change.key);
+      if (change.type === 'synced' && seen.push(change.keys) === 4) break;
+    }
+    // The first repair tells the watch all keys, so the second can report a deletion.
+    assert.deepEqual(seen, [undefined, ['k2', 'k3'], 'k2', undefined]);
+  });
+}

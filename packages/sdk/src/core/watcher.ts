@@ -18,9 +18,9 @@ export type WatchSelector =
   | { readonly start: string; readonly end?: string };
 
 export type WatchOptions<T> = {
-  /** Resumes after this cursor. */
+  /** Resumes after this cursor. If you keep a copy of the keys, heed `keys` of the `synced` change. */
   readonly from?: Cursor;
-  /** Whether to deliver the existing keys first. The default is true, but false with `from` or `repair: false`. */
+  /** Whether to deliver the existing keys first. The default is true, but false with `repair: false`. `from` overrides it. */
   readonly snapshot?: boolean;
   /** Includes the previous entry in each change, which keeps the whole selection in memory. Default: false. */
   readonly previous?: boolean;
@@ -53,7 +53,15 @@ export type Change<T> =
       readonly cause: 'live' | 'repair';
     }
   /** The watch is in sync with the store. This follows a snapshot or repair, or starts a watch that has no snapshot. */
-  | { readonly type: 'synced'; readonly cursor: Cursor };
+  | {
+      readonly type: 'synced';
+      readonly cursor: Cursor;
+      /**
+       * All selected keys that exist now. A watch that began with `from` or without a snapshot does not know the older
+       * keys, so its first repair cannot report their deletion and sets this instead. Drop every key that is not in it.
+       */
+      readonly keys?: readonly string[];
+    };
 
 /** One complete revision, snapshot or repair. `cursor` may be ahead of `revision` if the selection has not changed since. */
 export type ChangeBatch<T> = {
@@ -122,23 +130,22 @@ export class KvWatch<T> implements Watch<T> {
     this.#ready.promise.catch(() => {});
     if (options.signal?.aborted) throw abortedError(options.signal);
     options.signal?.addEventListener('abort', this.#onAbort, { once: true });
-    const snapshot = options.snapshot ?? (from === undefined && options.repair !== false);
-    if (snapshot && options.repair === false) {
+    const { repair = true, previous = false, snapshot = !from && repair } = options;
+    if (snapshot && !repair) {
       throw new MusterError('BAD_REQUEST', 'watch: snapshot requires repair');
     }
     const kv: KvSelection = {
       ...(typeof selector === 'string' ? { prefix: selector } : selector),
-      ...(options.previous && { prevKv: true }),
+      ...(previous && { prevKv: true }),
     };
     this.#subscription = new Subscription(
       {
-        ...options,
         ...parts,
         selection: { kv },
         shape: KV_SHAPE,
         snapshot,
-        repair: options.repair ?? true,
-        keepItems: options.previous ?? false,
+        repair,
+        keepItems: previous,
         from,
       },
       {
@@ -229,7 +236,8 @@ export class KvWatch<T> implements Watch<T> {
   #decode(batch: WaitingBatch): ChangeBatch<T> {
     const cursor = cursorOf(batch.at);
     const changes: Change<T>[] = batch.changes.map((change) => this.#change(change, batch.at.epoch));
-    if (batch.synced) changes.push({ type: 'synced', cursor });
+    const keys = batch.keys?.map((identity) => keyOfIdentity(identity).key);
+    if (batch.synced) changes.push({ type: 'synced', cursor, ...(keys && { keys }) });
     return { cursor, revision: batch.revision, changes };
   }
 
