@@ -26,6 +26,10 @@ describe('pages in a browser', { skip: CHROMIUM === undefined }, () => {
     const answer = await fetch(`${member}/v1/kv?prefix=`, { headers: { accept: 'application/json' } });
     return answer.text();
   };
+  const refusals = async (): Promise<number> => {
+    const metrics = await (await fetch(`${member}/metrics`)).text();
+    return Number(/^muster_refused_total\{reason="origin"\} (\d+)/m.exec(metrics)?.[1] ?? 0);
+  };
 
   before(async () => {
     site = createServer((_, res) =>
@@ -123,10 +127,6 @@ describe('pages in a browser', { skip: CHROMIUM === undefined }, () => {
   });
 
   test('a foreign page cannot wait for a change, even where the browser does not name it', async () => {
-    const refusals = async (): Promise<number> => {
-      const metrics = await (await fetch(`${member}/metrics`)).text();
-      return Number(/^muster_refused_total\{reason="origin"\} (\d+)/m.exec(metrics)?.[1] ?? 0);
-    };
     const isRefused = async (url: string, how: 'fetch' | 'iframe' | 'a'): Promise<boolean> => {
       const [page, before] = [await open('evil.example'), await refusals()];
       const followed = how === 'a' && page.waitForResponse((response) => response.url().includes('/v1/'));
@@ -155,6 +155,25 @@ describe('pages in a browser', { skip: CHROMIUM === undefined }, () => {
       ];
       assert.deepEqual(refused, [true, true, true, false], target);
     }
+  });
+
+  test('a foreign page cannot have the browser read ahead for it', async () => {
+    const [page, before] = [await open('evil.example'), await refusals()];
+    await page.evaluate((url) => {
+      const text = JSON.stringify({ prefetch: [{ urls: [url] }] });
+      document.body.append(
+        Object.assign(document.createElement('script'), { type: 'speculationrules', text }),
+      );
+    }, `${member}/v1/kv?prefix=a`);
+    // A page hears nothing of its prefetches.
+    for (
+      const end = performance.now() + 15_000;
+      (await refusals()) === before;
+      await page.waitForTimeout(25)
+    ) {
+      assert.ok(performance.now() < end, 'the prefetch was not refused');
+    }
+    await page.close();
   });
 
   test('a foreign page cannot tell from a download that a key exists', async () => {

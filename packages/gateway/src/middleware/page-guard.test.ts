@@ -161,7 +161,16 @@ describe('which web pages may call', () => {
         { ...embeds, 'sec-fetch-dest': 'iframe', referer: 'http://localhost:3000/' },
         undefined,
       ],
-      ['an address that was typed', { ...embeds, 'sec-fetch-site': 'none' }, undefined],
+      [
+        'an address that was typed',
+        { ...embeds, 'sec-fetch-site': 'none', 'sec-fetch-mode': 'navigate' },
+        undefined,
+      ],
+      ['what the browser fetches by itself', { ...embeds, 'sec-fetch-site': 'none' }, 403],
+      ...['none', 'cross-site'].map((site): Case => {
+        const link = { ...embeds, 'sec-fetch-site': site, 'sec-fetch-mode': 'navigate' };
+        return [`a link that is fetched ahead: ${site}`, { ...link, 'sec-purpose': 'prefetch' }, 403];
+      }),
       ['the own page', { ...embeds, 'sec-fetch-site': 'same-origin' }, undefined],
     ]);
   });

@@ -95,7 +95,7 @@ export class PageGuard {
   mayBeForeign(headers: IncomingHttpHeaders, socket: Socket | undefined): boolean {
     if (this.everyone || headers.origin !== undefined) return false;
     const site = headers['sec-fetch-site'];
-    if (site === undefined ? !isBrowser(headers) : site === 'same-origin' || site === 'none') return false;
+    if (site === undefined ? !isBrowser(headers) : site === 'same-origin' || isTyped(headers)) return false;
     const page = originUrl(headers.referer ?? '');
     return page === undefined || !this.#isOriginKnown(page, headers, socket);
   }
@@ -197,10 +197,19 @@ function originUrl(text: string): URL | undefined {
  */
 function embedderOf(headers: IncomingHttpHeaders): string | undefined {
   const site = headers['sec-fetch-site'];
-  if (site === undefined || site === 'same-origin' || site === 'none') return undefined;
-  const isWithinPage = FRAMES.has(firstValue(headers['sec-fetch-dest']) ?? '');
-  if (headers['sec-fetch-mode'] === 'navigate' && !isWithinPage) return undefined;
+  if (site === undefined || site === 'same-origin' || isLink(headers)) return undefined;
   return headers.referer ?? 'null';
+}
+
+/** Whether a window goes to this address. A page can also have a link fetched ahead, as often as it likes and unseen. */
+function isLink(headers: IncomingHttpHeaders): boolean {
+  const isWithinPage = FRAMES.has(firstValue(headers['sec-fetch-dest']) ?? '');
+  return headers['sec-fetch-mode'] === 'navigate' && !isWithinPage && headers['sec-purpose'] === undefined;
+}
+
+/** Whether a person chose this address. `none` alone does not prove it: browsers also send it for what they fetch for a page. */
+function isTyped(headers: IncomingHttpHeaders): boolean {
+  return headers['sec-fetch-site'] === 'none' && isLink(headers);
 }
 
 /** A page can remove neither header. Programs that borrow a browser's name, such as PowerShell, ask for no language. */
