@@ -1,6 +1,6 @@
 /** The stand-alone gateway as a process: with users, over TLS, without its cluster, and when it is told to stop. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
+import { on, once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
@@ -14,6 +14,7 @@ import { debianProgram } from '../support/debian.ts';
 import { startEtcd } from '../support/etcd.ts';
 import { startEtcdCluster } from '../support/etcd-cluster.ts';
 import { makeGateway } from '../support/gateway.ts';
+import { startMuster } from '../support/muster.ts';
 import { freePorts } from '../support/ports.ts';
 import { GATEWAY } from '../support/programs.ts';
 
@@ -242,4 +243,31 @@ test('a deletion is not skipped if an old etcd is compacted at exactly its revis
   const { cursor: newest } = (await (await fetch(listing)).json()) as { cursor: string };
   await remote.api.put({ key, value: key });
   assert.equal((await fetch(`${listing}&since=${newest}&wait=2s`)).status, 200);
+});
+
+test("one client's watch from a future revision does not hold up the progress of another", {
+  timeout: 30_000,
+}, async (t) => {
+  const cluster = await startMuster(1);
+  const gateway = makeGateway((await freePorts(1))[0] as number, cluster.endpoints);
+  t.after(() => Promise.all([gateway.stop(), cluster.close()]));
+  await gateway.start();
+  const put = () => fetch(`${gateway.url}/v1/kv/a`, { method: 'PUT', body: 'v' });
+  const watch = async (start_revision: number) => {
+    const socket = new WebSocket(`${gateway.url.replace('http', 'ws')}/v3/watch`);
+    t.after(() => socket.terminate());
+    const messages = on(socket, 'message');
+    const next = async () => JSON.parse((await messages.next()).value?.[0]).result;
+    await once(socket, 'open');
+    socket.send(JSON.stringify({ create_request: { key: btoa('a'), start_revision } }));
+    return { socket, next, revision: Number((await next()).header.revision) };
+  };
+  const present = await watch(0);
+  const future = await watch(present.revision + 2);
+  await watch(1e12);
+  present.socket.send('{"progress_request":{}}');
+  assert.equal((await present.next()).watch_id, '-1');
+  await put();
+  await put();
+  assert.equal((await future.next()).events[0].kv.mod_revision, String(present.revision + 2));
 });

@@ -13,6 +13,8 @@ type Place = {
   id: bigint | undefined;
   /** How many requests for progress the stream had sent before the watch's create request. */
   requestsBefore: number;
+  /** The start that was left out of the create request because it might lie in the future, or 0. */
+  withheld: number;
   /** Set while responses to those requests may still arrive: see `#isOvertaken`. */
   doubt: { readonly createdRevision: number; responsesMax: number } | undefined;
 };
@@ -50,6 +52,8 @@ export class SharedWatchStream {
   #progressRequests = 0;
   /** At most this many responses to those are still to come. Servers drop some requests, so it may be fewer. */
   #unanswered = 0;
+  /** The newest revision that the server has reported. */
+  #revision = 0;
   #closed = false;
 
   constructor(
@@ -79,7 +83,7 @@ export class SharedWatchStream {
   }
 
   add(watch: RemoteWatch): void {
-    const place: Place = { watch, id: undefined, requestsBefore: 0, doubt: undefined };
+    const place: Place = { watch, id: undefined, requestsBefore: 0, withheld: 0, doubt: undefined };
     this.#places.set(watch, place);
     this.#waiting.push(place);
     this.#create();
@@ -157,7 +161,11 @@ export class SharedWatchStream {
       this.#creating.push(place);
       place.requestsBefore = this.#progressRequests;
       const overlap = watch.startRevision > 1 && this.overlaps?.() ? 1 : 0;
-      const request = { ...watch.request, startRevision: watch.startRevision - overlap };
+      const start = watch.startRevision - overlap;
+      // A server reports no progress on a stream while one of its watches starts in the future. So such a watch starts
+      // at the present, and drops the early events itself.
+      place.withheld = start > this.#revision ? start : 0;
+      const request = { ...watch.request, startRevision: start - place.withheld };
       this.#write({ type: 'create', watch: request, watchId: 0n, fragment: true });
     }
   }
@@ -172,6 +180,7 @@ export class SharedWatchStream {
 
   #take(answer: WatchMessage): void {
     if (this.#closed) return;
+    this.#revision = Math.max(this.#revision, answer.header.revision ?? 0);
     if (answer.created) return this.#created(answer);
     const { header, events = [] } = answer;
     if (answer.watchId === -1n && !answer.canceled && events.length === 0) return this.#progress(header);
@@ -201,6 +210,12 @@ export class SharedWatchStream {
     this.#hooks.onCreated();
     if (!watch) return this.#cancel(answer.watchId);
     const { revision: createdRevision = 0, epoch } = answer.header;
+    if (place.withheld > 0 && place.withheld <= createdRevision) {
+      // The start lay in the past after all, so the watch needs history.
+      place.watch = undefined;
+      this.#cancel(answer.watchId);
+      return this.add(watch);
+    }
     // A server that reports an epoch is Muster, which keeps the order.
     if (epoch === undefined && watch.startRevision > 0 && watch.startRevision <= createdRevision)
       place.doubt = { createdRevision, responsesMax: this.#unanswered };

@@ -118,7 +118,8 @@ test("one address's overlapping ranges do not end the watch of another", async (
       streams[0]?.emit('data', { header: { ...NO_HEADER, revision: 7 }, watchId: id, ...answer });
   };
   answerAll({ created: true });
-  answerAll({ canceled: true, cancelReason: ERRORS.TOO_MANY_REQUESTS.text });
+  const header = { ...NO_HEADER, revision: 9 };
+  answerAll({ header, canceled: true, cancelReason: ERRORS.TOO_MANY_REQUESTS.text });
   assert.equal(refusals(), 3);
   answerAll({ created: true, canceled: true, cancelReason: ERRORS.TOO_MANY_REQUESTS.text });
   const last = streams[0]?.sent.at(-1);
