@@ -85,8 +85,8 @@ export class Subscription<I, E> implements Subscriber {
   }
 
   subscribe(id: string, epoch: string): SubFrame | undefined {
-    if (this.#session.full) return undefined;
-    const frame = this.#session.subscribe(id, epoch);
+    // A planned move does not detach the session, and `consumed` subscribes only a detached one.
+    const frame = this.#session.full ? void this.#session.detach() : this.#session.subscribe(id, epoch);
     this.#tellStatus();
     return frame;
   }

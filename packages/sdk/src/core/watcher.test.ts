@@ -5,6 +5,7 @@ import { FakeTransport } from '../../test/fake-transport.ts';
 import { type RawValue, rawCodec } from './codec.ts';
 import { Connection } from './connection.ts';
 import { Endpoints } from './endpoints.ts';
+import { WATCH_CREDIT } from './limits.ts';
 import { SILENT_LOGGER } from './status.ts';
 import { KvWatch, type WatchOptions } from './watcher.ts';
 
@@ -12,7 +13,7 @@ function watching(options: WatchOptions<RawValue> = {}) {
   const clock = new ManualClock();
   const prng = new Prng(1);
   const transport = new FakeTransport();
-  const endpoints = new Endpoints(['a:1'], clock, prng);
+  const endpoints = new Endpoints(['a:1', 'b:1'], clock, prng);
   const logger = SILENT_LOGGER;
   const headers = {};
   const connection = new Connection({
@@ -29,7 +30,7 @@ function watching(options: WatchOptions<RawValue> = {}) {
   socket.welcome();
   const id = socket.subs.at(-1)?.id ?? '';
   socket.say({ t: 'subd', id, mode: 'resume', rev: 4 });
-  return { watch, socket, id };
+  return { watch, socket, id, transport, clock };
 }
 
 test('a bookmark that overtakes a waiting change moves the cursor, not the revision of the change', async () => {
@@ -75,3 +76,21 @@ for (const reason of ['compacted', 'epoch'] as const) {
     assert.deepEqual(seen, [undefined, ['k2', 'k3'], 'k2', undefined]);
   });
 }
+
+test('a watch whose buffer is full when its member stops goes on at the next member', async () => {
+  const { watch, socket, id, transport, clock } = watching();
+  const last = 4 + WATCH_CREDIT;
+  for (let rev = 5; rev <= last; rev++) {
+    socket.say({ t: 'ev', id, rev, events: [{ type: 'delete', key: 'k1', modRevision: rev }] });
+  }
+  socket.say({ t: 'goaway', reason: 'shutdown', afterMs: 0 });
+  clock.advance(0);
+  const next = transport.socket;
+  next.welcome();
+  assert.notEqual(next, socket);
+  assert.equal(next.subs.length, 0);
+  const batches = watch.batches();
+  for (let i = 0; i < 3; i++) await batches.next();
+  clock.advance(0);
+  assert.equal(next.subs[0]?.from, `e1.${last}`);
+});
