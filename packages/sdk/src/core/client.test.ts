@@ -37,6 +37,7 @@ function setup(
   const serve = ({ method, url, body }: FakeTransport['requests'][number]): Answer => {
     if (url.endsWith('/login')) return { status: 200, body: { token: 't' } };
     if (method === 'DELETE') return { status: 204 };
+    if (method === 'GET') return { status: 404 };
     const { leaseId } = JSON.parse(String(body));
     return { status: 201, body: { leaseId, modRevision: 2, revision: 2, ttl: 15 } };
   };
@@ -164,7 +165,7 @@ test('a call that waits says for whom and why after three seconds, once a minute
   await client.close();
 });
 
-test('a change of a registration and a view of the cluster say that they wait, too', async () => {
+test('the watch and a change of a registration, and a view of the cluster say that they wait, too', async () => {
   const { client, pass, lines, transport, serve } = setupRefused();
   const refuse = transport.respond;
   transport.respond = serve;
@@ -176,7 +177,7 @@ test('a change of a registration and a view of the cluster say that they wait, t
   await pass(3_100);
   assert.match(
     lines.join(),
-    /update of orders\/o1 \(and 1 more\) has been waiting for 3 s: http:\/\/a:1 refuses/,
+    /the watch of register\("orders"\) \(and 2 more\) has been waiting for 3 s: http:\/\/a:1 refuses/,
   );
   const closed = client.close();
   await pass(5_000);
@@ -221,8 +222,9 @@ test('nothing is said of what is answered in time, given up, or closed', async (
   await assert.rejects(given, { code: 'ABORTED' });
   await pass(10_000);
   transport.respond = serve;
-  await client.services.register({ name: 'orders', url: 'http://a/' });
+  const closing = (await client.services.register({ name: 'orders', url: 'http://a/' })).close();
   await pass(10_000);
+  await closing;
   client.watch('app/').ready.catch(() => {});
   await pass(2_900);
   const closed = client.close();

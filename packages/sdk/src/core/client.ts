@@ -9,6 +9,7 @@ import { SocketsOrStreams } from './event-streams.ts';
 import { createKv, type Kv } from './kv.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import { createLeases, type Leases } from './leases.ts';
+import { SOCKET_SHARE_MAX } from './limits.ts';
 import { type Auth, Login } from './login.ts';
 import { checkEvent, checkOptions } from './options.ts';
 import { createServices, type OwnServices, type Services } from './services.ts';
@@ -91,7 +92,7 @@ export function createClient(options: ConnectOptions, platform: Platform): OwnCl
   const { clock, prng, transport } = platform;
   const logger = options.logger ?? SILENT_LOGGER;
   const { namespace } = options;
-  const { caller, loginCaller, connection, waits } = createChannels(options, platform);
+  const { caller, loginCaller, connection, roomy, waits } = createChannels(options, platform);
   sayLosses(connection, waits);
   const keeper = new LeaseKeeper({ caller, clock, prng, logger });
   const closers = new Set<() => Promise<void>>();
@@ -100,6 +101,7 @@ export function createClient(options: ConnectOptions, platform: Platform): OwnCl
     ...platform,
     caller,
     connection,
+    roomy,
     keeper,
     logger,
     warnings: options.logger,
@@ -174,9 +176,16 @@ function createChannels(options: ConnectOptions, platform: Platform) {
       warnings.warn(sentences.filter(Boolean).join(' '), { endpoint });
     },
   });
-  const connection = new Connection({ ...callerOptions, transport: sockets, logger, clientName, login });
+  const open = () => new Connection({ ...callerOptions, transport: sockets, logger, clientName, login });
+  const connection = open();
+  // A connection has no socket without subscriptions, so the further ones need no closing.
+  const all = [connection];
+  const roomy = (): Connection => {
+    if (all.every(({ size }) => size >= SOCKET_SHARE_MAX)) all.push(open());
+    return all.find(({ size }) => size < SOCKET_SHARE_MAX) as Connection;
+  };
   const waits = createWaits(connection, endpoints, sockets, warnings, platform);
-  return { caller, loginCaller, connection, waits };
+  return { caller, loginCaller, connection, roomy, waits };
 }
 
 function createWaits(

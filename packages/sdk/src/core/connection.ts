@@ -120,6 +120,11 @@ export class Connection {
     }
   }
 
+  /** The number of subscriptions. */
+  get size(): number {
+    return this.#slots.size;
+  }
+
   /** This is `undefined` while the connection is healthy. */
   get trouble(): Trouble | undefined {
     return this.#trouble;

@@ -114,6 +114,8 @@ export const LOCK_RELEASE_MS = 3_000;
 export const LOCK_LOOK_ITEMS = 16;
 /** Locks use at most this many watches per socket. A member allows 256, and the application needs some too. */
 export const LOCK_WATCHES_MAX = 64;
+/** A registration watches its key on another socket if one has this many subscriptions already. */
+export const SOCKET_SHARE_MAX = 64;
 /** At most this many calls of one client can wait for locks. */
 export const LOCK_WAITERS_MAX = 10_000;
 /** The backoff before rejoining a lock's queue after a failure. */

@@ -75,7 +75,16 @@ function setup() {
   let health: Answered | Promise<Answered> = 'passing';
   const reconciler = new Reconciler(
     { name: 'orders', id: 'o1', ttlSeconds: 15, document: { status: 'up' }, health: () => health },
-    { caller, connection, keeper, clock, prng, logger, namespace: undefined, randomId: () => ++ids },
+    {
+      caller,
+      connection,
+      keeper,
+      clock,
+      prng,
+      logger,
+      namespace: undefined,
+      randomId: () => ++ids,
+    },
   );
   const states: string[] = [];
   reconciler.onState(({ state }) => states.push(state));
@@ -105,6 +114,17 @@ function setup() {
     pass,
     setHealth: (next: typeof health) => {
       health = next;
+    },
+    deny: () => {
+      const problem = {
+        type: '',
+        title: 'permission denied',
+        status: 403,
+        code: 'PERMISSION_DENIED',
+        grpcCode: 7,
+        retryable: false,
+      } as const;
+      socket().say({ t: 'end', id: sub(), problem });
     },
     /** Wipes the registry, which restarts at revision 1. */
     wipe: () => {
@@ -356,5 +376,22 @@ test('the owner hears that a full store has removed its instance, even without a
   assert.deepEqual(
     warn.mock.calls.map((call) => call.arguments),
     [['Muster: disarm the alarm']],
+  );
+});
+
+test('a key that is deleted while it may not be watched is restored once it may', async (t) => {
+  const warn = t.mock.method(console, 'warn', () => {});
+  const { registry, pass, watch, deny } = setup();
+  watch();
+  await pass(1000);
+  deny();
+  await pass(300);
+  registry.rev++;
+  watch();
+  await pass(300);
+  assert.equal(registry.puts.length, 2);
+  assert.match(
+    warn.mock.calls.map((call) => call.arguments).join('\n'),
+    /^Muster: orders\/o1 .*permission denied.*read \/muster\/default\/.*$/,
   );
 });

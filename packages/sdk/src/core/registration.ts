@@ -1,4 +1,4 @@
-import { type Chance, type Clock, type Deferred, deferred, type Timer } from '@muster/base';
+import { backoffDelayMs, type Chance, type Clock, type Deferred, deferred, type Timer } from '@muster/base';
 import {
   DEFAULT_NAMESPACE,
   INSTANCE_HEALTHS,
@@ -15,7 +15,13 @@ import { closedError, errorOf, type MusterError } from './errors.ts';
 import { KV_SHAPE } from './kv-shape.ts';
 import type { KeptLease, LeaseKeeper } from './lease-keeper.ts';
 import { LeaseSession } from './lease-session.ts';
-import { DEREGISTER_TIMEOUT_MS, FIRST_HEALTH_MS, LEAVE_WAIT_MS, REGISTER_TIMEOUT_MS } from './limits.ts';
+import {
+  DEREGISTER_TIMEOUT_MS,
+  FIRST_HEALTH_MS,
+  LEAVE_WAIT_MS,
+  REGISTER_BACKOFF,
+  REGISTER_TIMEOUT_MS,
+} from './limits.ts';
 import {
   type InstanceDocument,
   type RegistrationAction,
@@ -66,10 +72,12 @@ export class Reconciler {
   readonly id: string;
   /** The error of the last put, or `undefined` if it succeeded. */
   lastError: MusterError | undefined;
+  /** Resolves when the registry has accepted or denied the watch of the key, or the instance has left. */
+  readonly watched: Deferred<void> = deferred();
   readonly #options: RegistrarOptions;
   readonly #session: RegistrationSession;
   readonly #listeners = new Listeners<RegistrationEvent>();
-  readonly #watch: Subscription<KvItem, KvEvent>;
+  #watch: Subscription<KvItem, KvEvent>;
   readonly #actions: RegistrationAction[] = [];
   readonly #noMorePuts = new AbortController();
   #waiters: Waiter[] = [];
@@ -77,6 +85,8 @@ export class Reconciler {
   #timer: Timer | undefined;
   #healthTimer: Timer | undefined;
   #firstTimer: Timer | undefined;
+  #watchTimer: Timer | undefined;
+  #watchFailures = 0;
   #left: Deferred<void> | undefined;
 
   constructor(desired: Desired, options: RegistrarOptions) {
@@ -125,8 +135,10 @@ export class Reconciler {
   leave(timeoutMs = DEREGISTER_TIMEOUT_MS): Promise<void> {
     if (!this.#left) {
       this.#left = deferred();
-      for (const timer of [this.#healthTimer, this.#firstTimer]) if (timer) this.#options.clock.cancel(timer);
+      for (const timer of [this.#healthTimer, this.#firstTimer, this.#watchTimer])
+        if (timer) this.#options.clock.cancel(timer);
       this.#watch.close();
+      this.watched.resolve();
       this.#handle({ type: 'leave', timeoutMs });
     }
     return this.#left.promise;
@@ -245,14 +257,17 @@ export class Reconciler {
   }
 
   #watchOwnKey(): Subscription<KvItem, KvEvent> {
-    const { connection, clock, namespace = DEFAULT_NAMESPACE } = this.#options;
-    const selection = { kv: { key: servicesPrefix(namespace, this.name) + this.id, keysOnly: true } };
+    const { connection, clock, prng, warnings = CONSOLE, namespace = DEFAULT_NAMESPACE } = this.#options;
+    const key = servicesPrefix(namespace, this.name) + this.id;
+    const selection = { kv: { key, keysOnly: true } };
     return new Subscription(
       { connection, clock, selection, shape: KV_SHAPE, snapshot: true, keepItems: false },
       {
         onBatch: (batch) => {
           const { epoch, rev } = batch.at;
           const change = batch.changes.at(-1);
+          this.#watchFailures = 0;
+          this.watched.resolve();
           this.#handle({ type: 'epoch', epoch });
           if (change?.type === 'put') {
             this.#handle({ type: 'key-written', rev: change.item.modRevision, leaseId: change.item.lease });
@@ -261,10 +276,17 @@ export class Reconciler {
           }
           this.#watch.consumed(batch);
         },
-        // The registration works without the watch, because renewals still reveal a lost lease.
+        // Meanwhile renewals still reveal a lost lease, but not a lost key.
         onFailed: (error) => {
           this.#watch.close();
-          if (!this.#left) this.#warn('cannot watch the key of this registration', error);
+          this.watched.resolve();
+          if (this.#left || error.code === 'CLOSED') return;
+          if (this.#watchFailures === 0 && error.status === 403) {
+            const result = `will not be restored if it is deleted: ${error.message}`;
+            warnings.warn(`Muster: ${this.name}/${this.id} ${result}. Let this user read ${key}`);
+          }
+          const delayMs = backoffDelayMs(REGISTER_BACKOFF, this.#watchFailures++, prng);
+          this.#watchTimer = clock.schedule(delayMs, () => (this.#watch = this.#watchOwnKey()));
         },
       },
     );

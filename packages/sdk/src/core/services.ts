@@ -1,5 +1,6 @@
 import { deferred } from '@muster/base';
 import { type InstancePut, idToHex } from '@muster/contract';
+import type { Connection } from './connection.ts';
 import { type Duration, durationMs } from './duration.ts';
 import { abortedError, MusterError } from './errors.ts';
 import { ttlSeconds } from './leases.ts';
@@ -98,6 +99,8 @@ type ServicesOptions = RegistrarOptions & {
   /** The functions to run when the client closes. */
   readonly closers: Set<() => Promise<void>>;
   readonly waits: Waits;
+  /** Returns a connection that has room for the watch of one more registration. */
+  readonly roomy: () => Connection;
 };
 
 const DESCRIPTION = {
@@ -165,7 +168,7 @@ async function register(
       ...(health && { health }),
       ...(healthEvery && { healthEveryMs: durationMs(healthEvery, 'healthEvery') }),
     },
-    options,
+    { ...options, connection: options.roomy() },
   );
   const registration = new ReconciledRegistration(reconciler, options);
   begun?.(registration);
@@ -177,6 +180,7 @@ async function register(
     const call = `register(${JSON.stringify(name)})`;
     const confirmed = Promise.race([givenUp.promise, reconciler.nextConfirmation()]);
     await options.waits.follow(call, confirmed, () => reconciler.lastError);
+    void options.waits.follow(`the watch of ${call}`, reconciler.watched.promise);
   } catch (error) {
     const closed = registration.close();
     // After an abort, the cleanup runs in the background, because the registry may be unreachable.

@@ -272,3 +272,21 @@ test('a signal that outlives a drain or a leadership keeps nothing of them', asy
   // Node keeps a derived signal for as long as it has a listener, and Node 20 keeps a record of each in any case.
   assert.equal(derive.mock.calls.filter((call) => call.arguments[0].includes(signal)).length, 0);
 });
+
+test('more instances than a socket may watch are all restored, and leave room for views', {
+  timeout: 30_000,
+}, async () => {
+  const url = 'http://127.0.0.1:1';
+  const all = await Promise.all(
+    Array.from({ length: 300 }, () => muster.services.register({ name: 'many', url })),
+  );
+  const restored = all.map(
+    (one) =>
+      new Promise<void>((resolve) => one.on('state', ({ state }) => state === 'registered' && resolve())),
+  );
+  await muster.kv.txn({ then: [{ delete: { prefix: '/muster/default/services/many/' } }] });
+  await Promise.all(restored);
+  await using view = await muster.services.discover('many');
+  assert.equal(view.instances.length, 300);
+  await Promise.all(all.map((one) => one.close()));
+});
