@@ -82,14 +82,16 @@ export type Page<T> = {
 export type Listing<T> = AsyncIterable<Entry<T>> & PromiseLike<Page<T>>;
 
 /** Comparisons, operations and results have the same shapes as in `POST /v1/txn`. */
-export type TxnCompare = { readonly key: string; readonly op?: '=' | '!=' | '<' | '>' } & (
-  | { readonly modRevision: number }
-  | { readonly createRevision: number }
-  | { readonly version: number }
-  | { readonly value: string }
-  | { readonly lease: string }
-  | { readonly exists: boolean }
-);
+export type TxnCompare = ({ readonly key: string } | { readonly prefix: string }) & {
+  readonly op?: '=' | '!=' | '<' | '>';
+} & (
+    | { readonly modRevision: number }
+    | { readonly createRevision: number }
+    | { readonly version: number }
+    | { readonly value: string }
+    | { readonly lease: string }
+    | { readonly exists: boolean }
+  );
 export type TxnOp =
   | {
       readonly put: {
@@ -172,7 +174,13 @@ async function get<T>(caller: RestCaller, key: Key, options: GetOptions<T>): Pro
   checkOptions('kv.get', options, GET_OPTIONS);
   const query = readQuery(keyQuery(key), options);
   const response = await caller.call(
-    { method: 'GET', path: `/v1/kv?${query}`, headers: JSON_HEADERS, repeat: 'safe', accept: [404] },
+    {
+      method: 'GET',
+      path: `/v1/kv?${query}`,
+      headers: JSON_HEADERS,
+      repeat: 'safe',
+      accept: [404],
+    },
     options,
   );
   if (response.status === 404) return null;

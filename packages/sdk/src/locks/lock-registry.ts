@@ -38,7 +38,10 @@ export class LockRegistry {
     this.#watchers = watchers;
   }
 
-  /** Joins the queue. A retry is safe because no other client writes this key. */
+  /**
+   * Joins the queue. A retry is safe because no other client writes this key. A copy that arrives after the contender has
+   * taken a place does nothing, or it would block the queue.
+   */
   async enter(
     contender: Contender,
     options: CallOptions,
@@ -46,7 +49,10 @@ export class LockRegistry {
     const { key, queue } = placeInQueue(contender);
     const { leaseId: lease, value } = contender;
     const { results } = await this.#kv.txn(
-      { then: [{ put: { key, value, lease } }, { get: { key } }, { get: { prefix: queue, limit: 1 } }] },
+      {
+        if: contender.places === undefined ? [] : [{ prefix: placesOf(contender), op: '!=', lease }],
+        then: [{ put: { key, value, lease } }, { get: { key } }, { get: { prefix: queue, limit: 1 } }],
+      },
       { ...options, idempotent: true },
     );
     return {

@@ -124,3 +124,17 @@ test('a lock that an etcd client holds with a negative lease id is taken', async
   assert.equal((await muster.holderOf('job'))?.value, 'other');
   await assert.rejects(muster.lock('job', { wait: '200ms' }), { code: 'LOCKED' });
 });
+
+test("a late copy of a holder's request to queue does not close the semaphore", async (t) => {
+  const registry = await serveV1();
+  t.after(() => registry.stop());
+  await using muster = connect({ endpoints: `127.0.0.1:${registry.port}` });
+  const enter = t.mock.method(LockRegistry.prototype, 'enter');
+  await using _first = await muster.semaphore('s', { places: 2 });
+  const [call] = enter.mock.calls;
+  assert.ok(call);
+  await (call.this as LockRegistry).enter(call.arguments[0], {});
+  await using other = connect({ endpoints: `127.0.0.1:${registry.port}` });
+  await using second = await other.semaphore('s', { places: 2, wait: 0 });
+  assert.equal(second.place, 1);
+});
