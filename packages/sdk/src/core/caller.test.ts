@@ -108,11 +108,14 @@ test("a proxy's 502 or 504 is not a certain failure, because the member may have
 });
 
 test('no refusal of a later attempt is certain while an earlier one may have been applied', async () => {
-  const full: Answer = { status: 507, body: { code: 'NO_SPACE', retryable: false } };
+  const denied: Answer = { status: 403, body: { code: 'PERMISSION_DENIED', retryable: false } };
   for (const earlier of [broken, silence])
-    assert.equal((await call('conditional', [earlier, full])).failed?.ambiguous, true);
-  assert.equal((await call('conditional', [after(4_000, FINE), full], {}, ['proxy:1'])).result?.status, 200);
-  assert.equal((await call('conditional', [refused, full])).failed?.ambiguous, false);
+    assert.equal((await call('conditional', [earlier, denied])).failed?.ambiguous, true);
+  assert.equal(
+    (await call('conditional', [after(4_000, FINE), denied], {}, ['proxy:1'])).result?.status,
+    200,
+  );
+  assert.equal((await call('conditional', [refused, denied])).failed?.ambiguous, false);
 });
 
 test('the deadline bounds all attempts and pauses together', async () => {

@@ -56,8 +56,8 @@ type CallSpec = {
    * hurry, so its further attempts do not queue behind other calls.
    */
   readonly patienceMs?: number | undefined;
-  /** Statuses besides 2xx that are returned instead of thrown. */
-  readonly accept?: readonly number[];
+  /** The codes of problems that are returned instead of thrown. A status would not do, since a proxy can send any. */
+  readonly accept?: readonly MusterErrorCode[];
 };
 
 export type CallResult = HttpResponse & {
@@ -277,16 +277,17 @@ export class RestCaller {
 
   #judge(spec: CallSpec, endpoint: string, response: HttpResponse): Attempt {
     const { endpoints } = this.#options;
-    if (response.status >= 500) endpoints.failed(endpoint);
+    const { status } = response;
+    const problem = status >= 200 && status < 300 ? undefined : objectOf(utf8Text(response.body));
+    const isAstray = status === 404 && !problem?.code;
+    if (status >= 500 || isAstray) endpoints.failed(endpoint);
     else endpoints.succeeded(endpoint);
-    const fine = response.status >= 200 && response.status < 300;
-    if (fine || spec.accept?.includes(response.status)) return { ok: true, endpoint, response };
-    const error = MusterError.fromProblem(
-      objectOf(utf8Text(response.body)),
-      response.status,
-      endpoint,
-      codeOfStatus(response.status),
-    );
+    if (!problem || spec.accept?.includes(problem.code as MusterErrorCode))
+      return { ok: true, endpoint, response };
+    const told = isAstray
+      ? { title: `${endpoint} answers 404: check endpoints and the routes of any proxy` }
+      : problem;
+    const error = MusterError.fromProblem(told, status, endpoint, codeOfStatus(status));
     return {
       ok: false,
       endpoint,
@@ -327,7 +328,7 @@ function inDoubtAfter(error: MusterError): MusterError {
   if (error.ambiguous) return error;
   const { code, message, cause } = error;
   const options = { ...error, ambiguous: true, ...(cause !== undefined && { cause }) };
-  return new MusterError(code, `${message} (an earlier attempt may have been carried out)`, options);
+  return new MusterError(code, `${message} (the write may have been carried out)`, options);
 }
 
 function overdue({ repeat, timeoutMs }: Course, asked: readonly string[]): MusterError {

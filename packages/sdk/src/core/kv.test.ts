@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
-import { FakeTransport } from '../../test/fake-transport.ts';
+import { type Answer, FakeTransport } from '../../test/fake-transport.ts';
 import { RestCaller } from './caller.ts';
 import { Endpoints } from './endpoints.ts';
 import { createKv, type PutOptions } from './kv.ts';
@@ -82,7 +82,7 @@ test('a proxy that repeats PUT and DELETE applies no write twice', async () => {
   const transport = new FakeTransport();
   let applied = 0;
   transport.respond = ({ method }) => {
-    if (method === 'GET') return { status: 404 };
+    if (method === 'GET') return { status: 404, body: { code: 'KEY_NOT_FOUND' } };
     applied += method === 'POST' ? 1 : 2;
     return { status: 200, body: { modRevision: 9 } };
   };
@@ -94,4 +94,29 @@ test('a proxy that repeats PUT and DELETE applies no write twice', async () => {
   await kv.delete('key');
   await kv.delete('key', { ifRevision: 1 });
   assert.equal(applied, 7);
+});
+
+/** A client whose first endpoint gives this answer, and whose second has no keys. */
+function answering(answer: Answer) {
+  const [clock, prng, transport] = [new ManualClock(), new Prng(3), new FakeTransport()];
+  transport.respond = ({ url }) =>
+    url.includes('//a') ? answer : { status: 404, body: { code: 'KEY_NOT_FOUND' } };
+  const endpoints = new Endpoints(['a:1', 'b:1'], clock, prng);
+  return createKv(new RestCaller({ endpoints, transport, clock, prng, headers: {} }));
+}
+
+test('the 404 of a proxy or of a wrong path does not pass for a missing key', async () => {
+  for (const answer of [{ status: 404 }, { status: 404, body: { code: 'NOT_FOUND' } }]) {
+    await assert.rejects(answering(answer).get('k'), { code: 'NOT_FOUND' });
+    await assert.rejects(answering(answer).delete('k'), { code: 'NOT_FOUND' });
+  }
+  const kv = answering({ status: 404 });
+  await assert.rejects(kv.get('k'), /endpoints/);
+  assert.equal(await kv.get('k'), null, 'the next call goes to another endpoint');
+});
+
+test('a write that reached the quota, or failed for an unknown reason, may have been applied', async () => {
+  for (const answer of [{ status: 507, body: { code: 'NO_SPACE' } }, { status: 500 }]) {
+    await assert.rejects(answering(answer).put('k', 'v', { ifAbsent: true }), { ambiguous: true });
+  }
 });

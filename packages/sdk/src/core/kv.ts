@@ -179,7 +179,7 @@ async function get<T>(caller: RestCaller, key: Key, options: GetOptions<T>): Pro
       path: `/v1/kv?${query}`,
       headers: JSON_HEADERS,
       repeat: 'safe',
-      accept: [404],
+      accept: ['KEY_NOT_FOUND'],
     },
     options,
   );
@@ -231,7 +231,7 @@ async function remove(caller: RestCaller, key: Key, options: ConditionOptions): 
       path: `/v1/delete?${keyQuery(key)}`,
       headers: { ...JSON_HEADERS, ...conditionHeaders(options) },
       repeat: repeatOf(options),
-      accept: [404],
+      accept: ['KEY_NOT_FOUND'],
     },
     options,
   );

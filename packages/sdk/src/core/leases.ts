@@ -75,7 +75,7 @@ export async function requestLease(
       headers: JSON_BOTH_WAYS,
       body: JSON.stringify({ id, ttl: seconds }),
       repeat: 'safe',
-      accept: [409],
+      accept: ['LEASE_EXISTS'],
       // The ttl counts from now, so a silent member must not use up a short one.
       patienceMs: renewMs < PATIENCE_MS ? renewMs : undefined,
     },
@@ -139,7 +139,7 @@ export async function revokeLease(
   patienceMs?: number,
 ): Promise<void> {
   await caller.call(
-    { method: 'DELETE', path: `/v1/leases/${id}`, repeat: 'safe', accept: [404, 410], patienceMs },
+    { method: 'DELETE', path: `/v1/leases/${id}`, repeat: 'safe', accept: ['LEASE_NOT_FOUND'], patienceMs },
     options,
   );
 }

@@ -216,7 +216,7 @@ export class Reconciler {
           method: 'DELETE',
           path: `${this.#path()}?leaseId=${this.leaseId}`,
           repeat: 'safe',
-          accept: [404, 409, 410],
+          accept: ['NOT_FOUND', 'INSTANCE_EXPIRED', 'CONFLICT', 'LEASE_NOT_FOUND'],
           // This leaves time to try other members if the first one hangs.
           patienceMs: timeoutMs / 3,
         },

@@ -27,6 +27,9 @@ const REFUSED_UNTOUCHED: ReadonlySet<string> = new Set([
   'AUTH_OLD_REVISION',
 ]);
 
+/** These failures are final, but the write may have been applied. As in etcd, the write that reaches the quota is. */
+const FINAL_IN_DOUBT: ReadonlySet<string> = new Set(['NO_SPACE', 'INTERNAL']);
+
 type AttemptFailure = {
   /** Whether the server may have received the request. */
   readonly maybeSent: boolean;
@@ -44,7 +47,7 @@ export function afterFailure(
 ): RetryVerdict {
   const touched = failure.maybeSent && !REFUSED_UNTOUCHED.has(failure.code);
   if (failure.retryable && (!touched || repeat !== 'once')) return 'again';
-  const inDoubt = (touched && failure.retryable) || ambiguousBefore;
+  const inDoubt = (touched && (failure.retryable || FINAL_IN_DOUBT.has(failure.code))) || ambiguousBefore;
   return repeat !== 'safe' && inDoubt ? 'fail-ambiguous' : 'fail';
 }
 

@@ -58,7 +58,7 @@ test('a login of the environment is for its members alone', async (t) => {
   const seen: string[] = [];
   const server = createServer((request, answer) => {
     seen.push(`${request.method} ${request.url}`);
-    answer.writeHead(404).end();
+    answer.writeHead(404).end('{"code":"KEY_NOT_FOUND"}');
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
