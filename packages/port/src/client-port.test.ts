@@ -414,3 +414,28 @@ describe('the client port', () => {
     assert.deepEqual(bindAddress('http://0.0.0.0:1'), { host: '0.0.0.0', port: 1 });
   });
 });
+
+for (const [what, refused] of [
+  ['no host', 'GET / HTTP/1.1\r\n\r\n'],
+  ['an unknown expectation', 'GET / HTTP/1.1\r\nHost: a\r\nExpect: more\r\n\r\n'],
+] as const) {
+  it(`a refusal does not feed a parser that waits for its responses to be read: ${what}`, async () => {
+    let served: Socket | undefined;
+    const request: HttpHandler['request'] = (req, res) => {
+      served = req.socket;
+      res.end(Buffer.alloc(32 * 2 ** 20));
+    };
+    const run = async (_: ClientPort, number: number) => {
+      const socket = await dial(number);
+      socket.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
+      await until(() => served !== undefined);
+      // The padding makes the port deliver the input in two pieces.
+      socket.write(refused + '\r\n'.repeat(4096));
+      await until(() => served?.writableEnded === true);
+      await new Promise(setImmediate);
+      socket.resume();
+      await once(socket, 'close');
+    };
+    await withPort(run, { ...hello, request });
+  });
+}

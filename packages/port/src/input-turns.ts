@@ -188,6 +188,9 @@ class PacedInput {
       return socket;
     };
     socket.resume = () => {
+      // Node's parser must get no input while it waits for responses to drain. It resumes the socket itself.
+      const { parser, _paused: isDraining } = socket as { parser?: unknown; _paused?: boolean };
+      if (parser && isDraining) return socket;
       this.#paused = false;
       this.#goOn();
       return socket;
