@@ -105,7 +105,10 @@ describe('the client port', () => {
         const socket = await dial(number);
         const get = (path: string) => `GET ${path} HTTP/1.1\r\nHost: a\r\n\r\n`;
         socket.write(`${get('/before')}GET / HTTP/1.1\r\n${headers}\r\n\r\n${get('/behind')}`);
-        assert.match(await answer(socket), new RegExp(`^HTTP/1.1 ${status} `));
+        assert.equal(await answer(socket), '');
+        const alone = await dial(number);
+        alone.write(`GET / HTTP/1.1\r\n${headers}\r\n\r\n${get('/behind')}`);
+        assert.match(await answer(alone), new RegExp(`^HTTP/1.1 ${status} `));
       }
     }, endless);
     assert.deepEqual(served, ['/before', '/before', '/before']);
@@ -439,3 +442,14 @@ for (const [what, refused] of [
     await withPort(run, { ...hello, request });
   });
 }
+
+it('a refusal is not sent where it would pass for the response to an earlier request', async () => {
+  const run = async (_: ClientPort, number: number) => {
+    for (const refused of ['GET / HTTP/1.1\r\nbad\r\n\r\n', 'GET / HTTP/1.1\r\n\r\n']) {
+      const socket = await dial(number);
+      socket.write(`POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nx${refused}`);
+      assert.equal(await answer(socket), '');
+    }
+  };
+  await withPort(run, { ...hello, request: () => {} });
+});

@@ -198,9 +198,9 @@ export class ClientPort {
       if (this.#closing) res.setHeader('Connection', 'close');
       const { socket } = req;
       if (req.httpVersion === '1.1' && req.headers.host === undefined)
-        return refuseBadRequest(NO_HOST, socket);
+        return refuseBadRequest(NO_HOST, socket, req);
       if (!CHUNKED.test(req.headers['transfer-encoding'] ?? 'chunked'))
-        return refuseBadRequest(BAD_CODING, socket);
+        return refuseBadRequest(BAD_CODING, socket, req);
       // A request behind a refused one would get no response. Counting it bounds how many more are read.
       if (socket.writableEnded) return inputs.begin(socket);
       const place = places.of(socket);
@@ -218,7 +218,7 @@ export class ClientPort {
       if (http === undefined || inputs.hasUnanswered(req.socket)) socket.destroy();
       else http.upgrade(req, socket, inputs.behind(req.socket, head));
     });
-    server.on('checkExpectation', (req) => refuseBadRequest(BAD_EXPECT, req.socket));
+    server.on('checkExpectation', (req) => refuseBadRequest(BAD_EXPECT, req.socket, req));
     server.on('clientError', (error, socket) => refuseBadRequest(error, socket));
     return server;
   }
@@ -402,7 +402,17 @@ const BAD_EXPECT: ClientError = { code: 'BAD_EXPECT', reason: 'Expect can only b
 const CHUNKED = /^chunked$/i;
 const BAD_CODING: ClientError = { code: 'BAD_CODING', reason: 'Transfer-Encoding can only be chunked' };
 
-function refuseBadRequest(error: ClientError, socket: Duplex): void {
+/**
+ * Whether a client would take a refusal for the response to an earlier request, which may have taken effect, or for a
+ * part of that response. `refused` is the request, if its head could be parsed.
+ */
+function isOutOfTurn(socket: Duplex, refused: IncomingMessage | undefined): boolean {
+  const { _httpMessage: current } = socket as { _httpMessage?: ServerResponse | null };
+  if (!current || current.req === refused) return false;
+  return current.req.complete || (current.headersSent && !current.writableEnded);
+}
+
+function refuseBadRequest(error: ClientError, socket: Duplex, refused?: IncomingMessage): void {
   // A client that does not speak HTTP would not understand a response. etcd just closes too.
   const isForeign = error.code === 'HPE_INVALID_METHOD' && error.rawPacket?.includes(' HTTP/') === false;
   if (error.code === 'ECONNRESET' || isForeign || !socket.writable) {
@@ -417,7 +427,7 @@ function refuseBadRequest(error: ClientError, socket: Duplex): void {
   // A problem document, so that the SDK shows the reason.
   const text = `${JSON.stringify({ title: status.slice(4), detail })}\n`;
   const head = `HTTP/1.1 ${status}\r\nContent-Type: application/problem+json\r\nContent-Length: ${text.length}\r\n`;
-  socket.end(`${head}Connection: close\r\n\r\n${text}`);
+  socket.end(isOutOfTurn(socket, refused) ? '' : `${head}Connection: close\r\n\r\n${text}`);
   // Keep reading to see the client's close, but do not wait for it forever.
   socket.resume();
   setTimeout(() => socket.destroy(), REFUSED_MS).unref();
