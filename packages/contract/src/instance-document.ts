@@ -159,6 +159,7 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
   const isAddressBad = () =>
     isPlace(address) ? Boolean(port) && !isInstanceHost(address) : Boolean(from.url);
   const isUncallable = url && isPlace(url) ? !isInstanceUrl(url) : isAddressBad();
+  const isFutile = isUncallable && isObject(override) && override.status === 'up';
   const own = mutable(from);
   const health = INSTANCE_HEALTHS.find((h) => h === from.health);
   // Each of these can keep calls away, which a writer of `DOWN` or `"0"` has probably meant.
@@ -166,7 +167,7 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
     isLost(from.status, own.status) || isLost(from.weight, own.weight) || isLost(from.health, health);
   return {
     ...said,
-    ...(isPlace(url) ? { url } : {}),
+    ...(url && isPlace(url) ? { url } : {}),
     ...(isPlace(address) ? { address } : {}),
     ...(isWithin(port, 1, 65_535) && Number.isInteger(port) ? { port } : {}),
     ...(Number.isInteger(ttl) && (ttl as number) > 0 ? { ttl: ttl as number } : {}),
@@ -176,7 +177,9 @@ function cleaned(from: Record<string, unknown>): StoredInstance {
     ...own,
     status: isUncallable || isMisstated ? 'down' : (own.status ?? 'up'),
     health: health ?? 'unknown',
-    ...(isObject(override) ? { override: mutable(override) } : {}),
+    ...(isObject(override)
+      ? { override: mutable(isFutile ? { ...override, status: undefined } : override) }
+      : {}),
   };
 }
 

@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { utf8 } from '@muster/base';
+import { shownInstance } from './instance-document.ts';
+
+function shown(document: object) {
+  const kv = { value: utf8(JSON.stringify(document)), lease: 0n, createRevision: 1, modRevision: 1 };
+  return shownInstance({ service: 'orders', id: 'o1' }, kv);
+}
+
+test('no override puts an instance up whose URL is invalid', () => {
+  const override = { status: 'up' };
+  assert.equal(shown({ url: '/some/file', override }).status, 'down');
+  assert.equal(shown({ url: 'http://a/', status: 'down', override }).status, 'up');
+});
+
+test('an empty URL gives way to the address and the port', () => {
+  assert.equal(shown({ url: '', address: 'a', port: 80 }).url, 'http://a:80');
+});
