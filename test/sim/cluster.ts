@@ -117,6 +117,8 @@ export class SimCluster {
     const life: Life = { process, images };
     node.life = life;
     const salt = () => Uint8Array.from({ length: SALT_BYTES }, () => this.#prng.int(0, 255));
+    // Opening may write a seal. If that were misdirected, a successful start would no longer prove the log sound.
+    node.disk.temper.misdirected = 0;
     const opening = process.track(openWal('wal', { fs, segmentBytes, salt, mustExist: node.known }));
     opening.then(
       ({ wal, contents }) => process.run(() => this.#boot(node, life, wal, contents)),
@@ -276,7 +278,6 @@ export class SimCluster {
     this.history.follow(member);
     // The member has started, so it did not need the damaged data.
     if (node.harm === 'damaged') node.harm = undefined;
-    node.disk.temper.misdirected = 0;
     life.member = member;
     life.transport = transport;
     const auth = simAuth(new Prng(`auth ${node.id} ${node.lives}`));

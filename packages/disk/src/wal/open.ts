@@ -50,11 +50,15 @@ export async function openWal(
   );
   const salt = options.salt ?? (() => new Uint8Array(randomBytes(SALT_BYTES)));
   await called((done) => fs.makeDirectory(directory, done));
-  const { contents, tail } = await replayWal(fs, directory);
+  const { contents, tail, unsealed } = await replayWal(fs, directory);
   if (!tail && options.mustExist) throw logIsGone(directory);
   const start = tail
     ? await goOn(fs, directory, tail)
     : await startNew(fs, directory, { segmentBytes, salt: salt() });
+  for (const name of unsealed) {
+    const file = await called<FsFile>((done) => fs.open(`${directory}/${name}`, 'update', done));
+    await called((done) => sealSegment(file, done));
+  }
   const { hardState, compactedIndex, compactedTerm, entries } = contents;
   const compacted = { index: compactedIndex, term: compactedTerm };
   const newest = entries.at(-1);
@@ -80,12 +84,6 @@ async function goOn(fs: Fs, directory: string, tail: WalTail): Promise<Start> {
   await called((done) => file.sync(done));
   await removeLeftovers(fs, directory, tail);
   await called((done) => fs.syncDirectory(directory, done));
-  // It may also have been killed before it sealed the segment before.
-  const former = tail.segments.at(-2);
-  if (former) {
-    const unsealed = await called<FsFile>((done) => fs.open(`${directory}/${former.name}`, 'update', done));
-    await called((done) => sealSegment(unsealed, done));
-  }
   const { header, offset, crc } = tail;
   return { current: { file, header, offset, crc }, segments: tail.segments };
 }

@@ -53,7 +53,12 @@ export type WalTail = {
   readonly tornBytes: number;
 };
 
-type Replay = { readonly contents: WalContents; readonly tail: WalTail | undefined };
+type Replay = {
+  readonly contents: WalContents;
+  readonly tail: WalTail | undefined;
+  /** The names of segments that have a successor but no seal, because a crash came first. */
+  readonly unsealed: readonly string[];
+};
 
 const REPLACE =
   'On a member of a cluster of three or more: remove this member, delete its data directory and ' +
@@ -79,14 +84,15 @@ export async function replayWal(fs: Fs, directory: string): Promise<Replay> {
   const state = new ReplayState();
   let tail: Omit<WalTail, 'segments'> | undefined;
   const segments: SegmentInfo[] = [];
+  const unsealed: string[] = [];
   for (const [i, named] of names.entries()) {
     const path = `${directory}/${named.name}`;
     const bytes = await readSegmentFile(fs, path);
     tail = readSegment(state, path, named, bytes, tail, i === names.length - 1);
     segments.push({ name: named.name, sequence: named.sequence, base: tail.header.base });
+    if (i < names.length - 1 && !isSealed(bytes)) unsealed.push(named.name);
   }
-  if (!tail) return { contents: state.contents(directory), tail: undefined };
-  return { contents: state.contents(directory), tail: { ...tail, segments } };
+  return { contents: state.contents(directory), tail: tail && { ...tail, segments }, unsealed };
 }
 
 /**
