@@ -130,6 +130,17 @@ for (let seed = 1; seed <= 10; seed++) {
     for (const m of [a, b]) restore(cluster, m);
     assert.ok(await cluster.run(5000, () => [a, b].every((m) => m.member?.admission.admitted)));
     cluster.start(missed);
+    // It stops if the new leader reaches it with entries that contradict those that it has committed.
+    assert.ok(missed.transport);
+    const deliverToMissed = missed.transport.deliver.bind(missed.transport);
+    missed.transport.deliver = (event) => {
+      try {
+        deliverToMissed(event);
+      } catch (error) {
+        assert.match(String(error), /were restored without this one/);
+        cluster.crash(missed);
+      }
+    };
     // The real transport delivers nothing from another store once the receiver has an epoch of its own.
     for (const { member, transport } of [a, b]) {
       assert.ok(member && transport);

@@ -98,7 +98,7 @@ function checkCommitted({ log }: RaftState, m: Append): void {
     own === theirs,
     () =>
       `entry ${index} is committed here with term ${own}, but the leader's has term ${theirs}: the other members ` +
-      'have lost acknowledged writes. Keep this data directory, which has them, and replace this member',
+      'have lost acknowledged writes, or were restored without this one. Keep this data directory, and replace this member',
   );
 }
 
