@@ -90,6 +90,21 @@ describe('an instance is blamed', { timeout: 30_000 }, () => {
     }
   }
 
+  test('if it has compressed a body more often than any server does', async () => {
+    const { view } = await service((_, response) => {
+      const body = gzipSync(gzipSync(gzipSync('sound')));
+      response.setHeader('content-encoding', ['gzip, gzip', 'gzip']).end(body);
+    });
+    const call = () =>
+      assert.rejects(view.fetch('/'), ({ cause }: Error) => /3 content codings/.test(`${cause}`));
+    assert.match(await standingAfter(view, call), /after 5 /);
+  });
+
+  test('if it switches protocols unasked', async () => {
+    const { view } = await service(({ socket }) => socket.end('HTTP/1.1 101 Switching Protocols\r\n\r\n'));
+    assert.match(await standingAfter(view, () => assert.rejects(view.fetch('/'))), /after 5 /);
+  });
+
   test("if it stalls a body until the caller's timeout", async () => {
     const { view } = await service((_, response) => response.flushHeaders());
     assert.match(await standingAfter(view, () => timeOut(view)), BLAMED);

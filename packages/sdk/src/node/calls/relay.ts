@@ -8,6 +8,7 @@ import type { Duplex } from 'node:stream';
 import type { Dispatcher } from 'undici';
 import type { Attempt } from './attempt.ts';
 import { isRedirect, removePrefix, withoutPrefix } from './redirects.ts';
+import { checkHead } from './response-progress.ts';
 
 type Handler = Dispatcher.DispatchHandler;
 type Controller = Dispatcher.DispatchController;
@@ -74,6 +75,7 @@ class Relay implements Handler {
     headers: HeadersOf<'onResponseStart'>,
     text?: string,
   ): void {
+    checkHead(status, headers);
     this.#attempt.answered(status, headers);
     if (this.#prefix && isRedirect(status) && typeof headers.location === 'string') {
       headers.location = withoutPrefix(headers.location, this.#prefix);
@@ -138,6 +140,7 @@ class OldRelay implements OldHandler {
   }
 
   onHeaders(status: number, headers: Buffer[], resume: () => void, text: string): boolean {
+    checkHead(status, headers);
     this.#attempt.answered(status, headers);
     if (this.#prefix && isRedirect(status)) removePrefix(headers, this.#prefix);
     const own = () => {

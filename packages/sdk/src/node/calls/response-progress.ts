@@ -10,6 +10,28 @@ export type Ending = 'cancelled' | 'timeout' | 'cut';
 /** Responses of these types may be silent for any length of time. */
 const STREAM_TYPES = /event-stream|ndjson|jsonl|json-seq|stream\+json|stream=|x-mixed-replace/i;
 
+/** Servers compress a body once, and a proxy at most once more. */
+const CODINGS_MAX = 2;
+
+/** Throws if the head of a response that is no upgrade is not fit to be passed on. The pool then fails the request. */
+export function checkHead(status: number, headers: ResponseHeaders): void {
+  if (status === 101) throw new Error('the instance switched protocols although no upgrade took place');
+  const codings = valuesOf(headers, 'content-encoding').join().split(',').length;
+  if (codings > CODINGS_MAX)
+    throw new Error(
+      `the instance's response has ${codings} content codings; expected at most ${CODINGS_MAX}`,
+    );
+}
+
+function valuesOf(headers: ResponseHeaders, name: string): readonly unknown[] {
+  if (!Array.isArray(headers)) return [(headers as Record<string, unknown> | null)?.[name]];
+  return headers.filter((_, i) => i % 2 === 1 && isNamed(headers[i - 1], name));
+}
+
+/** Comparing the lengths first spares decoding most names. */
+const isNamed = (header: string | Buffer, name: string): boolean =>
+  header.length === name.length && String(header).toLowerCase() === name;
+
 /** Follows a response from its headers on, to tell whose fault it is if the response does not complete. */
 export class ResponseProgress {
   readonly status: number;
@@ -61,9 +83,6 @@ export class ResponseProgress {
   }
 
   #header(name: string): string | undefined {
-    const headers = this.#headers;
-    if (!Array.isArray(headers)) return (headers as Record<string, unknown> | null)?.[name]?.toString();
-    const at = headers.findIndex((each, i) => i % 2 === 0 && String(each).toLowerCase() === name);
-    return at < 0 ? undefined : String(headers[at + 1]);
+    return valuesOf(this.#headers, name)[0]?.toString();
   }
 }
