@@ -17,7 +17,8 @@ test('a URL or address that a command would read as an option or a pattern is re
 });
 
 test('a URL whose path curl would send as raw bytes is refused', () => {
-  for (const place of ['gopher://a/', 'GOPHERS://a/']) assert.equal(handedOut(place)[0], undefined, place);
+  for (const place of ['gopher://a/', 'GOPHERS://a/', 'dict://a/', 'telnet://a/'])
+    assert.equal(handedOut(place)[0], undefined, place);
 });
 
 test('ordinary URLs and addresses are handed out', () => {

@@ -4,7 +4,7 @@ import { parseUrl } from './parse-url.ts';
 /** Requires `scheme://`, so that `localhost:80` does not pass as a URL. */
 const URL_BEGINS = /^[a-z][a-z\d+.-]*:\/\/./i;
 /** These schemes act on the caller's own machine instead of naming a network location, or make curl send raw bytes. */
-const UNSAFE_SCHEMES = /^(?:file|javascript|gophers?):/i;
+const UNSAFE_SCHEMES = /^(?:file|javascript|gophers?|dict|telnet):/i;
 /** In `curl $(musterd url orders)` a space ends the URL and begins an option. */
 const SPACE_OR_CONTROL = /[\s\p{C}]/u;
 /** A leading dash is an option. A shell or curl can expand a pattern at the start to an option or a local scheme. */
