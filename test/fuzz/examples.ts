@@ -46,6 +46,8 @@ export function command(prng: Prng): Command {
     { type: 'compact', revision: prng.int(-5, 1000), physical: true },
     { type: 'leaseGrant', id, ttlSeconds: prng.int(-1, 2 ** 31) },
     { type: 'leaseCheckpoint', checkpoints: [{ id, remainingTtlSeconds: 5 }] },
+    { type: 'leaseRevoke', id, incarnation: prng.uint32() },
+    { type: 'leaseCheckpoint', checkpoints: [{ id, remainingTtlSeconds: 5, incarnation: 0 }] },
     { type: 'alarm', action: 'activate', memberId: prng.uint64(), alarm: 'nospace' },
     { type: 'memberAttributes', id: prng.uint64(), name, clientUrls: ['http://a:1', name] },
     { type: 'memberAdd', id: prng.uint64(), peerUrls: [name], isLearner: true, learnersMax: 1 },

@@ -80,11 +80,13 @@ export class Applier {
         this.#onCompact(command.revision);
         return { result: { type: 'compact' }, events: NO_EVENTS };
       case 'leaseGrant':
-        return { result: this.#grant(command.id, command.ttlSeconds), events: NO_EVENTS };
+        return { result: this.#grant(command), events: NO_EVENTS };
       case 'leaseRevokeUnused':
+        this.#store.leases.checkExists(command.id);
         this.#store.leases.checkUnused(command.id);
         return { result: { type: 'leaseRevoke' }, events: yield* this.#revoke(command.id) };
       case 'leaseRevoke':
+        this.#store.leases.checkExists(command.id, command.incarnation);
         return { result: { type: 'leaseRevoke' }, events: yield* this.#revoke(command.id) };
       case 'leaseCheckpoint':
         for (const checkpoint of command.checkpoints) this.#store.leases.checkpoint(checkpoint);
@@ -142,18 +144,17 @@ export class Applier {
     return { result, events: writer.events };
   }
 
-  #grant(id: bigint, ttlSeconds: number): ApplyResult {
+  #grant({ id, ttlSeconds, incarnation }: Extract<Command, { readonly type: 'leaseGrant' }>): ApplyResult {
     const { leases } = this.#store;
     leases.checkGrant(id, ttlSeconds);
     this.#store.counters.leasesGranted++;
-    const granted = leases.grant(id, Math.max(ttlSeconds, this.#minLeaseTtlSeconds));
+    const granted = leases.grant(id, Math.max(ttlSeconds, this.#minLeaseTtlSeconds), incarnation);
     return { type: 'leaseGrant', id, ttlSeconds: granted.ttlSeconds };
   }
 
   /** Deletes the lease's keys in ascending order, in one revision. Without keys the revision does not advance. */
   *#revoke(id: bigint): Steps<readonly Event[]> {
     const store = this.#store;
-    store.leases.checkExists(id);
     const writer = new RevisionWriter(store);
     let from: Uint8Array | undefined;
     do {

@@ -151,6 +151,19 @@ test('every command comes back from its bytes', () => {
   );
 });
 
+test('the incarnations of leases come back from their bytes', () => {
+  const commands: Command[] = [
+    { type: 'leaseGrant', id: 1n, ttlSeconds: 5, incarnation: 2 ** 32 },
+    { type: 'leaseRevoke', id: 1n, incarnation: 0 },
+    {
+      type: 'leaseCheckpoint',
+      checkpoints: [0, 9].map((incarnation) => ({ id: 1n, remainingTtlSeconds: 3, incarnation })),
+    },
+  ];
+  for (const original of commands)
+    assert.deepEqual(decodeCommand(encodeCommand({ member: 1n, sequence: 1 }, original)).command, original);
+});
+
 test('a command cut short, lengthened or of a foreign format is refused, never misread', () => {
   fc.assert(
     fc.property(command, fc.nat(), (original, cut) => {

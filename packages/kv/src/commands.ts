@@ -12,6 +12,7 @@ import {
   readAuthCommand,
   writeAuthCommand,
 } from './auth/auth-commands.ts';
+import type { LeaseCheckpoint } from './lease-table.ts';
 import { readDeleteRange, readPut, readTxn, writeDeleteRange, writePut, writeTxn } from './request-codec.ts';
 import type { AlarmType, DeleteRangeRequest, PutRequest, TxnRequest } from './types.ts';
 
@@ -21,15 +22,18 @@ export type Command =
   | { readonly type: 'deleteRange'; readonly deleteRange: DeleteRangeRequest }
   | { readonly type: 'txn'; readonly txn: TxnRequest; readonly putTotalMax?: number }
   | { readonly type: 'compact'; readonly revision: number; readonly physical: boolean }
-  /** The proposer chooses `id`, which is never 0. */
-  | { readonly type: 'leaseGrant'; readonly id: bigint; readonly ttlSeconds: number }
-  | { readonly type: 'leaseRevoke'; readonly id: bigint }
+  /** The proposer chooses `id`, which is never 0. For `incarnation`, see `Lease`. */
+  | {
+      readonly type: 'leaseGrant';
+      readonly id: bigint;
+      readonly ttlSeconds: number;
+      readonly incarnation?: number;
+    }
+  /** With `incarnation`, a lease of another incarnation counts as not found. */
+  | { readonly type: 'leaseRevoke'; readonly id: bigint; readonly incarnation?: number }
   /** Refused where a key is attached. */
   | { readonly type: 'leaseRevokeUnused'; readonly id: bigint }
-  | {
-      readonly type: 'leaseCheckpoint';
-      readonly checkpoints: readonly { readonly id: bigint; readonly remainingTtlSeconds: number }[];
-    }
+  | { readonly type: 'leaseCheckpoint'; readonly checkpoints: readonly LeaseCheckpoint[] }
   | {
       readonly type: 'alarm';
       readonly action: 'activate' | 'deactivate';
@@ -188,17 +192,15 @@ function writeBody(command: Command): void {
       return writer.u8(command.physical ? 1 : 0);
     case 'leaseGrant':
       writer.u64(command.id);
-      return writer.signedVarint(command.ttlSeconds);
+      writer.signedVarint(command.ttlSeconds);
+      return writeIncarnation(command.incarnation);
     case 'leaseRevoke':
+      writer.u64(command.id);
+      return writeIncarnation(command.incarnation);
     case 'leaseRevokeUnused':
       return writer.u64(command.id);
     case 'leaseCheckpoint':
-      writer.varint(command.checkpoints.length);
-      for (const { id, remainingTtlSeconds } of command.checkpoints) {
-        writer.u64(id);
-        writer.varint(remainingTtlSeconds);
-      }
-      return;
+      return writeCheckpoints(command.checkpoints);
     case 'alarm':
       writer.u8(command.action === 'activate' ? 1 : 0);
       writer.u64(command.memberId);
@@ -235,6 +237,24 @@ function writePutTotalMax(bytes: number | undefined): void {
   if (bytes !== undefined) writer.u64(BigInt(bytes));
 }
 
+function writeIncarnation(incarnation: number | undefined): void {
+  if (incarnation !== undefined) writer.u64(BigInt(incarnation));
+}
+
+function readIncarnation(reader: ByteReader): { readonly incarnation?: number } {
+  return reader.hasMore ? { incarnation: Number(reader.u64()) } : {};
+}
+
+/** The incarnations follow the list, so that older logs can be read. Either every checkpoint has one, or none. */
+function writeCheckpoints(checkpoints: readonly LeaseCheckpoint[]): void {
+  writer.varint(checkpoints.length);
+  for (const { id, remainingTtlSeconds } of checkpoints) {
+    writer.u64(id);
+    writer.varint(remainingTtlSeconds);
+  }
+  for (const { incarnation } of checkpoints) writeIncarnation(incarnation);
+}
+
 function writeTexts(texts: readonly string[]): void {
   writer.varint(texts.length);
   for (const text of texts) writer.text(text);
@@ -262,8 +282,9 @@ function readBody(kind: Command['type'], reader: ByteReader): Command {
     case 'compact':
       return { type: kind, revision: reader.signedVarint(), physical: reader.u8() === 1 };
     case 'leaseGrant':
-      return { type: kind, id: reader.i64(), ttlSeconds: reader.signedVarint() };
+      return { type: kind, id: reader.i64(), ttlSeconds: reader.signedVarint(), ...readIncarnation(reader) };
     case 'leaseRevoke':
+      return { type: kind, id: reader.i64(), ...readIncarnation(reader) };
     case 'leaseRevokeUnused':
       return { type: kind, id: reader.i64() };
     case 'leaseCheckpoint':
@@ -299,11 +320,10 @@ function withPutTotalMax(command: Command & { readonly type: 'put' | 'txn' }, re
   return reader.hasMore ? { ...command, putTotalMax: Number(reader.u64()) } : command;
 }
 
-function readCheckpoints(reader: ByteReader): { id: bigint; remainingTtlSeconds: number }[] {
-  return reader.list(() => {
-    const id = reader.i64();
-    return { id, remainingTtlSeconds: reader.varint() };
-  });
+function readCheckpoints(reader: ByteReader): LeaseCheckpoint[] {
+  const checkpoints = reader.list(() => ({ id: reader.i64(), remainingTtlSeconds: reader.varint() }));
+  if (!reader.hasMore) return checkpoints;
+  return checkpoints.map((checkpoint) => ({ ...checkpoint, incarnation: Number(reader.u64()) }));
 }
 
 function readAlarm(reader: ByteReader): Command {

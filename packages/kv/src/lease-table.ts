@@ -33,9 +33,18 @@ export type Lease = {
   readonly ttlSeconds: number;
   /** The TTL left at the last checkpoint. 0 means no checkpoint, so the full TTL applies. */
   readonly remainingTtlSeconds: number;
+  /**
+   * A random number that tells a lease whose id a client chose from earlier leases with that id. Absent means 0. A leader
+   * names it in its decisions, because the log may already hold a revoke and a new grant that it has not applied.
+   */
+  readonly incarnation?: number;
 };
 
-export type LeaseCheckpoint = { readonly id: bigint; readonly remainingTtlSeconds: number };
+export type LeaseCheckpoint = {
+  readonly id: bigint;
+  readonly remainingTtlSeconds: number;
+  readonly incarnation?: number;
+};
 
 /**
  * The granted leases and the keys attached to each. It has no clock: the leader decides when a lease expires. The
@@ -195,8 +204,14 @@ export class LeaseTable {
     if (this.#leases.has(id)) throw new KvError('LEASE_EXISTS', { detail: `lease ${id} is already granted` });
   }
 
-  checkExists(id: bigint): void {
-    if (!this.#leases.has(id)) throw new KvError('LEASE_NOT_FOUND', { detail: `there is no lease ${id}` });
+  checkExists(id: bigint, incarnation?: number): void {
+    if (!this.#find(id, incarnation))
+      throw new KvError('LEASE_NOT_FOUND', { detail: `there is no lease ${id}` });
+  }
+
+  #find(id: bigint, incarnation: number | undefined): Lease | undefined {
+    const lease = this.#leases.get(id);
+    return incarnation === undefined || incarnation === (lease?.incarnation ?? 0) ? lease : undefined;
   }
 
   /** Finds the leases that have keys, much faster than checking each. The state may change between steps. */
@@ -228,15 +243,20 @@ export class LeaseTable {
     }
   }
 
-  grant(id: bigint, ttlSeconds: number): Lease {
+  grant(id: bigint, ttlSeconds: number, incarnation?: number): Lease {
     assert(!this.#leases.has(id), () => `lease ${id} granted twice`);
     if (this.#listings > 0) this.#recent.set(id, ++this.#grants);
-    return this.#store({ id, ttlSeconds, remainingTtlSeconds: 0 });
+    return this.#store({
+      id,
+      ttlSeconds,
+      remainingTtlSeconds: 0,
+      ...(incarnation !== undefined && { incarnation }),
+    });
   }
 
   /** Checkpoints of unknown leases are ignored: a revoke may have overtaken them. */
-  checkpoint({ id, remainingTtlSeconds }: LeaseCheckpoint): void {
-    const lease = this.#leases.get(id);
+  checkpoint({ id, remainingTtlSeconds, incarnation }: LeaseCheckpoint): void {
+    const lease = this.#find(id, incarnation);
     if (lease)
       this.#store({ ...lease, remainingTtlSeconds: Math.min(remainingTtlSeconds, lease.ttlSeconds) });
     else mark('kv: checkpoint-of-a-lease-that-is-gone');

@@ -105,19 +105,28 @@ export function idOfKey(key: Uint8Array): bigint {
   return new ByteReader(key).u64();
 }
 
-export type LeaseRecord = { readonly ttlSeconds: number; readonly remainingTtlSeconds: number };
+export type LeaseRecord = {
+  readonly ttlSeconds: number;
+  readonly remainingTtlSeconds: number;
+  readonly incarnation?: number;
+};
 
 export function encodeLease(lease: LeaseRecord): Uint8Array {
   writer.u8(FORMAT);
   writer.varint(lease.ttlSeconds);
   writer.varint(lease.remainingTtlSeconds);
+  if (lease.incarnation !== undefined) writer.varint(lease.incarnation);
   return writer.take();
 }
 
 export function decodeLease(bytes: Uint8Array): LeaseRecord {
   const reader = open(bytes, 'a lease record');
   const ttlSeconds = reader.varint();
-  return { ttlSeconds, remainingTtlSeconds: reader.varint() };
+  return {
+    ttlSeconds,
+    remainingTtlSeconds: reader.varint(),
+    ...(reader.hasMore && { incarnation: reader.varint() }),
+  };
 }
 
 /** A member, or what is left of a removed one: its id must never come back. */

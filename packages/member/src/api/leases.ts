@@ -9,6 +9,7 @@ import {
   type Origin,
   type StateMachine,
 } from '@muster/kv';
+import { newIncarnation } from '../leases/incarnations.ts';
 import type { Member } from '../member.ts';
 import type { LeaseCall } from '../requests/member-call-codec.ts';
 import type { Calls, Check } from './calls.ts';
@@ -44,7 +45,13 @@ export function leaseService(calls: Calls) {
       if (eviction.isFull) await eviction.makeRoom(options);
       const id = request.id === 0n ? newLeaseId(member) : request.id;
       const ttlSeconds = Math.max(request.ttlSeconds, minTtlSeconds);
-      const result = await calls.write({ type: 'leaseGrant', id, ttlSeconds }, options, 'leaseGrant');
+      const grant = {
+        type: 'leaseGrant',
+        id,
+        ttlSeconds,
+        ...(request.id !== 0n && newIncarnation(member)),
+      } as const;
+      const result = await calls.write(grant, options, 'leaseGrant');
       return calls.withHeader({ id: result.id, ttlSeconds: result.ttlSeconds });
     },
 

@@ -16,7 +16,7 @@ function harness() {
   const clock = new ManualClock();
   const log: Proposal[] = [];
   const member = standIn(
-    { clock },
+    { clock, transport: { oldestProtocol: () => 5 } },
     { proposer: { proposeAsLeader: (command, done) => log.push({ command, done }) } },
   );
   const { machine, counters } = member;
@@ -56,6 +56,20 @@ describe('lessor', () => {
     clock.advance(20_000);
     lessor.renew(3n, () => {});
     assert.deepEqual(lessor.byExpiry(ids), [2n, 3n, 1n]);
+  });
+
+  test('a renewal that waits for the log does not give its TTL to a new lease with the same id', () => {
+    const { leases, lessor, applyNext } = harness();
+    leases.grant(1n, 2, 1);
+    leases.checkpoint({ id: 1n, remainingTtlSeconds: 1 });
+    lessor.promote();
+    lessor.renew(1n, () => {});
+    leases.remove(1n);
+    lessor.onRevoked(1n);
+    leases.grant(1n, 100, 2);
+    lessor.onGranted(1n, 100);
+    applyNext();
+    assert.equal(lessor.remainingSeconds(1n), 100);
   });
 
   test('skipped time is gone for every lease, and a renewal gives it back', () => {
@@ -139,7 +153,7 @@ describe('lessor', () => {
     assert.equal(log.length, 1);
     log.shift()?.done(new KvError('TIMEOUT'));
     pass(100);
-    assert.deepEqual(log.shift()?.command, { type: 'leaseRevoke', id: 1n });
+    assert.deepEqual(log.shift()?.command, { type: 'leaseRevoke', id: 1n, incarnation: 0 });
     log.shift()?.done(new KvError('LEASE_NOT_FOUND'));
     pass(100);
     assert.equal(log.length, 0, 'one that is gone is not ended again');
@@ -158,7 +172,7 @@ describe('lessor', () => {
     clock.runDeferred();
     assert.equal(lessor.remainingSeconds(10_000n), 60);
     pass(3500);
-    assert.deepEqual(log[0]?.command, { type: 'leaseRevoke', id: 9999n });
+    assert.deepEqual(log[0]?.command, { type: 'leaseRevoke', id: 9999n, incarnation: 0 });
   });
 
   test('a backlog of checkpoints is spread over the following ticks', () => {

@@ -3,6 +3,7 @@ import { KvError } from '@muster/contract';
 import type { Command, Lease } from '@muster/kv';
 import type { Requesting } from '../requests/requests.ts';
 import { Expiries } from './expiries.ts';
+import { incarnationOf } from './incarnations.ts';
 import { Slots } from './slots.ts';
 
 type Deadline = {
@@ -153,6 +154,8 @@ export class Lessor {
       }
       if (current?.revoking) mark('member: lease-ends-during-its-renewal');
       if (!current || current.revoking) return done(0, undefined);
+      // The lease was revoked meanwhile. Its TTL must not be given to a new one with the same id.
+      if (this.#member.machine.leases.get(id)?.incarnation !== lease.incarnation) return done(0, undefined);
       this.#start(id, lease.ttlSeconds * 1000, current.granter);
       this.#member.counters.leasesRenewed++;
       done(lease.ttlSeconds, undefined);
@@ -255,7 +258,8 @@ export class Lessor {
     );
     this.#member.counters.leasesExpired++;
     deadline.revoking = true;
-    this.#member.proposer.proposeAsLeader({ type: 'leaseRevoke', id }, (error) => {
+    const revoke: Command = { type: 'leaseRevoke', id, ...incarnationOf(this.#member, id) };
+    this.#member.proposer.proposeAsLeader(revoke, (error) => {
       // The lease stays expired whatever went wrong, so the revoke is proposed again.
       if (error && error.code !== 'LEASE_NOT_FOUND' && this.#deadlines.get(id) === deadline) {
         mark('member: revoke-proposed-again');
@@ -274,7 +278,8 @@ export class Lessor {
       deadline.checkpointDueMs = now + this.#uncheckedMs(leftMs);
       deadline.checkpointed = true;
       this.#file(deadline);
-      return { id: deadline.id, remainingTtlSeconds: Math.ceil(leftMs / 1000) };
+      const { id } = deadline;
+      return { id, remainingTtlSeconds: Math.ceil(leftMs / 1000), ...incarnationOf(this.#member, id) };
     });
     this.#member.proposer.proposeAsLeader({ type: 'leaseCheckpoint', checkpoints }, () => {
       this.#checkpointing = false;
