@@ -567,3 +567,17 @@ for (const seed of chosenSeeds()) {
     t.diagnostic(`${added} added, ${promoted} promoted, ${removed} removed`);
   });
 }
+
+test('a member can be added again within the second of its removal', async () => {
+  const cluster = unchecked(1);
+  const m = await cluster.elect();
+  const { membership } = (m.member as Member).options;
+  Object.assign(membership, {
+    memberIdOf: (_: unknown, seconds: number) => BigInt(seconds),
+    unixSeconds: () => 100,
+  });
+  for (let round = 0; round < 3; round++) {
+    const { member } = await cluster.wait(m.api.memberAdd({ peerUrls: [url(4n)], isLearner: true }));
+    await cluster.wait(m.api.memberRemove({ id: member.id }));
+  }
+});

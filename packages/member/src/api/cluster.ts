@@ -38,7 +38,7 @@ type Change = VoterChange | Extract<Command, { type: 'memberUpdate' }>;
  */
 export function clusterService(calls: Calls) {
   const { member } = calls;
-  const { learnersMax, onlyTls, memberIdOf, unixSeconds } = member.options.membership;
+  const { learnersMax, onlyTls } = member.options.membership;
   const change = changesInTurn(calls);
   return {
     async memberList(request = {}, options = {}) {
@@ -53,7 +53,7 @@ export function clusterService(calls: Calls) {
       calls.admit(options);
       const peerUrls = checkedPeerUrls(request.peerUrls, onlyTls);
       const isLearner = request.isLearner ?? false;
-      const id = memberIdOf(peerUrls, unixSeconds());
+      const id = newMemberId(member, peerUrls);
       const command = { type: 'memberAdd', id, peerUrls, isLearner, learnersMax } as const;
       const response = await change(command, options, (view) => checkAdd(view, isLearner));
       const added = response.members.find((each) => each.id === id);
@@ -92,6 +92,15 @@ export function clusterService(calls: Calls) {
       return change({ type: 'memberPromote', id }, options, checkPromote);
     },
   } satisfies Partial<EtcdApi>;
+}
+
+/** An id depends on the URLs and the second, and that of a member which was just removed cannot come back. */
+function newMemberId(member: Member, peerUrls: readonly string[]): bigint {
+  const { memberIdOf, unixSeconds } = member.options.membership;
+  for (let seconds = unixSeconds(); ; seconds++) {
+    const id = memberIdOf(peerUrls, seconds);
+    if (!member.machine.isRemovedMember(id)) return id;
+  }
 }
 
 /** etcd leaves the revision out of this service's headers. */
