@@ -221,7 +221,7 @@ const standsIn =
   (prefix: string) =>
   (entry: Entry<RawValue>): boolean => {
     const last = entry.key.slice(prefix.length);
-    if (prefix.endsWith(PLACES)) return !last.includes('/');
+    if (prefix.endsWith(PLACES) && /^\d+$/.test(last)) return true;
     return !!entry.leaseId && (namesLease(last, entry.leaseId) || mayHaveMoved(last, entry));
   };
 

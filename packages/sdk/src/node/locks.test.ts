@@ -138,3 +138,11 @@ test("a late copy of a holder's request to queue does not close the semaphore", 
   await using second = await other.semaphore('s', { places: 2, wait: 0 });
   assert.equal(second.place, 1);
 });
+
+test('plain keys do not block a lock whose name ends like the places of a semaphore', async (t) => {
+  const registry = await serveV1();
+  t.after(() => registry.stop());
+  await using muster = connect({ endpoints: `127.0.0.1:${registry.port}` });
+  await muster.kv.put('maps/places/paris', '');
+  assert.equal(await muster.lock('maps/places', { wait: 0 }, () => 'held'), 'held');
+});
