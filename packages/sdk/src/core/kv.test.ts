@@ -76,6 +76,14 @@ test('ifRevision: null, which kv.get returns for a missing key, is refused with 
   await assert.rejects(kv.delete('key', { ifRevision: null as never }), refusal);
 });
 
+test('a condition or selection of the wrong shape is refused, not left out', async () => {
+  const kv = createKv({ call: () => assert.fail('nothing may be sent') } as never);
+  for (const ifAbsent of [1, 'true'] as never[])
+    await assert.rejects(kv.put('key', 'value', { ifAbsent }), { code: 'BAD_REQUEST', message: /ifAbsent/ });
+  for (const selection of [undefined, {}, { key: 'a' }] as never[])
+    assert.throws(() => kv.list(selection), { code: 'BAD_REQUEST', message: /prefix/ });
+});
+
 test('a proxy that repeats PUT and DELETE applies no write twice', async () => {
   const clock = new ManualClock();
   const prng = new Prng(3);

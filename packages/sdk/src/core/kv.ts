@@ -38,7 +38,7 @@ export type ConditionOptions = CallOptions & {
 
 export type PutOptions<T = unknown> = ConditionOptions & {
   readonly codec?: Codec<T>;
-  /** Writes only if the key does not exist, and rejects with `PRECONDITION_FAILED` otherwise. It overrides `ifRevision`. */
+  /** Writes only if the key does not exist, and rejects with `PRECONDITION_FAILED` otherwise. It excludes `ifRevision`. */
   readonly ifAbsent?: boolean;
   /** Attaches the key to this lease. */
   readonly lease?: { readonly id: string } | string;
@@ -379,7 +379,10 @@ function keyQuery(key: Key): URLSearchParams {
 }
 
 function selectionQuery(selection: Selection): URLSearchParams {
-  return queryOf(typeof selection === 'string' ? { prefix: selection } : { ...selection });
+  const names = typeof selection === 'string' ? { prefix: selection } : { ...selection };
+  if (!('prefix' in names || 'start' in names || 'end' in names))
+    throw new MusterError('BAD_REQUEST', 'kv.list: expected a prefix, { prefix } or { start, end }');
+  return queryOf(names);
 }
 
 function queryOf(names: Record<string, string>): URLSearchParams {
@@ -407,7 +410,8 @@ function repeatOf({ ifAbsent, ifRevision }: PutOptions): Repeat {
 }
 
 function conditionHeaders({ ifAbsent, ifRevision }: PutOptions): Record<string, string> {
-  if (ifAbsent === true) {
+  if (ifAbsent) {
+    if (ifAbsent !== true) throw new MusterError('BAD_REQUEST', 'ifAbsent: expected true or false');
     if (ifRevision) throw new MusterError('BAD_REQUEST', 'expected ifAbsent or ifRevision');
     return { 'if-none-match': '*' };
   }
