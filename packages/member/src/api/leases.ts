@@ -45,13 +45,8 @@ export function leaseService(calls: Calls) {
       if (eviction.isFull) await eviction.makeRoom(options);
       const id = request.id === 0n ? newLeaseId(member) : request.id;
       const ttlSeconds = Math.max(request.ttlSeconds, minTtlSeconds);
-      const grant = {
-        type: 'leaseGrant',
-        id,
-        ttlSeconds,
-        ...(request.id !== 0n && newIncarnation(member)),
-      } as const;
-      const result = await calls.write(grant, options, 'leaseGrant');
+      const grant = { id, ttlSeconds, ...(request.id !== 0n && newIncarnation(member)) };
+      const result = await calls.write({ type: 'leaseGrant', ...grant }, options, 'leaseGrant');
       return calls.withHeader({ id: result.id, ttlSeconds: result.ttlSeconds });
     },
 
