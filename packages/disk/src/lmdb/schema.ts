@@ -4,6 +4,7 @@ import { statfs } from 'node:fs/promises';
 import { assert, binaryString } from '@muster/base';
 import { TABLES, type Table } from '@muster/kv';
 import { type Database, open, type RootDatabase } from 'lmdb';
+import { isCutShort } from './cut-short.ts';
 import { copyOf, ValueCodec } from './value-codec.ts';
 
 /** The engine's tables and two internal ones: `overflow` for long keys (see long-keys.ts), `system` for the tag. */
@@ -58,6 +59,27 @@ export function openEnvironment(path: string, mapBytes: number = MAP_BYTES_DEFAU
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   // Only the first opening of a file needs room, and it leaves a lock file behind. Later ones must work on a full disk.
   if (!statSync(path + LOCK_SUFFIX, { throwIfNoEntry: false })?.blocks) checkRoom(statfsSync(directory), 0);
+  if (isCutShort(path, PAGE_BYTES))
+    throw damaged(`${path} was cut short: it ends at byte ${fileBytes(path)}, before pages that are in use`);
+  try {
+    return openTables(path, mapBytes);
+  } catch (error) {
+    const { code, message } = error as { readonly code?: unknown; readonly message: string };
+    throw DAMAGE_CODES.includes(code) ? damaged(`${path} is damaged (${message})`) : error;
+  }
+}
+
+/** LMDB's MDB_PAGE_NOTFOUND, MDB_CORRUPTED, MDB_VERSION_MISMATCH and MDB_INVALID. */
+const DAMAGE_CODES: readonly unknown[] = [-30797, -30796, -30794, -30793];
+
+function damaged(what: string): Error {
+  return new Error(
+    `${what}. If it is a copy, copy it again. Otherwise empty the data directory, then remove this member and add it ` +
+      'again, or restore a backup',
+  );
+}
+
+function openTables(path: string, mapBytes: number): Environment {
   const options = { keyEncoder, encoding: 'binary' as const, encoder: new ValueCodec() };
   const root = open<Uint8Array, StoreKey>({
     path,
