@@ -15,8 +15,11 @@ const MEMBERS = [1, 2].map((i) => ({
   isLearner: false,
 }));
 
-/** Places a member without data whose peer answers only at the second try, and returns what it did. */
-async function arrive(state: 'new' | 'existing'): Promise<readonly string[]> {
+/**
+ * Places a member without data whose peer answers only at the second try, and returns what it did. Another process
+ * answers `twinAnswers` times at its own peer URL.
+ */
+async function arrive(state: 'new' | 'existing', twinAnswers = 0): Promise<readonly string[]> {
   const flags = [
     '--name=m1',
     '--initial-advertise-peer-urls=http://127.0.0.1:2380',
@@ -25,8 +28,8 @@ async function arrive(state: 'new' | 'existing'): Promise<readonly string[]> {
   ];
   const done: string[] = [];
   let asked = 0;
-  const ask = async () => {
-    if (asked++ === 0) throw new Error('away');
+  const ask = async (url: string) => {
+    if (url === MEMBERS[0]?.peerUrls[0] ? twinAnswers-- <= 0 : asked++ === 0) throw new Error('away');
     return { members: MEMBERS } as unknown as ClusterInfo;
   };
   const admin: ClusterAdmin = {
@@ -50,4 +53,13 @@ test('with --initial-cluster-state=existing it waits for the cluster instead', a
     'removed 1',
     'existing',
   ]);
+});
+
+test('a member without data does not remove the one that still runs at its peer URL', async () => {
+  const [, waited, ...rest] = await arrive('existing', 1);
+  assert.match(
+    waited ?? '',
+    /another process answers at http:\/\/127.0.0.1:2380.*--initial-advertise-peer-urls/,
+  );
+  assert.deepEqual(rest, ['removed 1', 'existing']);
 });

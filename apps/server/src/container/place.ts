@@ -49,6 +49,7 @@ export async function placed(arrival: Arrival, admin: ClusterAdmin): Promise<Con
       if (self && self.clientUrls.length === 0) return memberOf(config, found.members);
       try {
         if (self) {
+          await requireSilence(arrival, found.clusterId);
           log.warn(
             { member: idText(self.id) },
             'the data of this member is gone: it is replaced by a new one',
@@ -75,6 +76,17 @@ async function runningCluster({ config, ask }: Arrival): Promise<ClusterInfo | u
       return info;
     });
   return Promise.any(asked).catch(() => undefined);
+}
+
+/** Throws if the member runs elsewhere. This process does not listen yet, so an answer is not its own. */
+async function requireSilence({ config, ask }: Arrival, clusterId: bigint): Promise<void> {
+  for (const url of config.advertisePeerUrls) {
+    const info = await ask(url).catch(() => undefined);
+    if (info === undefined || info.clusterId !== clusterId) continue;
+    throw new Error(
+      `another process answers at ${url}: stop it, or give this one its own --name and --initial-advertise-peer-urls`,
+    );
+  }
 }
 
 async function ownEntry(config: Config, members: readonly MemberInfo[]): Promise<MemberInfo | undefined> {
