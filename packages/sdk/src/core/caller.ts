@@ -177,7 +177,8 @@ export class RestCaller {
     let waitMs = 0;
     for (;;) {
       const attempt = await first(clock, asked.keys(), waitMs, over);
-      this.#throwIfEnded(spec, course.signal);
+      const inDoubt = (ambiguous || asked.size > 0) && repeat !== 'safe';
+      this.#throwIfEnded(spec, course.signal, inDoubt);
       if (attempt?.ok) {
         return { ...attempt.response, endpoint: attempt.endpoint, repeated: ambiguous || asked.size > 1 };
       }
@@ -186,7 +187,7 @@ export class RestCaller {
         if (refusal) throw inDoubtAfter(refusal);
         if (over.aborted) {
           if (!failed) throw overdue(course, [...new Set(asked.values())]);
-          throw (ambiguous || asked.size > 0) && repeat !== 'safe' ? inDoubtAfter(failed) : failed;
+          throw inDoubtAfter(failed, inDoubt);
         }
         // If the deadline cuts a late retry short, the error before it says more than that there was no answer.
         if (deadlineMs - clock.nowMs() > timeoutMs / 2) failed = undefined;
@@ -218,8 +219,7 @@ export class RestCaller {
         failed = error;
         waitMs = delayMs;
       } else {
-        const inDoubt = verdict === 'fail-ambiguous' || (late && ambiguous && repeat !== 'safe');
-        throw inDoubt ? inDoubtAfter(error) : error;
+        throw inDoubtAfter(error, verdict === 'fail-ambiguous' || (late && ambiguous && repeat !== 'safe'));
       }
     }
   }
@@ -298,11 +298,11 @@ export class RestCaller {
     };
   }
 
-  #throwIfEnded({ method, path }: CallSpec, signal: AbortSignal | undefined): void {
-    if (signal?.aborted) throw abortedError(signal);
+  #throwIfEnded({ method, path }: CallSpec, signal: AbortSignal | undefined, inDoubt = false): void {
+    if (signal?.aborted) throw inDoubtAfter(abortedError(signal), inDoubt);
     if (this.#closed) {
       const text = `${method} ${path}: the client was closed. Is an await missing?`;
-      throw new MusterError('CLOSED', text);
+      throw inDoubtAfter(new MusterError('CLOSED', text), inDoubt);
     }
   }
 }
@@ -323,9 +323,9 @@ async function first(
   }
 }
 
-/** Returns the error marked as `ambiguous`. */
-function inDoubtAfter(error: MusterError): MusterError {
-  if (error.ambiguous) return error;
+/** Returns the error marked as `ambiguous`, unless `inDoubt` is false. */
+function inDoubtAfter(error: MusterError, inDoubt = true): MusterError {
+  if (error.ambiguous || !inDoubt) return error;
   const { code, message, cause } = error;
   const options = { ...error, ambiguous: true, ...(cause !== undefined && { cause }) };
   return new MusterError(code, `${message} (the write may have been carried out)`, options);
@@ -335,7 +335,7 @@ function overdue({ repeat, timeoutMs }: Course, asked: readonly string[]): Muste
   const [endpoint] = asked;
   const text = `no answer from ${asked.join(', ')} within ${Math.round(timeoutMs)} ms`;
   const error = new MusterError('DEADLINE', text, { retryable: true, ...(endpoint && { endpoint }) });
-  return repeat === 'safe' ? error : inDoubtAfter(error);
+  return inDoubtAfter(error, repeat !== 'safe');
 }
 
 /** Starts another round over the members, skipping those that still have an attempt in flight. */

@@ -30,6 +30,30 @@ test('a key that has to be absent may be so again after the first attempt: it is
   assert.deepEqual(await putThroughABreak({ ifAbsent: true, idempotent: true }), { outcome: 9, requests: 2 });
 });
 
+test('a write that is aborted or closed after it was sent is ambiguous, and a read is not', async () => {
+  for (const code of ['ABORTED', 'CLOSED']) {
+    const clock = new ManualClock();
+    const prng = new Prng(3);
+    const transport = new FakeTransport();
+    const endpoints = new Endpoints(['a:1'], clock, prng);
+    const caller = new RestCaller({ endpoints, transport, clock, prng, headers: {} });
+    const kv = createKv(caller);
+    const controller = new AbortController();
+    const { signal } = controller;
+    transport.respond = () => {
+      if (transport.requests.length === 2) code === 'CLOSED' ? caller.close() : controller.abort();
+      return new Promise(() => {});
+    };
+    const sent = Promise.all([
+      assert.rejects(kv.put('key', 'value', { signal }), { code, ambiguous: true }),
+      assert.rejects(kv.get('key', { signal }), { code, ambiguous: false }),
+    ]);
+    clock.advance(0);
+    await sent;
+    await assert.rejects(kv.put('key', 'value', { signal }), { code, ambiguous: false });
+  }
+});
+
 test('a revision never comes back: a write that demands one is sent again', async () => {
   assert.deepEqual(await putThroughABreak({ ifRevision: 8 }), { outcome: 9, requests: 2 });
 });
