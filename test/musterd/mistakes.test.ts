@@ -57,6 +57,14 @@ describe('musterd', () => {
     assert.equal((await musterd('url', 'slat')).output, `${none}; there are: flour, salt\n`);
   });
 
+  it('prints no URL of an instance whose weight is 0', async () => {
+    await register('yeast');
+    const body = JSON.stringify({ weight: 0 });
+    const headers = { 'content-type': 'application/json' };
+    await fetch(`${registry}/v1/services/yeast/instances/one`, { method: 'PATCH', body, headers });
+    assert.match((await musterd('url', 'yeast')).output, /no instance of yeast .*weight/);
+  });
+
   it('serves on the port that --port says, or says that it is taken', async () => {
     const [port] = await freePorts(1);
     const first = realpathSync(temporaryDirectory('first'));

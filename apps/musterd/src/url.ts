@@ -38,9 +38,11 @@ export async function url(args: readonly string[]): Promise<void> {
     const view = await muster.services.discover(name, { signal: AbortSignal.timeout(TIMEOUT_MS) });
     // The URL is untrusted and will end up in a command line.
     const healthy = view.instances.filter(
-      ({ url, health, suspect }) => url && isInstanceUrl(url) && health !== 'critical' && !suspect,
+      ({ url, health, suspect, weight }) =>
+        url && isInstanceUrl(url) && health !== 'critical' && !suspect && weight > 0,
     );
-    const chosen = healthy[Math.floor(Math.random() * healthy.length)];
+    let at = Math.random() * healthy.reduce((sum, { weight }) => sum + weight, 0);
+    const chosen = healthy.find(({ weight }) => (at -= weight) < 0) ?? healthy.at(-1);
     if (chosen === undefined) {
       const others = view.all.length === 0 ? await firstServices(muster, TIMEOUT_MS) : [];
       throw new Failure(noneOf(name, view.all.length, members, others));
@@ -63,5 +65,5 @@ function noneOf(name: string, all: number, members: readonly string[], others: r
     const shown = others.slice(0, NAMES_SHOWN).join(', ') + (others.length > NAMES_SHOWN ? ', …' : '');
     return `no instance of ${name} is registered at ${members.join(', ')}${shown && `; there are: ${shown}`}`;
   }
-  return `no instance of ${name} is up and healthy, with a URL, of ${all} that ${all === 1 ? 'is' : 'are'} registered`;
+  return `no instance of ${name} is up and healthy, with a URL and a weight above 0, of ${all} that ${all === 1 ? 'is' : 'are'} registered`;
 }
