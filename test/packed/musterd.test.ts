@@ -267,7 +267,8 @@ describe('musterd from npm', () => {
     await until(async () =>
       assert.deepEqual(await orders(), {
         how: 'exit code 1',
-        output: 'no instance of orders is up and healthy, with a URL and a weight above 0, of 1 that is registered\n',
+        output:
+          'no instance of orders is up and healthy, with a URL and a weight above 0, of 1 that is registered\n',
       }),
     );
     assert.equal(await program.stop('SIGINT'), 'exit code 7');

@@ -374,3 +374,29 @@ test('in a browser, the warnings say that event streams can block calls, and how
     await parts.client.close();
   }
 });
+
+test('a view that stays outdated on an open socket warns once, since calls by name do not show it', async () => {
+  const warnings: string[] = [];
+  const { client, transport, clock } = setup({ logger: { info() {}, warn: (text) => warnings.push(text) } });
+  const discovered = client.services.discover('orders');
+  await settle();
+  const id = () => transport.socket.subs.at(-1)?.id ?? '';
+  transport.socket.welcome();
+  transport.socket.say({ t: 'subd', id: id(), mode: 'snapshot', rev: 1 });
+  transport.socket.say({ t: 'snap', id: id(), rev: 1, items: [], more: false });
+  await discovered;
+  const problem = {
+    type: '',
+    title: 'denied',
+    status: 403,
+    code: 'PERMISSION_DENIED',
+    grpcCode: 7,
+    retryable: false,
+  };
+  transport.socket.say({ t: 'end', id: id(), problem });
+  clock.advance(8000);
+  assert.deepEqual(warnings, [
+    'Muster: the instances of orders are not up to date, so calls may go to former ones: denied',
+  ]);
+  await client.close();
+});

@@ -1,17 +1,17 @@
-import { deferred } from '@muster/base';
+import { deferred, type Timer } from '@muster/base';
 import { type InstancePut, idToHex } from '@muster/contract';
 import type { Connection } from './connection.ts';
 import { type Duration, durationMs } from './duration.ts';
 import { abortedError, MusterError } from './errors.ts';
 import { ttlSeconds } from './leases.ts';
-import { DEREGISTER_TIMEOUT_MS, LEAVE_WAIT_MS, REGISTRATION_TTL_MS } from './limits.ts';
+import { DEREGISTER_TIMEOUT_MS, LEAVE_WAIT_MS, REGISTRATION_TTL_MS, WAIT_WARN_MS } from './limits.ts';
 import { checkEvent, checkOptions, definedOf } from './options.ts';
 import { pause } from './pause.ts';
 import { type Health, Reconciler, type RegistrarOptions, type RegistrationEvent } from './registration.ts';
 import type { RegistrationState } from './registration-session.ts';
 import { checkName, type DiscoverOptions, discover, type ServiceView } from './service-view.ts';
 import type { Off } from './status.ts';
-import type { Waits } from './waits.ts';
+import { CONSOLE, type Waits } from './waits.ts';
 
 /** The fields of an instance that `update` can change. */
 export type InstanceDescription = {
@@ -133,9 +133,35 @@ export function createServices(options: ServicesOptions): OwnServices {
       calledHere(`register(${JSON.stringify(what.name)})`, register(what, options, begun)),
     discover: (name, filter = {}) => {
       const call = `discover(${JSON.stringify(name)})`;
-      return calledHere(call, options.waits.follow(call, discover(name, filter, options)));
+      const view = discover(name, filter, options).then((loaded) => warnIfStale(name, loaded, options));
+      return calledHere(call, options.waits.follow(call, view));
     },
   };
+}
+
+/** Calls by name have no `stale` to look at. A lost connection has its own warning. */
+function warnIfStale(
+  name: string,
+  view: ServiceView,
+  { clock, connection, warnings = CONSOLE }: ServicesOptions,
+): ServiceView {
+  let timer: Timer | undefined;
+  const check = () => {
+    const { stale } = view;
+    if (connection.status.state !== 'open') timer = clock.schedule(WAIT_WARN_MS, check);
+    else if (stale)
+      warnings.warn(
+        `Muster: the instances of ${name} are not up to date, so calls may go to former ones: ${stale.cause}`,
+      );
+  };
+  view.on('stale', (stale) => {
+    if (stale && stale.cause !== 'closed') timer ??= clock.schedule(WAIT_WARN_MS, check);
+    else if (timer) {
+      clock.cancel(timer);
+      timer = undefined;
+    }
+  });
+  return view;
 }
 
 /** Creates the `CLOSED` error in advance, so that its stack trace points to the call that lacks an `await`. */
