@@ -322,9 +322,9 @@ test('a subscription whose token ran out while there is no login is taken up aga
   const problem = { type: 'x', title: 'invalid auth token', status: 401, code: 'INVALID_AUTH_TOKEN' };
   const { id } = transport.socket.subs[0] as SubFrame;
   transport.socket.say({ t: 'end', id, problem: { ...problem, grpcCode: 16, retryable: false } });
+  clock.advance(1000);
   await new Promise((resolve) => setImmediate(resolve));
   assert.deepEqual(recorder.causes, ['login failed: no answer']);
-  clock.advance(1000);
   assert.equal(transport.socket.subs.length, 2);
   assert.deepEqual(recorder.frames, []);
 });
@@ -360,8 +360,29 @@ test('a view of the cluster returns promptly however many of its tokens have end
     const { id } = transport.socket.subs.at(-1) as SubFrame;
     transport.socket.say({ t: 'cluster', id, members: [], leader: null, term: 1, revision: 1 });
     transport.socket.say({ t: 'end', id, problem: { ...problem, grpcCode: 16, retryable: false } });
-    await new Promise((resolve) => setImmediate(resolve));
     clock.advance(100);
+    await new Promise((resolve) => setImmediate(resolve));
     assert.equal(transport.socket.subs.length, ended + 1);
+  }
+});
+
+test('a subscription is sent right after its login, because a change of any role ends a JWT', async () => {
+  let loginMs = 0;
+  const token = async () => {
+    loginMs = clock.nowMs();
+    return 'token';
+  };
+  const { clock, transport, connection } = setup(['http://a:1'], { token, refused: () => true });
+  connection.attach(new Recorder());
+  transport.socket.welcome();
+  const problem = { type: 'x', title: 'invalid auth token', status: 401, code: 'INVALID_AUTH_TOKEN' };
+  for (let ended = 1; ended <= 5; ended++) {
+    const { id } = transport.socket.subs.at(-1) as SubFrame;
+    transport.socket.say({ t: 'end', id, problem: { ...problem, grpcCode: 16, retryable: false } });
+    while (transport.socket.subs.length === ended) {
+      clock.advance(10);
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    assert.ok(clock.nowMs() - loginMs <= 10, `the token is ${clock.nowMs() - loginMs} ms old`);
   }
 });

@@ -272,7 +272,7 @@ export class Connection {
     const isData = frame.t === 'ev' || frame.t === 'snap';
     if (isData) this.#revision = Math.max(this.#revision, frame.rev);
     const problem = frame.t === 'end' ? frame.problem : undefined;
-    if (problem?.status === 401 && link.tokenRefused()) return this.#loginAgain(link, frame.id);
+    if (problem?.status === 401 && link.tokenRefused()) return this.#again(subscriber, slot, link, true);
     const verdict = subscriber.receive(frame);
     // The frame may have closed the subscriber.
     if (!this.#slots.has(subscriber)) return;
@@ -284,7 +284,7 @@ export class Connection {
       }
     } else if (verdict === 'again') {
       this.#trouble = { endpoint: link.endpoint, cause: 'the watch was ended', opened: true, problem };
-      this.#again(subscriber, slot, frame.id);
+      this.#again(subscriber, slot, link);
       // A 503 means that the member is cut off from its cluster, which affects all subscriptions.
       if (problem?.status === 503) this.#moveOn(link);
     } else {
@@ -296,29 +296,25 @@ export class Connection {
     }
   }
 
-  /** Replaces a token that expired while the socket was open, then resubscribes. */
-  #loginAgain(link: SocketLink, id: string): void {
-    const again = (error?: MusterError): void => {
-      const subscriber = this.#byId.get(id);
-      if (error?.status === 401) subscriber?.refused?.(error);
-      const slot = subscriber && this.#slots.get(subscriber);
-      if (!slot || link !== this.#liveLink()) return;
-      if (error) subscriber.detached(`login failed: ${error.message}`);
-      this.#again(subscriber, slot, id);
-    };
-    link.authorize().then(() => again(), again);
-  }
-
-  #again(subscriber: Subscriber, slot: Slot, id: string): void {
+  /** Resubscribes after a pause. A login follows the pause, because any change of users or roles ends a JWT. */
+  #again(subscriber: Subscriber, slot: Slot, link: SocketLink, needsLogin?: boolean): void {
     const { clock, prng } = this.#options;
+    const id = slot.id as string;
     this.#byId.delete(id);
     slot.id = undefined;
-    this.#liveLink()?.send({ t: 'unsub', id });
+    link.send({ t: 'unsub', id });
+    const subscribe = (error?: MusterError): void => {
+      if (slot.timer !== timer) return;
+      if (error?.status === 401) subscriber.refused?.(error);
+      if (error) subscriber.detached(`login failed: ${error.message}`);
+      this.#subscribe(subscriber, link);
+    };
     const delayMs = backoffDelayMs(SUBSCRIBE_BACKOFF, slot.attempts++, prng);
-    slot.timer = clock.schedule(delayMs, () => {
-      const link = this.#liveLink();
-      if (link) this.#subscribe(subscriber, link);
-    });
+    // The loss of the link clears this timer.
+    const timer = clock.schedule(delayMs, () =>
+      needsLogin ? link.authorize().then(subscribe, subscribe) : subscribe(),
+    );
+    slot.timer = timer;
   }
 
   /** Leaves a member that cannot serve. A single endpoint is dialled again, because it may be a load balancer. */

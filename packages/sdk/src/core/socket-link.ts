@@ -96,7 +96,7 @@ export class SocketLink {
   }
 
   /** Sends the client's token. Rejects if the login fails. */
-  async authorize(): Promise<void> {
+  async authorize(): Promise<undefined> {
     const token = await this.#login?.token();
     if (token === undefined) return;
     this.#token = token;
