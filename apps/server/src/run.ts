@@ -5,6 +5,7 @@ import { limitBufferPool } from '@muster/daemon/buffer-pool';
 import { limitHeapGrowth } from '@muster/daemon/heap-growth';
 import { failStart, Lifecycle } from '@muster/daemon/lifecycle';
 import { createLogger, type Logger } from '@muster/daemon/logger';
+import { StartRefused } from '@muster/port/start-refused';
 import { refuseEtcdData } from './bootstrap/etcd-data.ts';
 import { LostMember } from './bootstrap/lost-member.ts';
 import type { Server } from './compose/server.ts';
@@ -94,7 +95,7 @@ async function start(argv: readonly string[], options: RunOptions): Promise<void
     });
   } catch (error) {
     if (error instanceof LostMember) onUseless?.(config);
-    throw error;
+    throw error instanceof Error && error.name === 'DataUnusable' ? new StartRefused(error.message) : error;
   }
   lifecycle.server = server;
   limitYoungGeneration();

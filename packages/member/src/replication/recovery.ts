@@ -15,6 +15,11 @@ import type { MemberOptions } from '../options.ts';
 import type { Recovered } from '../state.ts';
 import { commitAt, decodeRaftMeta, RAFT_META_KEY } from './raft-meta.ts';
 
+/** The member cannot start on its data. This is no bug, and the message names the remedy. */
+class DataUnusable extends Error {
+  override readonly name = 'DataUnusable';
+}
+
 /** Opens the member's data, or seeds it for a new cluster. Throws if the data cannot be used. */
 export function recover(options: MemberOptions, limits: MemberLimits): Recovered {
   const found = openRaftState(options, openMachine(options, limits));
@@ -32,7 +37,7 @@ export function openMachine({ engine, quotaBytes }: MemberOptions, limits: Membe
  * Reconciles the engine's applied index with the log, or seeds a new cluster. If the engine is behind the log, entries
  * are applied again. It is ahead only after a crash while an image was installed.
  *
- * @throws Error if entries between the two are missing, which means that the data is damaged
+ * @throws DataUnusable if entries between the two are missing, which means that the data is damaged
  */
 export function openRaftState(
   options: Pick<MemberOptions, 'engine' | 'walContents' | 'initialMembers'>,
@@ -43,7 +48,7 @@ export function openRaftState(
   const meta = stored ? decodeRaftMeta(stored) : seed(options, machine);
   if (wal.compactedIndex > meta.index) {
     mark('member: entries-between-log-and-state-missing');
-    throw new Error(
+    throw new DataUnusable(
       `the log starts after entry ${wal.compactedIndex}, but the data stands at ${meta.index}: entries between ` +
         'them are missing. Restore the data directory, or remove this member and add it anew.',
     );
@@ -84,7 +89,7 @@ export function isUnfilled(engine: EngineReader): boolean {
  * Makes this member the only one (etcd's `force-new-cluster`). Unlike etcd it keeps entries that it does not know to be
  * committed, because clients may have had a response for them.
  *
- * @throws Error if the member was removed
+ * @throws DataUnusable if the member was removed
  */
 function startAlone(start: Recovered, { id: self, engine }: MemberOptions): Recovered {
   if (isUnfilled(engine)) return start;
@@ -94,7 +99,7 @@ function startAlone(start: Recovered, { id: self, engine }: MemberOptions): Reco
   const member = machine.members().find(({ id }) => id === self);
   if (member === undefined) {
     mark('member: removed-member-cannot-go-on-alone');
-    throw new Error(
+    throw new DataUnusable(
       `member ${self.toString(16)} was removed from its cluster, as its own log says: it cannot go on alone under its id. ` +
         'Go on from another member, or restore a backup into a new cluster.',
     );
