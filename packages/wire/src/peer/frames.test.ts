@@ -120,8 +120,8 @@ describe('the handshake', () => {
   it('is refused with the reason', () => {
     assert.equal(refusal({}), undefined);
     assert.match(
-      refusal({ versionMin: 5, versionMax: 6 })?.reason ?? '',
-      /speaks peer protocol 5 to 6, this member speaks 1 to 4/,
+      refusal({ versionMin: 6, versionMax: 7 })?.reason ?? '',
+      /speaks peer protocol 6 to 7, this member speaks 1 to 5/,
     );
     assert.match(
       refusal({ clusterId: 6n })?.reason ?? '',

@@ -402,7 +402,7 @@ describe('the peer transport', () => {
       assert.deepEqual(info, {
         clusterId: 7n,
         versionMin: 1,
-        versionMax: 4,
+        versionMax: 5,
         serverVersion: '0.1.0',
         members,
         removed: [2n],
