@@ -54,6 +54,13 @@ test('a write that is aborted or closed after it was sent is ambiguous, and a re
   }
 });
 
+test('the entries of a transaction name their store, so that they are safe as ifRevision', async () => {
+  const items = [{ key: 'k', value: '', createRevision: 1, modRevision: 1, version: 1 }];
+  const body = new TextEncoder().encode(JSON.stringify({ results: [{ get: { count: 1, items } }] }));
+  const kv = createKv({ call: async () => ({ body, header: () => 'e1' }) } as never);
+  assert.equal((await kv.txn({ then: [{ get: { key: 'k' } }] })).results[0]?.get?.items[0]?.epoch, 'e1');
+});
+
 test('a revision never comes back: a write that demands one is sent again', async () => {
   assert.deepEqual(await putThroughABreak({ ifRevision: 8 }), { outcome: 9, requests: 2 });
 });

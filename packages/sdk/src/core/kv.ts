@@ -333,7 +333,7 @@ async function commit(caller: RestCaller, txn: Txn, options: TxnOptions): Promis
     options,
   );
   const wire = jsonOf<TxnResultResource>(response);
-  const raw = (entry: EntryResource) => entryOf(entry, rawCodec);
+  const raw = (entry: EntryResource) => entryOf(entry, rawCodec, epochIn(response));
   return {
     succeeded: wire.succeeded,
     revision: wire.revision,
