@@ -21,6 +21,8 @@ export const lock: Run<typeof LOCK_FLAGS> = async (call) => {
       const variables = {
         ETCD_LOCK_KEY: Buffer.from(kv.key).toString(),
         ETCD_LOCK_REV: String(header.revision ?? 0),
+        // The SDK's fence. `ETCD_LOCK_REV` is as in etcdctl, and can exceed the fence of the next holder.
+        MUSTER_LOCK_FENCE: String(kv.createRevision),
       };
       const permit = { lost: session.released, marker: `ETCD_LOCK_KEY=${variables.ETCD_LOCK_KEY}` };
       await runProgram(program as [string, ...string[]], variables, permit).catch((error) => {
