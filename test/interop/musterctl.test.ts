@@ -540,3 +540,64 @@ describe('services', { timeout: 120_000 }, () => {
     }
   });
 });
+
+describe('musterctl beside the SDK', () => {
+  let servers: Servers;
+  let muster: ReturnType<typeof connect>;
+  let endpoint: string;
+  before(async () => {
+    servers = await startServers('muster');
+    muster = connect({ endpoints: servers.endpoints });
+    endpoint = `--endpoints=${servers.addresses[0]}`;
+  });
+  after(async () => {
+    await muster.close();
+    await servers.stop();
+  });
+  const ctl = (...args: string[]) => runProgram(MUSTERCTL, [endpoint, ...args]);
+
+  test("deregister removes the key for Go's resolver, and leaves no suspects", async () => {
+    const ids = ['a', 'b', 'c'];
+    const body = JSON.stringify({ url: 'http://10.0.0.7:80', ttl: 300, etcdNaming: true });
+    const put = { method: 'PUT', body, headers: { 'content-type': 'application/json' } };
+    for (const id of ids) await fetch(`${servers.endpoints[0]}/v1/services/pay/instances/${id}`, put);
+    await using view = await muster.services.discover('pay');
+    const reasons: string[] = [];
+    const gone = Promise.withResolvers<void>();
+    view.on('change', ({ removed }) => {
+      reasons.push(...removed.map(({ reason }) => reason));
+      if (view.all.every(({ suspect }) => suspect)) gone.resolve();
+    });
+    for (const id of ids) assert.equal((await ctl('service', 'deregister', 'pay', id)).code, 0);
+    await gone.promise;
+    assert.deepEqual([view.all, reasons[0]], [[], 'deregistered']);
+    assert.deepEqual((await muster.kv.list('pay/')).items, []);
+  });
+
+  test('register restores a key that somebody deleted', async (t) => {
+    const owner = new Child(MUSTERCTL, [endpoint, 'service', 'register', 'cron', '--address=a', '--id=one']);
+    t.after(() => owner.stop('SIGINT'));
+    await owner.ready(async () => assert.match(owner.output, /is registered$/m));
+    assert.ok(await muster.kv.delete('/muster/default/services/cron/one'));
+    await owner.ready(async () => assert.match(owner.output, /was lost\n[\s\S]*registered again/));
+    assert.equal((await ctl('service', 'show', 'cron')).code, 0);
+  });
+
+  test("a lock's fence lies between those of the holders before and after it", async () => {
+    const queued = async (count: number) => {
+      const keys = new Set<string>();
+      for await (const change of muster.watch('job/'))
+        if (change.type === 'put' && keys.add(change.entry.key).size === count) return;
+    };
+    await using other = connect({ endpoints: servers.endpoints });
+    const [first, second, third] = await muster.lock('job', async ({ fence }) => {
+      const printed = ctl('lock', 'job', '--', 'sh', '-c', 'echo $MUSTER_LOCK_FENCE');
+      await queued(2);
+      const last = other.lock('job', (lock) => lock.fence);
+      await queued(3);
+      return [fence, printed, last] as const;
+    });
+    const fence = Number((await second).out);
+    assert.ok(first < fence && fence < (await third));
+  });
+});

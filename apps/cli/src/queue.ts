@@ -18,6 +18,11 @@ const LOOK_AGAIN_MS = 500;
 type Wanted = { readonly name: Uint8Array; readonly value: Uint8Array; readonly ttlSeconds: number };
 /** The holder's key, and the header of the read that showed it to be first. */
 export type Won = { readonly kv: KeyValue; readonly header: ResponseHeader };
+/** A key, and the header of a response at which it existed. */
+export type Written = {
+  readonly kv: Pick<KeyValue, 'key' | 'createRevision'>;
+  readonly header: ResponseHeader;
+};
 
 /** Waits to be first under a new session, which the caller must close. The session is lost if the key is deleted. */
 export async function acquire(
@@ -81,8 +86,8 @@ async function turn(client: EtcdClient, session: Session, prefix: Uint8Array, ow
   }
 }
 
-/** Loses the session when the key is gone, because the next in the queue holds from then on. */
-async function guard(client: EtcdClient, session: Session, { kv, header }: Won): Promise<void> {
+/** Loses the session when its key is gone. In a queue, the next one holds from then on. */
+export async function guard(client: EtcdClient, session: Session, { kv, header }: Written): Promise<void> {
   const { released } = session;
   for (let seen = header; !released.aborted; ) {
     try {

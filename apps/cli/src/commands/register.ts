@@ -1,13 +1,23 @@
 import { randomBytes } from 'node:crypto';
-import { ifModRevision, parseSeconds } from '@muster/contract';
+import {
+  ifAbsent,
+  ifModRevision,
+  MASS_LOSS_MIN,
+  parseSeconds,
+  servicesPrefix,
+  withMembers,
+} from '@muster/contract';
+import type { KeyValue } from '@muster/kv';
 import type { EtcdClient } from '../client.ts';
 import { badArgs, errorText, Failure, onlyArg } from '../failure.ts';
 import type { Call, Run } from '../line/command.ts';
 import { aborted, pause } from '../pause.ts';
-import { bytesOf } from '../range.ts';
+import { guard, type Written } from '../queue.ts';
+import { bytesOf, prefixRange } from '../range.ts';
 import { openSession } from '../session.ts';
 import type { REGISTER_FLAGS, SERVICE_FLAGS } from '../tree/service.ts';
-import { documentIn, instanceKey, objectOf, overrideKey } from './service-documents.ts';
+import { forGo } from './service.ts';
+import { documentIn, instanceKey, instanceOf, objectOf, overrideKey } from './service-documents.ts';
 
 /** The REST API's rules for service names and instance ids. */
 const SERVICE = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
@@ -20,7 +30,7 @@ const TRIES = 10;
 
 type RegisterCall = Call<typeof REGISTER_FLAGS>;
 
-/** Keeps an instance registered under its own lease until stopped, and registers again if the lease is lost. */
+/** Keeps an instance registered under its own lease until stopped, and registers again if the lease or the key is lost. */
 export const serviceRegister: Run<typeof REGISTER_FLAGS> = async (call) => {
   const service = onlyArg(call.args, 'service register command needs a service as its argument');
   const { id = '' } = call.flags;
@@ -42,7 +52,7 @@ export const serviceRegister: Run<typeof REGISTER_FLAGS> = async (call) => {
       const session = await openSession(client, document.ttl, call.signal);
       let isGone = false;
       try {
-        await write(call, client, { ...name, lease: session.lease, document });
+        void guard(client, session, await write(call, client, { ...name, lease: session.lease, document }));
         call.io.out(`${shown} is registered${isKnown ? ' again' : ''}\n`);
         isKnown = true;
         await aborted(session.ended);
@@ -95,7 +105,7 @@ type Registration = {
 };
 
 /** Replaces the instance's document, but keeps an operator's override and the time of registration. */
-async function write(call: RegisterCall, client: EtcdClient, registration: Registration): Promise<void> {
+async function write(call: RegisterCall, client: EtcdClient, registration: Registration): Promise<Written> {
   const { service, id, lease, document } = registration;
   const { api, options } = client;
   const key = instanceKey(call.flags.namespace, service, id);
@@ -106,7 +116,7 @@ async function write(call: RegisterCall, client: EtcdClient, registration: Regis
     const override = before ? objectOf(stored?.override) : set && documentIn(set.value);
     const registeredAt = stored?.registeredAt ?? new Date().toISOString();
     const value = bytesOf(JSON.stringify({ ...document, registeredAt, ...(override && { override }) }));
-    const { succeeded } = await api.txn(
+    const { succeeded, header } = await api.txn(
       {
         compare: [ifModRevision(key, before?.modRevision), ifModRevision(overrideKey(key), set?.modRevision)],
         success: [{ type: 'put', put: { key, value, lease } }],
@@ -114,7 +124,8 @@ async function write(call: RegisterCall, client: EtcdClient, registration: Regis
       },
       options(call.signal),
     );
-    if (succeeded) return;
+    if (succeeded)
+      return { kv: { key, createRevision: before?.createRevision ?? header.revision ?? 0 }, header };
   }
   throw new Failure(`instance ${id} of service ${service} changes too often: tried ${TRIES} times`);
 }
@@ -125,16 +136,50 @@ export const serviceDeregister: Run<typeof SERVICE_FLAGS> = async (call) => {
     throw badArgs('service deregister command needs a service and an instance as its arguments');
   }
   const { namespace } = call.flags;
-  const { api, options } = await call.connect();
+  const client = await call.connect();
+  const { api, options } = client;
   const key = instanceKey(namespace, service, id);
+  // A full store or a missing permission must not keep the instance from being deleted.
+  await markLeaving(call, client, key).catch(() => {});
   const { prevKvs } = await api.deleteRange({ key, prevKv: true }, options(call.signal));
   const [kv] = prevKvs;
   if (!kv) throw new Failure(`no instance ${id} of service ${service} in namespace ${namespace}`);
   call.io.out(`Instance ${id} of ${service} is deregistered\n`);
   if (kv.lease === 0n) return;
   try {
+    const success = forGo(id, withoutCalls(kv), kv.lease);
+    if (success.length > 0)
+      await api.txn({ compare: [ifAbsent(key)], success, failure: [] }, options(call.signal));
+  } catch (error) {
+    call.io.err(`warning: its key for Go's resolver stays until its lease ends: ${errorText(error)}\n`);
+  }
+  try {
     await api.leaseRevokeUnused({ id: kv.lease }, options(call.signal));
   } catch {
     // Other keys use the lease, or else it will expire by itself.
   }
 };
+
+/** Callers take the deletion of most of a service's instances for an outage, unless those were draining. */
+async function markLeaving(
+  call: Call<typeof SERVICE_FLAGS>,
+  { api, options }: EtcdClient,
+  key: Uint8Array,
+): Promise<void> {
+  const { namespace } = call.flags;
+  const [kv] = (await api.range({ key }, options(call.signal))).kvs;
+  const instance = kv && instanceOf(kv, namespace);
+  if (!kv || instance?.status !== 'up') return;
+  const service = prefixRange(servicesPrefix(namespace, instance.service));
+  if ((await api.range({ ...service, countOnly: true }, options(call.signal))).count < MASS_LOSS_MIN) return;
+  const put = { key, value: withMembers(kv.value, { status: 'draining' }), ignoreLease: true };
+  await api.txn(
+    { compare: [ifModRevision(key, kv.modRevision)], success: [{ type: 'put', put }], failure: [] },
+    options(call.signal),
+  );
+}
+
+/** Returns a document for which `forGo` deletes the instance's key for Go's resolver. */
+function withoutCalls({ value }: KeyValue): Uint8Array {
+  return bytesOf(JSON.stringify({ ...documentIn(value), health: 'critical' }));
+}

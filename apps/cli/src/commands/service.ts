@@ -208,7 +208,7 @@ export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
  * Updates the instance's key for Go's etcd resolver, if it has one. The document's author could name any key, to abuse
  * the operator's permissions. So only a key under the instance's lease is changed, and none is created.
  */
-function forGo(id: string, document: Uint8Array, lease: bigint): readonly RequestOp[] {
+export function forGo(id: string, document: Uint8Array, lease: bigint): readonly RequestOp[] {
   const stored = decodeStored(document);
   const endpoint = stored && etcdEndpoint(id, stored);
   if (!endpoint || lease === 0n) return [];

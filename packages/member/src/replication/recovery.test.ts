@@ -66,5 +66,8 @@ test('a crash between the first entries of a term and the note of it: the term i
 test('a log that begins behind the state is refused: what is between them is lost', (t) => {
   expectMarks(t, 'member: entries-between-log-and-state-missing');
   const contents = { ...log(3, []), compactedIndex: 12, compactedTerm: 3 };
-  assert.throws(() => opened(9, 3, contents), /^DataUnusable: .*starts after entry 12.*stands at 9.*missing/s);
+  assert.throws(
+    () => opened(9, 3, contents),
+    /^DataUnusable: .*starts after entry 12.*stands at 9.*missing/s,
+  );
 });
