@@ -408,7 +408,7 @@ describe('the peer transport', () => {
         removed: [2n],
       });
       assert.ok(speaksWith(info));
-      assert.ok(!speaksWith({ versionMin: 5, versionMax: 9 }));
+      assert.ok(!speaksWith({ versionMin: 6, versionMax: 9 }));
     });
   });
 
