@@ -4,13 +4,14 @@ import { DEFAULT_NAMESPACE } from './service-keys.ts';
 
 /**
  * Returns the target under which Go's etcd resolver finds an instance, or `undefined` if `etcdNaming` asks for none.
- * The resolver knows no namespaces, so `true` means `SERVICE` in the default namespace and `NAMESPACE/SERVICE` elsewhere.
+ * The resolver knows no namespaces, so `true` means `SERVICE` in the default namespace and `NAMESPACE~SERVICE` elsewhere.
+ * A slash would not do, because the resolver reads every key under `TARGET/`.
  */
 export function namingTarget(
   { ns, service }: { readonly ns: string; readonly service: string },
   etcdNaming: boolean | string | undefined,
 ): string | undefined {
-  if (etcdNaming === true) return ns === DEFAULT_NAMESPACE ? service : `${ns}/${service}`;
+  if (etcdNaming === true) return ns === DEFAULT_NAMESPACE ? service : `${ns}~${service}`;
   return etcdNaming === false ? undefined : etcdNaming;
 }
 

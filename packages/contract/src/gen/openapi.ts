@@ -783,7 +783,7 @@ export interface components {
             /**
              * @description Also publishes the instance for Go's etcd resolver (`go.etcd.io/etcd/client/v3/naming`) as
              *     `etcd:///<target>`. A string is used as the target. With `true` the target is the service's name, prefixed
-             *     with `<namespace>/` unless that is `default`. The caller must be able to read and write `<target>/<id>`.
+             *     with `<namespace>~` unless that is `default`. The caller must be able to read and write `<target>/<id>`.
              *     A drain or the health `critical` deletes that key, and only this request creates it: send it again afterwards.
              *     The response is 409 if the key holds something other than an endpoint.
              */

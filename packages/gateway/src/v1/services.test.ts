@@ -489,9 +489,9 @@ test("Go's etcd resolver finds who wants that, for as long as calls may go there
   assert.deepEqual((await api.leaseLeases()).leases, []);
 
   await ask(`${at('b')}?ns=blue`, putJson(instance));
-  assert.ok(await found('blue/orders/b'));
+  assert.ok(await found('blue~orders/b'));
   clock.advance(61_000);
-  assert.equal(await found('blue/orders/b'), undefined);
+  assert.equal(await found('blue~orders/b'), undefined);
   for (const etcdNaming of ['', '/orders', 'orders/', 7]) {
     assert.equal((await put('c', { ...instance, etcdNaming })).status, 400, String(etcdNaming));
   }
