@@ -18,8 +18,11 @@ describe('musterctl config', { timeout: 120_000 }, () => {
   const ctl = (args: readonly string[], input = '') =>
     new Promise<string>((resolve) => {
       const line = [`--endpoints=${servers.addresses[0]}`, ...args];
-      const child = execFile(MUSTERCTL, line, { timeout: 30_000, maxBuffer: 16_000_000 }, (error, out, err) =>
-        resolve(error ? `${error.code}: ${err}` : out),
+      const child = execFile(
+        MUSTERCTL,
+        line,
+        { timeout: 30_000, killSignal: 'SIGKILL', maxBuffer: 16_000_000 },
+        (error, out, err) => resolve(error ? `${error.code}: ${err}` : out),
       );
       child.stdin?.on('error', () => {}).end(input);
     });
@@ -126,5 +129,21 @@ describe('musterctl config', { timeout: 120_000 }, () => {
     assert.match(await config('rollback', 'young'), /young has no version before 1 that can be restored/);
     await ctl(['del', 'config/young']);
     assert.equal(await config('rollback', 'young'), 'young is at version 2, which is version 1 again\n');
+  });
+
+  test('rolls back although others have written more than one request can keep', async () => {
+    await config('set', 'wide', '1');
+    const put = (body: string) => fetch(`${servers.endpoints[0]}/v1/kv/config/wide`, { method: 'PUT', body });
+    for (let i = 0; i < 16; i++) await put(String(i).padEnd(100_000, 'x'));
+    await put('\0'.repeat(300_000));
+    assert.match(await config('rollback', 'wide'), /^wide is at version 19, which is version 1 again/);
+    assert.equal(await config('get', 'wide'), '1\n');
+  });
+
+  test('rolls back although a version claims to restore itself', async () => {
+    for (const value of ['1', '2']) await config('set', 'loop', value);
+    const record = JSON.parse(await ctl(['get', 'config/loop@2', '--print-value-only']));
+    await ctl(['put', 'config/loop@2', JSON.stringify({ ...record, restores: 2 })]);
+    assert.match(await config('rollback', 'loop'), /which is version 1 again/);
   });
 });

@@ -20,6 +20,8 @@ import { bytesOf, textOf } from '../range.ts';
 /** The most versions that one write adopts from other writers, or deletes. A transaction allows 128 operations. */
 const TAKEN_IN_MAX = 20;
 const FORGOTTEN_MAX = 50;
+/** Adopted versions fill a write only up to this size, which is well below a member's default limit. */
+const WRITE_BYTES_MAX = 1024 * 1024;
 /** A write is retried if another writer got in first. */
 const WRITE_TRIES = 10;
 
@@ -113,7 +115,8 @@ export async function writeConfig(
     const said = { ...(note !== '' && { note }), ...(restores !== undefined && { restores }) };
     const written: ConfigVersion = { number, text, by, at, ...said };
     const isSame = text === config.text;
-    const added = isSame ? config.unkept : [...config.unkept, written];
+    const adopted = fitting(config.unkept, WRITE_BYTES_MAX - 2 * sizeOf(written));
+    const added = isSame ? adopted : [...adopted, written];
     const { succeeded } = await api.txn(
       {
         compare: [ifModRevision(key, config.current?.modRevision)],
@@ -127,9 +130,30 @@ export async function writeConfig(
       },
       options(call.signal),
     );
-    if (succeeded) return isSame ? undefined : written;
+    if (!succeeded) continue;
+    const left = config.unkept
+      .filter((version) => !adopted.includes(version))
+      .map((version) => version.number);
+    if (left.length > 0)
+      call.io.err(`warning: too large to keep in the history: version ${left.join(', ')}\n`);
+    return isSame ? undefined : written;
   }
   throw new Failure(`${configKey(name)} changes too often: tried ${WRITE_TRIES} times`);
+}
+
+const sizeOf = (version: ConfigVersion): number => Buffer.byteLength(encodeConfigVersion(version));
+
+/** Returns the versions that fit into `room` bytes, preferring the newest. */
+function fitting(versions: readonly ConfigVersion[], room: number): readonly ConfigVersion[] {
+  const kept: ConfigVersion[] = [];
+  let left = room;
+  for (const version of [...versions].reverse()) {
+    const bytes = sizeOf(version);
+    if (bytes > left) continue;
+    left -= bytes;
+    kept.unshift(version);
+  }
+  return kept;
 }
 
 const versionKey = (name: string, number: number) => bytesOf(`${configVersionsPrefix(name)}${number}`);

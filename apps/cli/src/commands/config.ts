@@ -138,7 +138,12 @@ async function earlierThan(
 ): Promise<{ readonly version: ConfigVersion; readonly passedOver: readonly number[] }> {
   if (versions.length === 0) throw await missing(call, name);
   let at = versions.length - 1;
-  for (let version = versions[at]; version?.restores !== undefined; version = versions[at])
+  // Others may write the history. Going only backwards ends even if it has a loop.
+  for (
+    let version = versions[at];
+    version?.restores !== undefined && version.restores < version.number;
+    version = versions[at]
+  )
     at = versions.findIndex(({ number }) => number === version?.restores);
   // If the key was deleted, the last version itself is a candidate.
   const before = versions.slice(0, text === undefined ? at + 1 : Math.max(at, 0)).reverse();
