@@ -531,6 +531,7 @@ describe('services', { timeout: 120_000 }, () => {
       for (const wrong of [
         ['--port=1'],
         ['--address=a', '--port=70000'],
+        ['--address=a b/../'],
         ['--address=a', '--meta=x'],
         ['--address=a', '--ttl=1s'],
       ])

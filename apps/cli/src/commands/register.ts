@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import {
   ifAbsent,
   ifModRevision,
+  isInstanceHost,
   MASS_LOSS_MIN,
   parseSeconds,
   servicesPrefix,
@@ -75,6 +76,8 @@ function documentOf(flags: RegisterCall['flags']) {
   const { address, port } = flags;
   if (address === '')
     throw badArgs('--address is missing: expected the host at which the instance is reached');
+  if (!isInstanceHost(address))
+    throw badArgs(`--address ${address}: expected a host name or an IP address, without a port`);
   if (port !== 0 && !(port > 0 && port < 65_536)) throw badArgs(`--port ${port}: expected 1 to 65535`);
   const ttl = parseSeconds(flags.ttl);
   if (ttl === undefined || ttl < TTL_SECONDS.min || ttl > TTL_SECONDS.max) {
