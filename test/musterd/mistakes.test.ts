@@ -169,4 +169,12 @@ describe('musterd', () => {
     await program.ready(async () => assert.match(program.output, expected), START_MS);
     await program.stop();
   });
+
+  it('does not register a program that begins to listen after it was told to stop', async () => {
+    const late = `process.on('SIGTERM', () => { ${SERVER}; setTimeout(process.exit, 1000) }); setInterval(() => {}, 1000); console.log('started')`;
+    const program = start(['run', 'pepper', '--', process.execPath, '-e', late, '$PORT']);
+    await program.ready(async () => assert.match(program.output, /^started/), START_MS);
+    await program.stop('SIGTERM');
+    assert.doesNotMatch(program.output, /registered/);
+  });
 });

@@ -69,9 +69,11 @@ export async function run(args: readonly string[]): Promise<void> {
   const program = new Program(withPort(wanted.command, port), { ...process.env, PORT: String(port) });
   const ended = new AbortController();
   const registration = register(registry, wanted, port, ended.signal);
-  const stop = passSignals(program, wanted.name, () =>
-    drained(registration.current, wanted.lingerMs, program.ended),
-  );
+  const stop = passSignals(program, wanted.name, () => {
+    // A program that is still starting must not be registered while it shuts down.
+    if (!registration.current) ended.abort();
+    return drained(registration.current, wanted.lingerMs, program.ended);
+  });
   const how = await program.ended;
   ended.abort();
   // Closing the client deregisters the instance.
