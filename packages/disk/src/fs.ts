@@ -95,3 +95,14 @@ export async function readWholeFile(fs: Fs, path: string): Promise<Uint8Array> {
     await called((done) => file.close(done));
   }
 }
+
+/** Runs `use`, and once more after making `directory` again if it was missing. Cleaning tools remove empty ones. */
+export async function inDirectory<T>(fs: Fs, directory: string, use: () => Promise<T>): Promise<T> {
+  try {
+    return await use();
+  } catch (error) {
+    if (errorCode(error) !== 'ENOENT') throw error;
+    await called((done) => fs.makeDirectory(directory, done));
+    return use();
+  }
+}

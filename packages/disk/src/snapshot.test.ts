@@ -396,3 +396,13 @@ test('an image whose new data file could not be opened is closed again, and can 
   await a.store.clear();
   assert.deepEqual(readdirSync(`${a.root}/snap`), []);
 });
+
+test('images are made and received after somebody has removed their empty directory', async () => {
+  const [a, b] = [await site(), await site()];
+  fill(a.engine, 1, 42);
+  for (const { root } of [a, b]) rmSync(`${root}/snap`, { recursive: true });
+  const { name } = await create(a.store);
+  await send(a.store, b.store, name, 10_007);
+  await a.close();
+  await b.close();
+});

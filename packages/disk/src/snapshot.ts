@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert, mark, utf8 } from '@muster/base';
 import type { ImageStore } from '@muster/member';
 import { Draft } from './draft.ts';
-import { called, type Fs, type FsFile, isFull } from './fs.ts';
+import { called, type Fs, type FsFile, inDirectory, isFull } from './fs.ts';
 import { inTransaction } from './lmdb/commit.ts';
 import { DATA_FILE, INSTALL_FILE, type LmdbEngine } from './lmdb/engine.ts';
 import {
@@ -358,7 +358,8 @@ export class DiskImageStore implements ImageStore {
 
   /** Rejects if an image of `bytes` would fill the disk. */
   #ensureRoom(bytes: number): Promise<void> {
-    return ensureRoom(this.#directory, bytes + Math.min(bytes, WRITES_BYTES)).catch((error: Error) => {
+    const check = () => ensureRoom(this.#directory, bytes + Math.min(bytes, WRITES_BYTES));
+    return inDirectory(this.#fs, this.#directory, check).catch((error: Error) => {
       if (isFull(error)) error.message = `make room for an image in ${this.#directory}: ${error.message}`;
       throw error;
     });

@@ -552,3 +552,13 @@ test('a restore does not hold thousands of large values in memory at once', asyn
   await restoreSnapshot({ ...options, onProgress: (records) => flushed.push(records) });
   assert.ok((flushed[0] as number) < 20, `the first flush came after ${flushed[0]} records`);
 });
+
+test('a snapshot is made after somebody has removed its empty directory', async (t) => {
+  const from = site(t);
+  populate(from, new Prng(12));
+  const source = backups(from);
+  rmSync(`${from.root}/snap`, { recursive: true });
+  let bytes = 0;
+  for await (const { blob } of source.snapshot()) bytes += blob.length;
+  assert.ok(bytes > 0);
+});

@@ -3,7 +3,7 @@ import { KvError } from '@muster/contract';
 import { type BackendStamp, type EngineView, etcdBuckets, type SnapshotChunk } from '@muster/kv';
 import { decodeRaftMeta, RAFT_META_KEY } from '@muster/member';
 import { BoltWriter, PAGES_START } from '../bolt/writer.ts';
-import { called, type Fs, type FsFile } from '../fs.ts';
+import { called, type Fs, type FsFile, inDirectory } from '../fs.ts';
 import type { LmdbEngine } from '../lmdb/engine.ts';
 import { ensureRoom } from '../lmdb/schema.ts';
 import { nodeFs } from '../node-fs.ts';
@@ -62,7 +62,8 @@ export class Backups {
     this.#running++;
     const path = `${this.#options.directory}/${++this.#made}${SUFFIX}`;
     try {
-      const file = await called<FsFile>((done) => this.#fs.open(path, 'create', done));
+      const create = () => called<FsFile>((done) => this.#fs.open(path, 'create', done));
+      const file = await inDirectory(this.#fs, this.#options.directory, create);
       try {
         const size = await this.#make(file, signal);
         yield* this.#send(file, size, signal);
