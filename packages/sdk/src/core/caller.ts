@@ -278,14 +278,20 @@ export class RestCaller {
   #judge(spec: CallSpec, endpoint: string, response: HttpResponse): Attempt {
     const { endpoints } = this.#options;
     const { status } = response;
-    const problem = status >= 200 && status < 300 ? undefined : objectOf(utf8Text(response.body));
-    const isAstray = status === 404 && !problem?.code;
+    const isOk = status >= 200 && status < 300;
+    const problem =
+      isOk && !response.header('content-type')?.includes('html')
+        ? undefined
+        : objectOf(utf8Text(response.body));
+    const isAstray = (isOk || status === 404) && problem && !problem.code;
     if (status >= 500 || isAstray) endpoints.failed(endpoint);
     else endpoints.succeeded(endpoint);
     if (!problem || spec.accept?.includes(problem.code as MusterErrorCode))
       return { ok: true, endpoint, response };
     const told = isAstray
-      ? { title: `${endpoint} answers 404: check endpoints and the routes of any proxy` }
+      ? {
+          title: `${endpoint} answers ${status}, but not as a member: check endpoints and the routes of any proxy`,
+        }
       : problem;
     const error = MusterError.fromProblem(told, status, endpoint, codeOfStatus(status));
     return {
@@ -355,6 +361,7 @@ export function jsonOf<T>(response: HttpResponse): T {
 
 /** Derives an error code for a response that has none, such as one from a proxy. */
 function codeOfStatus(status: number): MusterErrorCode {
+  if (status < 300) return 'BAD_RESPONSE';
   if (status === 404) return 'NOT_FOUND';
   if (status === REQUEST_TIMEOUT) return 'CONNECT_FAILED';
   if (status === 412) return 'PRECONDITION_FAILED';

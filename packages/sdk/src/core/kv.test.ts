@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import { type Answer, FakeTransport } from '../../test/fake-transport.ts';
 import { RestCaller } from './caller.ts';
+import { jsonCodec } from './codec.ts';
 import { Endpoints } from './endpoints.ts';
 import { createKv, type PutOptions } from './kv.ts';
 import { TransportError } from './transport.ts';
@@ -158,4 +159,17 @@ test('a write that reached the quota, or failed for an unknown reason, may have 
   for (const answer of [{ status: 507, body: { code: 'NO_SPACE' } }, { status: 500 }]) {
     await assert.rejects(answering(answer).put('k', 'v', { ifAbsent: true }), { ambiguous: true });
   }
+});
+
+test("a proxy's login page does not pass for a deletion", async () => {
+  const kv = answering({ status: 200, headers: { 'content-type': 'text/html; charset=utf-8' } });
+  await assert.rejects(kv.delete('k'), { code: 'BAD_RESPONSE', message: /proxy/ });
+});
+
+test('a value that JSON would turn into {} is refused', async () => {
+  const kv = answering({ status: 200 });
+  for (const value of [Promise.resolve(1), new ArrayBuffer(1), new Map([[1, 2]])])
+    await assert.rejects(kv.put('k', value), { code: 'BAD_REQUEST', message: /Promise|ArrayBuffer|Map/ });
+  await assert.rejects(kv.put('k', Promise.resolve(1), { codec: jsonCodec() }), /Promise/);
+  for (const value of [{}, null, new URL('http://a/'), new Date(0)]) await kv.put('k', value);
 });

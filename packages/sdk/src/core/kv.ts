@@ -361,6 +361,10 @@ function codecOf<T>(codec: Codec<T> | undefined): Codec<T> {
 function rawOf<T>(value: T, codec: Codec<T> | undefined): RawValue {
   const isRaw = typeof value === 'string' || value instanceof Uint8Array;
   const raw = codec ? codec.encode(value) : isRaw ? value : JSON.stringify(value);
+  // JSON turns a promise, a map or a buffer into `{}`.
+  const kind = (value as { [Symbol.toStringTag]?: string } | null)?.[Symbol.toStringTag];
+  if (kind && raw === '{}' && (!codec || kind === 'Promise'))
+    throw new MusterError('BAD_REQUEST', `value: expected text, bytes or JSON, got ${kind}`);
   // `JSON.stringify` can return `undefined`, and the text codec passes any value through.
   if (typeof raw !== 'string' && !(raw instanceof Uint8Array))
     throw new MusterError('BAD_REQUEST', `value: expected text, bytes or JSON, got ${raw}`);
