@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock, utf8 } from '@muster/base';
+import { KvError } from '@muster/contract';
 import { METHODS, type Method } from '@muster/etcd';
 import type { CallOptions, EtcdApi } from '@muster/kv';
 import { collectionWorkOf, HASHED_CHARS_MAX } from '../../../test/support/collection-work.ts';
@@ -244,4 +245,24 @@ test('the cleanup after a client that has left is sent', async () => {
   const caller = { address: 'one', connection: {}, over: true };
   const turns = turnsAtMember(new ManualClock());
   assert.equal(await turns(METHODS.leaseRevoke, { id: 1n }, { caller }, async () => 'sent'), 'sent');
+});
+
+test('a short timeout does not let an address send more guesses at a name', async () => {
+  const clock = new ManualClock();
+  let sent = 0;
+  const authenticate = async () => {
+    sent++;
+    throw new KvError('DEADLINE');
+  };
+  const api = withUpstreamTurns({ authenticate } as unknown as EtcdApi, clock);
+  const caller = { address: 'many', connection: {}, over: false };
+  const guess = () =>
+    assert.rejects(api.authenticate({ name: 'ann', password: '' }, { caller }), { code: 'DEADLINE' });
+  await guess();
+  const second = guess();
+  await nextTurn();
+  assert.equal(sent, 1);
+  clock.advance(1000);
+  await second;
+  assert.equal(sent, 2);
 });

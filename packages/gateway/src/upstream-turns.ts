@@ -1,4 +1,4 @@
-import { binaryString, type Clock, FairTurns, networkOf, TextMap } from '@muster/base';
+import { binaryString, type Clock, deferred, FairTurns, networkOf, TextMap } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { METHODS, type Method } from '@muster/etcd';
 import type {
@@ -40,6 +40,9 @@ const NARROW_VALUES_MAX = 4;
 const RENEWALS_OF_CLIENT = 16;
 /** A member checks this many passwords in about a second. */
 const LOGINS_OF_ADDRESS = 16;
+/** A member still queues a login whose client has given up. So that login keeps its turn for this long. */
+const ABANDONED_LOGIN_MS = 1000;
+const ABANDONED: ReadonlySet<string> = new Set(['CANCELED', 'DEADLINE', 'TIMEOUT']);
 /** This many large keys are remembered, and this many pairs of address and user as having logged in. Longer names are not. */
 const KNOWN_MAX = 4096;
 const KNOWN_NAME_CHARS_MAX = 256;
@@ -258,11 +261,21 @@ function loginsInTurn(api: EtcdApi, clock: Clock): EtcdApi['authenticate'] {
       return result;
     };
     if (isKnown()) return logIn(options);
-    // Services that start together wait only for the first of their logins.
-    const begin = async (left: CallOptions) => ({
-      result: isKnown() ? logIn(left) : await ofAddress(network, left, logIn),
-    });
-    return (await ofName(pair ?? network, options, begin)).result;
+    const outcome = deferred<Awaited<ReturnType<typeof logIn>>>();
+    const begin = async (left: CallOptions) => {
+      // Services that start together wait only for the first of their logins.
+      if (isKnown()) return void logIn(left).then(outcome.resolve, outcome.reject);
+      const endMs = clock.nowMs() + ABANDONED_LOGIN_MS;
+      try {
+        outcome.resolve(await ofAddress(network, left, logIn));
+      } catch (error) {
+        outcome.reject(error);
+        if (ABANDONED.has(KvError.from(error).code) && clock.nowMs() < endMs)
+          await new Promise<void>((resolve) => void clock.schedule(endMs - clock.nowMs(), resolve));
+      }
+    };
+    ofName(pair ?? network, options, begin).catch(outcome.reject);
+    return outcome.promise;
   };
 }
 

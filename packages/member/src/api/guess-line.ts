@@ -3,8 +3,10 @@ import { KvError } from '@muster/contract';
 
 /** One password for one name from one source. */
 export type Attempt = {
-  /** How often it was sent. Services repeat their password, while an attacker has to try a new one each time. */
+  /** How often it was sent. Services repeat their password, while a guesser has to try a new one each time. */
   times: number;
+  /** When it was first sent, even if it was refused then. */
+  readonly firstMs: number;
 };
 
 export type LineRules = {
@@ -17,10 +19,17 @@ export type LineRules = {
 
 type Waiting = {
   readonly attempt: Attempt;
+  /** The failures of its source, in a line that several sources share. */
+  readonly failures: number;
   readonly sinceMs: number;
   readonly begin: () => void;
   readonly refuse: (why: KvError) => void;
 };
+
+type Order = (a: Waiting, b: Waiting) => number;
+
+const byRepeats: Order = (a, b) => b.attempt.times - a.attempt.times;
+const bySeniority: Order = (a, b) => a.failures - b.failures || a.attempt.firstMs - b.attempt.firstMs;
 
 /** The maximum number of attempts that wait in one line. */
 export const LINE_MAX = 256;
@@ -33,7 +42,9 @@ const CROWDED_DELAY_MS_MIN = 200;
 
 /**
  * Queues login attempts for one name, and slows down with every wrong password. Before the check, only repetition tells
- * a right password from a guess. So the most repeated attempt goes first, and among equals the oldest.
+ * a right password from a guess. So the most repeated attempt goes first, and among equals the oldest. But whoever only
+ * wants to keep others out can repeat too. So every second turn goes to the source with the fewest failures, and there to
+ * the attempt that was first sent longest ago.
  */
 export class GuessLine {
   readonly #clock: Clock;
@@ -44,6 +55,7 @@ export class GuessLine {
   #running = 0;
   #nextMs = 0;
   #isTimed = false;
+  #turns = 0;
 
   constructor(clock: Clock, rules: LineRules) {
     this.#clock = clock;
@@ -54,8 +66,8 @@ export class GuessLine {
     return this.#running === 0 && this.#waiting.length === 0;
   }
 
-  get hasFailures(): boolean {
-    return this.#failures > 0;
+  get failures(): number {
+    return this.#failures;
   }
 
   get isSlowed(): boolean {
@@ -63,11 +75,11 @@ export class GuessLine {
   }
 
   /** Resolves when the attempt may be checked; the caller must then call `leave`. Rejects with `TOO_MANY_LOGINS`. */
-  enter(attempt: Attempt): Promise<void> {
+  enter(attempt: Attempt, failures: number): Promise<void> {
     return new Promise((begin, refuse) => {
-      this.#waiting.push({ attempt, sinceMs: this.#clock.nowMs(), begin, refuse });
+      this.#waiting.push({ attempt, failures, sinceMs: this.#clock.nowMs(), begin, refuse });
       this.#proceed();
-      if (this.#waiting.length > LINE_MAX) this.#refuseLeastAsked();
+      if (this.#waiting.length > LINE_MAX) this.#refuseOne();
     });
   }
 
@@ -94,7 +106,7 @@ export class GuessLine {
       if (now < this.#nextMs) return this.#wakeAt(this.#nextMs);
       this.#running++;
       this.#nextMs = now + this.#delayMs;
-      this.#takeMostAsked().begin();
+      this.#take(this.#turns++ % 2 === 0 ? byRepeats : bySeniority).begin();
     }
   }
 
@@ -107,20 +119,20 @@ export class GuessLine {
     });
   }
 
-  #takeMostAsked(): Waiting {
-    let most = 0;
-    for (const [i, { attempt }] of this.#waiting.entries()) {
-      if (attempt.times > (this.#waiting[most] as Waiting).attempt.times) most = i;
+  /** Removes the attempt that comes first in this order, and among equals the oldest. */
+  #take(order: Order): Waiting {
+    let first = 0;
+    for (const [i, waiting] of this.#waiting.entries()) {
+      if (order(waiting, this.#waiting[first] as Waiting) < 0) first = i;
     }
-    return this.#waiting.splice(most, 1)[0] as Waiting;
+    return this.#waiting.splice(first, 1)[0] as Waiting;
   }
 
-  #refuseLeastAsked(): void {
-    let least = 0;
-    for (const [i, { attempt }] of this.#waiting.entries()) {
-      if (attempt.times < (this.#waiting[least] as Waiting).attempt.times) least = i;
-    }
-    this.#waiting.splice(least, 1)[0]?.refuse(tooMany());
+  /** Refuses the least repeated attempt, but spares those whose clients have kept trying for long. */
+  #refuseOne(): void {
+    const patientMs = this.#clock.nowMs() - PATIENCE_MS;
+    const patience = ({ attempt }: Waiting) => Math.max(0, patientMs - attempt.firstMs);
+    this.#take((a, b) => patience(a) - patience(b) || byRepeats(b, a)).refuse(tooMany());
   }
 
   get #delayMs(): number {

@@ -370,3 +370,33 @@ test('abandoned logins with the right password do not keep new addresses from th
   for (let i = 0; i < 5; i++) assert.equal(await ask('bob', 'z', '#z', `c${i}`), true);
   assert.equal(count.verified, 1);
 });
+
+/** Returns how long a client that retries needs to log in while `sources` send each wrong password twenty times. */
+async function loginBesideRepeaters(sources: readonly string[], everyMs: number): Promise<number> {
+  const clock = new ManualClock();
+  const guard = new PasswordGuard(clock, counting().hasher);
+  const pause = (ms: number) => new Promise<void>((resolve) => void clock.schedule(ms, resolve));
+  const attack = (): void => {
+    for (const source of sources)
+      for (let i = 0; i < 20; i++) guard.check('ann', `${clock.nowMs()}`, '#x', source).catch(() => {});
+    clock.schedule(everyMs, attack);
+  };
+  attack();
+  await settle(clock, pause(12_000));
+  const logIn = async (): Promise<void> => {
+    while (!(await guard.check('ann', 'x', '#x', '10.0.0.1').catch(() => false))) await pause(1000);
+  };
+  return settle(clock, logIn());
+}
+
+test('wrong passwords that are repeated from elsewhere do not keep a newcomer out', async () => {
+  const waited = await loginBesideRepeaters(['10.0.0.2', '10.0.0.3', '10.0.0.4'], 250);
+  assert.ok(waited <= 1000, `${waited} ms`);
+});
+
+test('wrong passwords that are repeated behind its own address do not keep out a client that retries', async () => {
+  for (const everyMs of [140, 10]) {
+    const waited = await loginBesideRepeaters(['10.0.0.1'], everyMs);
+    assert.ok(waited <= 8000, `${waited} ms`);
+  }
+});

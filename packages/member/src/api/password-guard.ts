@@ -57,8 +57,8 @@ export class PasswordGuard {
   /** Maps the digest of each correct password to the time of its last login. */
   readonly #right = new Map<string, number>();
   readonly #asked = new Map<string, Asked>();
-  /** Counts the repetitions of refused attempts, so that a client that retries goes before a newcomer. */
-  readonly #refused = new Map<string, number>();
+  /** Keeps refused attempts, so that a client that retries goes before a newcomer. */
+  readonly #refused = new Map<string, Attempt>();
   /**
    * The digests that missed the cache and have had no check, for each pair of source and name and for each name. A miss
    * already tells a guesser that the password is wrong, even if the attempt is then refused or abandoned. Many services
@@ -113,7 +113,9 @@ export class PasswordGuard {
       asked.attempt.lastMs = this.#clock.nowMs();
       return asked.answer;
     }
-    const attempt = { times: 1 + (this.#refused.get(question) ?? 0), lastMs: this.#clock.nowMs() };
+    const lastMs = this.#clock.nowMs();
+    const { times = 0, firstMs = lastMs } = this.#refused.get(question) ?? {};
+    const attempt = { times: times + 1, firstMs, lastMs };
     if (isCacheAsked) addMiss(this.#ownMisses, both, digest);
     if (isCacheAsked && !isKnown) addMiss(this.#strangersMisses, name, digest);
     const look = async (): Promise<boolean> => {
@@ -129,7 +131,7 @@ export class PasswordGuard {
         this.#refused.delete(question);
         return right;
       } catch (error) {
-        remember(this.#refused, question, attempt.times);
+        remember(this.#refused, question, attempt);
         throw error;
       } finally {
         this.#asked.delete(question);
@@ -150,9 +152,11 @@ export class PasswordGuard {
       this.#turns.run({ address: turn, connection: name }, () =>
         isAbandoned() ? Promise.reject(tooMany()) : this.#verify(password, hashed),
       );
-    const asStranger = () => this.#inLine(this.#strangers, name, STRANGERS_RULES, attempt, verify);
+    const both = `${from} ${name}`;
+    const asStranger = () =>
+      this.#inLine(this.#strangers, name, STRANGERS_RULES, attempt, verify, this.#own.get(both)?.failures);
     return this.#counted(from, isKnown, () =>
-      this.#inLine(this.#own, `${from} ${name}`, OWN_RULES, attempt, isKnown ? verify : asStranger),
+      this.#inLine(this.#own, both, OWN_RULES, attempt, isKnown ? verify : asStranger),
     );
   }
 
@@ -162,6 +166,7 @@ export class PasswordGuard {
     rules: LineRules,
     attempt: Attempt,
     look: () => Promise<boolean>,
+    failuresOfSource = 0,
   ): Promise<boolean> {
     const line = lines.get(key) ?? new GuessLine(this.#clock, rules);
     // Inserting the line again makes it the most recently used.
@@ -170,7 +175,7 @@ export class PasswordGuard {
     forgetOldest(lines, (other) => other.isEmpty && other !== line);
     let right: boolean | undefined;
     try {
-      await line.enter(attempt);
+      await line.enter(attempt, failuresOfSource);
       try {
         right = await look();
         // A success does not clear the failures of other sources.
@@ -180,7 +185,7 @@ export class PasswordGuard {
         line.leave(right);
       }
     } finally {
-      if (line.isEmpty && !line.hasFailures && lines.get(key) === line) lines.delete(key);
+      if (line.isEmpty && line.failures === 0 && lines.get(key) === line) lines.delete(key);
     }
   }
 
