@@ -238,7 +238,7 @@ export class RestCaller {
       const token = await login?.token();
       const outcome = await this.#send(course, endpoint, token, urgent);
       // A request with a rejected token had no effect, so it is safe to resend with a new token.
-      if (outcome.ok || outcome.error.status !== 401 || !login?.refused(token)) return outcome;
+      if (outcome.ok || !login?.refused(token, outcome.error.status)) return outcome;
       return await this.#send(course, endpoint, await login.token(), urgent);
     } catch (thrown) {
       // The login failed, so the request had no effect.

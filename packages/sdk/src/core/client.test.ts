@@ -400,3 +400,38 @@ test('a view that stays outdated on an open socket warns once, since calls by na
   ]);
   await client.close();
 });
+
+test("a client logs in once authentication is on, although a gateway runs its calls as the gateway's user", async () => {
+  const { client, transport, clock, time } = setup({ auth: { name: 'ann', password: 'x' } });
+  const denied = {
+    type: '',
+    title: 'denied',
+    status: 403,
+    code: 'PERMISSION_DENIED',
+    grpcCode: 7,
+    retryable: false,
+  };
+  let isOn = false;
+  transport.respond = ({ url, headers }) => {
+    if (url.endsWith('/login'))
+      return isOn
+        ? { status: 200, body: { token: 't' } }
+        : { status: 400, body: { code: 'AUTH_NOT_ENABLED' } };
+    return isOn && !headers.authorization
+      ? { status: 403, body: denied }
+      : { status: 200, body: { modRevision: 9 } };
+  };
+  const watch = client.watch('a');
+  await time(client.kv.put('a', '1'));
+  transport.socket.welcome();
+  isOn = true;
+  const put = client.kv.put('a', '2');
+  await time(put);
+  assert.equal((await put).modRevision, 9);
+  transport.socket.say({ t: 'end', id: transport.socket.subs[0]?.id ?? '', problem: denied });
+  clock.advance(100);
+  await settle();
+  assert.equal(transport.socket.subs.length, 2);
+  transport.socket.say({ t: 'end', id: transport.socket.subs[1]?.id ?? '', problem: denied });
+  await assert.rejects(watch.ready, { code: 'PERMISSION_DENIED' }, "the user's own refusal is final");
+});

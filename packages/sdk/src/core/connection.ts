@@ -272,7 +272,7 @@ export class Connection {
     const isData = frame.t === 'ev' || frame.t === 'snap';
     if (isData) this.#revision = Math.max(this.#revision, frame.rev);
     const problem = frame.t === 'end' ? frame.problem : undefined;
-    if (problem?.status === 401 && link.tokenRefused()) return this.#again(subscriber, slot, link, true);
+    if (problem && link.tokenRefused(problem.status)) return this.#again(subscriber, slot, link, true);
     const verdict = subscriber.receive(frame);
     // The frame may have closed the subscriber.
     if (!this.#slots.has(subscriber)) return;

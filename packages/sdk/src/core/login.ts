@@ -9,8 +9,8 @@ export type Auth = { readonly name: string; readonly password: string } | { read
 export interface Tokens {
   /** Resolves with a token, or with `undefined` if none is needed. Rejects if the login fails. */
   token(): Promise<string | undefined>;
-  /** Reports that a server rejected `token`. Returns false if no other token can be obtained. */
-  refused(token: string | undefined): boolean;
+  /** Reports that a request with `token` failed with `status`. Returns whether another token may mend that. */
+  refused(token: string | undefined, status: unknown): boolean;
 }
 
 /**
@@ -39,8 +39,10 @@ export class Login implements Tokens {
     return this.#running;
   }
 
-  refused(token: string | undefined): boolean {
-    if ('token' in this.#auth) return false;
+  refused(token: string | undefined, status: unknown): boolean {
+    // Once authentication is enabled, a gateway with a user of its own runs calls without a token as that user.
+    const needsLogin = status === 401 || (status === 403 && token === undefined);
+    if ('token' in this.#auth || !needsLogin) return false;
     if (token === this.#token) this.#known = false;
     return true;
   }

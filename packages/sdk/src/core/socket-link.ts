@@ -103,9 +103,9 @@ export class SocketLink {
     this.send({ t: 'auth', token });
   }
 
-  /** Reports that the server rejected the token. Returns false if no other token can be obtained. */
-  tokenRefused(): boolean {
-    return this.#login?.refused(this.#token) ?? false;
+  /** Reports a problem's status. Returns true if another token may mend it. */
+  tokenRefused(status: unknown): boolean | undefined {
+    return this.#login?.refused(this.#token, status);
   }
 
   #hello(): void {
@@ -143,7 +143,7 @@ export class SocketLink {
     if (!frame || frame.t === 'pong') return;
     if (frame.t === 'err') {
       this.#problem = frame.problem;
-      if (frame.problem.status === 401 && !this.tokenRefused())
+      if (frame.problem.status === 401 && !this.tokenRefused(401))
         this.#handlers.onRefused(MusterError.fromProblem(frame.problem));
     } else if ((frame.t === 'welcome') === (this.#welcome !== undefined)) {
       this.fail(`sent ${frame.t} out of turn`);

@@ -107,9 +107,9 @@ export function bearer(ask: () => string | Promise<string>): Tokens {
       if (token !== refused) return token;
       throw new MusterError('INVALID_AUTH_TOKEN', 'token: expected a new one, got the refused one');
     },
-    refused(token) {
-      refused = token;
-      return true;
+    refused(token, status) {
+      if (status === 401) refused = token;
+      return status === 401;
     },
   };
 }
