@@ -435,3 +435,11 @@ test("a client logs in once authentication is on, although a gateway runs its ca
   transport.socket.say({ t: 'end', id: transport.socket.subs[1]?.id ?? '', problem: denied });
   await assert.rejects(watch.ready, { code: 'PERMISSION_DENIED' }, "the user's own refusal is final");
 });
+
+test('a selection that would make the member close the shared socket is refused before it is sent', async () => {
+  const { client, transport } = setup();
+  const refusal = { code: 'BAD_REQUEST', message: /60 kB/ };
+  assert.throws(() => client.watch({ key: 'ä'.repeat(35_000) }), refusal);
+  assert.equal(transport.sockets.length, 0);
+  await assert.rejects(client.services.discover('a'.repeat(70_000)), refusal);
+});

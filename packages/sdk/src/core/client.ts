@@ -11,7 +11,7 @@ import { LeaseKeeper } from './lease-keeper.ts';
 import { createLeases, type Leases } from './leases.ts';
 import { SOCKET_SHARE_MAX } from './limits.ts';
 import { type Auth, Login } from './login.ts';
-import { checkEvent, checkOptions } from './options.ts';
+import { checkEvent, checkOptions, checkWatchable } from './options.ts';
 import { createServices, type OwnServices, type Services } from './services.ts';
 import { type ConnectionStatus, type Logger, type Off, SILENT_LOGGER } from './status.ts';
 import type { Transport } from './transport.ts';
@@ -129,6 +129,7 @@ export function createClient(options: ConnectOptions, platform: Platform): OwnCl
     services: createServices(shared),
     watch: (selector, watchOptions = {}) => {
       open();
+      checkWatchable(selector);
       const watch = new KvWatch(selector, watchOptions, shared);
       waits.follow(`watch(${JSON.stringify(selector)})`, watch.ready);
       return watch;

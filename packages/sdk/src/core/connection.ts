@@ -196,7 +196,7 @@ export class Connection {
       this.#liveLink()?.send({ t: 'unsub', id: slot.id });
     }
     if (this.#slots.size > 0 || this.#state.kind === 'closed' || this.#state.kind === 'paused') return;
-    this.#letGo('nothing is watched');
+    this.#letGo('idle');
     this.#setState({ kind: 'idle' });
   }
 

@@ -40,6 +40,9 @@ export const PING_ANSWER_MS = 3_000;
 /** The backoff before resubscribing after the server has ended a subscription. */
 export const SUBSCRIBE_BACKOFF = { firstMs: 100, maxMs: RETURN_WAIT_MAX_MS } as const;
 
+/** A member closes the socket, which all subscriptions share, if a frame exceeds 64 KiB (`--max-frame-bytes`). */
+export const SELECTION_BYTES_MAX = 60_000;
+
 /** A subscription buffers at most this many revisions for its consumer. */
 export const WATCH_CREDIT = 256;
 

@@ -1,5 +1,6 @@
 import { nearest } from '@muster/base';
 import { MusterError } from './errors.ts';
+import { SELECTION_BYTES_MAX } from './limits.ts';
 
 /** Lists the options of a call. The compiler reports any that are missing. */
 type Names<T> = { readonly [name in keyof Required<T>]: 1 };
@@ -26,3 +27,9 @@ export function definedOf<T extends object>(members: T): Defined<T> {
 }
 
 type Defined<T> = { [K in keyof T]?: Exclude<T[K], undefined> };
+
+/** Keeps a name from untrusted input from stopping the client's other watches. */
+export function checkWatchable(...selection: readonly unknown[]): void {
+  if (new Blob([JSON.stringify(selection)]).size > SELECTION_BYTES_MAX)
+    throw new MusterError('BAD_REQUEST', 'expected a name or key under 60 kB to watch');
+}

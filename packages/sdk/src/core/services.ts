@@ -5,7 +5,7 @@ import { type Duration, durationMs } from './duration.ts';
 import { abortedError, MusterError } from './errors.ts';
 import { ttlSeconds } from './leases.ts';
 import { DEREGISTER_TIMEOUT_MS, LEAVE_WAIT_MS, REGISTRATION_TTL_MS, WAIT_WARN_MS } from './limits.ts';
-import { checkEvent, checkOptions, definedOf } from './options.ts';
+import { checkEvent, checkOptions, checkWatchable, definedOf } from './options.ts';
 import { pause } from './pause.ts';
 import { type Health, Reconciler, type RegistrarOptions, type RegistrationEvent } from './registration.ts';
 import type { RegistrationState } from './registration-session.ts';
@@ -131,7 +131,8 @@ export function createServices(options: ServicesOptions): OwnServices {
   return {
     register: async (what, begun) =>
       calledHere(`register(${JSON.stringify(what.name)})`, register(what, options, begun)),
-    discover: (name, filter = {}) => {
+    discover: async (name, filter = {}) => {
+      checkWatchable(name, filter);
       const call = `discover(${JSON.stringify(name)})`;
       const view = discover(name, filter, options).then((loaded) => warnIfStale(name, loaded, options));
       return calledHere(call, options.waits.follow(call, view));

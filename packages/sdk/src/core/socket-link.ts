@@ -111,7 +111,7 @@ export class SocketLink {
   #hello(): void {
     const hello = (): void => this.send({ t: 'hello', v: WATCH_VERSION, client: this.#clientName });
     // Without a login there is nothing to wait for.
-    if (this.#login === undefined) hello();
+    if (!this.#login) hello();
     else
       this.authorize().then(hello, (error: MusterError) => {
         this.#problem = error.problem;
