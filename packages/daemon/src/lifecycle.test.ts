@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { closeSync, existsSync, openSync } from 'node:fs';
 import { test } from 'node:test';
 import { Lifecycle } from './lifecycle.ts';
 import type { Logger } from './logger.ts';
@@ -26,4 +28,16 @@ test('nothing in a server can add a property to all objects', (t) => {
   t.mock.method(process, 'on', () => process);
   new Lifecycle({} as Logger, 'member');
   assert.throws(() => Object.assign(Object.prototype, { added: true }), /not extensible/);
+});
+
+test("a library's messages to a full disk do not end a server", { skip: !existsSync('/dev/full') }, (t) => {
+  const script = `import { Lifecycle } from '${new URL('lifecycle.ts', import.meta.url)}';
+    new Lifecycle({ fatal() {} }, 'member');
+    for (let ms = 0; ms < 5; ms++) setTimeout(() => (console.error('failed'), console.log('failed')), ms * 5);`;
+  const full = openSync('/dev/full', 'w');
+  t.after(() => closeSync(full));
+  const { status } = spawnSync(process.execPath, ['--input-type=module', '-e', script], {
+    stdio: ['ignore', full, full],
+  });
+  assert.equal(status, 0);
 });

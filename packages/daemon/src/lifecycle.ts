@@ -31,6 +31,8 @@ export class Lifecycle {
     this.#slowStopText = SLOW_STOP_TEXTS[role];
     // If a library lets input pollute this prototype, only that request fails. Freezing it would break ordinary code.
     Object.preventExtensions(Object.prototype);
+    // lmdb reports a failed write on the console, which may lie on the same full disk.
+    for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
     process.on('uncaughtException', this.fatal);
     process.on('unhandledRejection', this.fatal);
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => this.#onSignal(signal));
