@@ -9,7 +9,7 @@ import { type WatchRange, watchOptions, watchRange, withoutPrevKv } from './watc
 import { FutureWatchers } from './watch-future.ts';
 import { type WatchGroup, WatchGroups } from './watch-groups.ts';
 import { DEFAULT_WATCH_LIMITS, overlapVictims, THINNING_REST_MS, type WatchLimits } from './watch-limits.ts';
-import { Preview, USUAL_OVERLAPS } from './watch-preview.ts';
+import { matchWeight, Preview, USUAL_OVERLAPS } from './watch-preview.ts';
 import { PeriodicProgress } from './watch-progress.ts';
 import { type HistorySource, RefillCache } from './watch-refill.ts';
 import { LiveBudget, WorkQueue } from './watch-turns.ts';
@@ -120,7 +120,7 @@ export class WatchHub implements WatcherOwner, Audience {
     const { overlapMatches } = this.#limits;
     let matches = 0;
     for (const { kv } of events) {
-      matches += Math.max(0, this.#groups.overlapsAt(kv.key) - USUAL_OVERLAPS);
+      matches += Math.max(0, this.#groups.overlapsAt(kv.key) - USUAL_OVERLAPS) * matchWeight(kv.key);
       if (matches >= overlapMatches) return 1;
     }
     return matches / overlapMatches;
@@ -311,8 +311,10 @@ export class WatchHub implements WatcherOwner, Audience {
 
   /** Plain matching has no bound, so events that may lie in very many ranges go through a preview too. */
   #previewIfCrowded(events: readonly Event[]): Preview | undefined {
-    const matchesMax = events.length * (this.#groups.ranges - USUAL_OVERLAPS);
-    if (events.length === 1 || matchesMax <= this.#limits.overlapMatches) return undefined;
+    const unusual = this.#groups.ranges - USUAL_OVERLAPS;
+    if (events.length === 1 || unusual <= 0) return undefined;
+    const weight = events.reduce((sum, { kv }) => sum + matchWeight(kv.key), 0);
+    if (weight * unusual <= this.#limits.overlapMatches) return undefined;
     const preview = new Preview(this.#groups, this.#limits);
     for (const event of events) preview.add(withoutPrevKv(event), () => event.prevKv);
     return preview;

@@ -9,7 +9,7 @@ export type WatchLimits = {
   readonly overlaps: number;
   /**
    * A revision's events are matched against overlapping ranges about this often. The watchers of those ranges then read it
-   * from history, so that they do not hold up writes.
+   * from history, so that they do not hold up writes. A long key counts several times.
    */
   readonly overlapMatches: number;
   /** The ring of recent history holds this many revisions, which must be a power of two. */

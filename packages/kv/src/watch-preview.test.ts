@@ -198,3 +198,17 @@ for (const [length, keys] of [
     assert.deepEqual(elsewhere, []);
   });
 }
+
+test('a long key counts as many matches, because each compares it with a bound that may be as long', () => {
+  const world = new World({ overlapMatches: 1000, batchBytes: 1_000_000 });
+  const long = `k/${'p'.repeat(50_000)}`;
+  for (const last of 'ab') world.apply({ type: 'put', put: { key: utf8(long + last), value: utf8('') } });
+  const crowd = Array.from({ length: 50 }, (_, i) =>
+    world.watch({ key: utf8(long), rangeEnd: utf8(`${long}z${i}`) }),
+  );
+  world.settle();
+  world.apply({ type: 'deleteRange', deleteRange: deleteRequest(long, `${long}z`) });
+  assert.equal(world.hub.stats().slowWatchers, crowd.length);
+  world.settle();
+  for (const batches of crowd) assert.equal(batches.length, 1);
+});

@@ -10,6 +10,12 @@ type Group = WatchGroup<Watcher>;
 /** This many ranges may contain a key before they count against `overlapMatches`. */
 export const USUAL_OVERLAPS = 16;
 
+/** Comparing this many bytes of a key takes about as long as the rest of a match. */
+const MATCH_BYTES = 512;
+
+/** Returns how much matching a key against one range counts. The range's bounds may share all of the key's bytes. */
+export const matchWeight = (key: Uint8Array): number => 1 + Math.floor(key.length / MATCH_BYTES);
+
 /** What a revision holds for one group. Without `events`, the group's watchers have to read them from history. */
 type Share = { events: Event[] | undefined; bytes: number };
 
@@ -53,8 +59,9 @@ export class Preview {
       share.bytes += eventBytes(shown);
     });
     if (ranges > this.#limits.overlaps) this.crowdedKey = event.kv.key;
-    this.#overlapMatches += Math.max(0, ranges - USUAL_OVERLAPS);
-    return 1 + ranges;
+    const weight = matchWeight(event.kv.key);
+    this.#overlapMatches += Math.max(0, ranges - USUAL_OVERLAPS) * weight;
+    return 1 + ranges * weight;
   }
 
   /** From then on, only single keys are matched. */
