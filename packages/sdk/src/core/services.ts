@@ -147,9 +147,14 @@ function warnIfStale(
   { clock, connection, warnings = CONSOLE }: ServicesOptions,
 ): ServiceView {
   let timer: Timer | undefined;
+  let wasOpen = true;
   const check = () => {
     const { stale } = view;
-    if (connection.status.state !== 'open') timer = clock.schedule(WAIT_WARN_MS, check);
+    const isOpen = connection.status.state === 'open';
+    // A socket that has just come back needs time to catch up.
+    const isSettled = isOpen && wasOpen;
+    wasOpen = isOpen;
+    if (!isSettled) timer = clock.schedule(WAIT_WARN_MS, check);
     else if (stale)
       warnings.warn(
         `Muster: the instances of ${name} are not up to date, so calls may go to former ones: ${stale.cause}`,
