@@ -15,6 +15,8 @@ const SECURITY: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'client-cert-auth': 'client-cert-auth',
     'trusted-ca-file': 'trusted-ca-file',
     'crl-file': 'client-crl-file',
+    'allowed-cn': 'client-cert-allowed-cn',
+    'allowed-cns': 'client-cert-allowed-cn',
     'allowed-hostname': 'client-cert-allowed-hostname',
     'allowed-hostnames': 'client-cert-allowed-hostname',
     'auto-tls': 'auto-tls',
@@ -46,6 +48,9 @@ export function readConfigFile(path: string): ReadonlyMap<string, string> {
     } else if (value !== null) {
       if (!isMap(value)) throw badFile(path, `${key} must be a map`);
       for (const [name, one] of Object.entries(value)) {
+        // A mistyped key here could leave a port open. etcd knows the one exception, and does not use it for clients.
+        if (one && !Object.hasOwn(inside, name) && name !== 'skip-client-san-verification')
+          throw badFile(path, `${key}.${name} is not known: expected ${Object.keys(inside).join(', ')}`);
         set(texts, path, `${key}.${name}`, inside[name] ?? `${key}.${name}`, one);
       }
     }

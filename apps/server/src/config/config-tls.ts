@@ -108,7 +108,7 @@ function clientSettings(values: FlagValues): Settings {
     },
     auto: values['auto-tls'],
     requireCertificate: values['client-cert-auth'] || values['trusted-ca-file'] !== '',
-    names: [],
+    names: values['client-cert-allowed-cn'],
     hosts: values['client-cert-allowed-hostname'],
   };
 }

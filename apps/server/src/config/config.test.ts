@@ -473,6 +473,20 @@ heartbeat-intervall: 3
     assert.equal(read('--name=x', { ETCD_CONFIG_FILE: path }).name, 'n1');
   });
 
+  it('keeps out the clients that etcd keeps out, and does not start on a mistyped key of TLS', () => {
+    const secured = (line: string) =>
+      `--config-file=${file(`listen-client-urls: https://127.0.0.1:2\nadvertise-client-urls: https://127.0.0.1:2\nclient-transport-security: {cert-file: c, key-file: k, ${line}}`)}`;
+    assert.deepEqual(
+      read(secured('trusted-ca-file: ca, allowed-cn: [root, srv]')).clientTls?.policy.allowedNames,
+      ['root', 'srv'],
+    );
+    assert.match(
+      refusal(secured('trusted_ca_file: ca')).message,
+      /trusted_ca_file is not known.*trusted-ca-file/,
+    );
+    assert.ok(read(secured("ca-file: '', skip-client-san-verification: false")));
+  });
+
   it('may be JSON, and is refused with a sentence that names the place', () => {
     assert.equal(read(`--config-file=${file('{"name": "json"}')}`).name, 'json');
     const why = (text: string) => refusal(`--config-file=${file(text)}`).message.split('muster.yaml: ')[1];

@@ -263,6 +263,12 @@ export const FLAGS = {
   ),
   'trusted-ca-file': flag('Security', parseText, '', 'Authorities whose client certificates are trusted.'),
   'client-crl-file': flag('Security', parseText, '', 'Client certificates that are revoked.'),
+  'client-cert-allowed-cn': flag(
+    'Security',
+    parseNames,
+    '',
+    'A client certificate must have one of these common names.',
+  ),
   'client-cert-allowed-hostname': flag(
     'Security',
     parseNames,
