@@ -108,6 +108,7 @@ export class FakeStream implements HttpStream {
 export type Answer = {
   readonly status: number;
   readonly body?: unknown;
+  /** By default, those by which the client knows a member. */
   readonly headers?: Readonly<Record<string, string>>;
 };
 
@@ -130,7 +131,11 @@ export class FakeTransport implements Transport {
     const aborted = new Promise<never>((_resolve, reject) => {
       request.signal.addEventListener('abort', () => reject(new Error('aborted')), { once: true });
     });
-    const { status, body, headers } = await Promise.race([this.respond(request), aborted]);
+    const {
+      status,
+      body,
+      headers = { 'x-store-revision': '1' },
+    } = await Promise.race([this.respond(request), aborted]);
     return { status, body: utf8(JSON.stringify(body ?? {})), header: (name) => headers?.[name] };
   }
 

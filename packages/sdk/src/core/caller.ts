@@ -58,6 +58,8 @@ type CallSpec = {
   readonly patienceMs?: number | undefined;
   /** The codes of problems that are returned instead of thrown. A status would not do, since a proxy can send any. */
   readonly accept?: readonly MusterErrorCode[];
+  /** The response does not name a revision, by which a member is otherwise recognised. */
+  readonly lacksRevision?: boolean;
 };
 
 export type CallResult = HttpResponse & {
@@ -279,20 +281,20 @@ export class RestCaller {
     const { endpoints } = this.#options;
     const { status } = response;
     const isOk = status >= 200 && status < 300;
-    const problem =
-      isOk && !response.header('content-type')?.includes('html')
-        ? undefined
-        : objectOf(utf8Text(response.body));
-    const isAstray = (isOk || status === 404) && problem && !problem.code;
+    const problem = isOk ? undefined : objectOf(utf8Text(response.body));
+    // A stale endpoint or a wrong route may lead to a server that agrees to everything.
+    const isAstray = isOk
+      ? !spec.lacksRevision && !response.header('x-store-revision')
+      : status === 404 && !problem?.code;
     if (status >= 500 || isAstray) endpoints.failed(endpoint);
     else endpoints.succeeded(endpoint);
-    if (!problem || spec.accept?.includes(problem.code as MusterErrorCode))
+    if (isOk ? !isAstray : spec.accept?.includes(problem?.code as MusterErrorCode))
       return { ok: true, endpoint, response };
     const told = isAstray
       ? {
           title: `${endpoint} answers ${status}, but not as a member: check endpoints and the routes of any proxy`,
         }
-      : problem;
+      : (problem ?? {});
     const error = MusterError.fromProblem(told, status, endpoint, codeOfStatus(status));
     return {
       ok: false,

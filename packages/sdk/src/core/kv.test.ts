@@ -173,3 +173,12 @@ test('a value that JSON would turn into {} is refused', async () => {
   await assert.rejects(kv.put('k', Promise.resolve(1), { codec: jsonCodec() }), /Promise/);
   for (const value of [{}, null, new URL('http://a/'), new Date(0)]) await kv.put('k', value);
 });
+
+test('a success from a server that is no member does not pass for a write', async () => {
+  for (const answer of [{ status: 200, body: { status: 'ok', code: 'OK' } }, { status: 204 }]) {
+    await assert.rejects(answering({ ...answer, headers: {} }).put('k', 'v'), { code: 'BAD_RESPONSE' });
+    const kv = answering({ ...answer, headers: {} });
+    await assert.rejects(kv.delete('k'), { code: 'BAD_RESPONSE' });
+    assert.equal(await kv.get('k'), null, 'the next call goes to another endpoint');
+  }
+});

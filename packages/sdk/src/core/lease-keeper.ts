@@ -124,6 +124,7 @@ export class LeaseKeeper {
         {
           method: 'POST',
           path: '/v1/leases/keepalive',
+          lacksRevision: true,
           headers: JSON_BOTH_WAYS,
           body: JSON.stringify({ ids: leases.map((lease) => lease.id) }),
           repeat: 'safe',

@@ -55,6 +55,7 @@ export class Login implements Tokens {
         headers: { 'content-type': 'application/json' },
         body: JSON.stringify({ name, password }),
         repeat: 'safe',
+        lacksRevision: true,
       });
       this.#token = jsonOf<LoginResult>(response).token;
     } catch (error) {

@@ -57,7 +57,9 @@ test('a wrong scheme and a dead port are told apart', async (t) => {
 });
 
 test('a renewal gets through a load balancer although a frozen member holds every connection of the pool', async (t) => {
-  const server = createServer((request, answer) => request.url === '/renew' && answer.end());
+  const server = createServer(
+    (request, answer) => request.url === '/renew' && answer.setHeader('x-store-revision', 1).end(),
+  );
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   const transport = createUndiciTransport();
