@@ -89,7 +89,7 @@ export function matchRevisions(
   return list.flatMap(({ tag, weak }) => {
     const [, revision, store] = KEY_TAG.exec(tag.replace(CODING, '').replace(FORM, '')) ?? [];
     const isOwn = store === undefined ? weakly || !weak : store === epoch;
-    return isOwn && revision !== undefined ? [Number(revision)] : [];
+    return isOwn && Number.isSafeInteger(Number(revision)) ? [Number(revision)] : [];
   });
 }
 
