@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, utf8 } from '@muster/base';
+import { KvError } from '@muster/contract';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
+import { matchRevisions } from './etags.ts';
 
 /** Of revision 2 in the harness's store. */
 const ETAG = '"2-abcdef0123456789"';
@@ -309,4 +311,28 @@ test('the JSON of a key has a tag of its own for caches, and stands for the same
   assert.equal(await look({ 'if-none-match': text }), 304);
   const put = await ask('/v1/kv/k', { method: 'PUT', body: 'w', headers: { 'if-match': tag } });
   assert.equal(put.status, 200);
+});
+
+test('a write with a ttl that is stored as it reaches the quota does not delete its key', async () => {
+  const thenFull = async (write: Promise<unknown>): Promise<never> => {
+    await write;
+    throw new KvError('NO_SPACE');
+  };
+  const { ask } = testV1({
+    wrap: (api) =>
+      new Proxy(api, {
+        get: (target, name) => {
+          const member = Reflect.get(target, name);
+          if (typeof member !== 'function') return member;
+          const call = member.bind(target);
+          return name === 'put' || name === 'txn' ? (...given: unknown[]) => thenFull(call(...given)) : call;
+        },
+      }),
+  });
+  assert.equal((await ask('/v1/kv/k?ttl=1h', { method: 'PUT', body: 'new' })).status, 507);
+  assert.equal(await (await ask('/v1/kv/k')).text(), 'new');
+});
+
+test('a revision that no store can have matches nothing', () => {
+  assert.deepEqual(matchRevisions([{ tag: '9999999999999999', weak: false }], 'e1'), []);
 });

@@ -63,6 +63,8 @@ const MAY_BE_DONE: ReadonlySet<number> = new Set([
   GrpcCode.CANCELLED,
   GrpcCode.UNKNOWN,
   GrpcCode.DEADLINE_EXCEEDED,
+  // The write that reaches the quota is stored, and fails all the same.
+  GrpcCode.RESOURCE_EXHAUSTED,
   GrpcCode.INTERNAL,
   GrpcCode.UNAVAILABLE,
 ]);
