@@ -108,3 +108,29 @@ test('listeners learn that their token has ended, or that the cluster no longer 
   await poll();
   assert.equal(last.new, 'INVALID_AUTH_TOKEN');
 });
+
+test('polls do not keep alive the token of a caller or of a listener that has left', async () => {
+  const clock = new ManualClock();
+  const used = new Set<string>();
+  const api = {
+    async status({ token }: CallOptions) {
+      if (token === undefined) throw new KvError('USER_EMPTY');
+      used.add(token);
+      return { header: { memberId: 1n, revision: 1 }, leader: 1n, raftTerm: 2 };
+    },
+    memberList: async () => ({ members: [] }),
+  };
+  const calls = { aloneCall: (call: CallOptions) => call, ownCall: () => ({}) };
+  const context = { api, clock, limits: { clusterPollMs: 1000 }, ...calls } as unknown as V1Context;
+  const cluster = new ClusterWatch(context, {});
+  const listen = (token: string) =>
+    cluster.listen({ call: () => ({ token }), told() {}, refused: assert.ifError });
+  listen('stays');
+  const leave = listen('leaves');
+  await nextTurn();
+  leave();
+  await cluster.state({ token: 'root' });
+  used.clear();
+  for (let i = 0; i < 5; i++) await nextTurn().then(() => clock.advance(1000));
+  assert.deepEqual([...used], ['stays']);
+});

@@ -45,8 +45,8 @@ export class ClusterWatch {
   readonly #probe: (clientUrl: string) => Promise<boolean>;
   /** Maps each listener to the last state it was sent, as JSON. */
   readonly #listeners = new Map<ClusterListener, string>();
-  /** The latest caller's token, for a gateway that has no login of its own. */
-  #token: string | undefined;
+  /** Polls use this listener's token if the gateway has no login of its own. Any other token must be left to expire. */
+  #lender: ClusterListener | undefined;
   #state: ClusterState | undefined;
   #isTelling = false;
   #looking: Promise<ClusterState> | undefined;
@@ -61,9 +61,8 @@ export class ClusterWatch {
 
   /** Returns a state that is at most one poll interval old. The caller must already be authorized. */
   async state({ token }: CallOptions): Promise<ClusterState> {
-    this.#token = token ?? this.#token;
     const fresh = this.#context.clock.nowMs() - this.#lookedAtMs < this.#context.limits.clusterPollMs;
-    return this.#state && fresh ? this.#state : this.#look();
+    return this.#state && fresh ? this.#state : this.#look(token);
   }
 
   /** Sends `listener` the current state and every change. Returns a function that unsubscribes it. */
@@ -77,6 +76,7 @@ export class ClusterWatch {
   async #begin(listener: ClusterListener): Promise<void> {
     try {
       if (!(await this.#maySee(listener))) return;
+      this.#lender = listener;
       const state = await this.state(listener.call());
       await this.#tell(listener, state, JSON.stringify(state));
     } catch {
@@ -86,6 +86,7 @@ export class ClusterWatch {
 
   #leave(listener: ClusterListener): void {
     this.#listeners.delete(listener);
+    if (this.#lender === listener) [this.#lender] = this.#listeners.keys();
     if (this.#listeners.size === 0) this.#stop();
   }
 
@@ -107,7 +108,7 @@ export class ClusterWatch {
   #schedule(): void {
     if (this.#timer || this.#listeners.size === 0) return;
     this.#timer = this.#context.clock.schedule(this.#context.limits.clusterPollMs, () => {
-      void this.#look()
+      void this.#look(this.#lender?.call().token)
         .catch((error) => (isRefusal(error) ? this.#borrowToken() : this.#tellUnknown()))
         // The next poll tries again.
         .catch(() => {})
@@ -119,7 +120,7 @@ export class ClusterWatch {
   async #borrowToken(): Promise<void> {
     for (const listener of this.#listeners.keys()) {
       if (!(await this.#maySee(listener))) continue;
-      this.#token = listener.call().token;
+      this.#lender = listener;
       return;
     }
   }
@@ -157,20 +158,20 @@ export class ClusterWatch {
     this.#timer = undefined;
   }
 
-  #look(): Promise<ClusterState> {
-    this.#looking ??= this.#read().finally(() => {
+  #look(token: string | undefined): Promise<ClusterState> {
+    this.#looking ??= this.#read(token).finally(() => {
       this.#looking = undefined;
     });
     return this.#looking;
   }
 
-  async #read(): Promise<ClusterState> {
+  async #read(token: string | undefined): Promise<ClusterState> {
     const own = this.#context.ownCall();
     try {
       return await this.#readAs(own);
     } catch (thrown) {
-      if (this.#token === undefined || !asksForRights(thrown)) throw thrown;
-      return this.#readAs({ ...own, token: this.#token });
+      if (token === undefined || !asksForRights(thrown)) throw thrown;
+      return this.#readAs({ ...own, token });
     }
   }
 
