@@ -48,7 +48,7 @@ export function readConfigFile(path: string): ReadonlyMap<string, string> {
     } else if (value !== null) {
       if (!isMap(value)) throw badFile(path, `${key} must be a map`);
       for (const [name, one] of Object.entries(value)) {
-        // A mistyped key here could leave a port open. etcd knows the one exception, and does not use it for clients.
+        // A mistyped key here could leave a port open. Ignoring the one exception loosens no check, so it only gets a warning.
         if (one && !Object.hasOwn(inside, name) && name !== 'skip-client-san-verification')
           throw badFile(path, `${key}.${name} is not known: expected ${Object.keys(inside).join(', ')}`);
         set(texts, path, `${key}.${name}`, inside[name] ?? `${key}.${name}`, one);

@@ -8,6 +8,7 @@ type Incarnation = { readonly incarnation?: number };
 
 const isKnown = ({ options }: MemberState): boolean => options.transport.oldestProtocol() >= KNOWN_SINCE;
 
+/** Draws the incarnation of a grant, from 1 to 2^32. */
 export function newIncarnation(member: MemberState): Incarnation {
   return isKnown(member) ? { incarnation: 1 + member.options.prng.uint32() } : {};
 }

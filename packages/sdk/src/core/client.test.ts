@@ -375,6 +375,15 @@ test('in a browser, the warnings say that event streams can block calls, and how
   }
 });
 
+const DENIED = {
+  type: '',
+  title: 'denied',
+  status: 403,
+  code: 'PERMISSION_DENIED',
+  grpcCode: 7,
+  retryable: false,
+};
+
 test('a view that stays outdated on an open socket warns once, since calls by name do not show it', async () => {
   const warnings: string[] = [];
   const { client, transport, clock } = setup({ logger: { info() {}, warn: (text) => warnings.push(text) } });
@@ -385,15 +394,7 @@ test('a view that stays outdated on an open socket warns once, since calls by na
   transport.socket.say({ t: 'subd', id: id(), mode: 'snapshot', rev: 1 });
   transport.socket.say({ t: 'snap', id: id(), rev: 1, items: [], more: false });
   await discovered;
-  const problem = {
-    type: '',
-    title: 'denied',
-    status: 403,
-    code: 'PERMISSION_DENIED',
-    grpcCode: 7,
-    retryable: false,
-  };
-  transport.socket.say({ t: 'end', id: id(), problem });
+  transport.socket.say({ t: 'end', id: id(), problem: DENIED });
   clock.advance(8000);
   assert.deepEqual(warnings, [
     'Muster: the instances of orders are not up to date, so calls may go to former ones: denied',
@@ -403,14 +404,6 @@ test('a view that stays outdated on an open socket warns once, since calls by na
 
 test("a client logs in once authentication is on, although a gateway runs its calls as the gateway's user", async () => {
   const { client, transport, clock, time } = setup({ auth: { name: 'ann', password: 'x' } });
-  const denied = {
-    type: '',
-    title: 'denied',
-    status: 403,
-    code: 'PERMISSION_DENIED',
-    grpcCode: 7,
-    retryable: false,
-  };
   let isOn = false;
   transport.respond = ({ url, headers }) => {
     if (url.endsWith('/login'))
@@ -418,7 +411,7 @@ test("a client logs in once authentication is on, although a gateway runs its ca
         ? { status: 200, body: { token: 't' } }
         : { status: 400, body: { code: 'AUTH_NOT_ENABLED' } };
     return isOn && !headers.authorization
-      ? { status: 403, body: denied }
+      ? { status: 403, body: DENIED }
       : { status: 200, body: { modRevision: 9 } };
   };
   const watch = client.watch('a');
@@ -428,11 +421,11 @@ test("a client logs in once authentication is on, although a gateway runs its ca
   const put = client.kv.put('a', '2');
   await time(put);
   assert.equal((await put).modRevision, 9);
-  transport.socket.say({ t: 'end', id: transport.socket.subs[0]?.id ?? '', problem: denied });
+  transport.socket.say({ t: 'end', id: transport.socket.subs[0]?.id ?? '', problem: DENIED });
   clock.advance(100);
   await settle();
   assert.equal(transport.socket.subs.length, 2);
-  transport.socket.say({ t: 'end', id: transport.socket.subs[1]?.id ?? '', problem: denied });
+  transport.socket.say({ t: 'end', id: transport.socket.subs[1]?.id ?? '', problem: DENIED });
   await assert.rejects(watch.ready, { code: 'PERMISSION_DENIED' }, "the user's own refusal is final");
 });
 

@@ -9,7 +9,7 @@ export type Auth = { readonly name: string; readonly password: string } | { read
 export interface Tokens {
   /** Resolves with a token, or with `undefined` if none is needed. Rejects if the login fails. */
   token(): Promise<string | undefined>;
-  /** Reports that a request with `token` failed with `status`. Returns whether another token may mend that. */
+  /** Reports that a request with `token` failed with the HTTP `status`, if it had one. Returns whether another token may mend that. */
   refused(token: string | undefined, status: unknown): boolean;
 }
 

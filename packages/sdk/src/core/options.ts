@@ -28,7 +28,7 @@ export function definedOf<T extends object>(members: T): Defined<T> {
 
 type Defined<T> = { [K in keyof T]?: Exclude<T[K], undefined> };
 
-/** Keeps a name from untrusted input from stopping the client's other watches. */
+/** Throws `BAD_REQUEST` if the selection's JSON exceeds `SELECTION_BYTES_MAX`, which would stop the client's other watches. */
 export function checkWatchable(...selection: readonly unknown[]): void {
   if (new Blob([JSON.stringify(selection)]).size > SELECTION_BYTES_MAX)
     throw new MusterError('BAD_REQUEST', 'expected a name or key under 60 kB to watch');
