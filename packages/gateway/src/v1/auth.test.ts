@@ -15,8 +15,13 @@ describe('a server where everybody has to say who they are', () => {
   });
   after(() => server.stop());
 
-  test('a token without its scheme is refused with the form that is expected', async () => {
+  test('a token needs no scheme, as under /v3', async () => {
     const response = await server.ask('/v1/kv/a', { headers: { authorization: GOOD } });
+    assert.equal((await json(response)).code, 'KEY_NOT_FOUND');
+  });
+
+  test('another scheme is refused with the form that is expected', async () => {
+    const response = await server.ask('/v1/kv/a', { headers: { authorization: `Token ${GOOD}` } });
     assert.equal(response.status, 401);
     assert.match(
       (await json<{ detail: string }>(response)).detail,

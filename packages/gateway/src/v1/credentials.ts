@@ -2,12 +2,14 @@ import type { IncomingMessage } from 'node:http';
 import { KvError } from '@muster/contract';
 
 const SCHEME = /^bearer\s+(\S.*)$/is;
+const NO_SCHEME = /^\S+$/;
 /** Browsers cannot set a WebSocket's headers, so they send the token as a subprotocol. */
 const TOKEN_PROTOCOL = 'bearer.';
 
-/** Ignores other schemes, which may be meant for a proxy. */
+/** Accepts a token without a scheme, as etcd does. Ignores other schemes, which may be meant for a proxy. */
 export function bearerToken(authorization: string | undefined): string | undefined {
-  return authorization === undefined ? undefined : SCHEME.exec(authorization)?.[1];
+  if (authorization === undefined) return undefined;
+  return NO_SCHEME.test(authorization) ? authorization : SCHEME.exec(authorization)?.[1];
 }
 
 /** If the store misses a user although the request has `Authorization`, that header was ignored. */
