@@ -21,6 +21,11 @@ test('a URL whose path curl would send as raw bytes is refused', () => {
     assert.equal(handedOut(place)[0], undefined, place);
 });
 
+test('a URL with a backslash before its path is refused, because parsers disagree about its host', () => {
+  for (const place of ['http://a\\b/', 'http://\\a/']) assert.equal(handedOut(place)[0], undefined, place);
+  assert.equal(handedOut('http://a/b\\c')[0], 'http://a/b\\c');
+});
+
 test('ordinary URLs and addresses are handed out', () => {
   for (const place of ['a-b', 'a:80', '::1', '[::1]:80', '[fe80::1%eth0]', 'http://[::1]/?a[]=*', 'a/?b']) {
     assert.deepEqual(handedOut(place), [place, place]);

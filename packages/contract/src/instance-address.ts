@@ -9,6 +9,8 @@ const UNSAFE_SCHEMES = /^(?:file|javascript|gophers?|dict|telnet):/i;
 const SPACE_OR_CONTROL = /[\s\p{C}]/u;
 /** A leading dash is an option. A shell or curl can expand a pattern at the start to an option or a local scheme. */
 const OPTION_OR_PATTERN = /^(?:-|[^:/]*[*?{[])/;
+/** Browsers and Node end the host at a backslash, and other parsers do not. */
+const BACKSLASH_BEFORE_PATH = /^(?:[^:/]*:\/+)?[^/?#]*\\/;
 const BRACKETED_IPV6 = /^\[[\da-f]*:[\da-f:.]+(?:%\w+)?\]/i;
 
 export function isInstanceUrl(url: string): boolean {
@@ -18,7 +20,7 @@ export function isInstanceUrl(url: string): boolean {
 /** Whether a stored URL or address is safe to hand out. A direct write to the store bypasses validation. */
 export function isHarmless(place: string): boolean {
   if (OPTION_OR_PATTERN.test(place) && !BRACKETED_IPV6.test(place)) return false;
-  return !UNSAFE_SCHEMES.test(place) && !SPACE_OR_CONTROL.test(place);
+  return !UNSAFE_SCHEMES.test(place) && !SPACE_OR_CONTROL.test(place) && !BACKSLASH_BEFORE_PATH.test(place);
 }
 
 /** Whether the address can be the host of a URL. */
