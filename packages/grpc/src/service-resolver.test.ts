@@ -22,6 +22,7 @@ const instance = (id: string): Instance => ({
 class ShownView {
   all: readonly Instance[] = [];
   stale: ServiceView['stale'] = false;
+  called = true;
   readonly #listeners = new Map<string, (diff: Diff) => void>();
 
   on(event: string, listener: (diff: Diff) => void) {
@@ -34,12 +35,12 @@ class ShownView {
   }
 
   explain() {
-    const seen = { called: true, why: '', inFlight: 0, latencyMs: undefined };
+    const seen = { called: this.called, why: '', inFlight: 0, latencyMs: undefined };
     return { instances: this.all.map((one) => ({ instance: one, ...seen })), last: undefined };
   }
 
   pick() {
-    throw new Error('nobody');
+    throw new Error(this.all.length > 0 ? 'all are down' : 'nobody');
   }
 }
 
@@ -107,6 +108,16 @@ test('the last instance is taken from the channel although the registry is slow 
   view.all = [];
   view.emit('change');
   assert.deepEqual(await settled(0), [{ ok: true, value: [] }]);
+});
+
+test('the reason for an empty list follows the view', async (t) => {
+  const view = new ShownView();
+  const settled = await resolving(t, view);
+  assert.match(JSON.stringify(await settled()), /nobody/);
+  view.all = [{ ...instance('a'), status: 'down' }];
+  view.called = false;
+  view.emit('change');
+  assert.match(JSON.stringify(await settled()), /all are down/);
 });
 
 test('a drain does not wait for the rest after a slow update', async (t) => {

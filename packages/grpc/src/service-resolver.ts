@@ -29,7 +29,7 @@ export class ServiceResolver implements experimental.Resolver {
   #view: Promise<ServiceView> | undefined;
   #timer: NodeJS.Timeout | undefined;
   #off = () => {};
-  /** The last endpoint list sent to the channel, as JSON. */
+  /** The last endpoint list sent to the channel, as JSON, or the reason why it was empty. */
   #told = '';
   /** The addresses that the channel may be connected to. */
   #addresses: readonly string[] = [];
@@ -126,7 +126,7 @@ export class ServiceResolver implements experimental.Resolver {
     const endpoints = endpointsOf(view.explain());
     // An empty list from a stale view is not trustworthy, so the channel keeps its endpoints.
     if (endpoints.length === 0 && view.stale && this.#told !== '') return;
-    const text = JSON.stringify(endpoints);
+    const text = endpoints.length > 0 ? JSON.stringify(endpoints) : whyNoPick(view);
     // Many changes to an instance leave its endpoint as it is, and every update costs the channel work.
     if (text === this.#told) return;
     this.#told = text;
@@ -158,15 +158,10 @@ export class ServiceResolver implements experimental.Resolver {
   }
 
   async #whyNobody(view: ServiceView): Promise<string> {
-    try {
-      view.pick();
-    } catch (error) {
-      const { message } = error as Error;
-      if (view.all.length > 0) return message;
-      const names = await this.#registry.services.names().catch(() => undefined);
-      return names ? `${message}; ${thereAre(names)}` : message;
-    }
-    return 'try again';
+    const message = whyNoPick(view);
+    if (view.all.length > 0) return message;
+    const names = await this.#registry.services.names().catch(() => undefined);
+    return names ? `${message}; ${thereAre(names)}` : message;
   }
 
   #lateness(): string {
@@ -181,6 +176,15 @@ export class ServiceResolver implements experimental.Resolver {
 
   #answer(endpoints: experimental.StatusOr<experimental.Endpoint[]>, note = ''): void {
     this.#listener(endpoints, {}, this.#hasOwnConfig ? null : EACH_IN_TURN, note);
+  }
+}
+
+function whyNoPick(view: ServiceView): string {
+  try {
+    view.pick();
+    return 'try again';
+  } catch (error) {
+    return (error as Error).message;
   }
 }
 
