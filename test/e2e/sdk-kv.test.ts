@@ -114,6 +114,14 @@ function suite(kind: ClusterKind): void {
     );
   });
 
+  test('a nested transaction gives its results', async () => {
+    await muster.kv.put('nested/a', '1');
+    const inner = { if: [{ key: 'nested/a', exists: false }], else: [{ get: { key: 'nested/a' } }] };
+    const { results } = await muster.kv.txn({ then: [{ txn: inner }] });
+    assert.equal(results[0]?.txn?.succeeded, false);
+    assert.equal(results[0]?.txn?.results[0]?.get?.items[0]?.value, '1');
+  });
+
   test('a lease holds its keys while it is kept, and takes them with it', async () => {
     const lease = await muster.leases.grant('1s');
     await muster.kv.put('s/leased', 'x', { lease });

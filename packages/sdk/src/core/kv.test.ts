@@ -101,11 +101,19 @@ test('a change that others are always faster with ends when its time is over', a
   assert.equal(clock.nowMs(), 2000);
 });
 
-test('ifRevision: null, which kv.get returns for a missing key, is refused with advice', async () => {
+test('an ifRevision that was taken from a missing key is refused with advice', async () => {
   const kv = createKv({ call: () => assert.fail('nothing may be sent') } as never);
   const refusal = { code: 'BAD_REQUEST', message: /ifRevision.*ifAbsent/ };
-  await assert.rejects(kv.put('key', 'value', { ifRevision: null as never }), refusal);
-  await assert.rejects(kv.delete('key', { ifRevision: null as never }), refusal);
+  for (const ifRevision of [null, undefined] as never[]) {
+    await assert.rejects(kv.put('key', 'value', { ifRevision }), refusal);
+    await assert.rejects(kv.delete('key', { ifRevision }), refusal);
+  }
+});
+
+test('a key that is neither text nor bytes is refused', async () => {
+  const kv = createKv({ call: () => assert.fail('nothing may be sent') } as never);
+  for (const key of [undefined, null, 7, {}] as never[])
+    await assert.rejects(kv.delete(key), { code: 'BAD_REQUEST', message: /key: expected text/ });
 });
 
 test('a condition or selection of the wrong shape is refused, not left out', async () => {

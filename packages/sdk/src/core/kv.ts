@@ -104,7 +104,8 @@ export type TxnOp =
   | { readonly get: { readonly key: string } | { readonly prefix: string; readonly limit?: number } }
   | {
       readonly delete: ({ readonly key: string } | { readonly prefix: string }) & { readonly prev?: boolean };
-    };
+    }
+  | { readonly txn: Txn };
 export type Txn = {
   readonly if?: readonly TxnCompare[];
   readonly then?: readonly TxnOp[];
@@ -118,6 +119,7 @@ export type TxnOpResult = {
   readonly put?: { readonly prev?: Entry<RawValue> };
   readonly get?: { readonly count: number; readonly items: readonly Entry<RawValue>[] };
   readonly delete?: { readonly deleted: number; readonly prev?: readonly Entry<RawValue>[] };
+  readonly txn?: TxnResult;
 };
 export type TxnResult = {
   readonly succeeded: boolean;
@@ -334,10 +336,10 @@ async function commit(caller: RestCaller, txn: Txn, options: TxnOptions): Promis
   );
   const wire = jsonOf<TxnResultResource>(response);
   const raw = (entry: EntryResource) => entryOf(entry, rawCodec, epochIn(response));
-  return {
-    succeeded: wire.succeeded,
-    revision: wire.revision,
-    results: wire.results.map((result) => ({
+  const outcomeOf = ({ succeeded, revision, results }: TxnResultResource): TxnResult => ({
+    succeeded,
+    revision,
+    results: results.map((result) => ({
       ...(result.put && { put: result.put.prev ? { prev: raw(result.put.prev) } : {} }),
       ...(result.get && { get: { count: result.get.count, items: result.get.items.map(raw) } }),
       ...(result.delete && {
@@ -346,8 +348,10 @@ async function commit(caller: RestCaller, txn: Txn, options: TxnOptions): Promis
           ...(result.delete.prev && { prev: result.delete.prev.map(raw) }),
         },
       }),
+      ...(result.txn && { txn: outcomeOf(result.txn as TxnResultResource) }),
     })),
-  };
+  });
+  return outcomeOf(wire);
 }
 
 function undecoded<T>(): Codec<T> {
@@ -379,7 +383,7 @@ function readQuery<T>(query: URLSearchParams, { at, consistency }: GetOptions<T>
 }
 
 function keyQuery(key: Key): URLSearchParams {
-  return queryOf(typeof key === 'string' ? { key } : { keyB64: toBase64(key) });
+  return queryOf(ArrayBuffer.isView(key) ? { keyB64: toBase64(key) } : { key });
 }
 
 function selectionQuery(selection: Selection): URLSearchParams {
@@ -393,8 +397,9 @@ function queryOf(names: Record<string, string>): URLSearchParams {
   const query = new URLSearchParams();
   for (const [name, text] of Object.entries(names)) {
     requireCharacters(text, name);
-    if (text !== undefined) query.set(name, text);
-    else if (name !== 'end') throw new MusterError('BAD_REQUEST', `${name}: expected text`);
+    if (typeof text === 'string') query.set(name, text);
+    else if (name !== 'end' || text !== undefined)
+      throw new MusterError('BAD_REQUEST', `${name}: expected text`);
   }
   return query;
 }
@@ -413,15 +418,17 @@ function repeatOf({ ifAbsent, ifRevision }: PutOptions): Repeat {
   return ifAbsent !== true && ifRevision ? 'conditional' : 'once';
 }
 
-function conditionHeaders({ ifAbsent, ifRevision }: PutOptions): Record<string, string> {
+function conditionHeaders(options: PutOptions): Record<string, string> {
+  const { ifAbsent, ifRevision } = options;
   if (ifAbsent) {
     if (ifAbsent !== true) throw new MusterError('BAD_REQUEST', 'ifAbsent: expected true or false');
     if (ifRevision) throw new MusterError('BAD_REQUEST', 'expected ifAbsent or ifRevision');
     return { 'if-none-match': '*' };
   }
-  if (ifRevision === undefined) return {};
-  if (ifRevision === null)
-    throw new MusterError('BAD_REQUEST', 'ifRevision is null: put a new key with ifAbsent');
+  if (!('ifRevision' in options)) return {};
+  // `entry?.modRevision` of a missing key must not turn into an unconditional write.
+  if (ifRevision === undefined || ifRevision === null)
+    throw new MusterError('BAD_REQUEST', `ifRevision is ${ifRevision}: put a new key with ifAbsent`);
   if (typeof ifRevision === 'number') return { 'if-match': `"${ifRevision}"` };
   const { modRevision, epoch } = ifRevision;
   return { 'if-match': `"${modRevision}"`, ...(epoch !== undefined && { 'x-store-epoch': epoch }) };
