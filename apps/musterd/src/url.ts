@@ -1,5 +1,7 @@
 /** `musterd url NAME`: prints the URL of a healthy instance, for shell scripts. */
+
 import { parseArgs } from 'node:util';
+import { pickByWeight } from '@muster/base';
 import { isInstanceUrl } from '@muster/contract';
 import { MusterError } from '@muster/sdk';
 import { Failure } from './failure.ts';
@@ -41,8 +43,7 @@ export async function url(args: readonly string[]): Promise<void> {
       ({ url, health, suspect, weight }) =>
         url && isInstanceUrl(url) && health !== 'critical' && !suspect && weight > 0,
     );
-    let at = Math.random() * healthy.reduce((sum, { weight }) => sum + weight, 0);
-    const chosen = healthy.find(({ weight }) => (at -= weight) < 0) ?? healthy.at(-1);
+    const chosen = pickByWeight(healthy, Math.random());
     if (chosen === undefined) {
       const others = view.all.length === 0 ? await firstServices(muster, TIMEOUT_MS) : [];
       throw new Failure(noneOf(name, view.all.length, members, others));

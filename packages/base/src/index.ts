@@ -1,5 +1,6 @@
 export { AssertionFailed, assert, assertNever } from './assert.ts';
 export { type BackoffOptions, backoffDelayMs } from './backoff.ts';
+export { pickByWeight } from './by-weight.ts';
 export { type BudgetShare, ByteBudget, type Holder } from './byte-budget.ts';
 export { ByteReader, ByteWriter } from './byte-codec.ts';
 export {

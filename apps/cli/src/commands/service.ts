@@ -1,3 +1,4 @@
+import { pickByWeight } from '@muster/base';
 import { decodeStored, etcdEndpoint, ifLease, ifModRevision, servicesPrefix } from '@muster/contract';
 import { chained } from '@muster/etcd';
 import type { RequestOp } from '@muster/kv';
@@ -73,8 +74,7 @@ export const servicePick: Run<typeof SERVICE_FLAGS> = async (call) => {
     ({ status, health, address, weight }) =>
       status === 'up' && health !== 'critical' && address !== '' && weight > 0,
   );
-  let at = Math.random() * candidates.reduce((sum, { weight }) => sum + weight, 0);
-  const picked = candidates.find(({ weight }) => (at -= weight) < 0) ?? candidates.at(-1);
+  const picked = pickByWeight(candidates, Math.random());
   if (!picked) {
     throw new Failure(`no instance of ${service} is up, not critical and has an address`);
   }
