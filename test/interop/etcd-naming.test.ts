@@ -33,34 +33,42 @@ async function serve(id: string): Promise<{ readonly server: Server; readonly po
 describe("Go's etcd resolver 3.7.4", { timeout: 120_000 }, () => {
   const program = goProgram('etcd-naming-3.7.4');
   const skip = program === undefined;
-  test('calls instances that register, and none that drains', { skip }, async () => {
-    const servers = await startServers('muster');
-    const muster = connect({ endpoints: servers.endpoints });
-    const instances = [await serve('a'), await serve('b')] as const;
-    const register = (id: string, { port }: { readonly port: number }) =>
-      muster.services.register({
-        name: 'orders',
-        id,
-        url: `http://127.0.0.1:${port}`,
-        etcdNaming: true,
-        shutdown: false,
-      });
-    const client = new Child(program as string, [servers.endpoints[0] as string, 'etcd:///orders', METHOD]);
-    try {
-      const a = await register('a', instances[0]);
-      await client.ready(async () => assert.match(client.output, /a\na\n$/));
-      await register('b', instances[1]);
-      await client.ready(async () => assert.match(client.output, /a\nb\na\nb\n$/));
-      await a.update({ metadata: { team: 'red' } });
-      await a.drain();
-      await client.ready(async () => assert.match(client.output, /(b\n){5}$/));
-      // What has failed would have ended it.
-      assert.equal(client.process.exitCode, null, client.output);
-    } finally {
-      await client.stop('SIGKILL');
-      await muster.close();
-      for (const { server } of instances) server.forceShutdown();
-      await servers.stop();
-    }
-  });
+  for (const [namespace, target] of [
+    ['default', 'orders'],
+    ['shop', 'shop~orders'],
+  ] as const)
+    test(`calls instances of ${target} that register, and none that drains`, { skip }, async () => {
+      const servers = await startServers('muster');
+      const muster = connect({ endpoints: servers.endpoints, namespace });
+      const instances = [await serve('a'), await serve('b')] as const;
+      const register = (id: string, { port }: { readonly port: number }) =>
+        muster.services.register({
+          name: 'orders',
+          id,
+          url: `http://127.0.0.1:${port}`,
+          etcdNaming: true,
+          shutdown: false,
+        });
+      const client = new Child(program as string, [
+        servers.endpoints[0] as string,
+        `etcd:///${target}`,
+        METHOD,
+      ]);
+      try {
+        const a = await register('a', instances[0]);
+        await client.ready(async () => assert.match(client.output, /a\na\n$/));
+        await register('b', instances[1]);
+        await client.ready(async () => assert.match(client.output, /a\nb\na\nb\n$/));
+        await a.update({ metadata: { team: 'red' } });
+        await a.drain();
+        await client.ready(async () => assert.match(client.output, /(b\n){5}$/));
+        // What has failed would have ended it.
+        assert.equal(client.process.exitCode, null, client.output);
+      } finally {
+        await client.stop('SIGKILL');
+        await muster.close();
+        for (const { server } of instances) server.forceShutdown();
+        await servers.stop();
+      }
+    });
 });
