@@ -1,9 +1,12 @@
 /** What keeps a registration true, against real members and real processes. */
+
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SAME_SIGNAL_MS } from '@muster/base';
 import {
   type Client,
   connect,
@@ -164,6 +167,7 @@ function suite(kind: ClusterKind): void {
     const exit = once(child, 'exit');
     child.kill('SIGTERM');
     await until(view, ({ all, instances }) => all[0]?.status === 'draining' && instances.length === 0);
+    await sleep(SAME_SIGNAL_MS);
     child.kill('SIGTERM');
     assert.ok((await until(view, lacks('p1'))) < 3000);
     assert.deepEqual(await exit, [null, 'SIGTERM']);

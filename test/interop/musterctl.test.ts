@@ -524,7 +524,9 @@ describe('services', { timeout: 120_000 }, () => {
       );
       await owner.ready(async () => assert.match(owner.output, /was lost\n[\s\S]*registered again/));
       assert.equal((await asRest('one')).status, 'draining');
-      assert.equal(await owner.stop('SIGINT'), 'exit code 130');
+      // Two signals at once count as one, and leave it the time to deregister.
+      owner.process.kill('SIGINT');
+      assert.match(await owner.stop('SIGTERM'), /exit code (130|143)/);
       assert.match(owner.output, /Instance one of orders is deregistered\n$/);
       assert.equal((await ctl('show', 'orders')).code, 1);
       assert.equal((await ctl('deregister', 'orders', 'one')).code, 1);

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { SAME_SIGNAL_MS } from '@muster/base';
 import { textOf } from './range.ts';
 import { run } from './run.ts';
 
@@ -14,8 +15,11 @@ const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 export async function main(env: NodeJS.ProcessEnv = process.env, onOpen?: () => void): Promise<void> {
   const stop = new AbortController();
   let bySignal: number | undefined;
+  let signalledMs = Number.NEGATIVE_INFINITY;
   for (const signal of Object.keys(SIGNALS) as (keyof typeof SIGNALS)[]) {
     process.on(signal, () => {
+      if (performance.now() - signalledMs < SAME_SIGNAL_MS) return;
+      signalledMs = performance.now();
       // `runProgram` is the other listener.
       if (bySignal !== undefined && process.listenerCount(signal) === 1) process.exit(SIGNALS[signal]);
       bySignal = SIGNALS[signal];

@@ -1,14 +1,14 @@
 /** `npm start`: three members, the services that register with them, and what to try. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { SAME_SIGNAL_MS } from '@muster/base';
 import { Listr } from 'listr2';
 import { clientUrl, Demo } from './demo.ts';
 import { type Plan, readPlan, USAGE } from './options.ts';
 import { takenPorts } from './ports.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
-/** Ctrl-C arrives twice, from the terminal and from npm. Signals within this time count as one. */
-const SAME_SIGNAL_MS = 1_000;
 
 /** When the first request to stop came. */
 let stopping: number | undefined;

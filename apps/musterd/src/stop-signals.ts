@@ -1,6 +1,6 @@
+import { SAME_SIGNAL_MS } from '@muster/base';
+
 const LOOK_EVERY_MS = 500;
-/** Ctrl-C arrives twice, from the terminal and from npm. Signals within this time count as one. */
-const SAME_SIGNAL_MS = 1_000;
 
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 type StopSignal = (typeof STOP_SIGNALS)[number];

@@ -220,8 +220,9 @@ describe('the server process', () => {
     await once(unfinished, 'data');
     run.child.kill('SIGTERM');
     await run.says('"stopping"');
-    run.child.kill('SIGTERM');
-    assert.deepEqual(await run.exited, { code: 143, signal: null });
+    const insisting = setInterval(() => run.child.kill('SIGTERM'), 100);
+    const exited = await run.exited.finally(() => clearInterval(insisting));
+    assert.deepEqual(exited, { code: 143, signal: null });
     assert.match(run.stderr, /cut short by a second signal/);
     unfinished.destroy();
   });

@@ -39,6 +39,7 @@ export { abridged, printable, printableLines } from './printable.ts';
 export { type Chance, Prng } from './prng.ts';
 export { type RefusalReason, Refusals } from './refusals.ts';
 export { Shares, UNDIVIDED_RESERVE, withheldFrom } from './shares.ts';
+export { SAME_SIGNAL_MS } from './signals.ts';
 export { runSteps, Slices, type Steps, slicesOf, whileWanted } from './slices.ts';
 export { Sorter, sortInSteps } from './sorter.ts';
 export { HASHED_CHARS_MAX, TextMap } from './text-map.ts';

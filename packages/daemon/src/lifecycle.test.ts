@@ -24,6 +24,14 @@ for (const [role, expected] of [
   });
 }
 
+test('a signal that arrives twice, as under npm or timeout, does not cut the stop short', () => {
+  const script = `import { Lifecycle } from '${new URL('lifecycle.ts', import.meta.url)}';
+    new Lifecycle({ info() {}, warn() {} }, 'member').server = { stop: async () => {} };
+    process.emit('SIGTERM');
+    process.emit('SIGTERM');`;
+  assert.equal(spawnSync(process.execPath, ['--input-type=module', '-e', script]).status, 0);
+});
+
 test('nothing in a server can add a property to all objects', (t) => {
   t.mock.method(process, 'on', () => process);
   new Lifecycle({} as Logger, 'member');

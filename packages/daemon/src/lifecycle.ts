@@ -1,5 +1,5 @@
 import { constants } from 'node:os';
-import { AssertionFailed } from '@muster/base';
+import { AssertionFailed, SAME_SIGNAL_MS } from '@muster/base';
 import { StartRefused } from '@muster/port/start-refused';
 import type { Logger } from './logger.ts';
 
@@ -25,6 +25,7 @@ export class Lifecycle {
   readonly #log: Logger;
   readonly #slowStopText: string;
   #stopping = false;
+  #signalledMs = Number.NEGATIVE_INFINITY;
 
   constructor(log: Logger, role: 'member' | 'gateway') {
     this.#log = log;
@@ -58,6 +59,8 @@ export class Lifecycle {
   }
 
   #onSignal(signal: NodeJS.Signals): void {
+    if (performance.now() - this.#signalledMs < SAME_SIGNAL_MS) return;
+    this.#signalledMs = performance.now();
     if (this.#stopping || !this.server) {
       this.#log.warn({ signal }, this.#stopping ? 'cut short by a second signal' : 'stopped while starting');
       process.exit(128 + constants.signals[signal]);

@@ -32,6 +32,17 @@ test('a program that hears the signal once itself ends when it has finished, and
   assert.deepEqual(ended, ['ready\nfirst\n', 3]);
 });
 
+test('a signal that arrives twice, as under npm or timeout, does not cut the hooks short', async () => {
+  const ended = await stopped(`
+    import { onShutdown } from '${MODULE}';
+    onShutdown(['SIGTERM'], async (cut) => {
+      process.emit('SIGTERM');
+      console.log(cut.aborted);
+    });
+  `);
+  assert.deepEqual(ended, ['ready\nfalse\n', 'SIGTERM']);
+});
+
 test('two copies of the SDK do not wait for each other to end the process', async () => {
   const ended = await stopped(`
     import { beforeEnd } from '${MODULE}';

@@ -1,3 +1,4 @@
+import { SAME_SIGNAL_MS } from '@muster/base';
 import type { Off } from '../core/status.ts';
 
 type Hook = {
@@ -21,7 +22,7 @@ const LINGER_MS = 1000;
 const hooks = new Set<Hook>();
 const installed = new Map<string, () => void>();
 let lingering: NodeJS.Timeout | undefined;
-let stopping: { readonly cut: AbortController } | undefined;
+let stopping: { readonly cut: AbortController; signalledMs: number } | undefined;
 
 /**
  * Adds a hook for a shutdown signal. All hooks run concurrently, and then the signal ends the process, unless the
@@ -63,11 +64,13 @@ function removeIfIdle(): void {
 
 async function onSignal(signal: string): Promise<void> {
   if (stopping) {
+    if (performance.now() - stopping.signalledMs < SAME_SIGNAL_MS) return;
+    stopping.signalledMs = performance.now();
     if (stopping.cut.signal.aborted) finish(signal);
     else stopping.cut.abort();
     return;
   }
-  stopping = { cut: new AbortController() };
+  stopping = { cut: new AbortController(), signalledMs: performance.now() };
   // This is checked now, because the application's `once` listeners are gone when the hooks have finished.
   const endsHere = process.listeners(signal as NodeJS.Signals).every((listener) => OURS in listener);
   const { cut } = stopping;
