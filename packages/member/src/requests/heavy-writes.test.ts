@@ -108,6 +108,18 @@ test('ranges that turn out to be short are in flight by the dozen', () => {
   assert.equal(round().length, 16);
 });
 
+test('every range counts, because writes that are not applied yet may have filled it', () => {
+  const inFlight = (ranges: number, bytes: number) => {
+    const { submit, round } = stage();
+    const compare = new Array(ranges).fill({ ...rangeOf('none'), target: 'mod', result: 'greater' });
+    const success: RequestOp[] = [{ type: 'put', put: { key: utf8('k'), value: new Uint8Array(bytes) } }];
+    submit('a', { type: 'txn', txn: { compare, success, failure: [] } }, 100);
+    return round().length;
+  };
+  assert.deepEqual([inFlight(4, 1), inFlight(28, 1)], [4, 1]);
+  assert.deepEqual([inFlight(8, 64_000), inFlight(128, 1)], [2, 1]);
+});
+
 test('waiting heavy writes leave places for others, and give them up at their deadline', () => {
   const { submit, refused, proposer, clock, round } = stage({ pendingMax: 8 });
   submit('a', deletion('k'), 5);

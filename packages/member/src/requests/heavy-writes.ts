@@ -8,10 +8,10 @@ const OPERATION_BYTES = 2048;
 /** The room for small writes that read the state, in records. It holds about 170 compares of a short value. */
 const READING_RECORDS_MAX = 512;
 /**
- * The state may grow between the estimate of a range or a kept value and its apply, so it counts as this many more
- * records. That bounds how many wrong estimates are in flight.
+ * The state may grow between the estimate of a range or a kept value and its apply. This many such reads therefore fill
+ * a lane, and a write that has more counts as slow. That bounds how many wrong estimates are in flight.
  */
-const UNCERTAIN_RECORDS = 32;
+const UNCERTAIN_READS_MAX = 16;
 /** One turn of the pump makes at most this many estimates that find a slow write. */
 const SLOW_ESTIMATES_MAX = 16;
 /** Waiting heavy writes may take this share of the room for pending writes. */
@@ -157,10 +157,12 @@ export class HeavyWrites {
   #provesSlow(heavy: Heavy, lane: Lane): boolean {
     const { reads } = heavy;
     if (reads.length === 0) return false;
-    const records = this.#member.machine.weighReads(reads);
-    const isUncertain = reads.some((read) => !('isCompared' in read));
-    if (lane === this.#reading) heavy.cost = 1 + records + (isUncertain ? UNCERTAIN_RECORDS : 0);
     heavy.reads = [];
+    const uncertain = reads.filter((read) => !('isCompared' in read)).length;
+    if (uncertain > UNCERTAIN_READS_MAX) return true;
+    const records = this.#member.machine.weighReads(reads);
+    if (lane === this.#reading) heavy.cost = 1 + records;
+    heavy.cost += (uncertain * lane.costMax) / UNCERTAIN_READS_MAX;
     return !Number.isFinite(records);
   }
 
