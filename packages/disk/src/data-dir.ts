@@ -3,7 +3,7 @@ import { mark } from '@muster/base';
 import { called, errorCode, type Fs, readWholeFile, writeFileAtomic } from './fs.ts';
 import { type FileLock, lockFile } from './lock.ts';
 import { nodeFs } from './node-fs.ts';
-import { checkPair, type Pair, renewPair } from './pairing.ts';
+import { checkPair, holdsLog, type Pair, renewPair } from './pairing.ts';
 
 const FORMAT_VERSION = 1;
 const MEMBER_FILE = 'member.json';
@@ -29,6 +29,8 @@ export interface DataDir {
   setIdentity(identity: MemberIdentity): Promise<void>;
   /** Ties the log and the data to each other as they are now. Both must have been created. */
   renewPair(): Promise<void>;
+  /** Whether `walPath` holds a log. Writes to an open one succeed even after somebody has deleted it. */
+  holdsLog(): Promise<boolean>;
   /** Releases the locks. */
   close(): Promise<void>;
 }
@@ -121,6 +123,10 @@ class LockedDataDir implements DataDir {
 
   renewPair(): Promise<void> {
     return renewPair(this.#fs, this.#pair);
+  }
+
+  holdsLog(): Promise<boolean> {
+    return holdsLog(this.#fs, this.walPath);
   }
 
   async close(): Promise<void> {

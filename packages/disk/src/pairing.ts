@@ -66,7 +66,7 @@ async function tokensIn(fs: Fs, directory: string): Promise<readonly string[]> {
   return Buffer.from(bytes).toString('latin1').trim().split(' ');
 }
 
-async function holdsLog(fs: Fs, directory: string): Promise<boolean> {
+export async function holdsLog(fs: Fs, directory: string): Promise<boolean> {
   return (await namesIn(fs, directory)).some((name) => parseSegmentName(name) !== undefined);
 }
 

@@ -23,6 +23,9 @@ import type { ImageFiles } from '@muster/wire';
 import type { Identity } from '../bootstrap/bootstrap.ts';
 import { ETCD_BACKUP_VERSION } from '../version.ts';
 
+/** How often a member checks that its log still exists. */
+const LOG_CHECK_MS = 2_000;
+
 export type OpenParts = {
   /** `openViews` counts the open read transactions. */
   readonly engine: Engine & { readonly openViews: number };
@@ -92,6 +95,7 @@ export const openStorage: OpenStorage = async (places, logger, hooks) => {
       mustExist: directory.identity !== undefined,
     });
     closers.push(() => new Promise((done) => wal.close(done)));
+    closers.push(reportLossOfLog(directory, logger));
     await renewPair(directory);
     // The two still match if this fails, so it must not fail the stop.
     closers.push(() => directory.renewPair().catch(() => {}));
@@ -123,6 +127,28 @@ export const openStorage: OpenStorage = async (places, logger, hooks) => {
     return { engine, wal, walContents: contents, snapshots, imageFiles: snapshots, upkeep, place, strays };
   }
 };
+
+/** The member does not stop, because it may hold the last copy of the data. Returns a function that ends the checks. */
+function reportLossOfLog(directory: DataDir, logger: Logger): () => Promise<void> {
+  let timer: NodeJS.Timeout | undefined;
+  const check = async () => {
+    const isThere = await directory.holdsLog().catch(() => true);
+    if (timer === undefined) return;
+    if (isThere) return later();
+    logger.error(
+      { path: directory.walPath },
+      'the log was deleted or moved, so this member cannot start again as it is: save a snapshot before you stop it, then replace or restore the member',
+    );
+  };
+  const later = () => {
+    timer = setTimeout(check, LOG_CHECK_MS).unref();
+  };
+  later();
+  return async () => {
+    clearTimeout(timer);
+    timer = undefined;
+  };
+}
 
 /** A full disk must not prevent the start. */
 async function renewPair(directory: DataDir): Promise<void> {

@@ -422,7 +422,7 @@ export class Store {
     const error = new StoreError(
       retryable
         ? `cannot write ${path} at the moment (${reason}): ${remedyOf(cause)}; a running member then writes it from its log, and a restore must be repeated`
-        : `writing ${path} failed: ${reason}. Nothing is lost, the log has it; stop this member and check the disk`,
+        : `writing ${path} failed: ${reason}. The changes since the last commit are only in the log: stop this member and check the disk`,
       { retryable, cause },
     );
     this.#flushing = false;
