@@ -162,13 +162,13 @@ class Recipes implements ConcurrencyApi {
       if (!place.created && place.hasValue) await this.#queue.adopt(place, options);
       await this.#newsOfClients();
       throwIfAborted(options.signal);
-      this.#queue.hold(place, options);
+      this.#queue.hold(place);
       return header;
     } catch (error) {
       mark('kv: turn-given-back');
       // What the lease held before this call stays held.
       if (place.created || waiting) await this.#queue.leave(place, options);
-      else await this.#queue.letBe(place, options);
+      else await this.#queue.letBe(place);
       throw error;
     }
   }

@@ -349,3 +349,30 @@ for (const recipe of ['lock', 'campaign'] as const) {
     await retry;
   });
 }
+
+test('refused calls that overlap do not keep the key of a caller that gave up', async () => {
+  const { api, turns, keys } = made();
+  for (const id of [1n, 2n]) await api.leaseGrant({ id, ttlSeconds: 60 });
+  const refusals: (() => void)[] = [];
+  const { lock } = bound(
+    withCall(api, 'txn', (request, options) => {
+      if (options?.token === undefined) return api.txn(request);
+      return new Promise((_, reject) => refusals.push(() => reject(new KvError('INVALID_AUTH_TOKEN'))));
+    }),
+  );
+  const stranger = () => void lock({ name, lease: 2n }, { token: 'forged' }).catch(() => {});
+  await lock({ name, lease: 1n });
+  const gone = new AbortController();
+  const outcome = assert.rejects(lock({ name, lease: 2n }, { signal: gone.signal }), { code: 'CANCELED' });
+  await turns();
+  stranger();
+  gone.abort();
+  for (let i = 0; i < 3; i++) {
+    await turns();
+    stranger();
+    await turns();
+    refusals.shift()?.();
+  }
+  await outcome;
+  assert.deepEqual(await keys(), ['my/1']);
+});

@@ -6,6 +6,8 @@ import {
   binaryString,
   type Clock,
   concatBytes,
+  type Deferred,
+  deferred,
   EMPTY_BYTES,
   equalBytes,
   FairTurns,
@@ -60,12 +62,14 @@ type Taken = Pick<Place, 'prefix' | 'key' | 'lease' | 'ownLease' | 'createRevisi
 type Standing = {
   readonly id: string;
   calls: number;
+  /** The calls whose write has not been answered. They may lack the right to it. */
+  entering: number;
   /** The create revision of the place, once one of the calls has reported it as held. */
   heldSince: number;
-  /** A place that an aborted call has left for the last remaining call to remove. */
-  left: Taken | undefined;
-  /** Set while the place is being removed. */
-  removal: Promise<void> | undefined;
+  /** A place that an aborted call has left for the last remaining call to remove, with the aborted call's credentials. */
+  left: { readonly place: Taken; readonly options: CallOptions } | undefined;
+  /** Further calls wait for this while the place is being removed, or while only entering calls delay its removal. */
+  closed: Deferred<void> | undefined;
 };
 
 export type QueueRequest = {
@@ -123,6 +127,11 @@ function rangeOf(result: TxnResult, index: number): readonly KeyValue[] {
   return response.range.kvs;
 }
 
+function reopen(standing: Standing): void {
+  standing.closed?.resolve();
+  standing.closed = undefined;
+}
+
 function remember<T>(cache: Map<string, T>, name: string, value: T): void {
   cache.delete(name);
   cache.set(name, value);
@@ -166,10 +175,15 @@ export class Queue {
     const prefix = prefixOf(name);
     const key = concatBytes(prefix, utf8(id.toString(16)));
     const standing = await this.#join(key, options.signal);
+    standing.entering++;
     try {
-      return await this.#write(request, { id, prefix, key, standing }, options);
+      const place = await this.#write(request, { id, prefix, key, standing }, options);
+      standing.entering--;
+      reopen(standing);
+      return place;
     } catch (error) {
-      await this.#part(standing, options);
+      standing.entering--;
+      await this.#part(standing);
       throw error;
     }
   }
@@ -279,15 +293,15 @@ export class Queue {
   }
 
   /** Ends a call that has acquired the lock or leadership. */
-  hold(place: Place, options: CallOptions): void {
+  hold(place: Place): void {
     place.standing.heldSince = place.createRevision;
     if (place.key.length <= LAST_KEY_BYTES) remember(this.#held, place.standing.id, place.createRevision);
-    void this.letBe(place, options);
+    void this.letBe(place);
   }
 
   /** Ends a call without asking for its key to be removed. */
-  letBe({ standing }: Place, options: CallOptions): Promise<void> {
-    return this.#part(standing, options);
+  letBe({ standing }: Place): Promise<void> {
+    return this.#part(standing);
   }
 
   /**
@@ -299,35 +313,38 @@ export class Queue {
     options: CallOptions,
   ): Promise<void> {
     const { left } = standing;
-    if (left?.createRevision !== taken.createRevision || taken.created) standing.left = taken;
-    return this.#part(standing, options);
+    if (left?.place.createRevision !== taken.createRevision || taken.created)
+      standing.left = { place: taken, options };
+    return this.#part(standing);
   }
 
   /** Registers a call. It first waits for a removal in progress, so that the call does not adopt a doomed key. */
   async #join(key: Uint8Array, signal?: AbortSignal): Promise<Standing> {
     const id = binaryString(key);
     let standing = this.#standings.get(id);
-    while (standing?.removal !== undefined) {
+    while (standing?.closed !== undefined) {
       mark('kv: queue-entered-while-the-place-is-taken-back');
-      await this.#untilAborted(standing.removal, signal);
+      await this.#untilAborted(standing.closed.promise, signal);
       standing = this.#standings.get(id);
     }
     if (standing === undefined) {
-      standing = { id, calls: 0, heldSince: 0, left: undefined, removal: undefined };
+      standing = { id, calls: 0, entering: 0, heldSince: 0, left: undefined, closed: undefined };
       this.#standings.set(id, standing);
     }
     standing.calls++;
     return standing;
   }
 
-  async #part(standing: Standing, options: CallOptions): Promise<void> {
-    if (--standing.calls > 0) return;
+  async #part(standing: Standing): Promise<void> {
     const { id, left, heldSince } = standing;
-    if (left !== undefined && left.createRevision !== heldSince) {
-      standing.removal = this.#remove(left, options);
-      await standing.removal;
-    }
+    const calls = --standing.calls;
+    const isAbandoned = left !== undefined && left.place.createRevision !== heldSince;
+    // Otherwise a chain of overlapping calls that are all refused would keep the place for ever.
+    if (isAbandoned && calls === standing.entering) standing.closed ??= deferred();
+    if (calls > 0) return;
+    if (isAbandoned) await this.#remove(left.place, left.options);
     this.#standings.delete(id);
+    reopen(standing);
   }
 
   /**
