@@ -196,6 +196,16 @@ describe('which web pages may call', () => {
         { host: 'muster.example:443', origin: 'https://muster.example:8443' },
         undefined,
       ],
+      [
+        'that says its port',
+        { host: 'muster.example', origin: `${page}:8443`, 'x-forwarded-port': '8443' },
+        undefined,
+      ],
+      [
+        'a page on another port than it says',
+        { host: 'muster.example', origin: `${page}:8443`, 'x-forwarded-port': '443' },
+        403,
+      ],
       ['the page of another name', { host: 'muster.example:80', origin: 'https://evil.example' }, 403],
       ['a port that a browser named', { host: 'muster.example:8080', origin: page }, 403],
       [

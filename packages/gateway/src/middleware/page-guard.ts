@@ -248,16 +248,26 @@ function isOwnOrigin(origin: URL, headers: IncomingHttpHeaders, socket: Socket |
   if (origin.protocol === 'http:' && /^\s*(?:https|wss)\b/i.test(scheme)) return false;
   const host = headers.host ?? firstValue(headers[':authority']);
   const hosts = [host, ...(firstValue(headers['x-forwarded-host'])?.split(',', FORWARDED_HOSTS_MAX) ?? [])];
-  return hosts.some((one) => one !== undefined && isSameHost(origin, one.trim(), socket));
+  return hosts.some(
+    (one) => one !== undefined && isSameHost(origin, one.trim(), mayHaveLostPort(origin, headers, socket)),
+  );
 }
 
-function isSameHost(origin: URL, host: string, socket: Socket | undefined): boolean {
+/** Whether a proxy may have been called at the origin's port without saying so in the host. */
+function mayHaveLostPort(origin: URL, headers: IncomingHttpHeaders, socket: Socket | undefined): boolean {
+  const [told] = firstValue(headers['x-forwarded-port'])?.split(',', 1) ?? [];
+  // For a page on the default port the header is ignored, because it may name a port between two proxies.
+  if (told !== undefined && origin.port !== '') return told.trim() === origin.port;
+  return socket?.localPort !== 80 && socket?.localPort !== 443;
+}
+
+function isSameHost(origin: URL, host: string, mayLackPort: boolean): boolean {
   const url = parseUrl(`${origin.protocol}//${host}`);
   if (url === undefined) return false;
   if (url.host === origin.host) return true;
   // A browser names the port only if it is not the default. So a missing or default port was rewritten by a proxy:
   // nginx drops it with `$host`, and inserts its own with `$host:$server_port`.
-  const isPortLost = !/:(?!80$|443$)\d+$/.test(host) && socket?.localPort !== 80 && socket?.localPort !== 443;
+  const isPortLost = !/:(?!80$|443$)\d+$/.test(host) && mayLackPort;
   return isPortLost && url.hostname === origin.hostname;
 }
 
