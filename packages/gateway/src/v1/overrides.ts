@@ -1,5 +1,5 @@
 /** Overrides are an operator's settings for an instance. Their keys have no lease and outlive the registration. */
-import { sortInSteps } from '@muster/base';
+import { sortInSteps, utf8Text } from '@muster/base';
 import { decodeOverride, type InstanceOverride, ifAbsent, ifModRevision, KvError } from '@muster/contract';
 import type { CallOptions, Compare, RequestOp, ResponseHeader } from '@muster/kv';
 import type { V1Context } from './context.ts';
@@ -43,7 +43,11 @@ export async function readOverride(
   if (kv === 'denied') {
     // The override also binds a caller who cannot read it. A remote cluster denies this second read too.
     const own = await read({ ...call, internal: true }).catch(denied);
-    return { override: own && own !== 'denied' ? decodeOverride(own.value) : undefined, unchanged: [] };
+    if (own === 'denied') {
+      const detail = `through a stand-alone gateway, this call needs the right to read ${utf8Text(key)}`;
+      throw new KvError('PERMISSION_DENIED', { detail });
+    }
+    return { override: own && decodeOverride(own.value), unchanged: [] };
   }
   return { override: kv && decodeOverride(kv.value), unchanged: [ifModRevision(key, kv?.modRevision)] };
 }

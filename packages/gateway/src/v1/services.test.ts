@@ -307,10 +307,12 @@ test('heartbeats and overrides leave the rest of a document as somebody else wro
 
 test('an owner who may write the key of its instance alone does not get past what an operator decided', async () => {
   let isOwner = false;
+  let isRemote = false;
   const { ask } = testV1({
     wrap: (api) => {
       const range: EtcdApi['range'] = async (request, options) => {
-        const isDenied = isOwner && !options?.internal && utf8Text(request.key).endsWith('/override');
+        const isDenied =
+          isOwner && (isRemote || !options?.internal) && utf8Text(request.key).endsWith('/override');
         if (isDenied) throw new KvError('PERMISSION_DENIED');
         return api.range(request);
       };
@@ -324,6 +326,12 @@ test('an owner who may write the key of its instance alone does not get past wha
   await ask(at, putJson({ status: 'maintenance' }, 'PATCH'));
   await ask(at, { method: 'DELETE' });
   isOwner = true;
+  // A stand-alone gateway cannot read the override on the owner's behalf.
+  isRemote = true;
+  const refused = await ask(at, putJson({ status: 'up' }));
+  assert.equal(refused.status, 403);
+  assert.match(await refused.text(), /read.*orders\/a\/override/);
+  isRemote = false;
   await ask(at, putJson({ status: 'up' }));
   assert.equal((await json<Instance>(ask(at))).status, 'maintenance');
 });
