@@ -1,5 +1,5 @@
 /** Reads a span in slices of bounded size, all of them at one revision. */
-import { type ByteBudget, type Clock, slicesOf } from '@muster/base';
+import { type ByteBudget, type Clock, slicesOf, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { bytesOf } from '@muster/etcd';
 import type { Caller, CallOptions, EtcdApi, KeyValue, RangeRequest, ResponseHeader } from '@muster/kv';
@@ -130,6 +130,9 @@ export const LOOKED_BYTES = 256 * 1024;
 /** Decoding an entry costs about as much as this many bytes, however short it is. */
 const ENTRY_BYTES = 2048;
 
+/** An error quotes this much of a key. */
+const SHOWN_KEY_BYTES = 256;
+
 /** A decoded document takes about this many times the memory of its text, and this much for the object itself. */
 const DECODED_FACTOR = 4;
 const OBJECT_BYTES = 256;
@@ -195,12 +198,16 @@ async function scanCharged(
   let first: Seen | undefined;
   let seen = 0;
   let looked = 0;
+  // If one writer has most of the keys, this is one of them.
+  let middle = '';
   for await (const { header, revision, kvs } of scan(api, options, limits, call)) {
     first ??= { header, revision };
+    const key = kvs[Math.floor(limits.scanItemsTotal / 2) - seen]?.key;
+    if (key) middle = utf8Text(key.subarray(0, SHOWN_KEY_BYTES));
     seen += kvs.length;
     if (seen > limits.scanItemsTotal) {
       throw new KvError('UNPROCESSABLE', {
-        detail: `the selection has more than ${limits.scanItemsTotal} keys; select fewer`,
+        detail: `the selection has more than ${limits.scanItemsTotal} keys: select fewer, or delete some. The middle one of those that were read is ${JSON.stringify(middle)}`,
       });
     }
     const bytes = bytesOf(kvs);

@@ -368,6 +368,15 @@ test('what an operator decided outlives a pause of the instance, until it is tak
   assert.equal((await list())[0]?.status, 'up');
 });
 
+test('a listing of too many keys shows whose they are', async () => {
+  const { ask, api } = testV1({ limits: { scanItems: 4, sliceItemsFirst: 4, scanItemsTotal: 10 } });
+  for (const service of ['a', 'z']) await ask(`/v1/services/${service}/instances/i`, putJson({}));
+  for (let i = 0; i < 10; i++) await api.put({ key: utf8(`/muster/default/services/crowded/${i}`) });
+  const response = await ask('/v1/services');
+  assert.equal(response.status, 422);
+  assert.match(await response.text(), /services\/crowded\//);
+});
+
 test('the overrides of one service are listed without reading those of others', async (t) => {
   const { ask, api } = registry();
   for (const service of ['orders', 'orders2']) {
