@@ -12,6 +12,7 @@ import {
 import { epochOf, KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
 import type { GatewayLimits } from '../limits.ts';
+import { permitted } from '../ops/health.ts';
 import { turnsByName } from '../upstream-turns.ts';
 import type { AskOthers } from './other-observers.ts';
 import { Pace } from './pace.ts';
@@ -65,6 +66,7 @@ export class V1Context {
   #isStopping = false;
   #last = UNKNOWN;
   #epochText = '';
+  #isInDoubt = true;
 
   constructor(deps: V1Deps) {
     this.api = deps.api;
@@ -83,6 +85,7 @@ export class V1Context {
   /** Returns the epoch of the store that produced `header`, and remembers it. */
   epochOf(header: ResponseHeader): string {
     const { epoch, clusterId } = this.#last;
+    this.#isInDoubt = false;
     if (header.clusterId !== clusterId || header.epoch !== epoch) {
       this.#epochText = epochOf(header);
       this.#last = header;
@@ -90,16 +93,23 @@ export class V1Context {
     return this.#epochText;
   }
 
-  /** Returns the last epoch seen, or asks the store if there is none. */
-  async epoch(): Promise<string> {
-    return this.epochOf(
-      this.#last.clusterId < 0n ? (await this.api.status(this.ownCall())).header : this.#last,
-    );
+  /**
+   * Returns the last epoch seen, or asks the store if that is in doubt. It asks with the token of `call`, because a
+   * stand-alone gateway may have no user of its own.
+   */
+  async epoch({ token }: CallOptions = {}): Promise<string> {
+    if (!this.#isInDoubt) return this.#epochText;
+    const ask = (call: CallOptions) => this.api.status(call);
+    // Some versions of etcd tell their status to root only.
+    const answer = token === undefined ? undefined : await permitted(ask({ ...this.ownCall(), token }));
+    const own = () => (this.#last === UNKNOWN ? ask(this.ownCall()) : permitted(ask(this.ownCall())));
+    const header = (answer ?? (await own()))?.header;
+    return header ? this.epochOf(header) : this.#epochText;
   }
 
   /** Call this when the store may have been replaced. */
-  forgetEpoch(): void {
-    this.#last = UNKNOWN;
+  doubtEpoch(): void {
+    this.#isInDoubt = true;
   }
 
   /** Finds the newest revision by a linearizable read of `key`, which the caller must be permitted to read. */

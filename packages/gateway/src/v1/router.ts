@@ -197,7 +197,7 @@ export class V1Router {
       try {
         refusePreconditions(c.req, route, unsupported);
         const request = new V1Request<Op>(c, this.#context, validator);
-        if (request.call.epoch !== undefined) await this.#requireEpoch(request.call.epoch);
+        if (request.call.epoch !== undefined) await this.#requireEpoch(request.call.epoch, request.call);
         try {
           const response = await handler(request);
           if (variesByNamespace) response.headers.append('vary', 'X-Namespace');
@@ -237,8 +237,8 @@ export class V1Router {
   }
 
   /** etcd knows no epochs, so the gateway checks. A Muster store checks again, in case it is replaced meanwhile. */
-  async #requireEpoch(asked: string): Promise<void> {
-    const epoch = await this.#context.epoch();
+  async #requireEpoch(asked: string, call: CallOptions): Promise<void> {
+    const epoch = await this.#context.epoch(call);
     if (asked === epoch) return;
     throw new KvError('FOREIGN_EPOCH', { detail: `X-Store-Epoch: ${asked} given, this store is ${epoch}` });
   }
@@ -246,7 +246,7 @@ export class V1Router {
   #failed(c: Context, thrown: unknown): Response {
     const error = withSchemeRemedy(withRemedy(KvError.from(thrown)), c.req.header('authorization'));
     // The cached epoch may be stale, so the next request fetches it.
-    if (error.code === 'FOREIGN_EPOCH') this.#context.forgetEpoch();
+    if (error.code === 'FOREIGN_EPOCH') this.#context.doubtEpoch();
     if (error.isFault) {
       this.#context.log.warn(
         { err: error.cause ?? error, path: c.req.path, method: c.req.method },

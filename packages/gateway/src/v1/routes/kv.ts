@@ -251,7 +251,7 @@ async function conditionsOf(
   key: Uint8Array,
 ): Promise<Conditions> {
   const { match, none } = preconditionsOf(request) ?? {};
-  const epoch = namesStore(match) || namesStore(none) ? await context.epoch() : undefined;
+  const epoch = namesStore(match) || namesStore(none) ? await context.epoch(request.call) : undefined;
   const call = epoch === undefined ? request.call : { ...request.call, epoch };
   const compare: Compare[] = [];
   const version = (result: 'equal' | 'greater'): Compare => ({
