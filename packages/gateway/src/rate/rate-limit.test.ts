@@ -97,6 +97,10 @@ test('address, token and user have a budget each; renewals count and pass; other
     '/v1/services/s/instances/i/heartbeat',
     '/v3/lease/keepalive',
     '/etcdserverpb.Lease/LeaseKeepAlive',
+    // A renewal needs a new token from time to time.
+    '/v1/auth/login',
+    '/v3/auth/authenticate',
+    '/etcdserverpb.Auth/Authenticate',
   ]) {
     assert.equal(take('10.0.1.1', 'ann 11', path).ok, true, path);
   }

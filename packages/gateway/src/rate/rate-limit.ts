@@ -32,7 +32,10 @@ type RateLimitOptions = {
 /** Longer tokens, such as JWTs, are stored as a digest. */
 const TOKEN_CHARS_MAX = 64;
 
-/** Lease renewals and heartbeats are counted but never refused, or a healthy service would appear dead. */
+/**
+ * Lease renewals, heartbeats and the logins that they need are counted but never refused, or a healthy service would
+ * appear dead. Members limit logins separately.
+ */
 export class RateLimit {
   readonly windowMs: number;
   readonly #budgets: Budgets;
@@ -76,7 +79,7 @@ export class RateLimit {
   }
 
   #charge({ address, token, user }: KnownCaller, path: string): RateVerdict {
-    const kept = RENEWALS.test(path);
+    const kept = RENEWALS.test(path) || LOGINS.test(path);
     let verdict = this.#of('address', networkOf(address ?? ''), kept);
     if (token !== undefined) verdict = tighter(verdict, this.#of('token', shortened(token), kept));
     if (user !== undefined) verdict = tighter(verdict, this.#of('user', user, kept));
@@ -97,6 +100,8 @@ export class RateLimit {
 /** Matches whole paths, because a key or a service may be named `keepalive`. */
 const RENEWALS =
   /^\/(?:etcdserverpb\.Lease\/LeaseKeepAlive|v3(?:beta)?\/lease\/keepalive|v1\/leases\/(?:[^/]+\/)?keepalive|v1\/services\/[^/]+\/instances\/[^/]+\/heartbeat)$/;
+
+const LOGINS = /^\/(?:etcdserverpb\.Auth\/Authenticate|v3(?:beta)?\/auth\/authenticate|v1\/auth\/login)$/;
 
 function tighter(a: RateVerdict, b: RateVerdict): RateVerdict {
   if (a.ok !== b.ok) return a.ok ? b : a;
