@@ -79,7 +79,7 @@ export class CallSender {
         return answer;
       } catch (thrown) {
         const failure = asFailure(thrown);
-        if (channel && !isHasty(failure, options)) judge(channel, failure, options?.signal);
+        if (channel) judgeCall(channel, failure, options);
         if (this.tokens.renewable(options, failure) && authTries++ < CLIENT_LIMITS.authTriesMax) {
           this.tokens.forget(token);
           if (authTries > 1) await this.pause(CLIENT_LIMITS.retryPauseMs, options?.signal);
@@ -124,10 +124,15 @@ export class CallSender {
 
 const deadline = () => new CallFailure(GrpcCode.DEADLINE_EXCEEDED, 'context deadline exceeded', true);
 
-/** A gateway's client chooses its timeout, so missing a short one says nothing about the member. */
-function isHasty({ code }: CallFailure, { caller, timeoutMs }: CallOptions = {}): boolean {
-  if (code !== GrpcCode.DEADLINE_EXCEEDED || caller === undefined) return false;
-  return timeoutMs !== undefined && timeoutMs < CLIENT_LIMITS.silenceMs;
+/**
+ * A gateway's client chooses its timeout, and can make a call slow, for example by waiting for a lock. Its timeout
+ * therefore only has the member checked, and a short one says nothing at all.
+ */
+function judgeCall(channel: EndpointChannel, failure: CallFailure, options: CallOptions = {}): void {
+  const { caller, timeoutMs = Number.POSITIVE_INFINITY, signal } = options;
+  const isLate = failure.code === GrpcCode.DEADLINE_EXCEEDED || failure.message === ERRORS.TIMEOUT.text;
+  if (!isLate || caller === undefined) judge(channel, failure, signal);
+  else if (timeoutMs >= CLIENT_LIMITS.silenceMs && !failure.notSent) channel.doubt();
 }
 
 /** Updates an endpoint's health. A member that cannot serve or misses the deadline is avoided until it answers again. */

@@ -98,6 +98,7 @@ export class EndpointChannel {
   #isSilent = false;
   #stall: Timer | undefined;
   #isStalled = false;
+  #isDoubted = false;
   #progress = 0;
   #hasEpoch = false;
 
@@ -156,6 +157,19 @@ export class EndpointChannel {
     if (this.#hasFailed) return;
     this.#hasFailed = true;
     this.#onChange();
+  }
+
+  /** Records a failure that may be the caller's own doing, so that the member is checked. */
+  doubt(): void {
+    this.#isDoubted = true;
+    this.#onChange();
+  }
+
+  /** Whether `doubt` has been called since this was last asked. */
+  takeDoubt(): boolean {
+    const isDoubted = this.#isDoubted;
+    this.#isDoubted = false;
+    return isDoubted;
   }
 
   /** Ends the open streams like a lost connection, so that their watches move to another endpoint. */

@@ -6,7 +6,7 @@ import { asFailure, judge } from './call-sender.ts';
 import { type EndpointChannel, PROBE } from './channel.ts';
 import { failureOf } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
-import { Stalls } from './stalls.ts';
+import { probe, Stalls } from './stalls.ts';
 
 /** Clusters that were founded with equal flags have equal ids, and only their epochs differ. */
 type Store = Pick<ResponseHeader, 'clusterId' | 'epoch'>;
@@ -23,6 +23,7 @@ type Known = {
   foreignAnswers: number;
   isReported: boolean;
   isBusy: boolean;
+  isProbed: boolean;
 };
 
 const SENDING = { token: undefined, requireLeader: false, timeoutMs: CLIENT_LIMITS.checkTimeoutMs };
@@ -87,6 +88,7 @@ export class EndpointChecks {
   review(): void {
     for (const [channel, known] of this.#known) {
       if (channel.takeSilence()) void this.#checkSilent(channel, known);
+      if (channel.takeDoubt()) void checkDoubted(channel, known);
       if (channel.takeStall()) this.#stalls.check(channel, () => this.#othersThan(channel));
       if (!channel.ready || known.connection === channel.connection) continue;
       known.connection = channel.connection;
@@ -212,6 +214,7 @@ const unknown = (): Known => ({
   foreignAnswers: 0,
   isReported: false,
   isBusy: false,
+  isProbed: false,
 });
 
 const isSame = (a: Store | undefined, b: Store | undefined): boolean =>
@@ -246,4 +249,12 @@ async function tryRead(channel: EndpointChannel): Promise<void> {
   } catch (thrown) {
     judge(channel, asFailure(thrown), undefined);
   }
+}
+
+/** Lets a read of the client's own decide whether a member has failed. One such read runs at a time. */
+async function checkDoubted(channel: EndpointChannel, known: Known): Promise<void> {
+  if (known.isProbed || !channel.healthy) return;
+  known.isProbed = true;
+  await probe(channel).catch((thrown) => judge(channel, asFailure(thrown), undefined));
+  known.isProbed = false;
 }

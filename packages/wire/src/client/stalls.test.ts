@@ -6,6 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { ERRORS } from '@muster/contract';
 import { encode, METHODS, NO_HEADER } from '@muster/etcd';
 import { NodeClock } from '@muster/port/clock';
+import { EndpointChannel } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import { connectEtcd } from './remote-etcd.ts';
 
@@ -26,7 +27,8 @@ async function member(t: TestContext, memberId: bigint) {
         // The calls' token has expired at the members that they did not go to.
         const refusal = read && (!token ? ERRORS.USER_EMPTY : read.countOnly && ERRORS.INVALID_AUTH_TOKEN);
         const isAlone = path === METHODS.watch.path || read?.serializable || refusal;
-        if (stream.destroyed || (self.isCutOff && !isAlone)) return;
+        // A lock is never granted.
+        if (stream.destroyed || (self.isCutOff && !isAlone) || path === METHODS.lock.path) return;
         const head = { 'content-type': 'application/grpc' };
         if (refusal) {
           const status = { 'grpc-status': refusal.grpc, 'grpc-message': encodeURI(refusal.text) };
@@ -88,7 +90,10 @@ async function cluster(t: TestContext) {
   const looks = async () => {
     for (let i = 0; i < 10; i++) await once(clock.events, 'look');
   };
-  return { read, renew, first, own, next, last, grace, looks };
+  const caller = { connection: {}, over: false };
+  const lock = () =>
+    remote.concurrency.lock({ name: key, lease: 1n }, { caller, timeoutMs: CLIENT_LIMITS.silenceMs + 100 });
+  return { read, renew, lock, first, own, next, last, grace, looks };
 }
 
 for (const kind of ['read', 'renew'] as const) {
@@ -138,3 +143,31 @@ test('a stall that follows to the next member does not move the calls again at o
   await read(true);
   assert.equal(last.reads - before, 2);
 });
+
+test(
+  "a client's wait for a lock that times out does not move the others from a healthy member",
+  LIMIT,
+  async (t) => {
+    const { read, lock, first } = await cluster(t);
+    await assert.rejects(lock(), { code: 'DEADLINE' });
+    assert.equal(await read(true), first);
+  },
+);
+
+test(
+  "a client's timeout leads away from a member that then fails the gateway's own check",
+  LIMIT,
+  async (t) => {
+    const { read, lock, first, own } = await cluster(t);
+    own.isCutOff = true;
+    const { failed } = EndpointChannel.prototype;
+    const hasFailed = new Promise((resolve) =>
+      t.mock.method(EndpointChannel.prototype, 'failed', function (this: EndpointChannel) {
+        resolve(failed.call(this));
+      }),
+    );
+    await assert.rejects(lock(), { code: 'DEADLINE' });
+    await hasFailed;
+    assert.notEqual(await read(true), first);
+  },
+);

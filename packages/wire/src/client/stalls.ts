@@ -63,7 +63,7 @@ export class Stalls {
  * Resolves if the member is in touch with a leader. The read has no caller and so waits for no turn. It needs no leader
  * yet, and so is answered as soon as an election ends. It has no token, which could have expired at this member.
  */
-async function probe(channel: EndpointChannel, signal: AbortSignal): Promise<EndpointChannel> {
+export async function probe(channel: EndpointChannel, signal?: AbortSignal): Promise<EndpointChannel> {
   const sending = { token: undefined, requireLeader: false, timeoutMs: CLIENT_LIMITS.checkTimeoutMs, signal };
   try {
     await channel.unary(METHODS.range, PROBE, sending);
