@@ -94,17 +94,15 @@ export class V1Context {
   }
 
   /**
-   * Returns the last epoch seen, or asks the store if that is in doubt. It asks with the token of `call`, because a
-   * stand-alone gateway may have no user of its own.
+   * Returns the last epoch seen, or asks the store if that is in doubt. It asks as the client of `call`, because a
+   * stand-alone gateway may have no user of its own, and must not let that client pass its limits.
    */
-  async epoch({ token }: CallOptions = {}): Promise<string> {
+  async epoch({ epoch: _, ...call }: CallOptions = this.ownCall()): Promise<string> {
     if (!this.#isInDoubt) return this.#epochText;
-    const ask = (call: CallOptions) => this.api.status(call);
+    const asked = { ...this.aloneCall(call), internal: true };
     // Some versions of etcd tell their status to root only.
-    const answer = token === undefined ? undefined : await permitted(ask({ ...this.ownCall(), token }));
-    const own = () => (this.#last === UNKNOWN ? ask(this.ownCall()) : permitted(ask(this.ownCall())));
-    const header = (answer ?? (await own()))?.header;
-    return header ? this.epochOf(header) : this.#epochText;
+    const status = await permitted(this.api.status(asked));
+    return this.epochOf((status ?? (await this.api.memberList({ linearizable: false }, asked))).header);
   }
 
   /** Call this when the store may have been replaced. */

@@ -2,41 +2,43 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KvError } from '@muster/contract';
-import type { EtcdApi } from '@muster/kv';
+import type { CallOptions, EtcdApi } from '@muster/kv';
 import { testV1 } from '../../test/v1-harness.ts';
 
-/** The store tells its status only to the tokens for which `mayAsk` returns true. */
-function gateway(mayAsk: (token: string | undefined) => boolean) {
+function gateway(isStatusForRoot: boolean) {
+  const lookups: CallOptions[] = [];
   const { ask } = testV1({
     wrap: (api) => {
-      const status: EtcdApi['status'] = async (options) => {
-        if (mayAsk(options?.token)) return api.status();
-        throw new KvError(options?.token ? 'PERMISSION_DENIED' : 'USER_EMPTY');
+      const asUser = (options: CallOptions = {}) =>
+        options.token ? api.status() : Promise.reject(new KvError('USER_EMPTY'));
+      const instead: Record<string | symbol, unknown> = {
+        memberList: (_: unknown, options: CallOptions) => asUser(options),
+        status: (options: CallOptions) => {
+          lookups.push(options);
+          return isStatusForRoot ? Promise.reject(new KvError('PERMISSION_DENIED')) : asUser(options);
+        },
       };
-      return new Proxy(api, {
-        get: (of, name) => (name === 'status' ? status : Reflect.get(of, name).bind(of)),
-      });
+      return new Proxy<EtcdApi>(api, { get: (of, name) => instead[name] ?? Reflect.get(of, name).bind(of) });
     },
   });
-  return (headers: Record<string, string>) => ask('/v1/kv/k', { method: 'PUT', body: 'v', headers });
+  const put = (headers: Record<string, string>) => ask('/v1/kv/k', { method: 'PUT', body: 'v', headers });
+  return { put, lookups };
 }
 
 const authorization = 'Bearer a.1';
 
-for (const [who, mayAsk] of Object.entries({
-  'a user': (token: string | undefined) => token !== undefined,
-  "only the gateway's own user": (token: string | undefined) => token === undefined,
-  nobody: () => false,
-})) {
-  test(`a stranger's wrong epoch does not fail others' conditional writes, if ${who} may ask`, async () => {
-    const put = gateway(mayAsk);
+for (const [who, isStatusForRoot] of Object.entries({ 'any user': false, 'only root': true })) {
+  test(`a stranger's wrong epoch does not fail others' conditional writes, if ${who} gets the status`, async () => {
+    const { put } = gateway(isStatusForRoot);
     const etag = (await put({ authorization })).headers.get('etag') as string;
     assert.equal((await put({ 'x-store-epoch': 'x' })).status, 410);
     assert.equal((await put({ authorization, 'if-match': etag })).status, 200);
   });
-}
 
-test('the first request that a gateway gets can be conditional', async () => {
-  const put = gateway((token) => token !== undefined);
-  assert.equal((await put({ authorization, 'x-store-epoch': 'abcdef0123456789' })).status, 201);
-});
+  test(`the first request that a gateway gets can be conditional, if ${who} gets the status`, async () => {
+    const { put, lookups } = gateway(isStatusForRoot);
+    const response = await put({ authorization, 'x-store-epoch': 'abcdef0123456789', 'x-timeout': '3s' });
+    assert.equal(response.status, 201);
+    assert.equal(lookups[0]?.timeoutMs, 3000, "the lookup is the client's call");
+  });
+}
