@@ -79,7 +79,8 @@ export class CallSender {
         return answer;
       } catch (thrown) {
         const failure = asFailure(thrown);
-        if (channel) judgeCall(channel, failure, options);
+        const mayRetry = repeatable && (leftMs() ?? Number.POSITIVE_INFINITY) > CLIENT_LIMITS.silenceMs;
+        if (channel) judgeCall(channel, failure, mayRetry, options);
         if (this.tokens.renewable(options, failure) && authTries++ < CLIENT_LIMITS.authTriesMax) {
           this.tokens.forget(token);
           if (authTries > 1) await this.pause(CLIENT_LIMITS.retryPauseMs, options?.signal);
@@ -126,11 +127,18 @@ const deadline = () => new CallFailure(GrpcCode.DEADLINE_EXCEEDED, 'context dead
 
 /**
  * A gateway's client chooses its timeout, and can make a call slow, for example by waiting for a lock. Its timeout
- * therefore only has the member checked, and a short one says nothing at all.
+ * therefore only has the member checked, and a short one says nothing at all. A read that the member gave up early must
+ * be retried elsewhere, so that does count.
  */
-function judgeCall(channel: EndpointChannel, failure: CallFailure, options: CallOptions = {}): void {
+function judgeCall(
+  channel: EndpointChannel,
+  failure: CallFailure,
+  mayRetry: boolean,
+  options: CallOptions = {},
+): void {
   const { caller, timeoutMs = Number.POSITIVE_INFINITY, signal } = options;
-  const isLate = failure.code === GrpcCode.DEADLINE_EXCEEDED || failure.message === ERRORS.TIMEOUT.text;
+  const isLate =
+    failure.code === GrpcCode.DEADLINE_EXCEEDED || (!mayRetry && failure.message === ERRORS.TIMEOUT.text);
   if (!isLate || caller === undefined) judge(channel, failure, signal);
   else if (timeoutMs >= CLIENT_LIMITS.silenceMs && !failure.notSent) channel.doubt();
 }

@@ -251,7 +251,7 @@ async function tryRead(channel: EndpointChannel): Promise<void> {
   }
 }
 
-/** Lets a read of the client's own decide whether a member has failed. One such read runs at a time. */
+/** Lets a probe decide whether a member has failed. One probe runs at a time. */
 async function checkDoubted(channel: EndpointChannel, known: Known): Promise<void> {
   if (known.isProbed || !channel.healthy) return;
   known.isProbed = true;

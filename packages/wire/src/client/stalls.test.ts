@@ -15,7 +15,7 @@ const key = Uint8Array.of(1);
 
 /** Stands in for a member. While it is cut off it answers only what it can answer alone. */
 async function member(t: TestContext, memberId: bigint) {
-  const self = { url: '', isCutOff: false, reads: 0 };
+  const self = { url: '', isCutOff: false, isLate: false, reads: 0 };
   const sessions: Http2Session[] = [];
   const server = createServer().on('session', (session) => sessions.push(session));
   server.on('stream', (stream, { ':path': path, token }) => {
@@ -25,7 +25,8 @@ async function member(t: TestContext, memberId: bigint) {
         const read = path === METHODS.range.path ? METHODS.range.request.read(frame.subarray(5)) : undefined;
         if (read) self.reads++;
         // The calls' token has expired at the members that they did not go to.
-        const refusal = read && (!token ? ERRORS.USER_EMPTY : read.countOnly && ERRORS.INVALID_AUTH_TOKEN);
+        const login = !token ? ERRORS.USER_EMPTY : read?.countOnly && ERRORS.INVALID_AUTH_TOKEN;
+        const refusal = read && (login || (self.isLate && ERRORS.TIMEOUT));
         const isAlone = path === METHODS.watch.path || read?.serializable || refusal;
         // A lock is never granted.
         if (stream.destroyed || (self.isCutOff && !isAlone) || path === METHODS.lock.path) return;
@@ -81,7 +82,8 @@ async function cluster(t: TestContext) {
   for (const { url } of members) await remote.direct(url).range({ key, serializable: true }, { token: 't' });
   const at = async (answer: Promise<{ header: { memberId: bigint } }>) =>
     Number((await answer).header.memberId);
-  const read = (serializable = false) => at(remote.api.range({ key, serializable }, { token: 't' }));
+  const read = (serializable = false, options = {}) =>
+    at(remote.api.range({ key, serializable }, { token: 't', ...options }));
   const renew = () => at(remote.api.leaseKeepAlive({ id: 0n }, { token: 't' }));
   const first = await read(true);
   const [own, next, last] = [0, 1, 2].map((i) => members[(first + i) % 3]);
@@ -150,7 +152,8 @@ test(
   async (t) => {
     const { read, lock, first } = await cluster(t);
     await assert.rejects(lock(), { code: 'DEADLINE' });
-    assert.equal(await read(true), first);
+    // The later reads follow the two calls of the probe on their connection.
+    for (let i = 0; i < 10; i++) assert.equal(await read(true), first);
   },
 );
 
@@ -171,3 +174,9 @@ test(
     assert.notEqual(await read(true), first);
   },
 );
+
+test("a client's read that a member gives up is retried at another", LIMIT, async (t) => {
+  const { read, first, own } = await cluster(t);
+  own.isLate = true;
+  assert.notEqual(await read(false, { caller: { connection: {}, over: false }, timeoutMs: 10_000 }), first);
+});
