@@ -198,7 +198,7 @@ async function scanCharged(
   let first: Seen | undefined;
   let seen = 0;
   let looked = 0;
-  // If one writer has most of the keys, this is one of them.
+  // If one writer has most of the keys that are read, this is one of them.
   let middle = '';
   for await (const { header, revision, kvs } of scan(api, options, limits, call)) {
     first ??= { header, revision };
@@ -207,7 +207,7 @@ async function scanCharged(
     seen += kvs.length;
     if (seen > limits.scanItemsTotal) {
       throw new KvError('UNPROCESSABLE', {
-        detail: `the selection has more than ${limits.scanItemsTotal} keys: select fewer, or delete some. The middle one of those that were read is ${JSON.stringify(middle)}`,
+        detail: `the selection has more than ${limits.scanItemsTotal} keys; select fewer. The middle one of those that were read is ${JSON.stringify(middle)}`,
       });
     }
     const bytes = bytesOf(kvs);

@@ -428,7 +428,10 @@ function conditionHeaders(options: PutOptions): Record<string, string> {
   if (!('ifRevision' in options)) return {};
   // `entry?.modRevision` of a missing key must not turn into an unconditional write.
   if (ifRevision === undefined || ifRevision === null)
-    throw new MusterError('BAD_REQUEST', `ifRevision is ${ifRevision}: put a new key with ifAbsent`);
+    throw new MusterError(
+      'BAD_REQUEST',
+      `ifRevision is ${ifRevision}: expected an entry or a revision; a put of a new key takes ifAbsent`,
+    );
   if (typeof ifRevision === 'number') return { 'if-match': `"${ifRevision}"` };
   const { modRevision, epoch } = ifRevision;
   return { 'if-match': `"${modRevision}"`, ...(epoch !== undefined && { 'x-store-epoch': epoch }) };
