@@ -70,7 +70,7 @@ class StallClock extends NodeClock {
     if (delayMs === CLIENT_LIMITS.stallGraceMs) this.events.emit('grace', run);
     // The slower check for silence must not be what moves a call.
     const isHeld = delayMs === CLIENT_LIMITS.stallGraceMs || delayMs === CLIENT_LIMITS.silenceMs;
-    return super.schedule(isHeld ? LIMIT.timeout : delayMs, isHeld ? () => {} : run);
+    return isHeld ? super.schedule(0, () => {}) : super.schedule(delayMs, run);
   }
 }
 
