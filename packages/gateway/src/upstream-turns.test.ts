@@ -266,3 +266,28 @@ test('a short timeout does not let an address send more guesses at a name', asyn
   await second;
   assert.equal(sent, 2);
 });
+
+test('a renewal whose client gave up keeps its turn until the member has answered', async () => {
+  const clock = new ManualClock();
+  const underWay: (() => void)[] = [];
+  const leaseKeepAlive = (_: unknown, { timeoutMs = 0 }: CallOptions) =>
+    new Promise<void>((resolve, reject) => {
+      underWay.push(resolve);
+      clock.schedule(timeoutMs, () => reject(new KvError('DEADLINE')));
+    });
+  const api = withUpstreamTurns({ leaseKeepAlive } as unknown as EtcdApi, clock);
+  const caller = { address: 'many', connection: {}, over: false };
+  for (let i = 0; i < 20; i++) {
+    const late = assert.rejects(api.leaseKeepAlive({ id: 1n }, { caller, timeoutMs: 2 }), {
+      code: 'DEADLINE',
+    });
+    clock.advance(2);
+    await late;
+    await nextTurn();
+  }
+  assert.equal(underWay.length, 16);
+  underWay[0]?.();
+  await nextTurn();
+  void api.leaseKeepAlive({ id: 1n }, { caller, timeoutMs: 2 });
+  assert.equal(underWay.length, 17);
+});

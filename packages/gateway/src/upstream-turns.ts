@@ -38,6 +38,8 @@ const NEW_STREAMS_OF_ADDRESS = 64;
 const NARROW_VALUES_MAX = 4;
 /** Renewals with one token share a stream, which a member answers one by one, so more would only delay other addresses. */
 const RENEWALS_OF_CLIENT = 16;
+/** A renewal cannot be taken off its stream. So it keeps its turn until it is answered, or for at least this long. */
+const ABANDONED_RENEWAL_MS = 10_000;
 /** A member checks this many passwords in about a second. */
 const LOGINS_OF_ADDRESS = 16;
 /** A member still queues a login whose client has given up. So that login keeps its turn for this long. */
@@ -81,8 +83,6 @@ export const networkIn = ({ caller }: Waiting): string => networkOf(caller?.addr
 export function withUpstreamTurns(api: EtcdApi, clock: Clock): EtcdApi {
   const ofClient = turnsByName(RANGES_OF_CLIENT, clock);
   const ofAddress = turnsByName(RANGES_OF_ADDRESS, clock);
-  const renewals = turnsByName(RENEWALS_OF_CLIENT, clock);
-  const renewalsOfAddress = turnsByName(CALLS_OF_ADDRESS, clock);
   const inTurn = <T>(options: CallOptions, call: Call<T>): Promise<T> => {
     const network = networkIn(options);
     return ofClient(`${network} ${options.token ?? ''}`, options, (left) => ofAddress(network, left, call));
@@ -94,10 +94,7 @@ export function withUpstreamTurns(api: EtcdApi, clock: Clock): EtcdApi {
     range: (request, options = {}) =>
       read(valuesOfRange(request), options, (left) => api.range(request, left)),
     txn: (request, options = {}) => read(valuesOfTxn(request), options, (left) => api.txn(request, left)),
-    leaseKeepAlive: (request, options = {}) =>
-      renewals(`${networkIn(options)} ${options.token ?? ''}`, options, (left) =>
-        renewalsOfAddress(networkIn(options), left, (last) => api.leaseKeepAlive(request, last)),
-      ),
+    leaseKeepAlive: renewalsInTurn(api, clock),
     leaseLeases: (options = {}) => inTurn(options, (left) => api.leaseLeases(left)),
     leaseTimeToLive: (request, options = {}) =>
       request.keys
@@ -240,6 +237,30 @@ function weightOfTxn({ compare, success, failure }: TxnRequest): number {
     bytes += weightOfRange(each) + (each.operand?.kind === 'value' ? each.operand.bytes.length : 0);
   for (const branch of [success, failure]) for (const op of branch) bytes += weightOfOp(op);
   return bytes;
+}
+
+/** A client's timeout ends its own wait, but not the renewal. */
+function renewalsInTurn(api: EtcdApi, clock: Clock): EtcdApi['leaseKeepAlive'] {
+  const ofClient = turnsByName(RENEWALS_OF_CLIENT, clock);
+  const ofAddress = turnsByName(CALLS_OF_ADDRESS, clock);
+  return (request, options = {}) => {
+    if (options.caller === undefined) return api.leaseKeepAlive(request, options);
+    const outcome = deferred<Awaited<ReturnType<EtcdApi['leaseKeepAlive']>>>();
+    const renew = async ({ signal: _, ...left }: CallOptions) => {
+      const { timeoutMs = Number.POSITIVE_INFINITY } = left;
+      if (timeoutMs >= ABANDONED_RENEWAL_MS) return api.leaseKeepAlive(request, left);
+      const timer = clock.schedule(timeoutMs, () => outcome.reject(new KvError('DEADLINE')));
+      return api
+        .leaseKeepAlive(request, { ...left, timeoutMs: ABANDONED_RENEWAL_MS })
+        .finally(() => clock.cancel(timer));
+    };
+    const network = networkIn(options);
+    ofClient(`${network} ${options.token ?? ''}`, options, (left) => ofAddress(network, left, renew)).then(
+      outcome.resolve,
+      outcome.reject,
+    );
+    return outcome.promise;
+  };
 }
 
 /**
