@@ -206,7 +206,7 @@ for (const kind of KINDS) {
       await holder.ready(async () => assert.match(holder.output, /^l\/[0-9a-f]+\n$/));
       const waiter = on(etcdctl as string, 'lock l -- echo mine');
       await on(MUSTERCTL, 'put l-other 1');
-      await holder.stop('SIGINT');
+      assert.equal(await holder.stop('SIGINT'), 'exit code 130');
       const { code, out } = await waiter;
       assert.deepEqual([code, out], [0, 'mine\n']);
       const { code: failed, err } = await on(MUSTERCTL, 'lock l -- false');

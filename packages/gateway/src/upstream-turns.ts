@@ -38,7 +38,7 @@ const NEW_STREAMS_OF_ADDRESS = 64;
 const NARROW_VALUES_MAX = 4;
 /** Renewals with one token share a stream, which a member answers one by one, so more would only delay other addresses. */
 const RENEWALS_OF_CLIENT = 16;
-/** A renewal cannot be taken off its stream. So it keeps its turn until it is answered, or for at least this long. */
+/** A renewal cannot be taken off its stream. So it keeps its turn until it is answered, for this long even if its timeout is shorter. */
 const ABANDONED_RENEWAL_MS = 10_000;
 /** A member checks this many passwords in about a second. */
 const LOGINS_OF_ADDRESS = 16;
@@ -239,7 +239,7 @@ function weightOfTxn({ compare, success, failure }: TxnRequest): number {
   return bytes;
 }
 
-/** A client's timeout ends its own wait, but not the renewal. */
+/** A client's timeout ends its own wait with DEADLINE, but not the renewal. A signal ends neither. */
 function renewalsInTurn(api: EtcdApi, clock: Clock): EtcdApi['leaseKeepAlive'] {
   const ofClient = turnsByName(RENEWALS_OF_CLIENT, clock);
   const ofAddress = turnsByName(CALLS_OF_ADDRESS, clock);

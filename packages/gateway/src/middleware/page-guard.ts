@@ -248,9 +248,8 @@ function isOwnOrigin(origin: URL, headers: IncomingHttpHeaders, socket: Socket |
   if (origin.protocol === 'http:' && /^\s*(?:https|wss)\b/i.test(scheme)) return false;
   const host = headers.host ?? firstValue(headers[':authority']);
   const hosts = [host, ...(firstValue(headers['x-forwarded-host'])?.split(',', FORWARDED_HOSTS_MAX) ?? [])];
-  return hosts.some(
-    (one) => one !== undefined && isSameHost(origin, one.trim(), mayHaveLostPort(origin, headers, socket)),
-  );
+  const mayLackPort = mayHaveLostPort(origin, headers, socket);
+  return hosts.some((one) => one !== undefined && isSameHost(origin, one.trim(), mayLackPort));
 }
 
 /** Whether a proxy may have been called at the origin's port without saying so in the host. */

@@ -66,7 +66,6 @@ export class V1Context {
   #isStopping = false;
   #last = UNKNOWN;
   #epochText = '';
-  #isInDoubt = true;
 
   constructor(deps: V1Deps) {
     this.api = deps.api;
@@ -85,7 +84,6 @@ export class V1Context {
   /** Returns the epoch of the store that produced `header`, and remembers it. */
   epochOf(header: ResponseHeader): string {
     const { epoch, clusterId } = this.#last;
-    this.#isInDoubt = false;
     if (header.clusterId !== clusterId || header.epoch !== epoch) {
       this.#epochText = epochOf(header);
       this.#last = header;
@@ -94,11 +92,11 @@ export class V1Context {
   }
 
   /**
-   * Returns the last epoch seen, or asks the store if that is in doubt. It asks as the client of `call`, because a
+   * Returns the last epoch seen, or asks the store if there is none. It asks as the client of `call`, because a
    * stand-alone gateway may have no user of its own, and must not let that client pass its limits.
    */
-  async epoch({ epoch: _, ...call }: CallOptions = this.ownCall()): Promise<string> {
-    if (!this.#isInDoubt) return this.#epochText;
+  async epoch({ epoch: _, ...call }: CallOptions): Promise<string> {
+    if (this.#last !== UNKNOWN) return this.#epochText;
     const asked = { ...this.aloneCall(call), internal: true };
     // Some versions of etcd tell their status to root only.
     const status = await permitted(this.api.status(asked));
@@ -106,8 +104,8 @@ export class V1Context {
   }
 
   /** Call this when the store may have been replaced. */
-  doubtEpoch(): void {
-    this.#isInDoubt = true;
+  forgetEpoch(): void {
+    this.#last = UNKNOWN;
   }
 
   /** Finds the newest revision by a linearizable read of `key`, which the caller must be permitted to read. */

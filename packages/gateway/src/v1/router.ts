@@ -246,7 +246,7 @@ export class V1Router {
   #failed(c: Context, thrown: unknown): Response {
     const error = withSchemeRemedy(withRemedy(KvError.from(thrown)), c.req.header('authorization'));
     // The cached epoch may be stale, so the next request fetches it.
-    if (error.code === 'FOREIGN_EPOCH') this.#context.doubtEpoch();
+    if (error.code === 'FOREIGN_EPOCH') this.#context.forgetEpoch();
     if (error.isFault) {
       this.#context.log.warn(
         { err: error.cause ?? error, path: c.req.path, method: c.req.method },

@@ -77,7 +77,7 @@ function setup(budget = new ByteBudget()) {
     };
     const all = { from: undefined, snapshot: false, coalesce: false, call: {}, ...options };
     const feed = new Feed(context, counted(selection), outlet, all);
-    feed.start(await context.epoch());
+    feed.start(await context.epoch({}));
     return { feed, told };
   };
   const write = (count: number, zone = 'eu') => {
@@ -110,7 +110,7 @@ test('filters that match nothing give way to other work, live and from history',
   await clock.settle();
   await write(120);
   assert.ok((await clock.settle(0)) <= LOOKS_MAX);
-  await crowd({ from: { epoch: await context.epoch(), revision: 1 }, coalesce: true });
+  await crowd({ from: { epoch: await context.epoch({}), revision: 1 }, coalesce: true });
   assert.ok((await clock.settle()) <= LOOKS_MAX);
   assert.equal(clock.looks, 2 * 50 * 120);
   assert.equal(context.budget.used, 0);
