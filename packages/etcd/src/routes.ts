@@ -6,6 +6,7 @@ import type { Encoding } from './encoding.ts';
 import { METHOD_ROWS, type Method, type MethodName } from './methods.ts';
 import { KeepAliveSession } from './streams/keep-alive-session.ts';
 import { rangeInParts } from './streams/range-stream.ts';
+import { RenewalWindows } from './streams/renewal-windows.ts';
 import { ServerStreamSession } from './streams/server-stream-session.ts';
 import type { CallStream, StreamSession } from './streams/session.ts';
 import { WatchStreamSession } from './streams/watch-session.ts';
@@ -44,11 +45,12 @@ export function createRoutes<In, Out>(
   encoding: Encoding<In, Out>,
   overrides: Partial<Record<MethodName, Call>> = {},
 ): Route<In, Out>[] {
+  const windows = new RenewalWindows();
   return METHOD_ROWS.filter(([, { servedBy }]) => servedBy !== 'transport').map(([name, method]) => {
     const streaming = (open: StreamRoute<In, Out>['open']) => ({ type: 'stream', method, open }) as const;
     if (name === 'watch') return streaming((stream) => new WatchStreamSession(backend, encoding, stream));
     if (name === 'leaseKeepAlive')
-      return streaming((stream) => new KeepAliveSession(backend.api, encoding, stream));
+      return streaming((stream) => new KeepAliveSession(backend.api, windows, encoding, stream));
     assert(method.type !== 'bidi_stream', `${name} is bidirectional and needs a session of its own`);
     const call = overrides[name] ?? bind(backend, name, method);
     if (method.type === 'unary') return unaryRoute(method, call as UnaryRoute['call'], encoding);

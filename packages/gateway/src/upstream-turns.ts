@@ -36,7 +36,7 @@ const CALLS_AT_MEMBER = 1024;
 const NEW_STREAMS_OF_ADDRESS = 64;
 /** A transaction that returns more values than this counts as a range. */
 const NARROW_VALUES_MAX = 4;
-/** Renewals with one token share a stream, which a member answers one by one, so more would only delay other addresses. */
+/** Renewals with one token share a stream, whose responses keep their order, so more would delay other addresses. */
 const RENEWALS_OF_CLIENT = 16;
 /** A renewal cannot be taken off its stream. So it keeps its turn until it is answered, for this long even if its timeout is shorter. */
 const ABANDONED_RENEWAL_MS = 10_000;

@@ -2,47 +2,62 @@ import type { EtcdApi } from '@muster/kv';
 import type { Encoding } from '../encoding.ts';
 import { METHODS } from '../methods.ts';
 import { statusOf } from '../status.ts';
+import type { RenewalWindow, RenewalWindows } from './renewal-windows.ts';
 import type { CallStream, StreamSession } from './session.ts';
 
-/** Renews leases. Each request gets one response, in order, and the stream ends when the requests do. */
+/** A renewal whose response has not been sent. `respond` is set once its outcome is known. */
+type Renewal = { respond?: () => void };
+
+/**
+ * Renews leases. Each request gets one response, in order, and the stream ends when the requests do. Several renewals
+ * are under way at a time, because each takes a round trip to the peers, and a client may renew all its leases here.
+ */
 export class KeepAliveSession<In, Out> implements StreamSession<In> {
   readonly #api: EtcdApi;
   readonly #encoding: Encoding<In, Out>;
   readonly #stream: CallStream<Out>;
-  #busy = false;
+  readonly #window: RenewalWindow;
+  readonly #renewals: Renewal[] = [];
   #full = false;
+  #failed = false;
   #inputEnded = false;
   #closed = false;
 
-  constructor(api: EtcdApi, encoding: Encoding<In, Out>, stream: CallStream<Out>) {
+  constructor(api: EtcdApi, windows: RenewalWindows, encoding: Encoding<In, Out>, stream: CallStream<Out>) {
     this.#api = api;
     this.#encoding = encoding;
     this.#stream = stream;
+    this.#window = windows.open(stream.options.caller?.address ?? '');
   }
 
   get ready(): boolean {
-    return !this.#busy && !this.#full;
+    return !this.#full && !this.#failed && this.#window.hasRoom();
   }
 
   message(input: In): void {
     const method = METHODS.leaseKeepAlive;
-    const request = this.#encoding.decode(method.request, input);
-    this.#busy = true;
-    this.#api.leaseKeepAlive(request, this.#stream.options).then(
-      (result) => {
-        if (this.#closed) return;
-        this.#full = !this.#stream.send(this.#encoding.encode(method.response, result));
-        this.#answered();
-      },
+    const renewed = this.#api.leaseKeepAlive(
+      this.#encoding.decode(method.request, input),
+      this.#stream.options,
+    );
+    const renewal: Renewal = {};
+    this.#renewals.push(renewal);
+    this.#window.take();
+    renewed.then(
+      (result) =>
+        this.#settle(renewal, () => {
+          if (!this.#stream.send(this.#encoding.encode(method.response, result))) this.#full = true;
+        }),
       (error) => {
-        if (!this.#closed) this.#stream.end(statusOf(error));
+        this.#failed = true;
+        this.#settle(renewal, () => this.#stream.end(statusOf(error)));
       },
     );
   }
 
   inputEnded(): void {
     this.#inputEnded = true;
-    if (!this.#busy) this.#stream.end();
+    if (this.#renewals.length === 0) this.#stream.end();
   }
 
   room(): void {
@@ -50,13 +65,20 @@ export class KeepAliveSession<In, Out> implements StreamSession<In> {
     if (this.ready) this.#stream.resumeInput();
   }
 
+  /** Renewals that are under way cannot be called off, so they keep their place in the window until they end. */
   close(): void {
     this.#closed = true;
   }
 
-  #answered(): void {
-    this.#busy = false;
-    if (this.#inputEnded) this.#stream.end();
+  #settle(renewal: Renewal, respond: () => void): void {
+    renewal.respond = respond;
+    while (this.#renewals[0]?.respond) {
+      const first = this.#renewals.shift();
+      this.#window.leave();
+      if (!this.#closed) first?.respond?.();
+    }
+    if (this.#closed) return;
+    if (this.#inputEnded) this.inputEnded();
     else if (this.ready) this.#stream.resumeInput();
   }
 }
