@@ -1,7 +1,7 @@
 import type { EtcdApi } from '@muster/kv';
 import type { Encoding } from '../encoding.ts';
 import { METHODS } from '../methods.ts';
-import { statusOf } from '../status.ts';
+import { type GrpcStatus, statusOf } from '../status.ts';
 import type { RenewalWindow, RenewalWindows } from './renewal-windows.ts';
 import type { CallStream, StreamSession } from './session.ts';
 
@@ -21,6 +21,7 @@ export class KeepAliveSession<In, Out> implements StreamSession<In> {
   #full = false;
   #failed = false;
   #inputEnded = false;
+  #inputError: GrpcStatus | undefined;
   #closed = false;
 
   constructor(api: EtcdApi, windows: RenewalWindows, encoding: Encoding<In, Out>, stream: CallStream<Out>) {
@@ -57,7 +58,13 @@ export class KeepAliveSession<In, Out> implements StreamSession<In> {
 
   inputEnded(): void {
     this.#inputEnded = true;
-    if (this.#renewals.length === 0) this.#stream.end();
+    if (this.#renewals.length === 0) this.#stream.end(this.#inputError);
+  }
+
+  inputFailed(error: GrpcStatus): void {
+    this.#failed = true;
+    this.#inputError = error;
+    this.inputEnded();
   }
 
   room(): void {

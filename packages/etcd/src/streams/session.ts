@@ -28,6 +28,8 @@ export interface StreamSession<In> {
   readonly ready: boolean;
   /** The client will send no more requests. */
   inputEnded(): void;
+  /** The next request is invalid. A session that may owe responses has this, and ends the call once they are sent. */
+  inputFailed?(error: GrpcStatus): void;
   /** The transport can take responses again. */
   room(): void;
   /** Releases everything and sends nothing more, because the call has ended or the client is gone. Idempotent. */

@@ -95,7 +95,9 @@ export class StreamCall extends ServerCall implements CallStream<Buffer> {
         this.#session.message(message);
       }
     } catch (thrown) {
-      return this.fail(decodeFailure(thrown, this.#session.single === true));
+      const error = decodeFailure(thrown, this.#session.single === true);
+      if (this.#session.inputFailed) this.#session.inputFailed(error);
+      else this.fail(error);
     }
     if (this.over) return;
     // The stream is paused while requests wait for the session.

@@ -57,6 +57,22 @@ test('keepalive: an answer a request, in order, unknown leases with 0; ends when
   await rig.close();
 });
 
+test('keepalive: the requests before an invalid one are answered before the stream fails', async (t) => {
+  const rig = await startGrpc();
+  t.after(() => rig.close());
+  const valid = encodeFramed(leaseKeepAlive.request, { id: 7n });
+  const truncatedField = Buffer.of(0, 0, 0, 0, 1, 8);
+  const unknownFlag = Buffer.of(9, 0, 0, 0, 0);
+  for (const invalid of [truncatedField, unknownFlag]) {
+    const call = new RawCall(rig.session, leaseKeepAlive.path);
+    call.stream.end(Buffer.concat([valid, valid, invalid, valid]));
+    await call.next(leaseKeepAlive.response);
+    await call.next(leaseKeepAlive.response);
+    const { status, body } = await call.answer;
+    assert.deepEqual([status, body.length], [13, 0]);
+  }
+});
+
 test('keepalive: a failure ends the stream with its status', async () => {
   const rig = await startGrpc();
   rig.api.failure = new KvError('TIMEOUT');
