@@ -248,6 +248,15 @@ test('an error in a stream: alone it is the answer, later it is the last line', 
   assert.ok(later.text.endsWith(error));
 });
 
+test('a stream ends when its Grpc-Timeout has passed, as in etcd', { timeout: 10_000 }, async () => {
+  server = await startServer();
+  const headers = { 'grpc-timeout': '100m' };
+  const watch = await ask(server.port, '/v3/watch', { headers, body: '{"create_request":{"key":"YQ=="}}' });
+  assert.match(watch.text, /"created":true}}\n{"error":.*"context deadline exceeded".*"code":4}}$/);
+  const silent = await ask(server.port, '/v3/watch', { headers, body: '{}' });
+  assert.equal(silent.status, 504);
+});
+
 test('draining ends streams as etcd does and takes no new ones, while calls are answered', async () => {
   server = await startServer();
   const stream = open('/v3/watch');

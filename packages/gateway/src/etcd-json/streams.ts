@@ -2,8 +2,8 @@
  * Carries streaming calls over HTTP and WebSocket. Requests arrive as a sequence of JSON values; responses leave as
  * lines.
  */
-import { type BudgetShare, Collector, type Holder, keyCharge, Shares } from '@muster/base';
-import { GrpcCode } from '@muster/contract';
+import { type BudgetShare, Collector, type Holder, keyCharge, Shares, type Timer } from '@muster/base';
+import { GrpcCode, KvError } from '@muster/contract';
 import {
   type CallStream,
   GrpcStatus,
@@ -88,6 +88,7 @@ export class JsonStream implements CallStream<JsonLine> {
   /** The received bytes that the session has not been given yet. */
   readonly #input: Collector;
   readonly #retained: BudgetShare;
+  readonly #deadline: Timer | undefined;
   /** The charge for the request of a server stream. */
   #requestBytes = 0;
   #scanned = 0;
@@ -109,6 +110,10 @@ export class JsonStream implements CallStream<JsonLine> {
     this.#input = new Collector(deps.limits.bodyBytes, share);
     this.#retained = deps.budget.share(holder, () => this.end(tooManyRequests()));
     this.#session = route.open(this);
+    if (options.timeoutMs !== undefined)
+      this.#deadline = deps.clock.schedule(options.timeoutMs, () =>
+        this.end(statusOf(new KvError('DEADLINE'))),
+      );
   }
 
   /** Takes a piece of the body. After false, the caller must pause until `resume` is called. */
@@ -160,6 +165,7 @@ export class JsonStream implements CallStream<JsonLine> {
     this.#session.close();
     this.#onClose();
     const { observer, clock } = this.#deps;
+    if (this.#deadline) clock.cancel(this.#deadline);
     observer.grpcHandled(this.#method, code, (clock.nowMs() - this.#startedMs) / 1000);
   }
 
