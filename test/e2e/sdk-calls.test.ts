@@ -161,10 +161,11 @@ describe('calls by name', () => {
     await assert.rejects(view.fetch('/'), { code: 'CLOSED' });
   });
 
-  test('all reach an instance beside one that cannot be called over HTTP', async () => {
+  test('all reach an instance beside others that cannot be called over HTTP', async () => {
     await instance('mixed', 'a', echo('a'));
     const url = 'redis://127.0.0.1:6379';
-    await muster.services.register({ name: 'mixed', id: 'b', url, shutdown: false });
+    for (const id of ['b', 'c', 'd'])
+      await muster.services.register({ name: 'mixed', id, url, shutdown: false });
     // More than the second attempts that are allowed.
     for (let i = 0; i < 600; i++) assert.equal((await muster.fetch('http://mixed.muster/')).status, 200);
   });
@@ -332,6 +333,29 @@ describe('calls by name', () => {
     // The certificates for the registry are not used for instances.
     assert.equal(await outcome({ tls }), 'SELF_SIGNED_CERT_IN_CHAIN');
     await assert.rejects(outcome({ instanceTls: { serverName: 'a' } as object }), /did you mean servername/);
+  });
+
+  test('over https all reach an instance beside ones that are unencrypted or have no usable settings', async () => {
+    const authority = new CertificateAuthority();
+    const { cert, key } = authority.issue({ name: 'moving' });
+    const server = createTlsServer({ cert: readFileSync(cert), key: readFileSync(key) }, echo('safe'));
+    const url = `https://localhost:${await listen(server as unknown as Server)}`;
+    for (const id of ['safe', 'unknown'])
+      await muster.services.register({ name: 'moving', id, url, shutdown: false });
+    for (const id of ['a', 'b', 'c']) await instance('moving', id, echo(id));
+    const instanceTls = ({ id }: { id: string }) => {
+      if (id === 'unknown') throw new Error('there is no certificate for it');
+      return { ca: readFileSync(authority.cert) };
+    };
+    await using client = connect({ endpoints: cluster.endpoints, instanceTls });
+    const reached = async (scheme: string) => {
+      const ids = new Set<string>();
+      for (let i = 0; i < 200; i++)
+        ids.add(((await (await client.fetch(`${scheme}://moving.muster/`)).json()) as Echo).id);
+      return [...ids].sort();
+    };
+    assert.deepEqual(await reached('https'), ['safe']);
+    assert.ok((await reached('http')).includes('a'));
   });
 
   test('reach an instance that registered an address and a port', async () => {

@@ -14,7 +14,13 @@ type BalancerOptions = {
   readonly zone?: string | undefined;
 };
 
-type ChoiceOptions = {
+/** What a request can be sent to. One over `http` may also go to an instance with an `https` URL. */
+const URLS_FOR = { http: /^https?:/i, https: /^https:/i } as const;
+export type Scheme = keyof typeof URLS_FOR;
+
+export type ChoiceOptions = {
+  /** Instances whose URLs do not fit are chosen only if no other can be, so that the caller can say what is wrong. */
+  readonly scheme?: Scheme | undefined;
   /** Requests with the same key go to the same instance while it is serving. */
   readonly affinity?: string | undefined;
   /** The instance on which this request has already failed. */
@@ -45,7 +51,7 @@ export class Balancer {
   readonly #options: BalancerOptions;
   #shown: readonly Instance[] = [];
   #targets = new Map<string, Target>();
-  #plan: Plan | undefined;
+  readonly #plans = new Map<Scheme | undefined, Plan>();
   #last: { readonly target: Target; readonly why: () => string } | undefined;
 
   constructor(options: BalancerOptions) {
@@ -53,9 +59,9 @@ export class Balancer {
   }
 
   /** Chooses among all instances of a view. Returns `undefined` if none can be called, even as a last resort. */
-  choose(instances: readonly Instance[], { affinity, not }: ChoiceOptions = {}): Target | undefined {
+  choose(instances: readonly Instance[], { scheme, affinity, not }: ChoiceOptions = {}): Target | undefined {
     const nowMs = this.#options.clock.nowMs();
-    const plan = this.#planOf(instances, nowMs);
+    const plan = this.#planOf(instances, nowMs, scheme);
     for (const group of GROUPS) {
       const draw = plan.groups.get(group);
       const others = not && draw?.targets.includes(not) ? draw.without(not) : draw;
@@ -70,7 +76,7 @@ export class Balancer {
   /** Records the outcome of a request that began at `sinceMs`. `latencyMs` is the time until its headers, if they came earlier. */
   heard(target: Target, outcome: Outcome, sinceMs: number, latencyMs?: number): void {
     const nowMs = this.#options.clock.nowMs();
-    if (target.heard(outcome, sinceMs, nowMs, latencyMs ?? nowMs - sinceMs)) this.#plan = undefined;
+    if (target.heard(outcome, sinceMs, nowMs, latencyMs ?? nowMs - sinceMs)) this.#plans.clear();
   }
 
   explain(instances: readonly Instance[]): Explanation {
@@ -83,7 +89,7 @@ export class Balancer {
       instances: [...this.#targets.values()].map((target) => ({
         instance: target.instance,
         called: groups.has(target) && groups.get(target) === first,
-        why: exclusion(target.instance) ?? this.#standing(target, groups.get(target) as Group, nowMs),
+        why: exclusion(target.instance) ?? this.#standing(target, groups.get(target) as Group, plan, nowMs),
         inFlight: target.inFlight,
         latencyMs: target.latencyMs(nowMs),
       })),
@@ -91,12 +97,16 @@ export class Balancer {
     };
   }
 
-  #planOf(instances: readonly Instance[], nowMs: number): Plan {
+  #planOf(instances: readonly Instance[], nowMs: number, scheme?: Scheme): Plan {
     if (instances !== this.#shown) this.#show(instances);
-    if (!this.#plan || nowMs >= this.#plan.untilMs) {
-      this.#plan = planOf([...this.#targets.values()], this.#options.zone, nowMs);
-    }
-    return this.#plan;
+    const known = this.#plans.get(scheme);
+    if (known && nowMs < known.untilMs) return known;
+    const all = [...this.#targets.values()];
+    const fitting = scheme ? all.filter(({ instance }) => URLS_FOR[scheme].test(instance.url ?? '')) : all;
+    let plan = planOf(fitting, this.#options.zone, nowMs);
+    if (plan.groups.size === 0) plan = planOf(all, this.#options.zone, nowMs);
+    this.#plans.set(scheme, plan);
+    return plan;
   }
 
   #show(instances: readonly Instance[]): void {
@@ -109,7 +119,7 @@ export class Balancer {
     }
     this.#shown = instances;
     this.#targets = targets;
-    this.#plan = undefined;
+    this.#plans.clear();
   }
 
   #nearOrFar({ near, far, nearPart }: Plan): Draw {
@@ -139,13 +149,12 @@ export class Balancer {
     return target;
   }
 
-  #standing(target: Target, group: Group, nowMs: number): string {
+  #standing(target: Target, group: Group, plan: Plan, nowMs: number): string {
     const trouble = `${target.trouble}, for ${Math.ceil((target.failingUntilMs - nowMs) / 1000)} s more`;
     if (group === 'failing') return `left out after ${trouble}`;
     if (group !== 'serving') return `${group}: called when no other is left`;
     if (target.isFailing(nowMs)) return `called less after ${trouble}: half are left out already`;
     const { zone } = this.#options;
-    const plan = this.#plan as Plan;
     if (!plan.near || !plan.far) return 'serving';
     const percent = Math.round(plan.nearPart * 100);
     return target.instance.zone === zone

@@ -11,8 +11,11 @@ const OWN_MISTAKES: ReadonlySet<unknown> = new Set([
   'UND_ERR_NOT_SUPPORTED',
   'UND_ERR_REQ_CONTENT_LENGTH_MISMATCH',
 ]);
-/** These errors mean that this machine is out of descriptors or ports, so they do not count against the instance. */
-const OWN_TROUBLE: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 'EADDRNOTAVAIL', 'ENOBUFS']);
+/**
+ * These errors mean that this machine is out of descriptors or buffers, so they do not count against the instance.
+ * EADDRNOTAVAIL does count, because it depends on the destination: there is no local address or port for it.
+ */
+const OWN_TROUBLE: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 'ENOBUFS']);
 /** The codes of undici's `bodyTimeout`, and of the timeouts of libraries such as axios. */
 const TIMEOUTS: ReadonlySet<unknown> = new Set(['UND_ERR_BODY_TIMEOUT', 'ETIMEDOUT']);
 

@@ -1,4 +1,5 @@
 import type { Dispatcher } from 'undici';
+import type { Scheme } from '../../balancer/balancer.ts';
 import type { Target } from '../../balancer/target.ts';
 import { errorOf, MusterError } from '../../core/errors.ts';
 import { Attempt } from './attempt.ts';
@@ -54,7 +55,7 @@ export class Call {
       fail(this.#handler, path);
       return;
     }
-    if (String(this.#options.origin).startsWith('https:') && !origin.startsWith('https:')) {
+    if (schemeOf(this.#options) === 'https' && !origin.startsWith('https:')) {
       throw notEncrypted(this.#options, target);
     }
     // The copy keeps the shape of the original, because adding a property to a spread object is slow in V8.
@@ -70,13 +71,20 @@ export class Call {
 
   sendAgain(failed: Target, wasSent: boolean): boolean {
     if (this.#isSecond || (wasSent && !(this.#mayRepeat && this.#body.isWhole))) return false;
-    const next = this.#service.choose({ affinity: this.#options.affinity, not: failed });
+    const next = this.#service.choose({
+      scheme: schemeOf(this.#options),
+      affinity: this.#options.affinity,
+      not: failed,
+    });
     if (!next || !this.#service.budget.spend()) return false;
     this.#isSecond = true;
     this.send(next);
     return true;
   }
 }
+
+export const schemeOf = ({ origin }: CallOptions): Scheme =>
+  /^https:/i.test(String(origin)) ? 'https' : 'http';
 
 function notEncrypted({ origin }: CallOptions, { instance }: Target): MusterError {
   const { service, id, url } = instance;

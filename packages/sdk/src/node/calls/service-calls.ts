@@ -1,6 +1,6 @@
 import type { Chance } from '@muster/base';
 import { type Dispatcher, Pool } from 'undici';
-import { Balancer, type Explanation } from '../../balancer/balancer.ts';
+import { Balancer, type ChoiceOptions, type Explanation } from '../../balancer/balancer.ts';
 import { RetryBudget } from '../../balancer/retry-budget.ts';
 import type { Target } from '../../balancer/target.ts';
 import { closedError, MusterError } from '../../core/errors.ts';
@@ -9,7 +9,7 @@ import { INSTANCE_CONNECT_TIMEOUT_MS } from '../../core/limits.ts';
 import type { Instance } from '../../core/service-view.ts';
 import type { Off } from '../../core/status.ts';
 import { nodeClock } from '../node-clock.ts';
-import { Call } from './call.ts';
+import { Call, schemeOf } from './call.ts';
 import type { TlsOfInstance } from './instance-tls.ts';
 import { nobodyToCall, type ServiceNames } from './nobody-to-call.ts';
 import { fail } from './relay.ts';
@@ -66,7 +66,7 @@ export class ServiceCalls {
     };
   }
 
-  choose(options: { readonly affinity?: string | undefined; readonly not?: Target }): Target | undefined {
+  choose(options: ChoiceOptions): Target | undefined {
     return this.balancer.choose(this.#view.all, options);
   }
 
@@ -75,7 +75,7 @@ export class ServiceCalls {
       queueMicrotask(() => fail(handler, closedError('the view')));
       return true;
     }
-    const target = this.choose(options);
+    const target = this.choose({ scheme: schemeOf(options), affinity: options.affinity });
     this.budget.earn();
     if (target) new Call(this, options, handler).send(target);
     else {
@@ -101,17 +101,23 @@ export class ServiceCalls {
     const known = this.#connections.get(identity);
     if (known?.url === url) return known;
     this.#leave(instance);
-    if (!/^https?:/i.test(url)) {
+    if (!/^https?:/i.test(url)) throw notHttp(instance);
+    try {
+      const opened = this.#open(instance, url);
+      this.#connections.set(identity, opened);
+      return opened;
+    } catch (error) {
       // Ejecting the instance keeps it from using up the retry budget.
       this.balancer.heard(target, 'unreachable', nodeClock.nowMs());
-      throw notHttp(instance);
+      throw error;
     }
+  }
+
+  #open(instance: Instance, url: string): Connections {
     const { origin, pathname } = new URL(url);
     const tls: object | undefined = origin.startsWith('https:') ? this.#tlsOf(instance) : undefined;
     const connect = { ...tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS };
-    const opened = { url, origin, prefix: pathname.replace(/\/+$/, ''), pool: new Pool(origin, { connect }) };
-    this.#connections.set(identity, opened);
-    return opened;
+    return { url, origin, prefix: pathname.replace(/\/+$/, ''), pool: new Pool(origin, { connect }) };
   }
 
   close(): void {

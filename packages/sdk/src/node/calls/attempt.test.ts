@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Prng } from '@muster/base';
+import { Balancer } from '../../balancer/balancer.ts';
+import { Target } from '../../balancer/target.ts';
+import type { Instance } from '../../core/service-view.ts';
+import { nodeClock } from '../node-clock.ts';
+import { Attempt } from './attempt.ts';
+
+function isLeftOutAfter(code: string): boolean {
+  const target = new Target({ service: 'orders', id: 'a' } as Instance);
+  const balancer = new Balancer({ clock: nodeClock, prng: new Prng(1) });
+  new Attempt(balancer, target, { sendAgain: () => false, settled() {} }).failed({ code }, false, false);
+  return target.isFailing(nodeClock.nowMs());
+}
+
+test('an IPv6 instance is left out by a caller that has no IPv6 address', () => {
+  assert.equal(isLeftOutAfter('EADDRNOTAVAIL'), true);
+});
+
+test('an instance is not blamed for a caller that has no descriptors', () => {
+  assert.equal(isLeftOutAfter('EMFILE'), false);
+});
