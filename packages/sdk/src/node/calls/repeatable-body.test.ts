@@ -52,3 +52,8 @@ test('a body beyond the limit is sent whole, but only once', async () => {
   assert.deepEqual(await sizesOf(body.forAttempt()), [1, LARGE, 3]);
   assert.equal(body.isWhole, false);
 });
+
+test('a body that can be read twice is whole without a recording', () => {
+  for (const body of [new ArrayBuffer(1), new Blob(['a']), new FormData()])
+    assert.equal(new RepeatableBody(body as never, true).isWhole, true);
+});

@@ -14,7 +14,7 @@ export class RepeatableBody {
   /** `fetch` passes every body as a stream, so the stream is recorded if the request may be retried. */
   constructor(body: Body, mayRetry: boolean) {
     this.#body = body;
-    this.#isInMemory = body == null || typeof body === 'string' || ArrayBuffer.isView(body);
+    this.#isInMemory = isInMemory(body);
     const isStream = !this.#isInMemory && isAsyncIterable(body) && !('pipe' in body);
     if (mayRetry && isStream) this.#recording = new Recording(body[Symbol.asyncIterator]());
   }
@@ -33,6 +33,12 @@ export class RepeatableBody {
   release(): void {
     this.#recording?.release();
   }
+}
+
+function isInMemory(body: unknown): boolean {
+  if (body == null || typeof body === 'string' || ArrayBuffer.isView(body)) return true;
+  // undici has a `FormData` of its own, which `instanceof` would miss.
+  return /^(?:ArrayBuffer|Blob|File|FormData)$/.test((body as Blob)[Symbol.toStringTag as never]);
 }
 
 function isAsyncIterable(value: unknown): value is AsyncIterable<Uint8Array> {
