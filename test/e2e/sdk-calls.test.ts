@@ -201,6 +201,16 @@ describe('calls by name', () => {
     await assert.rejects(ask({ method: 'POST', body: 'an order' }), { message: 'fetch failed' });
   });
 
+  test('all reach the one instance that listens, although only half of the others are left out', async () => {
+    await instance('sparse', 'alive', echo('alive'));
+    const dead = await Promise.all([...'abcdefgh'].map((id) => instance('sparse', id, echo(id))));
+    for (const { server } of dead) server.close();
+    const call = () => muster.fetch('http://sparse.muster/').then((response) => response.text());
+    // Until an instance has been tried, nothing tells it from the one that listens.
+    for (let i = 0; i < 100; i++) await call().catch(() => {});
+    for (let i = 0; i < 600; i++) await call();
+  });
+
   test('are not repeated for an idempotency key that is empty', async () => {
     let received = 0;
     const breaks: RequestListener = (request) => {

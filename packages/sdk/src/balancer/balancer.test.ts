@@ -284,3 +284,41 @@ test('second attempts are a part of the calls of the last while, and a few alway
   clock.advance(100_000);
   near(spent(), 100 + 20);
 });
+
+/** A balancer whose instances have all failed, except the one named `well`. */
+function withOneWell(view: readonly Instance[], zone?: string) {
+  const rig = balancerWith(zone);
+  const failed: Target[] = [];
+  // Every instance owns some key, whatever its zone.
+  for (let key = 0; failed.length < view.length - 1; key++) {
+    const target = rig.choose(view, { affinity: `${key}` });
+    if (target.instance.id !== 'well' && !failed.includes(target)) failed.push(target);
+  }
+  for (const target of failed) rig.hear(target, 'unreachable');
+  return { ...rig, failed };
+}
+
+test('a failing zone does not keep its calls from a healthy instance in another', () => {
+  const view = [...many(2, { zone: 'a' }), instance('well', { zone: 'b' })];
+  assert.deepEqual(withOneWell(view, 'a').spread(view), { well: 2000 });
+});
+
+test('a key moves on from an owner that fails although half are left out already', () => {
+  const view = [...many(2), instance('well')];
+  const { choose } = withOneWell(view);
+  for (let key = 0; key < 100; key++) assert.equal(choose(view, { affinity: `${key}` }).instance.id, 'well');
+});
+
+test('a retry goes to an instance that does not fail, even if that is a last resort', () => {
+  for (const more of [{}, { status: 'draining' } as const]) {
+    const view = [...many(9), instance('well', more)];
+    const { choose, failed } = withOneWell(view);
+    for (const not of failed) assert.equal(choose(view, { not }).instance.id, 'well');
+  }
+});
+
+test('the failures of an instance are forgotten when it moves to another URL', () => {
+  const view = [instance('moved'), instance('well')];
+  const moved = [instance('moved', { url: 'http://elsewhere/' }), instance('well')];
+  assert.ok(withOneWell(view).spread(moved).moved);
+});

@@ -2,7 +2,7 @@ import type { Chance, Clock } from '@muster/base';
 import { instanceIdentity } from '../core/kv-shape.ts';
 import { LATENCY_TOLERANCE } from '../core/limits.ts';
 import type { Instance } from '../core/service-view.ts';
-import type { Draw } from './draw.ts';
+import { Draw } from './draw.ts';
 import { exclusion, GROUPS, type Group, type Plan, planOf } from './plan.ts';
 import { ownerOf } from './rendezvous.ts';
 import { type Outcome, Target } from './target.ts';
@@ -62,15 +62,10 @@ export class Balancer {
   choose(instances: readonly Instance[], { scheme, affinity, not }: ChoiceOptions = {}): Target | undefined {
     const nowMs = this.#options.clock.nowMs();
     const plan = this.#planOf(instances, nowMs, scheme);
-    for (const group of GROUPS) {
-      const draw = plan.groups.get(group);
-      const others = not && draw?.targets.includes(not) ? draw.without(not) : draw;
-      if (!others || others.targets.length === 0) continue;
-      if (affinity !== undefined) return this.#owner(affinity, others, group);
-      const near = group === 'serving' && !not ? this.#nearOrFar(plan) : others;
-      return this.#lessBusy(near, group, nowMs);
-    }
-    return undefined;
+    const [group, draw] = (not ? drawForRetry(plan, not, nowMs) : firstDraw(plan)) ?? [];
+    if (!group || !draw) return undefined;
+    if (affinity !== undefined) return this.#owner(affinity, draw, group, nowMs);
+    return this.#lessBusy(group === 'serving' && !not ? this.#nearOrFar(plan) : draw, group, nowMs);
   }
 
   /** Records the outcome of a request that began at `sinceMs`. `latencyMs` is the time until its headers, if they came earlier. */
@@ -84,7 +79,7 @@ export class Balancer {
     const plan = this.#planOf(instances, nowMs);
     const groups = new Map<Target, Group>();
     for (const [group, { targets }] of plan.groups) for (const target of targets) groups.set(target, group);
-    const first = GROUPS.find((group) => plan.groups.has(group));
+    const [first] = firstDraw(plan) ?? [];
     return {
       instances: [...this.#targets.values()].map((target) => ({
         instance: target.instance,
@@ -127,8 +122,16 @@ export class Balancer {
     return (stays ? near : far) as Draw;
   }
 
-  #owner(affinity: string, { targets }: Draw, group: Group): Target | undefined {
-    const target = ownerOf(affinity, targets);
+  /** A key has a second choice, as other requests have, in case its owner fails but is not left out. */
+  #owner(affinity: string, { targets }: Draw, group: Group, nowMs: number): Target | undefined {
+    const first = ownerOf(affinity, targets);
+    const second = first?.isFailing(nowMs)
+      ? ownerOf(
+          affinity,
+          targets.filter((other) => other !== first),
+        )
+      : undefined;
+    const target = second && !second.isFailing(nowMs) ? second : first;
     if (target) this.#last = { target, why: () => `affinity ${JSON.stringify(affinity)}${among(group)}` };
     return target;
   }
@@ -161,6 +164,24 @@ export class Balancer {
       ? `serving, in the local zone, which gets ${percent} % of the calls`
       : `serving, in another zone: those get ${100 - percent} % of the calls`;
   }
+}
+
+function firstDraw({ groups }: Plan): [Group, Draw] | undefined {
+  const group = GROUPS.find((one) => groups.has(one));
+  return group && [group, groups.get(group) as Draw];
+}
+
+/** A retry is a request's last chance, so it prefers any instance that does not fail. */
+function drawForRetry({ groups }: Plan, failed: Target, nowMs: number): [Group, Draw] | undefined {
+  for (const mayFail of [false, true]) {
+    for (const group of GROUPS) {
+      const others = groups
+        .get(group)
+        ?.targets.filter((one) => one !== failed && (mayFail || !one.isFailing(nowMs)));
+      if (others?.length) return [group, new Draw(others)];
+    }
+  }
+  return undefined;
 }
 
 const among = (group: Group) => (group === 'serving' ? '' : `, all of them ${group}`);

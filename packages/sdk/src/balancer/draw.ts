@@ -17,10 +17,6 @@ export class Draw {
     this.total = total;
   }
 
-  without(target: Target): Draw {
-    return new Draw(this.targets.filter((other) => other !== target));
-  }
-
   /** Draws two different instances. The second is `undefined` if there is only one. */
   two(chance: Chance): readonly [Target, Target | undefined] {
     const first = this.#at(chance.float() * this.total);

@@ -39,9 +39,11 @@ export function planOf(targets: readonly Target[], zone: string | undefined, now
     else members.set(group, [target]);
   }
   const serving = members.get('serving') ?? [];
+  // If more fail than can be left out, the weights of the zones no longer tell where requests succeed.
+  const heedsZone = !serving.some((target) => target.isFailing(nowMs));
   return {
     groups: new Map([...members].map(([group, them]) => [group, new Draw(them)])),
-    ...zonesOf(serving, callable, zone),
+    ...zonesOf(serving, callable, heedsZone ? zone : undefined),
     untilMs: Math.min(...callable.filter((t) => t.isFailing(nowMs)).map((t) => t.failingUntilMs)),
   };
 }

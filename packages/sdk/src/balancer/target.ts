@@ -46,9 +46,10 @@ export class Target {
     this.hash = hashOf(this.identity);
   }
 
-  /** A new registration may be a new process, so earlier failures are forgotten. */
+  /** A new registration or URL may be a new process, so earlier failures are forgotten. */
   update(instance: Instance): void {
-    if (instance.createRevision !== this.instance.createRevision) this.#forgive();
+    const { createRevision, url } = this.instance;
+    if (instance.createRevision !== createRevision || instance.url !== url) this.#forgive();
     this.instance = instance;
   }
 

@@ -76,7 +76,8 @@ export class Call {
       affinity: this.#options.affinity,
       not: failed,
     });
-    if (!next || !this.#service.budget.spend()) return false;
+    // A request that was not sent has put no load on the service.
+    if (!next || (wasSent && !this.#service.budget.spend())) return false;
     this.#isSecond = true;
     this.send(next);
     return true;

@@ -107,7 +107,6 @@ export class ServiceCalls {
       this.#connections.set(identity, opened);
       return opened;
     } catch (error) {
-      // Ejecting the instance keeps it from using up the retry budget.
       this.balancer.heard(target, 'unreachable', nodeClock.nowMs());
       throw error;
     }
