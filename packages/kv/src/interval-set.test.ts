@@ -54,3 +54,51 @@ test('a key that is taken out is covered no more, and gaps are what is not cover
     { numRuns: 500 },
   );
 });
+
+const numbered = (n: number) => String(n).padStart(6, '0');
+
+test('a set of thousands of intervals agrees with a list of flags', () => {
+  const SIZE = 6000;
+  const place = fc.nat(SIZE - 1);
+  const change = fc.tuple(place, fc.oneof(fc.constant(0), fc.nat(5), fc.nat(SIZE / 2)));
+  fc.assert(
+    fc.property(fc.array(change), (changes) => {
+      const set = new IntervalSet();
+      const flags = Array.from({ length: SIZE }, (_, i) => i % 2 === 0);
+      for (let i = 0; i < SIZE; i++) {
+        const scattered = (i * 7919) % SIZE;
+        if (flags[scattered]) set.add(numbered(scattered), `${numbered(scattered)}\0`);
+      }
+      for (const [at, length] of changes) {
+        // A length of 0 stands for the removal of more intervals than a chunk has.
+        if (length === 0) for (let i = at; i < at + 1200; i++) set.remove(numbered(i));
+        else set.add(numbered(at), numbered(at + length));
+        flags.fill(length > 0, at, at + (length || 1200));
+      }
+      assert.deepEqual(
+        flags.map((_, i) => set.has(numbered(i))),
+        flags,
+      );
+      const flat = set.intervals.flat();
+      assert.deepEqual(flat, [...new Set(flat)].sort());
+    }),
+    { numRuns: 40 },
+  );
+});
+
+test('intervals that are added in descending order do not each move all the others', () => {
+  const { splice } = Array.prototype;
+  let longest = 0;
+  // A mock of `node:test` would record each of these calls.
+  Array.prototype.splice = function (this: unknown[], ...given: Parameters<typeof splice>) {
+    longest = Math.max(longest, this.length);
+    return splice.apply(this, given);
+  };
+  try {
+    const set = new IntervalSet();
+    for (let i = 20_000; i > 0; i--) set.add(numbered(i), `${numbered(i)}\0`);
+  } finally {
+    Array.prototype.splice = splice;
+  }
+  assert.ok(longest < 1000, `${longest} were moved at once`);
+});

@@ -3,40 +3,49 @@ export const AFTER_ALL_KEYS = '\u0100';
 
 type Interval = readonly [start: string, end: string];
 
+/** An insertion moves the rest of its chunk. In a single list, a client's descending keys would take quadratic time. */
+const CHUNK_MAX = 256;
+
 /** A set of strings, stored as sorted, disjoint, half-open intervals. */
 export class IntervalSet {
-  readonly #starts: string[] = [];
-  readonly #ends: string[] = [];
+  /** Only the sole chunk of an empty set is empty. */
+  readonly #chunks: Interval[][] = [[]];
 
   get isEmpty(): boolean {
-    return this.#starts.length === 0;
+    return this.#chunks[0]?.length === 0;
   }
 
   get intervals(): readonly Interval[] {
-    return this.#starts.map((start, i) => [start, this.#ends[i] as string]);
+    return this.#chunks.flat();
   }
 
   /** An interval whose end is not above its start covers nothing. */
   add(start: string, end: string): void {
     if (start >= end) return;
-    // Everything that touches the new interval becomes one with it.
-    const from = firstAtLeast(this.#ends, start);
-    let to = from;
-    let [low, high] = [start, end];
-    for (; to < this.#starts.length && (this.#starts[to] as string) <= end; to++) {
-      if ((this.#starts[to] as string) < low) low = this.#starts[to] as string;
-      if ((this.#ends[to] as string) > high) high = this.#ends[to] as string;
+    const chunks = this.#chunks;
+    // Everything that touches the new interval becomes one with it: from `head[from]` up to `tail[to]`, exclusive.
+    const [first, head, from] = this.#find(start);
+    let last = first;
+    while (startsBy(chunks[last + 1]?.[0], end)) last++;
+    const tail = chunks[last] as Interval[];
+    let to = last === first ? from : 0;
+    while (startsBy(tail[to], end)) to++;
+    const [low = start] = head[from] ?? [];
+    const [, high = end] = tail[to - 1] ?? [];
+    const merged: Interval = [low < start ? low : start, high > end ? high : end];
+    if (last === first) head.splice(from, to - from, merged);
+    else {
+      head.splice(from, head.length, merged, ...tail.slice(to));
+      chunks.splice(first + 1, last - first);
     }
-    this.#starts.splice(from, to - from, low);
-    this.#ends.splice(from, to - from, high);
+    if (head.length > CHUNK_MAX) chunks.splice(first + 1, 0, head.splice(head.length >>> 1));
   }
 
   remove(key: string): void {
-    if (!this.has(key)) return;
-    const at = firstAtLeast(this.#ends, `${key}\0`);
-    const [start, end] = [this.#starts[at] as string, this.#ends[at] as string];
-    this.#starts.splice(at, 1);
-    this.#ends.splice(at, 1);
+    const [index, chunk, at] = this.#find(`${key}\0`);
+    if (!startsBy(chunk[at], key)) return;
+    const [[start, end]] = chunk.splice(at, 1) as [Interval];
+    if (chunk.length === 0 && this.#chunks.length > 1) this.#chunks.splice(index, 1);
     this.add(start, key);
     this.add(`${key}\0`, end);
   }
@@ -52,35 +61,50 @@ export class IntervalSet {
   firstGap(start: string, end: string): Interval | undefined {
     const from = this.nextGap(start);
     if (from >= end) return undefined;
-    const next = this.#starts[firstAtLeast(this.#starts, from)] ?? end;
+    const next = this.#reaching(`${from}\0`)?.[0] ?? end;
     return [from, next < end ? next : end];
   }
 
   /** Whether every key of a non-empty interval is covered. */
   covers(start: string, end: string): boolean {
-    const from = this.#starts[firstAtLeast(this.#ends, end)];
-    return from !== undefined && from <= start;
+    return startsBy(this.#reaching(end), start);
   }
 
   /** Returns the lowest string from `key` on that is not covered. */
   nextGap(key: string): string {
-    return this.has(key) ? (this.#ends[firstAtLeast(this.#ends, `${key}\0`)] as string) : key;
+    const interval = this.#reaching(`${key}\0`);
+    return interval && startsBy(interval, key) ? interval[1] : key;
   }
 
   has(key: string): boolean {
-    const at = firstAtLeast(this.#ends, `${key}\0`);
-    const start = this.#starts[at];
-    return start !== undefined && start <= key;
+    return this.covers(key, `${key}\0`);
+  }
+
+  /** Returns the first interval whose end is not below `value`. */
+  #reaching(value: string): Interval | undefined {
+    const [, chunk, at] = this.#find(value);
+    return chunk[at];
+  }
+
+  /** Returns the place of that interval, or the end of the last chunk if there is none. */
+  #find(value: string): [index: number, chunk: Interval[], at: number] {
+    const chunks = this.#chunks;
+    const index = firstReaching(chunks.length - 1, (i) => chunks[i]?.at(-1) as Interval, value);
+    const chunk = chunks[index] as Interval[];
+    return [index, chunk, firstReaching(chunk.length, (i) => chunk[i] as Interval, value)];
   }
 }
 
-/** The index of the first item that is not below `value`. */
-function firstAtLeast(sorted: readonly string[], value: string): number {
+const startsBy = (interval: Interval | undefined, value: string): boolean =>
+  interval !== undefined && interval[0] <= value;
+
+/** Returns the index of the first of `count` sorted intervals whose end is not below `value`, or `count`. */
+function firstReaching(count: number, intervalAt: (index: number) => Interval, value: string): number {
   let low = 0;
-  let high = sorted.length;
+  let high = count;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if ((sorted[middle] as string) < value) low = middle + 1;
+    if (intervalAt(middle)[1] < value) low = middle + 1;
     else high = middle;
   }
   return low;
