@@ -1,4 +1,4 @@
-import { readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { mark } from '@muster/base';
 
 const PLACE_FILE = 'PLACE';
@@ -8,6 +8,8 @@ export interface Place {
   readonly isCopy: boolean;
   /** Accepts the directory as the original from now on. */
   settle(): Promise<void>;
+  /** Makes all copies that exist now recognizable, even if they are put back over the original. It does nothing before `settle`. */
+  renew(): Promise<void>;
 }
 
 /**
@@ -19,10 +21,22 @@ export async function placeOf(...directories: readonly string[]): Promise<Place>
   const paths = directories.map((directory) => `${directory}/${PLACE_FILE}`);
   const isCopy = (await Promise.all(paths.map(wasCopied))).includes(true);
   if (isCopy) mark('disk: copied-directory-noticed');
+  let isSettled = false;
+  let writing: Promise<unknown> | undefined;
+  const writeAll = async () => {
+    for (const path of paths) await write(path);
+  };
+  const renew = async () => {
+    if (!isSettled) return;
+    writing ??= writeAll().finally(() => (writing = undefined));
+    await writing;
+  };
   return {
     isCopy,
-    async settle() {
-      for (const path of paths) await write(path);
+    renew,
+    settle() {
+      isSettled = true;
+      return renew();
     },
   };
 }
@@ -33,18 +47,23 @@ async function wasCopied(path: string): Promise<boolean> {
   return /^\d+$/.test(said) && said !== (await createdAt(path));
 }
 
-/** Recreates the file at each start, so that tools such as rsync see it as changed and copy it. */
+/**
+ * Replaces the file with a new one. An older copy then differs from it: `cp` writes the wrong time into it, and rsync
+ * does not skip it. The file is never missing, because a copy without it would pass.
+ */
 async function write(path: string): Promise<void> {
+  const temporary = `${path}.tmp`;
   try {
-    await rm(path, { force: true });
-    await writeFile(path, '');
-    const created = await createdAt(path);
-    await writeFile(path, created);
+    await rm(temporary, { force: true });
+    await writeFile(temporary, '');
+    const created = await createdAt(temporary);
+    await writeFile(temporary, created);
+    await rename(temporary, path);
     // Some systems report the time of the last change as the creation time. Detection is turned off there.
     if ((await createdAt(path)) !== created) await writeFile(path, '');
   } catch {
-    // Perhaps the disk is full. Without the file only the detection of copies is lost.
-    await rm(path, { force: true }).catch(() => {});
+    // Perhaps the disk is full. The former file may stay, unless it would mark the directory as a copy again.
+    if (await wasCopied(path).catch(() => false)) await rm(path, { force: true }).catch(() => {});
   }
 }
 

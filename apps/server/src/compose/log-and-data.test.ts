@@ -1,10 +1,21 @@
 /** A log and data that do not belong together are never combined, and those that do always start. */
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { after, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createLogger } from '@muster/daemon/logger';
-import { type Done, nodeFs } from '@muster/disk';
+import { type Done, nodeFs, placeOf } from '@muster/disk';
 import { setAside } from '../container/set-aside.ts';
 import { openStorage } from './storage.ts';
 
@@ -89,6 +100,39 @@ test('a copy of the log that still matches counts as a copy of the member', asyn
   copy(places.walDir, `${places.walDir}.copy`);
   replace(places.walDir, `${places.walDir}.copy`);
   assert.equal((await run(places)).isCopy, true);
+});
+
+/** As `cp -a` does, this keeps the inode of the file that it overwrites. */
+const copyOver = (saved: Buffer, { dataDir }: Places) => writeFileSync(`${dataDir}/PLACE`, saved);
+const saveOf = ({ dataDir }: Places) => readFileSync(`${dataDir}/PLACE`);
+
+test('a copy from the last run is noticed when it is put back over the original', async () => {
+  const places = fresh();
+  let saved = Buffer.of();
+  await run(places, async () => {
+    saved = saveOf(places);
+    // Creation times have the resolution of the kernel's tick.
+    await sleep(20);
+  });
+  copyOver(saved, places);
+  assert.equal((await run(places)).isCopy, true);
+});
+
+test('such a copy is outdated while the member runs, in case that is killed', {
+  timeout: 20_000,
+}, async (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] });
+  const places = fresh();
+  await run(places, async () => {
+    const saved = saveOf(places);
+    while (saveOf(places).equals(saved)) {
+      t.mock.timers.tick(5_000);
+      await sleep(1, undefined, { signal: t.signal });
+    }
+    assert.equal((await placeOf(places.dataDir)).isCopy, false);
+    copyOver(saved, places);
+    assert.equal((await placeOf(places.dataDir)).isCopy, true);
+  });
 });
 
 test('--wal-dir can be added and dropped if the log moves along, but a log that stayed behind is refused', async () => {

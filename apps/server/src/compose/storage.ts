@@ -25,6 +25,8 @@ import { ETCD_BACKUP_VERSION } from '../version.ts';
 
 /** How often a member checks that its log still exists. */
 const LOG_CHECK_MS = 2_000;
+/** A copy that is younger than this when its member is killed can be put back over the original unnoticed. */
+const PLACE_RENEWAL_MS = 5_000;
 
 export type OpenParts = {
   /** `openViews` counts the open read transactions. */
@@ -123,6 +125,7 @@ export const openStorage: OpenStorage = async (places, logger, hooks) => {
     }
     const place = await placeOf(directory.path, ...(walDir ? [walDir] : []));
     if (!place.isCopy) await place.settle();
+    closers.push(keepRenewed(place));
     const strays = await openStrays(directory.path);
     return { engine, wal, walContents: contents, snapshots, imageFiles: snapshots, upkeep, place, strays };
   }
@@ -147,6 +150,15 @@ function reportLossOfLog(directory: DataDir, logger: Logger): () => Promise<void
   return async () => {
     clearTimeout(timer);
     timer = undefined;
+  };
+}
+
+/** Returns a function that ends the renewals with a last one. */
+function keepRenewed(place: Place): () => Promise<void> {
+  const timer = setInterval(place.renew, PLACE_RENEWAL_MS).unref();
+  return () => {
+    clearInterval(timer);
+    return place.renew();
   };
 }
 

@@ -4,7 +4,7 @@ import type { Config } from '../config/config.ts';
 
 const ASIDE = 'removed';
 /** `--wal-dir` may hold other things too, even the data directory. */
-const OF_THE_LOG = /\.wal$|^(PAIR|PLACE)$/;
+const OF_THE_LOG = /\.wal$|^(PAIR|PLACE)(\.tmp)?$/;
 
 /** Moves the data and the log into subdirectories, so that the next start is fresh. */
 export function setAside({ dataDir, walDir }: Pick<Config, 'dataDir' | 'walDir'>): void {

@@ -27,7 +27,7 @@ export function memoryStorage(): OpenStorage {
         snapshots: noImages,
         imageFiles: noImages,
         upkeep,
-        place: { isCopy: false, settle: async () => {} },
+        place: { isCopy: false, settle: async () => {}, renew: async () => {} },
         strays: { ids: [], save: async () => {} },
       };
     },
