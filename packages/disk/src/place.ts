@@ -22,22 +22,21 @@ export async function placeOf(...directories: readonly string[]): Promise<Place>
   const isCopy = (await Promise.all(paths.map(wasCopied))).includes(true);
   if (isCopy) mark('disk: copied-directory-noticed');
   let isSettled = false;
-  let writing: Promise<unknown> | undefined;
-  const writeAll = async () => {
-    for (const path of paths) await write(path);
-  };
-  const renew = async () => {
-    if (!isSettled) return;
-    writing ??= writeAll().finally(() => (writing = undefined));
-    await writing;
+  let renewing: Promise<void> | undefined;
+  const renewAll = async () => {
+    for (const path of paths) {
+      // A copy that was put back while the member runs must be noticed at the next start.
+      if (isSettled && !(await wasCopied(path).catch(() => true))) await write(path).catch(() => {});
+    }
   };
   return {
     isCopy,
-    renew,
-    settle() {
+    async settle() {
+      // Perhaps the disk is full. Without the file only the detection of copies is lost.
+      for (const path of paths) await write(path).catch(() => rm(path, { force: true }).catch(() => {}));
       isSettled = true;
-      return renew();
     },
+    renew: () => (renewing ??= renewAll().finally(() => (renewing = undefined))),
   };
 }
 
@@ -53,18 +52,13 @@ async function wasCopied(path: string): Promise<boolean> {
  */
 async function write(path: string): Promise<void> {
   const temporary = `${path}.tmp`;
-  try {
-    await rm(temporary, { force: true });
-    await writeFile(temporary, '');
-    const created = await createdAt(temporary);
-    await writeFile(temporary, created);
-    await rename(temporary, path);
-    // Some systems report the time of the last change as the creation time. Detection is turned off there.
-    if ((await createdAt(path)) !== created) await writeFile(path, '');
-  } catch {
-    // Perhaps the disk is full. The former file may stay, unless it would mark the directory as a copy again.
-    if (await wasCopied(path).catch(() => false)) await rm(path, { force: true }).catch(() => {});
-  }
+  await rm(temporary, { force: true });
+  await writeFile(temporary, '');
+  const created = await createdAt(temporary);
+  await writeFile(temporary, created);
+  await rename(temporary, path);
+  // Some systems report the time of the last change as the creation time. Detection is turned off there.
+  if ((await createdAt(path)) !== created) await writeFile(path, '');
 }
 
 async function createdAt(path: string): Promise<string> {

@@ -118,7 +118,15 @@ test('a copy from the last run is noticed when it is put back over the original'
   assert.equal((await run(places)).isCopy, true);
 });
 
-test('such a copy is outdated while the member runs, in case that is killed', {
+test('a copy that is put back while the member runs is noticed at the next start', async () => {
+  const places = await used();
+  const saved = saveOf(places);
+  await sleep(20);
+  await run(places, () => copyOver(saved, places));
+  assert.equal((await run(places)).isCopy, true);
+});
+
+test('a copy becomes outdated while the member runs, in case that is killed', {
   timeout: 20_000,
 }, async (t) => {
   t.mock.timers.enable({ apis: ['setInterval'] });
