@@ -322,3 +322,19 @@ test('the failures of an instance are forgotten when it moves to another URL', (
   const moved = [instance('moved', { url: 'http://elsewhere/' }), instance('well')];
   assert.ok(withOneWell(view).spread(moved).moved);
 });
+
+test('the explanation is for the scheme of the last request', () => {
+  const view = [instance('web'), instance('cache', { url: 'redis://cache' })];
+  const { balancer, choose } = balancerWith();
+  const reasons = () => balancer.explain(view).instances.map(({ called, why }) => [called, why]);
+  choose(view, { scheme: 'http' });
+  assert.deepEqual(reasons(), [
+    [true, 'serving'],
+    [false, 'its url does not fit a request over http'],
+  ]);
+  choose(view);
+  assert.deepEqual(reasons(), [
+    [true, 'serving'],
+    [true, 'serving'],
+  ]);
+});

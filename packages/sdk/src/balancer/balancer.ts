@@ -52,6 +52,8 @@ export class Balancer {
   #shown: readonly Instance[] = [];
   #targets = new Map<string, Target>();
   readonly #plans = new Map<Scheme | undefined, Plan>();
+  /** That of the last request, for which `explain` speaks. */
+  #scheme: Scheme | undefined;
   #last: { readonly target: Target; readonly why: () => string } | undefined;
 
   constructor(options: BalancerOptions) {
@@ -61,6 +63,7 @@ export class Balancer {
   /** Chooses among all instances of a view. Returns `undefined` if none can be called, even as a last resort. */
   choose(instances: readonly Instance[], { scheme, affinity, not }: ChoiceOptions = {}): Target | undefined {
     const nowMs = this.#options.clock.nowMs();
+    this.#scheme = scheme;
     const plan = this.#planOf(instances, nowMs, scheme);
     const [group, draw] = (not ? drawForRetry(plan, not, nowMs) : firstDraw(plan)) ?? [];
     if (!group || !draw) return undefined;
@@ -76,7 +79,7 @@ export class Balancer {
 
   explain(instances: readonly Instance[]): Explanation {
     const nowMs = this.#options.clock.nowMs();
-    const plan = this.#planOf(instances, nowMs);
+    const plan = this.#planOf(instances, nowMs, this.#scheme);
     const groups = new Map<Target, Group>();
     for (const [group, { targets }] of plan.groups) for (const target of targets) groups.set(target, group);
     const [first] = firstDraw(plan) ?? [];
@@ -84,7 +87,7 @@ export class Balancer {
       instances: [...this.#targets.values()].map((target) => ({
         instance: target.instance,
         called: groups.has(target) && groups.get(target) === first,
-        why: exclusion(target.instance) ?? this.#standing(target, groups.get(target) as Group, plan, nowMs),
+        why: exclusion(target.instance) ?? this.#standing(target, groups.get(target), plan, nowMs),
         inFlight: target.inFlight,
         latencyMs: target.latencyMs(nowMs),
       })),
@@ -92,7 +95,7 @@ export class Balancer {
     };
   }
 
-  #planOf(instances: readonly Instance[], nowMs: number, scheme?: Scheme): Plan {
+  #planOf(instances: readonly Instance[], nowMs: number, scheme: Scheme | undefined): Plan {
     if (instances !== this.#shown) this.#show(instances);
     const known = this.#plans.get(scheme);
     if (known && nowMs < known.untilMs) return known;
@@ -152,7 +155,8 @@ export class Balancer {
     return target;
   }
 
-  #standing(target: Target, group: Group, plan: Plan, nowMs: number): string {
+  #standing(target: Target, group: Group | undefined, plan: Plan, nowMs: number): string {
+    if (!group) return `its url does not fit a request over ${this.#scheme}`;
     const trouble = `${target.trouble}, for ${Math.ceil((target.failingUntilMs - nowMs) / 1000)} s more`;
     if (group === 'failing') return `left out after ${trouble}`;
     if (group !== 'serving') return `${group}: called when no other is left`;
