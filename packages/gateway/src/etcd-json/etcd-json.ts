@@ -159,8 +159,10 @@ export function callOptions(header: (name: string) => string | undefined): CallO
     header('grpc-metadata-token') ?? header('grpc-metadata-authorization') ?? header('authorization');
   const hasLeader = header('grpc-metadata-hasleader');
   if (timeout === undefined && token === undefined && hasLeader === undefined) return NO_OPTIONS;
+  // As in etcd's gateway, zero means no deadline.
+  const ms = timeout === undefined ? 0 : timeoutMs(timeout);
   return {
-    ...(timeout === undefined ? {} : { timeoutMs: timeoutMs(timeout) }),
+    ...(ms === 0 ? {} : { timeoutMs: ms }),
     ...(token === undefined ? {} : { token: withoutScheme(token) }),
     ...(hasLeader === 'true' ? { requireLeader: true } : {}),
   };
