@@ -9,6 +9,7 @@ import { watchBatchLine, watchFragmentLines } from '../../../etcd/src/json/respo
 import { ask, RawStream, startServer, type TestServer } from '../../test/gateway-harness.ts';
 import { StoreApi } from '../../test/store-api.ts';
 import { gatewayLimits } from '../limits.ts';
+import { callOptions } from './etcd-json.ts';
 import { JsonStream } from './streams.ts';
 
 let server: TestServer | undefined;
@@ -255,6 +256,24 @@ test('a stream ends when its Grpc-Timeout has passed, as in etcd', { timeout: 10
   assert.match(watch.text, /"created":true}}\n{"error":.*"context deadline exceeded".*"code":4}}$/);
   const silent = await ask(server.port, '/v3/watch', { headers, body: '{}' });
   assert.equal(silent.status, 504);
+});
+
+test('a Grpc-Timeout of zero sets no deadline, as in etcd', () => {
+  assert.deepEqual(
+    callOptions((name) => (name === 'grpc-timeout' ? '0S' : undefined)),
+    {},
+  );
+});
+
+test('the renewals before a message that is too large are answered', async () => {
+  server = await startServer({ limits: { ...gatewayLimits(), bodyBytes: 1000 } });
+  const stream = open('/v3/lease/keepalive');
+  stream.send(`{"ID":7}{"ID":8}{"ID":"${'1'.repeat(2000)}`);
+  await stream.until((s) => s.complete);
+  assert.deepEqual(
+    stream.lines.map((line) => Object.keys(JSON.parse(line))[0]),
+    ['result', 'result', 'error'],
+  );
 });
 
 test('draining ends streams as etcd does and takes no new ones, while calls are answered', async () => {

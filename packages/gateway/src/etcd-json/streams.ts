@@ -186,7 +186,7 @@ export class JsonStream implements CallStream<JsonLine> {
         if (this.#scanner.inside) this.#scanned = bytes.length;
         else this.#forget(bytes.length);
         const { bodyBytes } = this.#deps.limits;
-        if (this.#scanned > bodyBytes) return this.end(messageTooLarge(this.#input.length, bodyBytes));
+        if (this.#scanned > bodyBytes) return this.#failInput(messageTooLarge(this.#input.length, bodyBytes));
         if (this.#ended) this.#endOfText();
         return;
       }
@@ -194,6 +194,11 @@ export class JsonStream implements CallStream<JsonLine> {
       this.#forget(found.end);
       this.#deliver(message);
     }
+  }
+
+  #failInput(error: GrpcStatus): void {
+    if (this.#session.inputFailed) this.#session.inputFailed(error);
+    else this.end(error);
   }
 
   #forget(count: number): void {
