@@ -78,6 +78,7 @@ export abstract class MemberState {
       hardState,
       confState: meta.confState,
       applied: meta.index,
+      isCopy: options.isCopy === true,
       electionTicks: Math.max(2, Math.round(options.electionMs / options.heartbeatMs)),
       heartbeatTicks: 1,
       prng: options.prng,

@@ -90,3 +90,40 @@ test('a copy that was put back begins another store if its member leads, and hea
   const hashes = cluster.members.map((m) => m.member?.machine.storeHash());
   assert.equal(new Set(hashes).size, 1);
 });
+
+for (const [name, limits] of [
+  ['in its log', {}],
+  ['no longer in its log', { logEntriesMax: 20, logCatchUpEntries: 5 }],
+] as const) {
+  test(`a newer copy stops beside a majority of older ones, if the writes they lack are ${name}`, async () => {
+    const cluster = new SimCluster(3, 7, limits);
+    const restart = async (members: readonly SimMember[], isCopy: boolean) => {
+      for (const m of cluster.members) cluster.crash(m);
+      for (const m of members) cluster.start(m, { isCopy });
+      return cluster.elect();
+    };
+    await cluster.wait(put(await cluster.elect(), 'a', 'common'));
+    await cluster.run(2000);
+    const [newer, ...older] = cluster.members as [SimMember, ...SimMember[]];
+    const saved = older.map(({ disk }) => ({
+      engine: disk.engine.crashCopy(),
+      log: structuredClone(disk.log),
+    }));
+    // The writes that get lost have the term that the older copies would use next.
+    await restart(cluster.members, false);
+    for (let i = 0; i < 60; i++) await cluster.wait(put(newer, 'a', 'lost'));
+    await cluster.run(2000);
+    for (const m of cluster.members) cluster.crash(m);
+    for (const [i, m] of older.entries()) Object.assign(m.disk, saved[i]);
+    await cluster.wait(put(await restart(older, true), 'a', 'acknowledged'));
+
+    cluster.start(newer, { isCopy: true });
+    let wasRead = false;
+    read(newer).then(
+      () => (wasRead = true),
+      () => {},
+    );
+    await assert.rejects(cluster.run(3000), /were restored without this one/);
+    assert.equal(wasRead, false);
+  });
+}

@@ -69,7 +69,10 @@ export function acceptAppend(s: RaftState, m: Append): void {
     rejectAppend(s, { ...m, prevIndex: 0, prevTerm: 0 });
     return;
   }
-  if (m.prevIndex <= log.committed) checkCommitted(s, m);
+  if (m.prevIndex <= log.committed) {
+    const last = m.entries[Math.min(log.committed - m.prevIndex, m.entries.length) - 1];
+    checkCommitted(s, last?.index ?? m.prevIndex, last?.term ?? m.prevTerm);
+  }
   if (m.prevIndex < log.committed) {
     mark('raft: append-below-the-commit-index');
     acknowledge(s, m, log.committed);
@@ -89,11 +92,12 @@ export function acceptAppend(s: RaftState, m: Append): void {
 /**
  * A leader has every committed entry (Raft section 5.4), unless a disk has lost acknowledged writes. A follower that
  * went on after that would serve another history than its peers. Logs that agree on one entry agree on all before it.
+ * `theirs` is the term of the leader's entry at `index`.
  */
-function checkCommitted({ log }: RaftState, m: Append): void {
-  const index = Math.min(log.committed, m.prevIndex + m.entries.length);
-  const theirs = index > m.prevIndex ? m.entries[index - m.prevIndex - 1]?.term : m.prevTerm;
-  const own = log.term(index) ?? theirs;
+export function checkCommitted({ log }: RaftState, index: number, theirs: number): void {
+  if (index > log.committed) return;
+  // Of a compacted entry it is only known that its term is no later than those that follow.
+  const own = log.term(index) ?? Math.min(theirs, log.mustTerm(log.committed));
   assert(
     own === theirs,
     () =>
@@ -111,6 +115,7 @@ export function acceptHeartbeat(s: RaftState, m: Heartbeat): void {
 export function acceptSnapshot(s: RaftState, m: Snapshot): void {
   const { snapshot } = m;
   const { log } = s;
+  checkCommitted(s, snapshot.index, snapshot.term);
   if (snapshot.index <= log.committed) {
     mark('raft: old-snapshot-ignored');
     acknowledge(s, m, log.committed);

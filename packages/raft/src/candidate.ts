@@ -34,7 +34,7 @@ export function campaign(s: RaftState, kind: CampaignKind): void {
 
 function requestVotes(s: RaftState, kind: CampaignKind): void {
   const type = kind === 'preElection' ? 'preVote' : 'vote';
-  const term = kind === 'preElection' ? s.term + 1 : s.term;
+  const term = kind === 'preElection' ? s.nextTerm : s.term;
   const { lastIndex, lastTerm } = s.log;
   const known = knownCommit(s);
   for (const pr of s.peers) {

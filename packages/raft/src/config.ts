@@ -24,6 +24,11 @@ export type RaftConfig = {
   readonly confState: ConfState;
   /** Index up to which the state machine's durable state has applied the log. */
   readonly applied: number;
+  /**
+   * The durable state was put back from a copy, so it may have forgotten later terms. If one of those were used again,
+   * different entries would have the same index and term. Until the node finds a leader, its elections skip such terms.
+   */
+  readonly isCopy?: boolean;
   /** A follower that hears nothing for this many ticks, and up to twice as many, starts an election. */
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
@@ -96,6 +101,7 @@ function withDefaults(config: RaftConfig): ResolvedConfig {
     },
     confState: config.confState,
     applied: config.applied,
+    isCopy: config.isCopy ?? false,
     electionTicks: config.electionTicks,
     heartbeatTicks: config.heartbeatTicks,
     prng: config.prng,

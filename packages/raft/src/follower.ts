@@ -1,6 +1,6 @@
 /** The follower's message handling. */
 import { mark } from '@muster/base';
-import { acceptAppend, acceptHeartbeat, acceptSnapshot } from './append.ts';
+import { acceptAppend, acceptHeartbeat, acceptSnapshot, checkCommitted } from './append.ts';
 import { campaign } from './candidate.ts';
 import { isVoter } from './membership.ts';
 import { type Message, NONE, type NodeId } from './messages.ts';
@@ -27,6 +27,8 @@ export function stepFollower(s: RaftState, m: Message): void {
       } else campaign(s, 'transfer');
       return;
     case 'readIndexResponse':
+      // A leader answers reads only once it has committed an entry of its own term.
+      checkCommitted(s, m.index, m.term);
       s.readStates.push({ context: m.context, index: m.index });
       return;
     default:

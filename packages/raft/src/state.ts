@@ -1,7 +1,7 @@
 import type { Prng } from '@muster/base';
 import type { ResolvedConfig } from './config.ts';
 import { Inflights } from './inflights.ts';
-import { GONE_RETRY_JITTER_TICKS, GONE_RETRY_TICKS } from './limits.ts';
+import { COPY_TERM_STEP, GONE_RETRY_JITTER_TICKS, GONE_RETRY_TICKS } from './limits.ts';
 import { RaftLog } from './log.ts';
 import { isVoter, memberIds } from './membership.ts';
 import { type ConfState, type HardState, type Message, NONE, type NodeId } from './messages.ts';
@@ -29,6 +29,8 @@ export class RaftState {
   leader: NodeId = NONE;
   /** The hard state that is on this node's disk. */
   durable: HardState;
+  /** The lowest term in which this node campaigns or votes (see `RaftConfig.isCopy`). */
+  termFloor = 0;
 
   /** Ticks since the leader was heard from, or since this election began; on a leader, since CheckQuorum. */
   electionElapsed = 0;
@@ -69,6 +71,7 @@ export class RaftState {
     this.term = config.hardState.term;
     this.vote = config.hardState.vote;
     this.durable = config.hardState;
+    if (config.isCopy) this.termFloor = (Math.floor(this.term / COPY_TERM_STEP) + 1) * COPY_TERM_STEP;
     this.log = new RaftLog(config.log, {
       commit: config.hardState.commit,
       applied: config.applied,
@@ -143,8 +146,13 @@ export class RaftState {
     else this.drawElectionTimeout();
   }
 
+  /** The term of this node's next campaign. */
+  get nextTerm(): number {
+    return Math.max(this.term + 1, this.termFloor);
+  }
+
   becomeCandidate(): void {
-    this.#reset(this.term + 1);
+    this.#reset(this.nextTerm);
     this.role = 'candidate';
     this.leader = NONE;
     this.vote = this.id;
@@ -168,6 +176,7 @@ export class RaftState {
   setLeader(leader: NodeId): void {
     this.leader = leader;
     if (leader !== NONE) {
+      this.termFloor = 0;
       this.goneLeader = NONE;
       this.deferredPreVote = undefined;
     }

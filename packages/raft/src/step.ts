@@ -23,6 +23,8 @@ export function step(s: RaftState, m: Message): void {
     else mark('raft: request-of-another-term-dropped');
     return;
   }
+  if ((m.type === 'vote' || m.type === 'preVote') && Math.max(m.term, s.term) < s.termFloor)
+    s.becomeFollower(s.termFloor, NONE);
   if (m.term > s.term && !meetLaterTerm(s, m)) return;
   if (m.term < s.term && !meetEarlierTerm(s, m)) return;
   if (m.type === 'vote' || m.type === 'preVote') receiveVote(s, m);

@@ -126,3 +126,45 @@ test('a follower stops if its leader lacks a committed entry, instead of serving
   const late = follower().step({ ...append, entries: [entry(2, 1), entry(3, 1), entry(4, 2)] });
   assert.equal(late.drain('appendResponse')[0]?.index, 3);
 });
+
+test('a follower also stops if a snapshot or a read index shows that its leader lacks a committed entry', () => {
+  const follower = () => new Lone({ terms: [1, 1, 1], hardState: { term: 1, vote: 0n, commit: 3 } });
+  const snapshot = { index: 2, term: 2, confState: voters(1, 2, 3) };
+  assert.throws(() => follower().step({ type: 'snapshot', term: 2, snapshot }), /entry 2 is committed/);
+  assert.throws(
+    () => follower().step({ type: 'readIndexResponse', term: 2, index: 2 }),
+    /entry 2 is committed/,
+  );
+});
+
+const copy = () => new Lone({ terms: [3], config: { isCopy: true } });
+
+test('a copy campaigns far beyond the terms that it may have forgotten', () => {
+  const one = copy();
+  one.node.campaign();
+  assert.equal(one.drain('preVote')[0]?.term, 1_000_000);
+  one.step({ type: 'preVoteResponse', term: 1_000_000 });
+  assert.equal(one.drain('vote')[0]?.term, 1_000_000);
+});
+
+test('a copy votes only beyond those terms, and tells a candidate so', () => {
+  const one = copy();
+  const answers = (type: 'vote' | 'preVote', term: number) =>
+    one
+      .step({ type, term, lastIndex: 1, lastTerm: 3 })
+      .run()
+      .drain(`${type}Response`)
+      .map((m) => [m.term, m.reject]);
+  assert.deepEqual(answers('preVote', 4), [[1_000_000, true]]);
+  assert.deepEqual(answers('vote', 4), []);
+  assert.deepEqual(answers('vote', 1_000_001), [[1_000_001, false]]);
+});
+
+test('a copy that finds a leader follows it in its term, and then votes as others do', () => {
+  const one = copy().step({ type: 'heartbeat', term: 3 });
+  one.step({ type: 'vote', term: 4, from: 3n, lastIndex: 1, lastTerm: 3, transfer: true }).run();
+  assert.deepEqual(
+    one.drain('voteResponse').map((m) => [m.term, m.reject]),
+    [[4, false]],
+  );
+});
