@@ -37,7 +37,7 @@ export async function openData({ config, logger, runtime, undo, openStorage, pla
   if (parts.place.isCopy) {
     logger.warn(
       { dataDir: config.dataDir, walDir: config.walDir },
-      'the data directory is a copy, which may have forgotten writes: unless another member leads, clients are told to read again',
+      'the data directory is a copy, which may have forgotten writes: unless the cluster has a leader already, clients are told to read again',
     );
   }
   const isFounding = !isKnown && start.founding.length > 0;

@@ -1,6 +1,6 @@
 import { mark } from '@muster/base';
 import type { Command } from '@muster/kv';
-import { NONE } from '@muster/raft';
+import { COPY_TERM_STEP, NONE } from '@muster/raft';
 import type { Requesting } from '../requests/requests.ts';
 
 /** The first version of the peer protocol whose members know the command `storeEpoch`. */
@@ -13,18 +13,18 @@ const PATIENCE = 50;
  * them apart. The cluster id cannot, because it is derived from the flags.
  *
  * A data directory restored from a copy has the old epoch but may lack acknowledged writes. If its member is the first
- * to lead, the store gets a new epoch. If it follows, it catches up from the leader.
+ * to lead, or takes part in an election, the store gets a new epoch. If it finds a leader, it catches up from that.
  */
 export class StoreEpoch {
   readonly #member: Requesting;
   #fresh = true;
   #proposed = false;
   #waited = 0;
-  #isCopy: boolean;
+  #mayLackWrites: boolean;
 
   constructor(member: Requesting) {
     this.#member = member;
-    this.#isCopy = member.options.isCopy === true;
+    this.#mayLackWrites = member.options.isCopy === true;
   }
 
   /**
@@ -36,7 +36,13 @@ export class StoreEpoch {
   }
 
   get #isNamed(): boolean {
-    return this.#member.machine.epoch !== undefined && !this.#isCopy;
+    return this.#member.machine.epoch !== undefined && !this.#mayLackWrites;
+  }
+
+  /** Only a copy makes the term leap. This holds until an entry of the new term is applied. */
+  get #wasElectedWithCopy(): boolean {
+    const { soft, meta } = this.#member;
+    return Math.floor(soft.term / COPY_TERM_STEP) > Math.floor(meta.term / COPY_TERM_STEP);
   }
 
   get #isKnownToAll(): boolean {
@@ -45,7 +51,9 @@ export class StoreEpoch {
 
   /** Proposes an epoch as soon as this member leads a store without one. The pump calls it in every turn. */
   run(): void {
-    if (this.#isCopy && this.#member.soft.leader !== NONE && !this.#member.isLeader) this.#settleCopy();
+    if (this.#member.isLeader && this.#wasElectedWithCopy) this.#mayLackWrites = true;
+    if (this.#mayLackWrites && this.#member.soft.leader !== NONE && !this.#member.isLeader)
+      this.#settleCopy();
     if (this.#fresh) this.#propose();
   }
 
@@ -68,13 +76,13 @@ export class StoreEpoch {
     member.proposer.proposeAsLeader(command, () => {
       this.#proposed = false;
       // Another epoch may have come first in the log. The next tick then tries again.
-      if (this.#isCopy && member.machine.epochs[0] === epoch) this.#settleCopy();
+      if (this.#mayLackWrites && member.machine.epochs[0] === epoch) this.#settleCopy();
     });
   }
 
   #settleCopy(): void {
     mark('member: copy-of-a-store-settled');
-    this.#isCopy = false;
-    this.#member.options.onCopySettled?.();
+    this.#mayLackWrites = false;
+    if (this.#member.options.isCopy) this.#member.options.onCopySettled?.();
   }
 }
