@@ -128,23 +128,35 @@ for (const [name, limits] of [
   });
 }
 
-test('a leader that needed the vote of a copy begins another store, although it is no copy itself', async () => {
-  const { cluster, epoch } = await founded(8);
-  await cluster.run(2000);
-  const [survivor, copy] = cluster.members as [SimMember, SimMember];
-  const saved = { engine: copy.disk.engine.crashCopy(), log: structuredClone(copy.disk.log) };
-  await cluster.wait(put(survivor, 'a', 'newer than the copy'));
-  for (const m of cluster.members) cluster.crash(m);
-  // The last heartbeats of the former leader must not reach the copy.
-  await cluster.run(1000);
-  Object.assign(copy.disk, saved);
-  cluster.start(survivor);
-  cluster.start(copy, { isCopy: true });
-  assert.equal(await cluster.elect(), survivor);
-  const { header } = await cluster.wait(read(survivor));
-  assert.notEqual(header.epoch, epoch);
-  cluster.crash(survivor);
-  cluster.start(survivor);
-  await cluster.elect();
-  assert.equal((await cluster.wait(read(survivor))).header.epoch, header.epoch, 'once is enough');
-});
+for (const [name, wasMoved] of [
+  [', although it is no copy itself', false],
+  [', also if the term has leapt since the copy was made', true],
+] as const) {
+  test(`a leader that needed the vote of a copy begins another store${name}`, async () => {
+    const { cluster } = await founded(8);
+    await cluster.run(2000);
+    const [survivor, copy] = cluster.members as [SimMember, SimMember];
+    const saved = { engine: copy.disk.engine.crashCopy(), log: structuredClone(copy.disk.log) };
+    if (wasMoved) {
+      for (const m of cluster.members) cluster.crash(m);
+      await cluster.run(1000);
+      for (const m of cluster.members) cluster.start(m, { isCopy: true });
+    }
+    await cluster.wait(put(survivor, 'a', 'newer than the copy'));
+    const { epoch } = (await cluster.wait(read(survivor))).header;
+    await cluster.wait(new Promise((flushed) => survivor.disk.engine.flush(flushed)));
+    for (const m of cluster.members) cluster.crash(m);
+    // The last heartbeats of the former leader must not reach the copy.
+    await cluster.run(1000);
+    Object.assign(copy.disk, saved);
+    cluster.start(survivor);
+    cluster.start(copy, { isCopy: true });
+    assert.equal(await cluster.elect(), survivor);
+    const { header } = await cluster.wait(read(survivor));
+    assert.notEqual(header.epoch, epoch);
+    cluster.crash(survivor);
+    cluster.start(survivor);
+    await cluster.elect();
+    assert.equal((await cluster.wait(read(survivor))).header.epoch, header.epoch, 'once is enough');
+  });
+}

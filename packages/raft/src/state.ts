@@ -71,7 +71,7 @@ export class RaftState {
     this.term = config.hardState.term;
     this.vote = config.hardState.vote;
     this.durable = config.hardState;
-    if (config.isCopy) this.termFloor = (Math.floor(this.term / COPY_TERM_STEP) + 1) * COPY_TERM_STEP;
+    if (config.isCopy) this.raiseTermFloor(this.term);
     this.log = new RaftLog(config.log, {
       commit: config.hardState.commit,
       applied: config.applied,
@@ -144,6 +144,11 @@ export class RaftState {
     this.electionElapsed = 0;
     if (this.goneLeader !== NONE) this.hurryElection();
     else this.drawElectionTimeout();
+  }
+
+  /** Puts `termFloor` at the next step above `term`, unless it is higher. */
+  raiseTermFloor(term: number): void {
+    this.termFloor = Math.max(this.termFloor, (Math.floor(term / COPY_TERM_STEP) + 1) * COPY_TERM_STEP);
   }
 
   /** The term of this node's next campaign. */

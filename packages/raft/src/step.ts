@@ -23,13 +23,18 @@ export function step(s: RaftState, m: Message): void {
     else mark('raft: request-of-another-term-dropped');
     return;
   }
-  if ((m.type === 'vote' || m.type === 'preVote') && Math.max(m.term, s.term) < s.termFloor)
-    s.becomeFollower(s.termFloor, NONE);
+  if (s.termFloor > 0 && (m.type === 'vote' || m.type === 'preVote')) leapAsCopy(s, m);
   if (m.term > s.term && !meetLaterTerm(s, m)) return;
   if (m.term < s.term && !meetEarlierTerm(s, m)) return;
   if (m.type === 'vote' || m.type === 'preVote') receiveVote(s, m);
   else if (m.type === 'proposeRefused') s.refusedProposals.push({ context: m.context, reason: m.reason });
   else dispatch(s, m);
+}
+
+/** A copy makes any election that it votes in leap, also if the candidate's log has leapt since the copy was made. */
+function leapAsCopy(s: RaftState, m: VoteRequest): void {
+  s.raiseTermFloor(m.lastTerm);
+  if (Math.max(m.term, s.term) < s.termFloor) s.becomeFollower(s.termFloor, NONE);
 }
 
 function isRequestToLeader(m: Message): boolean {
