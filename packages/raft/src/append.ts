@@ -96,7 +96,7 @@ export function acceptAppend(s: RaftState, m: Append): void {
  */
 export function checkCommitted({ log }: RaftState, index: number, theirs: number): void {
   if (index > log.committed) return;
-  // Of a compacted entry it is only known that its term is no later than those that follow.
+  // The term of a compacted entry is unknown, but no later than those that follow.
   const own = log.term(index) ?? Math.min(theirs, log.mustTerm(log.committed));
   assert(
     own === theirs,

@@ -104,7 +104,7 @@ test('requests that wait behind a busy session are charged, and keep no read buf
   });
   const { path, request } = METHODS.leaseKeepAlive;
   const renewal = encodeFramed(request, { id: 1n });
-  new RawCall(rig.session, path).stream.write(Buffer.concat(Array(101).fill(renewal)));
+  new RawCall(rig.session, path).stream.write(Buffer.concat(Array(128 + 100).fill(renewal)));
   await asked.promise;
   assert.equal(rig.budget.used, 100 * renewal.length);
 });
