@@ -160,3 +160,25 @@ for (const [name, wasMoved] of [
     assert.equal((await cluster.wait(read(survivor))).header.epoch, header.epoch, 'once is enough');
   });
 }
+
+test('a new epoch ends the watches that require a leader at a member that kept running', async () => {
+  const cluster = new SimCluster(3, 9);
+  const survivor = await cluster.elect();
+  await cluster.wait(read(survivor));
+  await cluster.run(500);
+  const reasons: string[] = [];
+  const watch = () =>
+    survivor.api.watch(
+      { key: utf8('a') },
+      (response) => response.type !== 'canceled' || reasons.push(response.reason) > 0,
+      { requireLeader: true },
+    );
+  watch();
+  const { machine, proposer } = survivor.member ?? assert.fail();
+  proposer.proposeAsLeader({ type: 'storeEpoch', epoch: 5n, instead: machine.epochs[0] as bigint }, () => {});
+  await cluster.run(500);
+  assert.deepEqual(reasons, ['etcdserver: no leader']);
+  watch();
+  await cluster.run(2000);
+  assert.equal(reasons.length, 1, 'a watch of the new epoch stays');
+});

@@ -18,11 +18,16 @@ const ENDS_MAX = 500;
  *
  * So does a member that hears its leader but cannot keep up, because of a slow disk or link. Only a linearizable read
  * reveals that, so the member makes one at each check while it has such watches.
+ *
+ * A new epoch cancels them too. The gateway's watches are among them, and learn the epoch only when they begin.
  */
 export class LeaderWatchdog {
   readonly #member: Parts;
   /** Each function cancels one watch that requires a leader. */
   readonly watches = new Set<() => void>();
+  #epoch: string | undefined;
+  /** The watches that began in a former epoch, and are still to be cancelled. */
+  #outdated: (() => void)[] = [];
   #missed = 0;
   #hasFollowed = false;
   #nextMs = 0;
@@ -63,13 +68,22 @@ export class LeaderWatchdog {
     }
     // An unproven member always has a read waiting, so that it takes watches again as soon as it can serve a client's read.
     if (this.#isUnproven && this.#member.diskFull === undefined) this.#read();
+    this.#endOutdated();
     const isCutOff = this.isBehind || (this.lost && !this.#member.isFollowing);
     if (!isCutOff || this.watches.size === 0) return;
     mark('member: watches-end-without-a-leader');
-    for (const end of [...this.watches].slice(0, ENDS_MAX)) {
-      this.watches.delete(end);
-      end();
-    }
+    this.#end([...this.watches].slice(0, ENDS_MAX));
+  }
+
+  #endOutdated(): void {
+    const { epoch } = this.#member.machine;
+    if (this.#epoch !== undefined && epoch !== this.#epoch) this.#outdated = [...this.watches];
+    this.#epoch = epoch;
+    this.#end(this.#outdated.splice(-ENDS_MAX));
+  }
+
+  #end(watches: readonly (() => void)[]): void {
+    for (const end of watches) if (this.watches.delete(end)) end();
   }
 
   #read(): void {
