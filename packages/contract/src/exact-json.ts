@@ -6,7 +6,31 @@ type ExactJson = { rawJSON(text: string): unknown };
  * writes with the original digits. Use it in Node only: some browsers lack `JSON.rawJSON`.
  */
 export function parseExactJson(text: string): unknown {
-  return JSON.parse(text, exact);
+  return parseAnyNames(text, exact);
+}
+
+/** In valid JSON this matches every string, with the colon that makes it a member name. */
+const STRING = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g;
+
+/**
+ * Works like `JSON.parse`, which in Node 24 can take a member name with an escape for a name from an earlier text
+ * (findings/node-json-parse-escaped-name.sh). Such texts are parsed with numbers for names, which is several times slower.
+ */
+export function parseAnyNames(text: string, revive?: typeof exact): unknown {
+  const parsed = JSON.parse(text, revive);
+  if (!text.includes('\\')) return parsed;
+  const names: string[] = [];
+  const numbered = text.replace(STRING, (whole, name: string, colon?: string) =>
+    colon ? `"${names.push(name) - 1}":` : whole,
+  );
+  if (!names.some((name) => name.includes('\\'))) return parsed;
+  return JSON.parse(numbered, (name, value, context?: Parameters<typeof exact>[2]) => {
+    if (typeof value !== 'object' || value === null) return revive ? revive(name, value, context) : value;
+    if (Array.isArray(value)) return value;
+    return Object.fromEntries(
+      Object.entries(value).map(([i, member]) => [JSON.parse(names[+i] as string), member]),
+    );
+  });
 }
 
 function exact(_name: string, value: unknown, context?: { readonly source?: string }): unknown {

@@ -24,7 +24,7 @@ export {
   type KvErrorOptions,
 } from './errors.ts';
 export { etcdEndpoint, namingTarget } from './etcd-naming.ts';
-export { parseExactJson } from './exact-json.ts';
+export { parseAnyNames, parseExactJson } from './exact-json.ts';
 export { isInstanceHost, isInstanceUrl } from './instance-address.ts';
 export {
   applying,

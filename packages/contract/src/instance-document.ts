@@ -1,7 +1,7 @@
 /** The JSON document under an instance's key, and its conversion to an `Instance`. */
 import { HASHED_CHARS_MAX, utf8, utf8TextOrUndefined } from '@muster/base';
 import { KvError } from './errors.ts';
-import { parseExactJson } from './exact-json.ts';
+import { parseAnyNames, parseExactJson } from './exact-json.ts';
 import { isHarmless, isInstanceHost, isInstanceUrl } from './instance-address.ts';
 import { passedBound } from './json-bounds.ts';
 import { idToHex } from './json-codec.ts';
@@ -126,7 +126,7 @@ function parsedObject(value: Uint8Array): Record<string, unknown> | undefined {
   if (text === undefined) return undefined;
   let parsed: unknown;
   try {
-    parsed = JSON.parse(text);
+    parsed = parseAnyNames(text);
   } catch {
     return undefined;
   }

@@ -1,14 +1,22 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runSteps } from '@muster/base';
+import { parseAnyNames } from '@muster/contract';
 import fc from 'fast-check';
 import { buildValue, RawNumber } from './values.ts';
 
 function reference(text: string): unknown {
-  return JSON.parse(text, (name, value, context?: { readonly source: string }) => {
-    if (name === '__proto__') return undefined;
-    return typeof value === 'number' ? new RawNumber(context?.source as string) : value;
-  });
+  const withoutProto = (value: unknown): unknown => {
+    if (typeof value !== 'object' || value === null) return value;
+    Reflect.deleteProperty(value, '__proto__');
+    Object.values(value).forEach(withoutProto);
+    return value;
+  };
+  return withoutProto(
+    parseAnyNames(text, (_, value, context) =>
+      typeof value === 'number' ? new RawNumber(context?.source as string) : value,
+    ),
+  );
 }
 
 test('a value is built as JSON.parse builds it, with the source of its numbers', () => {

@@ -784,3 +784,13 @@ test('a hand-written ttl or date that is none is left out', async () => {
   const { status, ttl, registeredAt } = await json<Instance>(ask(at('a')));
   assert.deepEqual([status, ttl, registeredAt], ['up', undefined, undefined]);
 });
+
+test("an escaped name in metadata is not confused with a name in another client's", async () => {
+  const { ask } = testV1();
+  const register = (id: string, body: string) =>
+    ask(`/v1/services/orders/instances/${id}`, { ...putJson({}), body });
+  await register('a', String.raw`{"metadata":{"rare":"","owner\\/nam":"a"}}`);
+  await register('b', String.raw`{"metadata":{"rare":"","owner\/name":"b"}}`);
+  const { metadata } = await json<Instance>(ask('/v1/services/orders/instances/b'));
+  assert.deepEqual(metadata, { rare: '', 'owner/name': 'b' });
+});

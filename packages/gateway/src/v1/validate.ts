@@ -1,6 +1,6 @@
 /** Validates requests against the OpenAPI document. */
 import { assert, type Steps, utf8TextOrUndefined } from '@muster/base';
-import { JSON_PARTS_MAX, KvError, LONG_JSON_NAME, passedBound } from '@muster/contract';
+import { JSON_PARTS_MAX, KvError, LONG_JSON_NAME, parseAnyNames, passedBound } from '@muster/contract';
 import type { ErrorObject, ValidateFunction } from 'ajv/dist/2020.js';
 import type { JsonSchema, OpenApiDocument, Operation, Parameter } from './document.ts';
 import { badRequest, type Violation } from './errors.ts';
@@ -19,6 +19,8 @@ type QueryValues = Readonly<Record<string, unknown>>;
 
 /** An error names this many violations, so that a short request cannot ask for a long response. */
 const VIOLATIONS_MAX = 10;
+/** Only instances have names that the client chooses and that are not kept as text. None has more parts than this. */
+const FREE_NAMES_BOUNDS = { depth: JSON_DEPTH_MAX, parts: 4096 };
 
 export class OperationValidator {
   readonly operation: Operation;
@@ -102,7 +104,7 @@ export class OperationValidator {
     yield;
     const text = utf8TextOrUndefined(bytes);
     if (text === undefined) throw badRequest('the body is not valid UTF-8');
-    const value = parseJson(text);
+    const value = parseJson(text, bytes);
     yield;
     const repeated = repeatedName(text);
     if (repeated !== undefined) throw badRequest(`an object of the body has the member ${repeated} twice`);
@@ -147,9 +149,10 @@ function checkOf(schema: JsonSchema): Check {
   return (value) => (validate(value) ? NO_ERRORS : (validate.errors ?? NO_ERRORS));
 }
 
-function parseJson(text: string): unknown {
+function parseJson(text: string, bytes: Uint8Array): unknown {
   try {
-    return JSON.parse(text);
+    const isCareful = text.includes('\\') && !passedBound(bytes, FREE_NAMES_BOUNDS);
+    return isCareful ? parseAnyNames(text) : JSON.parse(text);
   } catch (error) {
     const detail = `the body is not JSON: ${error instanceof Error ? error.message : String(error)}`;
     throw badRequest(detail);

@@ -1,4 +1,10 @@
-import { configKey, configVersionsPrefix, decodeConfigVersion, isConfigName } from '@muster/contract';
+import {
+  configKey,
+  configVersionsPrefix,
+  decodeConfigVersion,
+  isConfigName,
+  parseAnyNames,
+} from '@muster/contract';
 import type { Client } from '../core/client.ts';
 import { type RawValue, rawCodec, type StandardIssue, type StandardSchema } from '../core/codec.ts';
 import { closedError, errorOf, MusterError } from '../core/errors.ts';
@@ -214,7 +220,7 @@ class FollowedConfig<T> implements LiveConfig<T> {
     if (raw instanceof Uint8Array) return { message: 'it is not UTF-8 text' };
     let parsed: unknown;
     try {
-      if (raw !== undefined) parsed = JSON.parse(raw);
+      if (raw !== undefined) parsed = parseAnyNames(raw);
     } catch (error) {
       return { message: `it is not JSON: ${(error as Error).message}` };
     }
