@@ -31,6 +31,8 @@ export class RaftState {
   durable: HardState;
   /** The lowest term in which this node campaigns or votes (see `RaftConfig.isCopy`). */
   termFloor = 0;
+  /** The term that it leaps to. It is random, because the same copy may be put back twice. */
+  leapTerm = 0;
 
   /** Ticks since the leader was heard from, or since this election began; on a leader, since CheckQuorum. */
   electionElapsed = 0;
@@ -148,12 +150,14 @@ export class RaftState {
 
   /** Puts `termFloor` at the next step above `term`, unless it is higher. */
   raiseTermFloor(term: number): void {
-    this.termFloor = Math.max(this.termFloor, (Math.floor(term / COPY_TERM_STEP) + 1) * COPY_TERM_STEP);
+    if (term < this.termFloor) return;
+    this.termFloor = (Math.floor(term / COPY_TERM_STEP) + 1) * COPY_TERM_STEP;
+    this.leapTerm = this.termFloor + this.prng.int(0, COPY_TERM_STEP / 2);
   }
 
   /** The term of this node's next campaign. */
   get nextTerm(): number {
-    return Math.max(this.term + 1, this.termFloor);
+    return this.term < this.termFloor ? this.leapTerm : this.term + 1;
   }
 
   becomeCandidate(): void {

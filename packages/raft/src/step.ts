@@ -34,7 +34,7 @@ export function step(s: RaftState, m: Message): void {
 /** A copy makes any election that it votes in leap, also if the candidate's log has leapt since the copy was made. */
 function leapAsCopy(s: RaftState, m: VoteRequest): void {
   s.raiseTermFloor(m.lastTerm);
-  if (Math.max(m.term, s.term) < s.termFloor) s.becomeFollower(s.termFloor, NONE);
+  if (Math.max(m.term, s.term) < s.termFloor) s.becomeFollower(s.leapTerm, NONE);
 }
 
 function isRequestToLeader(m: Message): boolean {

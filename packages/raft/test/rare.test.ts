@@ -137,14 +137,20 @@ test('a follower also stops if a snapshot or a read index shows that its leader 
   );
 });
 
-const copy = () => new Lone({ terms: [3], config: { isCopy: true } });
+const copy = (seed = 1) => new Lone({ seed, terms: [3], config: { isCopy: true } });
 
 test('a copy campaigns far beyond the terms that it may have forgotten', () => {
   const one = copy();
   one.node.campaign();
-  assert.equal(one.drain('preVote')[0]?.term, 1_000_000);
-  one.step({ type: 'preVoteResponse', term: 1_000_000 });
-  assert.equal(one.drain('vote')[0]?.term, 1_000_000);
+  const term = one.drain('preVote')[0]?.term as number;
+  assert.equal(Math.floor(term / 1_000_000), 1);
+  one.step({ type: 'preVoteResponse', term });
+  assert.equal(one.drain('vote')[0]?.term, term);
+});
+
+test('a copy that is put back twice does not use the same term again', () => {
+  const termAfterLeap = (seed: number) => copy(seed).step({ type: 'preVote', term: 4 }).node.term;
+  assert.notEqual(termAfterLeap(1), termAfterLeap(2));
 });
 
 test('a copy votes only beyond those terms, and tells a candidate so', () => {
@@ -155,9 +161,10 @@ test('a copy votes only beyond those terms, and tells a candidate so', () => {
       .run()
       .drain(`${type}Response`)
       .map((m) => [m.term, m.reject]);
-  assert.deepEqual(answers('preVote', 4), [[1_000_000, true]]);
+  assert.deepEqual(answers('preVote', 4), [[one.node.term, true]]);
+  assert.ok(one.node.term >= 1_000_000);
   assert.deepEqual(answers('vote', 4), []);
-  assert.deepEqual(answers('vote', 1_000_001), [[1_000_001, false]]);
+  assert.deepEqual(answers('vote', 1_900_000), [[1_900_000, false]]);
 });
 
 test('a copy that finds a leader follows it in its term, and then votes as others do', () => {
