@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
+import { inspect } from 'node:util';
 import { ManualClock } from '@muster/base';
+import type { TxnRequest } from '@muster/kv';
 import fc from 'fast-check';
 import { JsonApi } from '../conformance/targets/json-api.ts';
 import { debianProgram } from '../support/debian.ts';
@@ -34,6 +36,20 @@ const OWN_PANIC = 'panic: unexpected error during txn';
 let compared = 0;
 let panics = 0;
 
+const deletesToTheEnd = ({ success, failure }: TxnRequest): boolean =>
+  [...success, ...failure].some((op) =>
+    op.type === 'txn'
+      ? deletesToTheEnd(op.txn)
+      : op.type === 'deleteRange' && op.deleteRange.rangeEnd?.[0] === 0,
+  );
+
+/** etcd's check overlooks that a put keeps part of a key that the txn has deleted, so it can report a later fault instead. */
+function isOtherFault(call: Call, expected: unknown, answer: unknown): boolean {
+  const errorOf = (result: unknown) => (result as { error?: string }).error;
+  if (call.type !== 'txn' || !deletesToTheEnd(call.op)) return false;
+  return errorOf(expected) === 'etcdserver: key not found' && errorOf(answer) !== undefined;
+}
+
 async function compareRun(calls: readonly Call[]): Promise<void> {
   const etcd = await startEtcd(program as string);
   const real = new JsonApi({ url: etcd.url, watchOver: 'http' });
@@ -51,7 +67,12 @@ async function compareRun(calls: readonly Call[]): Promise<void> {
         panics++;
         return;
       }
-      assert.deepEqual(answer, expected);
+      if (isOtherFault(next, expected, answer)) continue;
+      assert.deepEqual(
+        answer,
+        expected,
+        `the answers to ${inspect(next, { depth: null })} differ:\n${inspect({ answer, expected }, { depth: null })}`,
+      );
       compared++;
     }
   } finally {
