@@ -194,6 +194,8 @@ test("a path does not escape an instance's base path", async () => {
     '/..%3B/admin',
     '/..%00/admin',
     '//.%2f..%2fadmin',
+    '/a%5cb/..%2f..%2fadmin',
+    '/a%2fb/..;/..;/admin',
   ])
     await assert.rejects(seen(path), refusal, path);
   await assert.rejects(muster.fetch(`${origin}/..%2fadmin`), refusal);

@@ -18,13 +18,18 @@ export function underBasePath(prefix: string, target: string): string | MusterEr
   return new MusterError('BAD_REQUEST', `${path} would leave the instance's base path: ${expected}`);
 }
 
-/** Some servers decode slashes, merge them, or cut a segment at `;` or NUL before they resolve dot segments. */
+/**
+ * Some servers decode slashes, merge them, or cut a segment at `;` or NUL before they resolve dot segments. Others do not,
+ * so any separator may lead up, but only a plain slash is sure to lead down.
+ */
 function climbsOut(path: string): boolean {
   let depth = 0;
-  for (const segment of path.replace(/%2e/gi, '.').split(/[/\\]|%2f|%5c/i)) {
-    if (/^\.\.($|;|%3b|%00)/i.test(segment)) depth--;
-    else if (!/^\.?($|;|%3b|%00)/i.test(segment)) depth++;
-    if (depth < 0) return true;
+  for (const segment of path.replace(/%2e/gi, '.').split('/')) {
+    for (const [i, part] of segment.split(/\\|%2f|%5c/i).entries()) {
+      if (/^\.\.($|;|%3b|%00)/i.test(part)) depth--;
+      else if (i === 0 && !/^\.?($|;|%3b|%00)/i.test(part)) depth++;
+      if (depth < 0) return true;
+    }
   }
   return false;
 }
