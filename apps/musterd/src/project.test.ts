@@ -9,6 +9,7 @@ import {
   readFileSync,
   realpathSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -85,7 +86,11 @@ it('nobody else hands out an address', { skip: !mayGiveAway && 'only root gives 
 
 it('a note cannot disguise another machine as this one', () => {
   mkdirSync(join(project, '.muster'));
-  for (const url of ['http://127.example.com:2379', 'http://127.0.0.1:1/,http://198.51.100.7:2379']) {
+  for (const url of [
+    'http://127.example.com:2379',
+    'http://127.0.0.1:1/,http://198.51.100.7:2379',
+    'other.example://localhost',
+  ]) {
     writeFileSync(join(project, '.muster/registry.json'), JSON.stringify({ pid: process.pid, urls: [url] }));
     assert.equal(registryOf({}).members(), USUAL);
   }
@@ -176,6 +181,17 @@ it('a program that reads the note or the record of its port while they are writt
   assert.deepEqual(files.map(pidIn), [2, 2]);
   assert.deepEqual(readdirSync(join(project, '.muster')).sort(), ['.gitignore', 'registry.json']);
   for (const reader of readers) closeSync(reader);
+});
+
+it('a link that came with a repository is refused, so that no file outside is overwritten', () => {
+  new Project().refuseLinks();
+  for (const path of ['.muster', '.muster/.gitignore', '.muster/data/m1/LOCK']) {
+    mkdirSync(dirname(join(project, path)), { recursive: true });
+    symlinkSync(join(project, 'src'), join(project, path));
+    assert.throws(() => new Project().refuseLinks(), { message: new RegExp(`${path} is a symbolic link`) });
+    rmSync(join(project, path));
+  }
+  new Project().refuseLinks();
 });
 
 it('a note that cannot be read leads nowhere', async () => {

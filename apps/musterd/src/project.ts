@@ -1,5 +1,5 @@
 /** A project's `.muster` folder, with the note through which programs find its registry. */
-import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import {
   type Holder,
@@ -13,6 +13,7 @@ import {
   registryOf,
   runningFor,
 } from '@muster/sdk/project';
+import { Failure } from './failure.ts';
 import { answers } from './ports.ts';
 
 export class Project {
@@ -65,6 +66,17 @@ export class Project {
     } catch {
       // This record is optional, and the home directory may be read-only.
     }
+  }
+
+  /** Throws `Failure` if the folder is or holds a symbolic link. A cloned repository could point one at any file. */
+  refuseLinks(path = this.directory): void {
+    const found = lstatSync(path, { throwIfNoEntry: false });
+    if (found?.isSymbolicLink())
+      throw new Failure(
+        `${path} is a symbolic link, so Muster would write outside its folder: remove the link`,
+        1,
+      );
+    if (found?.isDirectory()) for (const name of readdirSync(path)) this.refuseLinks(join(path, name));
   }
 
   /** Creates the folder, with a `.gitignore` that covers all of it. */

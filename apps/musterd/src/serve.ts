@@ -53,6 +53,7 @@ async function serveProject(wanted: Wanted): Promise<void> {
   }
   for (const warning of line.warnings) process.stderr.write(`warning: ${warning}\n`);
   const hadFolder = existsSync(project.directory);
+  project.refuseLinks();
   project.prepare();
   const { lastPort } = project;
   const directory = ephemeral ? mkdtempSync(join(tmpdir(), 'musterd-')) : project.directory;

@@ -68,8 +68,8 @@ function noteIn(folder: string): Note | undefined {
  * its port.
  */
 function isOwnUrl(url: string, folder: string): boolean {
-  // The URLs are later joined and split at commas, so a comma could smuggle in a second one.
-  if (!URL.canParse(url) || String(url).includes(',')) return false;
+  // The text is later split at commas and may get a scheme, so only a plain origin is sure to keep its host.
+  if (!/^https?:\/\/[\w.:[\]-]+\/?$/.test(url) || !URL.canParse(url)) return false;
   const { hostname, port } = new URL(url);
   return isThisMachine(hostname) || holderOf(port)?.directory === folder;
 }
