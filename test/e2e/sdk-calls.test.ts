@@ -10,7 +10,7 @@ import { after, afterEach, before, describe, test } from 'node:test';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { gzipSync } from 'node:zlib';
 import { type Client, type ConnectOptions, connect, type MusterError, type Registration } from '@muster/sdk';
-import { interceptors, MockAgent, request } from 'undici';
+import { interceptors, MockAgent, request, FormData as UndiciForm } from 'undici';
 import { WebSocketServer } from 'ws';
 import { CertificateAuthority } from '../support/certificates.ts';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
@@ -166,7 +166,6 @@ describe('calls by name', () => {
     const url = 'redis://127.0.0.1:6379';
     for (const id of ['b', 'c', 'd'])
       await muster.services.register({ name: 'mixed', id, url, shutdown: false });
-    // More than the second attempts that are allowed.
     for (let i = 0; i < 600; i++) assert.equal((await muster.fetch('http://mixed.muster/')).status, 200);
   });
 
@@ -209,6 +208,29 @@ describe('calls by name', () => {
     // Until an instance has been tried, nothing tells it from the one that listens.
     for (let i = 0; i < 100; i++) await call().catch(() => {});
     for (let i = 0; i < 600; i++) await call();
+  });
+
+  test('are repeated with the whole of a body that can be read twice', async () => {
+    let requests = 0;
+    const breaksFirst: RequestListener = async (asked, response) => {
+      const text = await bodyOf(asked);
+      if (requests++ % 2 === 0) asked.socket.destroy();
+      else response.end(text);
+    };
+    for (const id of ['a', 'b']) await instance('twice', id, breaksFirst);
+    // undici's pools take only its own forms.
+    const form = new UndiciForm();
+    form.set('field', 'content');
+    for (const body of [new TextEncoder().encode('content').buffer, new Blob(['content']), form]) {
+      const answer = await muster.dispatcher.request({
+        origin: 'http://twice.muster',
+        path: '/',
+        method: 'PUT',
+        body,
+      });
+      assert.match(await answer.body.text(), /content(\r|$)/);
+    }
+    assert.equal(requests, 6);
   });
 
   test('are not repeated for an idempotency key that is empty', async () => {
@@ -353,7 +375,9 @@ describe('calls by name', () => {
     for (const id of ['safe', 'unknown'])
       await muster.services.register({ name: 'moving', id, url, shutdown: false });
     for (const id of ['a', 'b', 'c']) await instance('moving', id, echo(id));
+    const asked: string[] = [];
     const instanceTls = ({ id }: { id: string }) => {
+      asked.push(id);
       if (id === 'unknown') throw new Error('there is no certificate for it');
       return { ca: readFileSync(authority.cert) };
     };
@@ -365,6 +389,7 @@ describe('calls by name', () => {
       return [...ids].sort();
     };
     assert.deepEqual(await reached('https'), ['safe']);
+    assert.deepEqual(asked.sort(), ['safe', 'unknown'], 'one failure leaves the instance out');
     assert.ok((await reached('http')).includes('a'));
   });
 

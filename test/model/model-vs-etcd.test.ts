@@ -43,11 +43,14 @@ const deletesToTheEnd = ({ success, failure }: TxnRequest): boolean =>
       : op.type === 'deleteRange' && op.deleteRange.rangeEnd?.[0] === 0,
   );
 
-/** etcd's check overlooks that a put keeps part of a key that the txn has deleted, so it can report a later fault instead. */
+/** etcd's check overlooks that a put keeps part of a key that the txn has deleted, so it can report a later put's lease instead. */
 function isOtherFault(call: Call, expected: unknown, answer: unknown): boolean {
   const errorOf = (result: unknown) => (result as { error?: string }).error;
   if (call.type !== 'txn' || !deletesToTheEnd(call.op)) return false;
-  return errorOf(expected) === 'etcdserver: key not found' && errorOf(answer) !== undefined;
+  return (
+    errorOf(expected) === 'etcdserver: key not found' &&
+    errorOf(answer) === 'etcdserver: requested lease not found'
+  );
 }
 
 async function compareRun(calls: readonly Call[]): Promise<void> {

@@ -14,7 +14,8 @@ const STRING = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g;
 
 /**
  * Works like `JSON.parse`, which in Node 24 can take a member name with an escape for a name from an earlier text
- * (findings/node-json-parse-escaped-name.sh). Such texts are parsed with numbers for names, which is several times slower.
+ * (findings/node-json-parse-escaped-name.sh). Such texts are parsed with numbers for names, which is up to about
+ * twenty times slower, so bound their parts first. Throws `SyntaxError`. `revive` must leave objects and arrays as they are.
  */
 export function parseAnyNames(text: string, revive?: typeof exact): unknown {
   const parsed = JSON.parse(text, revive);

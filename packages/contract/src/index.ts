@@ -28,6 +28,7 @@ export { parseAnyNames, parseExactJson } from './exact-json.ts';
 export { isInstanceHost, isInstanceUrl } from './instance-address.ts';
 export {
   applying,
+  DOCUMENT_BOUNDS,
   decodeOverride,
   decodeStored,
   type StoredInstance,

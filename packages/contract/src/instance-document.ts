@@ -17,7 +17,7 @@ import {
 
 const WEIGHT_MAX = 1_000_000;
 /** The largest registration has about 300 parts. Every reader of a service parses its documents, so they are bounded. */
-const DOCUMENT_BOUNDS = { depth: 64, parts: 4096 };
+export const DOCUMENT_BOUNDS = { depth: 64, parts: 4096 };
 /** A registration has the same limit. Parsing a much longer host name would block the thread. */
 const PLACE_CHARS_MAX = 2048;
 

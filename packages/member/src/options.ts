@@ -18,7 +18,7 @@ export type MemberOptions = {
   readonly forceNewCluster?: boolean;
   /** The data directory was restored from a copy, so it may lack writes that this member acknowledged. */
   readonly isCopy?: boolean;
-  /** With `isCopy`, this is called once when the store has a new epoch or another member leads. */
+  /** With `isCopy`, this is called when the store has a new epoch or another member leads. */
   readonly onCopySettled?: () => void;
   /** These peers were proven to report this member's removal falsely, because they left with `forceNewCluster`. */
   readonly strays?: readonly NodeId[];

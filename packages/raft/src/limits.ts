@@ -26,7 +26,7 @@ export const GONE_RETRY_JITTER_TICKS = 2;
 /** How long a pre-vote that came inside the lease is kept, in case the leader turns out to be dead. */
 export const DEFERRED_PRE_VOTE_TICKS = 2;
 
-/** A copy's elections begin at the next multiple of this. No group holds that many between a backup and its restore. */
+/** A copy's elections begin beyond the next multiple of this many terms. No group uses that many between a backup and its restore. */
 export const COPY_TERM_STEP = 1_000_000;
 
 assert(DEFAULT_MAX_APPEND_BYTES <= DEFAULT_MAX_INFLIGHT_BYTES, 'one append fits into the window');

@@ -29,9 +29,7 @@ export class RaftState {
   leader: NodeId = NONE;
   /** The hard state that is on this node's disk. */
   durable: HardState;
-  /** The lowest term in which this node campaigns or votes (see `RaftConfig.isCopy`). */
-  termFloor = 0;
-  /** The term that it leaps to. It is random, because the same copy may be put back twice. */
+  /** The term that a copy leaps to (see `RaftConfig.isCopy`), or 0. It is random, because a copy may be put back twice. */
   leapTerm = 0;
 
   /** Ticks since the leader was heard from, or since this election began; on a leader, since CheckQuorum. */
@@ -148,11 +146,16 @@ export class RaftState {
     else this.drawElectionTimeout();
   }
 
+  /** The lowest term in which this node campaigns or votes. */
+  get termFloor(): number {
+    return this.leapTerm - (this.leapTerm % COPY_TERM_STEP);
+  }
+
   /** Puts `termFloor` at the next step above `term`, unless it is higher. */
   raiseTermFloor(term: number): void {
     if (term < this.termFloor) return;
-    this.termFloor = (Math.floor(term / COPY_TERM_STEP) + 1) * COPY_TERM_STEP;
-    this.leapTerm = this.termFloor + this.prng.int(0, COPY_TERM_STEP / 2);
+    const floor = (Math.floor(term / COPY_TERM_STEP) + 1) * COPY_TERM_STEP;
+    this.leapTerm = floor + this.prng.int(0, COPY_TERM_STEP / 2);
   }
 
   /** The term of this node's next campaign. */
@@ -185,7 +188,7 @@ export class RaftState {
   setLeader(leader: NodeId): void {
     this.leader = leader;
     if (leader !== NONE) {
-      this.termFloor = 0;
+      this.leapTerm = 0;
       this.goneLeader = NONE;
       this.deferredPreVote = undefined;
     }

@@ -23,7 +23,7 @@ export function step(s: RaftState, m: Message): void {
     else mark('raft: request-of-another-term-dropped');
     return;
   }
-  if (s.termFloor > 0 && (m.type === 'vote' || m.type === 'preVote')) leapAsCopy(s, m);
+  if (s.leapTerm > 0 && (m.type === 'vote' || m.type === 'preVote')) leapAsCopy(s, m);
   if (m.term > s.term && !meetLaterTerm(s, m)) return;
   if (m.term < s.term && !meetEarlierTerm(s, m)) return;
   if (m.type === 'vote' || m.type === 'preVote') receiveVote(s, m);

@@ -2,7 +2,7 @@ import { networkOf } from '@muster/base';
 
 /** One stream has at most this many renewals under way. They share a round trip to the leader and a sync of the log. */
 const WINDOW_MAX = 128;
-/** All streams together have this many under way besides the first of each. A member sends no more to the leader at once. */
+/** All streams of one transport have this many under way besides the first of each. A member sends no more to the leader at once. */
 const SHARED = 512;
 
 /** The renewals that one stream has under way. */

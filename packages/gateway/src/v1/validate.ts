@@ -1,6 +1,13 @@
 /** Validates requests against the OpenAPI document. */
 import { assert, type Steps, utf8TextOrUndefined } from '@muster/base';
-import { JSON_PARTS_MAX, KvError, LONG_JSON_NAME, parseAnyNames, passedBound } from '@muster/contract';
+import {
+  DOCUMENT_BOUNDS,
+  JSON_PARTS_MAX,
+  KvError,
+  LONG_JSON_NAME,
+  parseAnyNames,
+  passedBound,
+} from '@muster/contract';
 import type { ErrorObject, ValidateFunction } from 'ajv/dist/2020.js';
 import type { JsonSchema, OpenApiDocument, Operation, Parameter } from './document.ts';
 import { badRequest, type Violation } from './errors.ts';
@@ -19,8 +26,6 @@ type QueryValues = Readonly<Record<string, unknown>>;
 
 /** An error names this many violations, so that a short request cannot ask for a long response. */
 const VIOLATIONS_MAX = 10;
-/** Only instances have names that the client chooses and that are not kept as text. None has more parts than this. */
-const FREE_NAMES_BOUNDS = { depth: JSON_DEPTH_MAX, parts: 4096 };
 
 export class OperationValidator {
   readonly operation: Operation;
@@ -151,7 +156,8 @@ function checkOf(schema: JsonSchema): Check {
 
 function parseJson(text: string, bytes: Uint8Array): unknown {
   try {
-    const isCareful = text.includes('\\') && !passedBound(bytes, FREE_NAMES_BOUNDS);
+    // Only instances have names that the client chooses and that are not kept as text.
+    const isCareful = text.includes('\\') && !passedBound(bytes, DOCUMENT_BOUNDS);
     return isCareful ? parseAnyNames(text) : JSON.parse(text);
   } catch (error) {
     const detail = `the body is not JSON: ${error instanceof Error ? error.message : String(error)}`;

@@ -52,7 +52,7 @@ export class Balancer {
   #shown: readonly Instance[] = [];
   #targets = new Map<string, Target>();
   readonly #plans = new Map<Scheme | undefined, Plan>();
-  /** That of the last request, for which `explain` speaks. */
+  /** `explain` describes the choices for the scheme of the last request. */
   #scheme: Scheme | undefined;
   #last: { readonly target: Target; readonly why: () => string } | undefined;
 
