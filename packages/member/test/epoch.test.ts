@@ -5,6 +5,10 @@ import { put, SimCluster, type SimMember } from './sim-cluster.ts';
 
 const epochOf = (m: SimMember) => m.member?.machine.epoch;
 const read = (m: SimMember) => m.api.range({ key: utf8('a') });
+const snapshotOf = ({ disk }: SimMember) => ({
+  engine: disk.engine.crashCopy(),
+  log: structuredClone(disk.log),
+});
 
 /** Founds a cluster of three; its epoch is the one of every member's first answer. */
 async function founded(seed: number): Promise<{ cluster: SimCluster; epoch: string }> {
@@ -105,10 +109,7 @@ for (const [name, limits] of [
     await cluster.wait(put(await cluster.elect(), 'a', 'common'));
     await cluster.run(2000);
     const [newer, ...older] = cluster.members as [SimMember, ...SimMember[]];
-    const saved = older.map(({ disk }) => ({
-      engine: disk.engine.crashCopy(),
-      log: structuredClone(disk.log),
-    }));
+    const saved = older.map(snapshotOf);
     // The writes that get lost have the term that the older copies would use next.
     await restart(cluster.members, false);
     for (let i = 0; i < 60; i++) await cluster.wait(put(newer, 'a', 'lost'));
@@ -136,7 +137,7 @@ for (const [name, wasMoved] of [
     const { cluster } = await founded(8);
     await cluster.run(2000);
     const [survivor, copy] = cluster.members as [SimMember, SimMember];
-    const saved = { engine: copy.disk.engine.crashCopy(), log: structuredClone(copy.disk.log) };
+    const saved = snapshotOf(copy);
     if (wasMoved) {
       for (const m of cluster.members) cluster.crash(m);
       await cluster.run(1000);
@@ -181,4 +182,36 @@ test('a new epoch ends the watches that require a leader at a member that kept r
   watch();
   await cluster.run(2000);
   assert.equal(reasons.length, 1, 'a watch of the new epoch stays');
+});
+
+test('an image of a new epoch ends all watches before they get events of the other history', async () => {
+  const cluster = new SimCluster(3, 10, { logEntriesMax: 20, logCatchUpEntries: 5 });
+  await cluster.wait(put(await cluster.elect(), 'a', 'common'));
+  await cluster.run(2000);
+  const [survivor, ...restored] = cluster.members as [SimMember, SimMember, SimMember];
+  const saved = restored.map(snapshotOf);
+  const seen: string[] = [];
+  survivor.api.watch({ key: utf8('a') }, (response) => {
+    if (response.type === 'events') seen.push(`${response.batch.events.length} events`);
+    if (response.type === 'canceled') seen.push(response.reason);
+    return true;
+  });
+  await cluster.wait(put(survivor, 'a', 'lost'));
+  for (const m of restored) cluster.network.cut(m.id, survivor.id);
+  for (const m of restored) cluster.crash(m);
+  await cluster.run(3000);
+  for (const [i, m] of restored.entries()) {
+    Object.assign(m.disk, saved[i]);
+    cluster.start(m, { isCopy: true });
+  }
+  for (let i = 0; i < 60; i++) await cluster.wait(put(restored[0], 'a', 'new'));
+  await cluster.run(2000);
+  // The next leader probes at the end of its log, which says nothing about the entries that differ.
+  for (const m of restored) cluster.crash(m);
+  for (const m of restored) cluster.start(m);
+  await cluster.wait(put(restored[0], 'a', 'new'));
+  cluster.network.heal();
+  await cluster.run(3000);
+  assert.equal(survivor.member?.counters.imagesReceived, 1);
+  assert.deepEqual(seen, ['1 events', 'the cursor belongs to another store epoch']);
 });

@@ -70,7 +70,7 @@ async function holdFrom(
   const change = new NextChange(
     context,
     request,
-    { after: revision, upTo: revisionOf(first.header) },
+    { epoch: context.epochOf(first.header), after: revision, upTo: revisionOf(first.header) },
     deadline,
   );
   let last = first;
@@ -96,8 +96,12 @@ async function holdFrom(
     const known = change.hasReadHistory ? last : { header: { ...first.header, revision } };
     return notModified(context, known, Math.round(waitMs / 1000));
   } catch (error) {
+    const code = error instanceof KvError ? error.code : undefined;
+    // A client without a cursor only asked for a change, and a new store is one.
+    if (code === 'FOREIGN_EPOCH' && !request.since)
+      return await (await lookInTurn(context, request)).respond();
     // The watch of a deleted user ends as forbidden. A read tells whether the token has ended, so that a login can help.
-    if (error instanceof KvError && error.code === 'PERMISSION_DENIED') await lookInTurn(context, request);
+    if (code === 'PERMISSION_DENIED') await lookInTurn(context, request);
     throw error;
   } finally {
     change.close();
@@ -146,7 +150,7 @@ class NextChange {
   constructor(
     context: V1Context,
     { span, call, signal, since }: Pick<Conditional, 'span' | 'call' | 'signal' | 'since'>,
-    history: { readonly after: number; readonly upTo: number },
+    history: { readonly epoch: string; readonly after: number; readonly upTo: number },
     deadlineMs: number,
   ) {
     this.#context = context;
@@ -163,7 +167,7 @@ class NextChange {
       if (response.type === 'created' && this.#gap === 'closing') this.#noteGap('closed');
       if (response.type === 'canceled') {
         if (response.compactRevision > 0 && !since) this.#noteGap('open');
-        else this.#end(cancelReason(response.compactRevision, response.reason));
+        else this.#end(cancelReason(response, history.epoch));
       }
       // One batch sets the bit, so the watch is paused instead of reading more history.
       return response.type !== 'events';
@@ -242,8 +246,13 @@ export const FULL =
   'the store has reached --quota-backend-bytes (alarm NOSPACE): compact it, delete what is not needed, and run `musterctl alarm disarm`';
 const REMEDY = 'try another member, or read local state with consistency=serializable';
 
-/** Converts the cancellation of a watch into an error. */
-export function cancelReason(compactRevision: number, reason: string): KvError {
+/** Converts the cancellation of a watch that began in `epoch` into an error. */
+export function cancelReason(
+  { compactRevision, reason, header }: WatchResponse & { type: 'canceled' },
+  epoch: string,
+): KvError {
+  // A member gives NO_LEADER as the reason, because etcd's clients resume after that.
+  if (header.epoch !== undefined && header.epoch !== epoch) return new KvError('FOREIGN_EPOCH');
   if (compactRevision > 0) {
     return new KvError('COMPACTED', {
       detail: `history before revision ${compactRevision} is compacted: read again from the beginning`,

@@ -1,4 +1,5 @@
 import { assert, mark } from '@muster/base';
+import { ERRORS } from '@muster/contract';
 import type { Ready, SnapshotMeta } from '@muster/raft';
 import type { Persister } from '../replication/persister.ts';
 import { openMachine } from '../replication/recovery.ts';
@@ -106,11 +107,15 @@ export class ImageInstaller {
       member.imageFailure = undefined;
       if (error) return member.options.onFatal(error);
       assert(meta.index > member.applied, () => `image ${meta.index} would undo entry ${member.applied}`);
+      const { epoch } = member.machine;
       const authRevision = member.machine.auth.revision;
       member.machine = openMachine(member.options, member.limits);
       member.applyLoop.restart(meta);
+      // The history of another epoch need not continue the one that the watches have seen.
+      const isOtherStore = epoch !== undefined && member.machine.epoch !== epoch;
+      if (isOtherStore) member.hub.revoke(() => ERRORS.FOREIGN_EPOCH.text);
       // Clients can read the new state from now on, and the entries that it stands for may have ended tokens and rights.
-      if (member.machine.auth.revision !== authRevision) member.tokens.clear();
+      if (isOtherStore || member.machine.auth.revision !== authRevision) member.tokens.clear();
       revokeWatches(member);
       member.memoryLog.reset(meta.index, meta.term);
       member.proposer.pending.forbidRetry();

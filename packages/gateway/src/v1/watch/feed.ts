@@ -364,7 +364,8 @@ export class Feed {
     this.#held.hold(rest.reduce((sum, { bytes }) => sum + bytes, 0));
   }
 
-  #canceled({ compactRevision, reason }: WatchResponse & { type: 'canceled' }): void {
+  #canceled(response: WatchResponse & { type: 'canceled' }): void {
+    const { compactRevision } = response;
     this.#heldCancel = undefined;
     this.#handle = undefined;
     this.#stalled = false;
@@ -373,7 +374,7 @@ export class Feed {
       this.#newest = Math.max(this.#newest, compactRevision);
       this.#repair('compacted', formatCursor(this.#epoch, this.#delivered));
     } else {
-      const error = cancelReason(0, reason);
+      const error = cancelReason(response, this.#epoch);
       // The store does not say whether the previous values were the cause.
       const mayBeTooLarge = this.#subscribed && this.#selection.isPrevKvImplied;
       if (error.code === 'TOO_MANY_REQUESTS' && mayBeTooLarge) this.#overflow(error);

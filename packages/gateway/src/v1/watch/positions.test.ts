@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { StreamFrame } from '@muster/contract';
+import { deferred } from '@muster/base';
+import { ERRORS, type StreamFrame } from '@muster/contract';
 import type { EtcdApi, WatchSink } from '@muster/kv';
 import type { StoreApi } from '../../../test/store-api.ts';
 import { serveV1, testV1, Watcher } from '../../../test/v1-harness.ts';
@@ -100,4 +101,31 @@ test("a gap names the store's revision, although etcd's protocol omits it from a
     const [, gap] = await frames(await ask(`/v1/watch?prefix=k&snapshot=true&since=${from}`), 2);
     assert.deepEqual(gap, { t: 'gap', reason, from, to: 10 });
   }
+});
+
+test('a watch that a new epoch ends says so, and a long poll gets the new state', async () => {
+  const sinks: WatchSink[] = [];
+  const started = [deferred<void>(), deferred<void>()];
+  const { api, ask } = testV1({
+    wrap: (store) =>
+      new Proxy(store, {
+        get(target, name) {
+          if (name !== 'watch') return Reflect.get(target, name).bind?.(target) ?? Reflect.get(target, name);
+          return (request: Parameters<StoreApi['watch']>[0], sink: WatchSink) => {
+            started[sinks.push(sink) - 1]?.resolve();
+            return target.watch(request, sink);
+          };
+        },
+      }),
+  });
+  await ask('/v1/kv/k', { method: 'PUT', body: '1' });
+  const etag = (await ask('/v1/kv/k')).headers.get('etag') as string;
+  const poll = ask('/v1/kv/k', { headers: { 'if-none-match': etag, prefer: 'wait=30' } });
+  const stream = await ask('/v1/watch?prefix=k');
+  await Promise.all(started.map(({ promise }) => promise));
+  const header = { ...api.header(2), epoch: '0000000000000005' };
+  for (const sink of sinks)
+    sink({ type: 'canceled', header, compactRevision: 0, reason: ERRORS.NO_LEADER.text });
+  assert.equal((await poll).status, 200);
+  assert.match(await stream.text(), /the store was replaced/);
 });
