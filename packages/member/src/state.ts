@@ -13,6 +13,9 @@ import { Counters } from './counters.ts';
 import type { MemberLimits } from './limits.ts';
 import type { MemberOptions } from './options.ts';
 
+/** See `RaftConfig.firstTermStep`. It is small beside `COPY_TERM_STEP`, because crossing a multiple of that costs an epoch. */
+const FIRST_TERM_STEP_MAX = 1000;
+
 /** What a member finds on its disk at start. */
 export type Recovered = {
   readonly machine: StateMachine;
@@ -72,6 +75,8 @@ export abstract class MemberState {
     this.machine = machine;
     this.meta = meta;
     this.committed = meta.index;
+    // A new store has no past to go back to, and a lone member has nobody to differ from.
+    const mayDiverge = machine.epoch !== undefined && meta.confState.voters.length > 1;
     this.raft = new RaftNode({
       id: options.id,
       log,
@@ -79,6 +84,7 @@ export abstract class MemberState {
       confState: meta.confState,
       applied: meta.index,
       isCopy: options.isCopy === true,
+      firstTermStep: mayDiverge ? options.prng.int(1, FIRST_TERM_STEP_MAX) : 1,
       electionTicks: Math.max(2, Math.round(options.electionMs / options.heartbeatMs)),
       heartbeatTicks: 1,
       prng: options.prng,

@@ -215,3 +215,25 @@ test('an image of a new epoch ends all watches before they get events of the oth
   assert.equal(survivor.member?.counters.imagesReceived, 1);
   assert.deepEqual(seen, ['1 events', 'the cursor belongs to another store epoch']);
 });
+
+test('a majority that goes back in time unnoticed does not use a term again, so the other member stops', async () => {
+  const cluster = new SimCluster(3, 11);
+  const restart = async (members: readonly SimMember[]) => {
+    for (const m of cluster.members) cluster.crash(m);
+    await cluster.run(1000);
+    for (const m of members) cluster.start(m);
+    return cluster.elect();
+  };
+  await cluster.wait(put(await cluster.elect(), 'a', 'common'));
+  await cluster.run(2000);
+  const [newer, ...older] = cluster.members as [SimMember, ...SimMember[]];
+  const saved = older.map(snapshotOf);
+  await cluster.wait(put(await restart(cluster.members), 'a', 'lost'));
+  await cluster.run(2000);
+  for (const m of cluster.members) cluster.crash(m);
+  for (const [i, m] of older.entries()) Object.assign(m.disk, saved[i]);
+  await cluster.wait(put(await restart(older), 'a', 'acknowledged'));
+  await cluster.run(2000);
+  cluster.start(newer);
+  await assert.rejects(cluster.run(5000), /have lost acknowledged writes/);
+});

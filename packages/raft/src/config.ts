@@ -29,6 +29,11 @@ export type RaftConfig = {
    * different entries would have the same index and term. Until the node finds a leader, its elections skip such terms.
    */
   readonly isCopy?: boolean;
+  /**
+   * How many terms the first campaign advances, unless a leader is found before it. The default is 1. A random step makes
+   * it unlikely that a group whose disks went back in time, and that does not know it, uses a term again.
+   */
+  readonly firstTermStep?: number;
   /** A follower that hears nothing for this many ticks, and up to twice as many, starts an election. */
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
@@ -79,6 +84,7 @@ export function validateConfig(config: RaftConfig): ResolvedConfig {
     );
   }
   const resolved = withDefaults(config);
+  requireInteger('firstTermStep', resolved.firstTermStep, 1);
   requireInteger('maxAppendBytes', resolved.maxAppendBytes, 1);
   requireInteger('maxInflightMessages', resolved.maxInflightMessages, 1);
   requireInteger('maxInflightBytes', resolved.maxInflightBytes, 1);
@@ -102,6 +108,7 @@ function withDefaults(config: RaftConfig): ResolvedConfig {
     confState: config.confState,
     applied: config.applied,
     isCopy: config.isCopy ?? false,
+    firstTermStep: config.firstTermStep ?? 1,
     electionTicks: config.electionTicks,
     heartbeatTicks: config.heartbeatTicks,
     prng: config.prng,

@@ -31,6 +31,8 @@ export class RaftState {
   durable: HardState;
   /** The term that a copy leaps to (see `RaftConfig.isCopy`), or 0. It is random, because a copy may be put back twice. */
   leapTerm = 0;
+  /** How many terms the next campaign advances (see `RaftConfig.firstTermStep`). */
+  #termStep: number;
 
   /** Ticks since the leader was heard from, or since this election began; on a leader, since CheckQuorum. */
   electionElapsed = 0;
@@ -71,6 +73,7 @@ export class RaftState {
     this.term = config.hardState.term;
     this.vote = config.hardState.vote;
     this.durable = config.hardState;
+    this.#termStep = config.firstTermStep;
     if (config.isCopy) this.raiseTermFloor(this.term);
     this.log = new RaftLog(config.log, {
       commit: config.hardState.commit,
@@ -160,11 +163,12 @@ export class RaftState {
 
   /** The term of this node's next campaign. */
   get nextTerm(): number {
-    return this.term < this.termFloor ? this.leapTerm : this.term + 1;
+    return this.term < this.termFloor ? this.leapTerm : this.term + this.#termStep;
   }
 
   becomeCandidate(): void {
     this.#reset(this.nextTerm);
+    this.#termStep = 1;
     this.role = 'candidate';
     this.leader = NONE;
     this.vote = this.id;
@@ -189,6 +193,7 @@ export class RaftState {
     this.leader = leader;
     if (leader !== NONE) {
       this.leapTerm = 0;
+      this.#termStep = 1;
       this.goneLeader = NONE;
       this.deferredPreVote = undefined;
     }
