@@ -107,6 +107,11 @@ it('a note that came with a repository leads to no other machine', async () => {
   const named = 'http://registry.example:2379';
   new Project(project).write({ pid: process.pid, urls: [named] });
   assert.equal(await asked(), named);
+  writeFileSync(
+    join(project, '.muster/registry.json'),
+    JSON.stringify({ pid: process.pid, urls: [elsewhere] }),
+  );
+  assert.equal(await asked(), USUAL, 'a checkout replaced the note with another host on that port');
   delete process.env.XDG_CACHE_HOME;
 });
 

@@ -45,7 +45,7 @@ export class Project {
   write(note: Note): void {
     this.prepare();
     writeJson(this.#note, note);
-    for (const port of portsOf(note)) this.#claim(port, note.pid);
+    for (const port of portsOf(note)) this.#claim(port, note);
   }
 
   /** Removes this process's pid from the note. The URLs stay, so that the next start reuses the port. */
@@ -55,10 +55,11 @@ export class Project {
   }
 
   /** Records for the user's other projects that this one holds the port. Without a `pid` it releases the port. */
-  #claim(port: string, pid: number | undefined): void {
+  #claim(port: string, { pid, urls }: Note): void {
     const file = holderFile(port);
     if (file === undefined) return;
-    const holder: Holder | undefined = pid === undefined ? undefined : { pid, directory: this.#project };
+    const holder: Holder | undefined =
+      pid === undefined ? undefined : { pid, directory: this.#project, urls };
     try {
       mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
       if (holder) writeJson(file, holder);

@@ -64,14 +64,16 @@ function noteIn(folder: string): Note | undefined {
 }
 
 /**
- * A note may have come with a repository. Its URL is trusted only if it names this machine or the user's cache confirms
- * its port.
+ * A note may have come with a repository. Its URL is trusted only if it names this machine or the user's cache has it
+ * too.
  */
 function isOwnUrl(url: string, folder: string): boolean {
   // The text is later split at commas and may get a scheme, so only a plain origin is sure to keep its host.
   if (!/^https?:\/\/[\w.:[\]-]+\/?$/.test(url) || !URL.canParse(url)) return false;
   const { hostname, port } = new URL(url);
-  return isThisMachine(hostname) || holderOf(port)?.directory === folder;
+  if (isThisMachine(hostname)) return true;
+  const holder = holderOf(port);
+  return holder?.directory === folder && holder.urls?.includes(url) === true;
 }
 
 function isThisMachine(hostname: string): boolean {
@@ -108,7 +110,7 @@ function isOwn(path: string): boolean {
 }
 
 /** The project of this user that occupies a port. */
-export type Holder = { readonly pid: number; readonly directory: string };
+export type Holder = { readonly pid: number; readonly directory: string; readonly urls?: readonly string[] };
 
 /** Returns the file that records a port's holder, or `undefined` if the user has no home folder. */
 export function holderFile(port: string | number): string | undefined {
