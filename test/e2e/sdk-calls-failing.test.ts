@@ -3,10 +3,12 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { PassThrough, Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { type Client, connect, type ServiceView } from '@muster/sdk';
-import { request } from 'undici';
+import { Dispatcher, request } from 'undici';
 import { type WebSocket as Peer, WebSocketServer } from 'ws';
 import { FAILURES_IN_ROW } from '../../packages/sdk/src/core/limits.ts';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
@@ -50,8 +52,8 @@ async function timeOut(view: ServiceView): Promise<void> {
   await assert.rejects(response.text());
 }
 
-/** A view has no dispatcher of its own, so the socket's upgrade is made through the view's `fetch`. */
-async function socketTo(view: ServiceView, origin: string): Promise<WebSocket> {
+/** A view has no dispatcher of its own, so this takes the one that its `fetch` uses. */
+async function dispatcherOf(view: ServiceView): Promise<Dispatcher> {
   const { fetch } = globalThis;
   let dispatcher: unknown;
   globalThis.fetch = async (_, init) => {
@@ -61,7 +63,11 @@ async function socketTo(view: ServiceView, origin: string): Promise<WebSocket> {
   const asked = view.fetch('/');
   globalThis.fetch = fetch;
   await asked;
-  return new WebSocket(origin.replace('http', 'ws'), { dispatcher } as never);
+  return Object.assign(new Dispatcher(), dispatcher);
+}
+
+async function socketTo(view: ServiceView, origin: string): Promise<WebSocket> {
+  return new WebSocket(origin.replace('http', 'ws'), { dispatcher: await dispatcherOf(view) } as never);
 }
 
 const BLAMED = /after 5 broken responses in a row/;
@@ -200,4 +206,73 @@ test("a path does not escape an instance's base path", async () => {
     await assert.rejects(seen(path), refusal, path);
   await assert.rejects(muster.fetch(`${origin}/..%2fadmin`), refusal);
   await assert.rejects(request(`${origin}/..%2fadmin`, { dispatcher: muster.dispatcher }), refusal);
+});
+
+describe("what a caller passes to undici's API", { timeout: 30_000 }, () => {
+  const reset = () => Object.assign(new Error('the upload was abandoned'), { code: 'ECONNRESET' });
+  const failing = {
+    'a stream that fails': () => {
+      const body = new PassThrough();
+      body.write('abc');
+      return { body, abandon: () => body.destroy(reset()) };
+    },
+    'a generator that throws': () => ({
+      body: (function* () {
+        yield 'abc';
+        throw reset();
+      })(),
+    }),
+    'a chunk that is a number': () => ({ body: [1] }),
+    'two queries': () => ({ path: '/?a', query: { b: 1 } }),
+  };
+  for (const [name, make] of Object.entries(failing)) {
+    test(`does not count against the instance: ${name}`, async () => {
+      let options: { abandon?: () => void } = {};
+      const { view, origin } = await service(() => options.abandon?.());
+      const dispatcher = await dispatcherOf(view);
+      const call = () => {
+        options = make() as typeof options;
+        return assert.rejects(dispatcher.request({ origin, method: 'POST', path: '/', ...options }));
+      };
+      assert.doesNotMatch(await standingAfter(view, call), /after|left out/);
+    });
+  }
+
+  test('does not choose the host that the instance sees', async () => {
+    const { origin } = await service(({ headers }, response) => response.end(headers.host));
+    for (const headers of [{ Host: 'other' }, ['host', 'other'], new Map([['HOST', 'other']])]) {
+      const { body } = await request(origin, { dispatcher: muster.dispatcher, headers });
+      assert.match(await body.text(), /^127\.0\.0\.1:/);
+    }
+    const absolute = muster.dispatcher.request({ origin, method: 'GET', path: 'http://other/' });
+    await assert.rejects(absolute, { code: 'BAD_REQUEST' });
+  });
+
+  async function* throughOneBuffer() {
+    const buffer = Buffer.alloc(3);
+    for (const word of ['one', 'two']) yield buffer.fill(word);
+  }
+  for (const [name, bodyOf] of [
+    ['a buffer that is used again', throughOneBuffer],
+    ['a Node stream', () => Readable.from(['one', 'two'])],
+  ] as const) {
+    test(`reaches the second instance unchanged: headers from an iterator, and ${name}`, async () => {
+      let isFirst = true;
+      const answer: RequestListener = async (asked, response) => {
+        const body = await text(asked);
+        if (isFirst) response.destroy();
+        else response.end(`${asked.headers['idempotency-key']} ${body}`);
+        isFirst = false;
+      };
+      const { origin, view } = await service(answer);
+      const other = createServer(answer).listen(0, '127.0.0.1');
+      servers.push(other);
+      await once(other, 'listening');
+      const url = `http://127.0.0.1:${(other.address() as AddressInfo).port}`;
+      await muster.services.register({ name: view.all[0]?.service as string, url, shutdown: false });
+      const headers = new Headers({ 'idempotency-key': '7' }).entries();
+      const options = { dispatcher: muster.dispatcher, method: 'POST', headers, body: bodyOf() };
+      assert.equal(await (await request(origin, options as never)).body.text(), '7 onetwo');
+    });
+  }
 });

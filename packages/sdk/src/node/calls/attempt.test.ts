@@ -10,7 +10,11 @@ import { Attempt } from './attempt.ts';
 function isLeftOutAfter(code: string): boolean {
   const target = new Target({ service: 'orders', id: 'a' } as Instance);
   const balancer = new Balancer({ clock: nodeClock, prng: new Prng(1) });
-  new Attempt(balancer, target, { sendAgain: () => false, settled() {} }).failed({ code }, false, false);
+  new Attempt(balancer, target, { hasBodyFailed: false, sendAgain: () => false, settled() {} }).failed(
+    { code },
+    false,
+    false,
+  );
   return target.isFailing(nodeClock.nowMs());
 }
 

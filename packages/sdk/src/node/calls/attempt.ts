@@ -11,6 +11,8 @@ const OWN_MISTAKES: ReadonlySet<unknown> = new Set([
   'UND_ERR_NOT_SUPPORTED',
   'UND_ERR_REQ_CONTENT_LENGTH_MISMATCH',
 ]);
+/** Errors with these names come from a request that cannot be encoded, or from a file that cannot be read. */
+const OWN_MISTAKE_NAMES: ReadonlySet<unknown> = new Set(['TypeError', 'URIError', 'NotReadableError']);
 /**
  * These errors mean that this machine is out of descriptors or buffers, so they do not count against the instance.
  * EADDRNOTAVAIL does count, because it depends on the destination: there is no local address or port for it.
@@ -21,6 +23,8 @@ const TIMEOUTS: ReadonlySet<unknown> = new Set(['UND_ERR_BODY_TIMEOUT', 'ETIMEDO
 
 /** The call that an attempt belongs to. */
 type Owner = {
+  /** The source of the request's body has failed, for example because it is an upload that was abandoned. */
+  readonly hasBodyFailed: boolean;
   /**
    * Called after a failure without a response. Returns whether the request was retried, in which case the error is not
    * reported.
@@ -98,7 +102,10 @@ export class Attempt {
   failed(error: unknown, isAborted: boolean, isPaused: boolean): boolean {
     this.#target.inFlight--;
     const { code, name } = (error ?? {}) as { code?: unknown; name?: unknown };
-    const isOwn = isAborted || OWN_MISTAKES.has(code);
+    // Every failure to connect has a code.
+    const isMalformed =
+      !this.#response && (OWN_MISTAKE_NAMES.has(name) || (!this.#wasSent && code === undefined));
+    const isOwn = isAborted || isMalformed || OWN_MISTAKES.has(code) || this.#owner.hasBodyFailed;
     if (this.#response) {
       const isTimeout = name === 'TimeoutError' || TIMEOUTS.has(code);
       const ending: Ending = isTimeout ? 'timeout' : isOwn || OWN_TROUBLE.has(code) ? 'cancelled' : 'cut';

@@ -7,7 +7,8 @@ const DOT_SEGMENT = /[/\\](\.|%2e){1,2}($|[/\\#])/i;
  * cannot lead out of the base path. Returns an error for a path that still could.
  */
 export function underBasePath(prefix: string, target: string): string | MusterError {
-  if (prefix === '') return target;
+  // A server takes the host of an absolute URL instead of `Host`.
+  if (prefix === '' && !/^https?:\/\//i.test(target)) return target;
   const end = target.includes('?') ? target.indexOf('?') : target.length;
   let path = target.slice(0, end);
   if (path.startsWith('/')) {

@@ -7,6 +7,7 @@ import { underBasePath } from './base-path.ts';
 import { DECODING, type Decoded } from './decoding.ts';
 import { fail, relay } from './relay.ts';
 import { RepeatableBody } from './repeatable-body.ts';
+import { hasIdempotencyKey, headerList } from './request-headers.ts';
 import type { CallOptions, ServiceCalls } from './service-calls.ts';
 
 /** These methods are idempotent (RFC 9110, 9.2.2). */
@@ -25,6 +26,7 @@ export class Call {
   readonly #service: ServiceCalls;
   readonly #options: CallOptions;
   readonly #handler: Dispatcher.DispatchHandler;
+  readonly #headers: string[];
   readonly #mayRepeat: boolean;
   readonly #body: RepeatableBody;
   #isSecond = false;
@@ -33,7 +35,9 @@ export class Call {
     this.#service = service;
     this.#options = options;
     this.#handler = handler;
-    this.#mayRepeat = options.idempotent ?? (IDEMPOTENT.has(options.method) || hasIdempotencyKey(options));
+    this.#headers = headerList(options.headers);
+    this.#mayRepeat =
+      options.idempotent ?? (IDEMPOTENT.has(options.method) || hasIdempotencyKey(this.#headers));
     this.#body = new RepeatableBody(options.body, this.#mayRepeat);
   }
 
@@ -59,10 +63,15 @@ export class Call {
       throw notEncrypted(this.#options, target);
     }
     // The copy keeps the shape of the original, because adding a property to a spread object is slow in V8.
-    const options = { ...this.#options, origin, path };
+    const options = { ...this.#options, origin, path, headers: this.#headers };
+    if (options.servername) options.servername = undefined;
     if (options.body) options.body = this.#body.forAttempt() ?? null;
     const attempt = new Attempt(this.#service.balancer, target, this, (this.#handler as Decoded)[DECODING]);
     pool.dispatch(options as Dispatcher.DispatchOptions, relay(this.#handler, attempt, prefix));
+  }
+
+  get hasBodyFailed(): boolean {
+    return this.#body.hasFailed;
   }
 
   settled(): void {
@@ -91,15 +100,4 @@ function notEncrypted({ origin }: CallOptions, { instance }: Target): MusterErro
   const { service, id, url } = instance;
   const remedy = 'use http:// in the request to allow unencrypted instances';
   return new MusterError('BAD_REQUEST', `${origin}: ${service}/${id} is registered with ${url}; ${remedy}`);
-}
-
-/** An idempotency key lets the server recognize a duplicate, which makes a retry safe. */
-function hasIdempotencyKey({ headers }: CallOptions): boolean {
-  const isKey = (name: unknown, value: unknown) =>
-    typeof name === 'string' && /^(x-)?idempotency-key$/i.test(name) && String(value ?? '').trim() !== '';
-  if (!Array.isArray(headers))
-    return Object.entries(headers ?? {}).some(([name, value]) => isKey(name, value));
-  // A list holds either pairs, or alternating names and values.
-  const list: readonly unknown[] = Array.isArray(headers[0]) ? headers.flat() : headers;
-  return list.some((name, i) => i % 2 === 0 && isKey(name, list[i + 1]));
 }

@@ -1,9 +1,10 @@
+import { Readable } from 'node:stream';
 import { assert } from '@muster/base';
 import type { Dispatcher } from 'undici';
 import { REPEATABLE_BODY_BYTES_MAX } from '../../core/limits.ts';
 
 type Body = Dispatcher.DispatchOptions['body'];
-type Chunks = AsyncIterator<Uint8Array>;
+type Chunks = AsyncIterator<Uint8Array> | Iterator<Uint8Array>;
 
 /** The body of a request that may have to be sent to a second instance. */
 export class RepeatableBody {
@@ -11,12 +12,20 @@ export class RepeatableBody {
   readonly #recording: Recording | undefined;
   readonly #isInMemory: boolean;
 
-  /** `fetch` passes every body as a stream, so the stream is recorded if the request may be retried. */
+  /**
+   * `fetch` passes every body as a stream, so the stream is recorded if the request may be retried. undici never gets the
+   * stream itself, because it reports a failure of the source like one of the connection.
+   */
   constructor(body: Body, mayRetry: boolean) {
     this.#body = body;
     this.#isInMemory = isInMemory(body);
-    const isStream = !this.#isInMemory && isAsyncIterable(body) && !('pipe' in body);
-    if (mayRetry && isStream) this.#recording = new Recording(body[Symbol.asyncIterator]());
+    const source = this.#isInMemory ? undefined : chunksOf(body);
+    if (source) this.#recording = new Recording(source, mayRetry ? REPEATABLE_BODY_BYTES_MAX : 0);
+  }
+
+  /** Whether the source has thrown an error. */
+  get hasFailed(): boolean {
+    return this.#recording?.hasFailed === true;
   }
 
   /** Whether the body can be sent from its start although an attempt has read some of it. */
@@ -41,8 +50,11 @@ function isInMemory(body: unknown): boolean {
   return /^(?:ArrayBuffer|Blob|File|FormData)$/.test((body as Blob)[Symbol.toStringTag as never]);
 }
 
-function isAsyncIterable(value: unknown): value is AsyncIterable<Uint8Array> {
-  return typeof (value as Partial<AsyncIterable<unknown>>)[Symbol.asyncIterator] === 'function';
+function chunksOf(body: unknown): Chunks | undefined {
+  // A Node stream may fail before it is read. Its iterator reports that later.
+  if (body instanceof Readable) body.on('error', () => {});
+  const source = body as Partial<AsyncIterable<Uint8Array> & Iterable<Uint8Array>>;
+  return source[Symbol.asyncIterator]?.() ?? source[Symbol.iterator]?.();
 }
 
 /** A link holds a promise, so that a retry also gets the chunk that the failed attempt was waiting for. */
@@ -55,13 +67,15 @@ type Link = { chunk?: Promise<IteratorResult<Uint8Array>>; next?: Link };
 class Recording {
   readonly #source: Chunks;
   #head: Link | undefined = {};
-  #bytes = 0;
+  #bytesLeft: number;
   #readers = 0;
   #isReleased = false;
   #hasLastReaderQuit = false;
+  hasFailed = false;
 
-  constructor(source: Chunks) {
+  constructor(source: Chunks, bytesMax: number) {
     this.#source = source;
+    this.#bytesLeft = bytesMax;
   }
 
   get isWhole(): boolean {
@@ -73,7 +87,7 @@ class Recording {
     let link = this.#head;
     const reader = ++this.#readers;
     this.#hasLastReaderQuit = false;
-    const chunks: Chunks = {
+    const chunks: AsyncIterator<Uint8Array> = {
       next: () => {
         link.chunk ??= this.#read();
         link.next ??= {};
@@ -98,14 +112,23 @@ class Recording {
 
   #closeIfUnused(): void {
     // The request is over, so nobody is left to hear of a failure to close.
-    if (this.#isReleased && this.#hasLastReaderQuit) Promise.resolve(this.#source.return?.()).catch(() => {});
+    if (this.#isReleased && this.#hasLastReaderQuit) (async () => this.#source.return?.())().catch(() => {});
   }
 
   async #read(): Promise<IteratorResult<Uint8Array>> {
-    const chunk = await this.#source.next();
-    // undici also accepts strings as chunks.
-    if (!chunk.done) this.#bytes += Buffer.byteLength(chunk.value);
-    if (this.#bytes > REPEATABLE_BODY_BYTES_MAX) this.#head = undefined;
-    return chunk;
+    try {
+      const chunk = await this.#source.next();
+      if (chunk.done) return chunk;
+      // undici also accepts strings as chunks.
+      this.#bytesLeft -= Buffer.byteLength(chunk.value);
+      if (this.#bytesLeft < 0) this.#head = undefined;
+      // The source may fill the same buffer again.
+      return this.#bytesLeft >= 0 && chunk.value instanceof Uint8Array
+        ? { value: Buffer.from(chunk.value) }
+        : chunk;
+    } catch (error) {
+      this.hasFailed = true;
+      throw error;
+    }
   }
 }

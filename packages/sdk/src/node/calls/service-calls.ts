@@ -18,6 +18,8 @@ import type { Shown } from './shared-view.ts';
 export type CallOptions = Dispatcher.DispatchOptions & {
   /** Requests with the same key go to the same instance while it is serving. */
   readonly affinity?: string | undefined;
+  /** undici reads this option, although its types omit it. */
+  servername?: string | undefined;
 };
 
 type Connections = {
@@ -77,12 +79,23 @@ export class ServiceCalls {
     }
     const target = this.choose({ scheme: schemeOf(options), affinity: options.affinity });
     this.budget.earn();
-    if (target) new Call(this, options, handler).send(target);
+    if (target) this.#begin(target, options, handler);
     else {
       const named = this.#view.all.length > 0 ? Promise.resolve(undefined) : this.#names.list();
       void named.then((names) => fail(handler, nobodyToCall(this.#name, this.explain(), names)));
     }
     return true;
+  }
+
+  #begin(target: Target, options: CallOptions, handler: Dispatcher.DispatchHandler): void {
+    let call: Call;
+    try {
+      call = new Call(this, options, handler);
+    } catch (error) {
+      // The headers are malformed, or the body is a stream that is in use.
+      return fail(handler, error as Error);
+    }
+    call.send(target);
   }
 
   pick(options: { readonly affinity?: string | undefined }): Instance {

@@ -1,0 +1,29 @@
+import type { Dispatcher } from 'undici';
+
+type Given = Dispatcher.DispatchOptions['headers'];
+
+/**
+ * Copies a request's headers into a list of alternating names and values, which every attempt can read. `Host` is left
+ * out, because undici would expect that name in the instance's certificate.
+ */
+export function headerList(headers: Given): string[] {
+  const list: unknown[] = [];
+  const add = (name: unknown, value: unknown) => {
+    if (String(name).toLowerCase() !== 'host') list.push(name, value);
+  };
+  if (Array.isArray(headers) && !Array.isArray(headers[0])) {
+    for (let i = 0; i < headers.length; i += 2) add(headers[i], headers[i + 1]);
+  } else if (headers) {
+    const pairs = Symbol.iterator in headers ? headers : Object.entries(headers);
+    for (const [name, value] of pairs as Iterable<unknown[]>) add(name, value);
+  }
+  return list as string[];
+}
+
+/** An idempotency key lets the server recognize a duplicate, which makes a retry safe. */
+export function hasIdempotencyKey(list: readonly string[]): boolean {
+  return list.some(
+    (name, i) =>
+      i % 2 === 0 && /^(x-)?idempotency-key$/i.test(name) && String(list[i + 1] ?? '').trim() !== '',
+  );
+}
