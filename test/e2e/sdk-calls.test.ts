@@ -133,6 +133,8 @@ describe('calls by name', () => {
     await assert.rejects(muster.fetch('http://userService.muster/'), {
       message: /userService.*: host names are lowercase, so call it as .*discover\('userService'\)/,
     });
+    await using filtered = await muster.services.discover('billing', { tag: ['absent'] });
+    await assert.rejects(filtered.fetch('/'), { message: /or none matches the filter of this view$/ });
     // A name that cannot be one is refused, and nothing else of this client hears of it.
     await assert.rejects(muster.fetch('http://_x.muster/'), {
       code: 'BAD_REQUEST',
@@ -358,6 +360,15 @@ describe('calls by name', () => {
       '200',
     );
     assert.equal(await outcome({ instanceTls: tls }), 'ERR_TLS_CERT_ALTNAME_INVALID');
+    await using named = connect({ endpoints: cluster.endpoints, instanceTls: { ...tls, servername } });
+    for (const other of [{ headers: { host: 'shop.example' } }, { servername: 'shop.example' }]) {
+      const { statusCode, body } = await request('https://vault.muster/', {
+        dispatcher: named.dispatcher,
+        ...other,
+      });
+      await body.dump();
+      assert.equal(statusCode, 200, 'a request does not choose the name that is expected');
+    }
     assert.match(
       await outcome({ instanceTls: { ca, servername } }),
       /CERTIFICATE_REQUIRED|SOCKET|ECONNRESET|EPIPE/,

@@ -20,10 +20,13 @@ export function nobodyToCall(
   const how =
     capital &&
     `: host names are lowercase, so call it as (await muster.services.discover('${capital}')).fetch('/')`;
+  const others = names?.includes(service)
+    ? ', or none matches the filter of this view'
+    : `; ${there}${how ?? ''}`;
   const message =
     reasons.length > 0
       ? `no instance of ${service} can be called (${listed(reasons)})`
-      : `no instance of ${service} is registered${names ? `; ${there}${how ?? ''}` : ''}`;
+      : `no instance of ${service} is registered${names ? others : ''}`;
   return new MusterError('NO_INSTANCE', message, { retryable: true });
 }
 
