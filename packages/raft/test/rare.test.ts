@@ -137,6 +137,19 @@ test('a follower also stops if a snapshot or a read index shows that its leader 
   );
 });
 
+test('the first campaign advances the term by its step, unless a leader was found before', () => {
+  const started = () => new Lone({ terms: [3], config: { firstTermStep: 40 } });
+  const askedTerm = (one: Lone) => {
+    one.node.campaign();
+    return one.drain('preVote')[0]?.term;
+  };
+  const one = started();
+  assert.equal(askedTerm(one), 43);
+  one.step({ type: 'preVoteResponse', term: 43 });
+  assert.equal(askedTerm(one), 44);
+  assert.equal(askedTerm(started().step({ type: 'heartbeat', term: 3 })), 4);
+});
+
 const copy = (seed = 1) => new Lone({ seed, terms: [3], config: { isCopy: true } });
 
 test('a copy campaigns far beyond the terms that it may have forgotten', () => {
