@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { PassThrough, Readable } from 'node:stream';
+import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -216,6 +216,16 @@ describe("what a caller passes to undici's API", { timeout: 30_000 }, () => {
       body.write('abc');
       return { body, abandon: () => body.destroy(reset()) };
     },
+    'a stream that is closed early': () => {
+      const body = new PassThrough();
+      body.write('abc');
+      return { body, abandon: () => body.destroy() };
+    },
+    'a stream that fails while the instance does not read': () => {
+      const body = new PassThrough();
+      body.write(Buffer.alloc(32 << 20));
+      return { body, abandon: () => body.destroy(reset()) };
+    },
     'a generator that throws': () => ({
       body: (function* () {
         yield 'abc';
@@ -252,27 +262,60 @@ describe("what a caller passes to undici's API", { timeout: 30_000 }, () => {
     const buffer = Buffer.alloc(3);
     for (const word of ['one', 'two']) yield buffer.fill(word);
   }
-  for (const [name, bodyOf] of [
-    ['a buffer that is used again', throughOneBuffer],
-    ['a Node stream', () => Readable.from(['one', 'two'])],
-  ] as const) {
-    test(`reaches the second instance unchanged: headers from an iterator, and ${name}`, async () => {
-      let isFirst = true;
-      const answer: RequestListener = async (asked, response) => {
-        const body = await text(asked);
-        if (isFirst) response.destroy();
-        else response.end(`${asked.headers['idempotency-key']} ${body}`);
-        isFirst = false;
-      };
-      const { origin, view } = await service(answer);
-      const other = createServer(answer).listen(0, '127.0.0.1');
-      servers.push(other);
-      await once(other, 'listening');
-      const url = `http://127.0.0.1:${(other.address() as AddressInfo).port}`;
-      await muster.services.register({ name: view.all[0]?.service as string, url, shutdown: false });
-      const headers = new Headers({ 'idempotency-key': '7' }).entries();
-      const options = { dispatcher: muster.dispatcher, method: 'POST', headers, body: bodyOf() };
-      assert.equal(await (await request(origin, options as never)).body.text(), '7 onetwo');
-    });
-  }
+  test('reaches the second instance unchanged: headers from an iterator, and a buffer that is used again', async () => {
+    let isFirst = true;
+    const answer: RequestListener = async (asked, response) => {
+      const body = await text(asked);
+      if (isFirst) response.destroy();
+      else response.end(`${asked.headers['idempotency-key']} ${body}`);
+      isFirst = false;
+    };
+    const { origin, view } = await service(answer);
+    const other = createServer(answer).listen(0, '127.0.0.1');
+    servers.push(other);
+    await once(other, 'listening');
+    const url = `http://127.0.0.1:${(other.address() as AddressInfo).port}`;
+    await muster.services.register({ name: view.all[0]?.service as string, url, shutdown: false });
+    const headers = new Headers({ 'idempotency-key': '7' }).entries();
+    const options = { dispatcher: muster.dispatcher, method: 'POST', headers, body: throughOneBuffer() };
+    assert.equal(await (await request(origin, options as never)).body.text(), '7 onetwo');
+  });
+
+  test('keeps the length of a Node stream that has ended, and destroys one that an early response cuts short', async () => {
+    const { origin } = await service(({ headers }, response) => response.end(headers['content-length']));
+    const post = async (body: PassThrough) =>
+      (await request(origin, { dispatcher: muster.dispatcher, method: 'POST', body })).body.text();
+    assert.equal(await post(new PassThrough().end('abc')), '3');
+    const open = new PassThrough();
+    open.write('abc');
+    await Promise.all([post(open), new Promise((closed) => open.once('close', closed))]);
+  });
+
+  test('leaves a web stream that was never sent to its owner', async () => {
+    const { origin, server } = await service(() => {});
+    server.close();
+    const body = new Blob(['abc']).stream();
+    const options = { dispatcher: muster.dispatcher, method: 'POST', body };
+    await assert.rejects(request(origin, options as never), { code: 'ECONNREFUSED' });
+    assert.equal(body.locked, false);
+  });
+
+  test('is refused if its headers are malformed', async () => {
+    const { origin } = await service((_, response) => response.end());
+    for (const headers of [['a', 'b', 'c'], new Set(['ab'])]) {
+      const options = { dispatcher: muster.dispatcher, headers };
+      await assert.rejects(request(origin, options as never), { code: 'UND_ERR_INVALID_ARG' });
+    }
+  });
+
+  test('does not excuse an instance that drops the connection during an upload', async () => {
+    const { view, origin } = await service((_, response) => response.destroy());
+    const dispatcher = await dispatcherOf(view);
+    const call = () => {
+      const body = new PassThrough();
+      body.write('abc');
+      return assert.rejects(dispatcher.request({ origin, method: 'POST', path: '/', body }));
+    };
+    assert.match(await standingAfter(view, call), /after 5 /);
+  });
 });

@@ -7,11 +7,11 @@ import type { Instance } from '../../core/service-view.ts';
 import { nodeClock } from '../node-clock.ts';
 import { Attempt } from './attempt.ts';
 
-function isLeftOutAfter(code: string): boolean {
+function isLeftOutAfter(code: string, name = 'Error'): boolean {
   const target = new Target({ service: 'orders', id: 'a' } as Instance);
   const balancer = new Balancer({ clock: nodeClock, prng: new Prng(1) });
   new Attempt(balancer, target, { hasBodyFailed: false, sendAgain: () => false, settled() {} }).failed(
-    { code },
+    { code, name },
     false,
     false,
   );
@@ -24,4 +24,8 @@ test('an IPv6 instance is left out by a caller that has no IPv6 address', () => 
 
 test('an instance is not blamed for a caller that has no descriptors', () => {
   assert.equal(isLeftOutAfter('EMFILE'), false);
+});
+
+test('an instance whose TLS settings have a wrong type is left out', () => {
+  assert.equal(isLeftOutAfter('ERR_INVALID_ARG_TYPE', 'TypeError'), true);
 });

@@ -11,8 +11,8 @@ const OWN_MISTAKES: ReadonlySet<unknown> = new Set([
   'UND_ERR_NOT_SUPPORTED',
   'UND_ERR_REQ_CONTENT_LENGTH_MISMATCH',
 ]);
-/** Errors with these names come from a request that cannot be encoded, or from a file that cannot be read. */
-const OWN_MISTAKE_NAMES: ReadonlySet<unknown> = new Set(['TypeError', 'URIError', 'NotReadableError']);
+/** While a request is being sent, errors with these names come from a body that cannot be encoded or read. */
+const BODY_MISTAKES: ReadonlySet<unknown> = new Set(['TypeError', 'NotReadableError']);
 /**
  * These errors mean that this machine is out of descriptors or buffers, so they do not count against the instance.
  * EADDRNOTAVAIL does count, because it depends on the destination: there is no local address or port for it.
@@ -102,9 +102,10 @@ export class Attempt {
   failed(error: unknown, isAborted: boolean, isPaused: boolean): boolean {
     this.#target.inFlight--;
     const { code, name } = (error ?? {}) as { code?: unknown; name?: unknown };
-    // Every failure to connect has a code.
-    const isMalformed =
-      !this.#response && (OWN_MISTAKE_NAMES.has(name) || (!this.#wasSent && code === undefined));
+    // Every failure to connect has a code. A `URIError` comes from encoding the query.
+    const isMalformed = this.#wasSent
+      ? !this.#response && BODY_MISTAKES.has(name)
+      : code === undefined || name === 'URIError';
     const isOwn = isAborted || isMalformed || OWN_MISTAKES.has(code) || this.#owner.hasBodyFailed;
     if (this.#response) {
       const isTimeout = name === 'TimeoutError' || TIMEOUTS.has(code);

@@ -1,31 +1,38 @@
-import { Readable } from 'node:stream';
+import type { Readable } from 'node:stream';
 import { assert } from '@muster/base';
 import type { Dispatcher } from 'undici';
 import { REPEATABLE_BODY_BYTES_MAX } from '../../core/limits.ts';
 
 type Body = Dispatcher.DispatchOptions['body'];
-type Chunks = AsyncIterator<Uint8Array> | Iterator<Uint8Array>;
+type Source = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /** The body of a request that may have to be sent to a second instance. */
 export class RepeatableBody {
   readonly #body: Body;
   readonly #recording: Recording | undefined;
   readonly #isInMemory: boolean;
+  #hasStreamFailed = false;
 
-  /**
-   * `fetch` passes every body as a stream, so the stream is recorded if the request may be retried. undici never gets the
-   * stream itself, because it reports a failure of the source like one of the connection.
-   */
+  /** `fetch` passes every body as an iterable, which is recorded if the request may be retried. A Node stream is not. */
   constructor(body: Body, mayRetry: boolean) {
     this.#body = body;
     this.#isInMemory = isInMemory(body);
-    const source = this.#isInMemory ? undefined : chunksOf(body);
-    if (source) this.#recording = new Recording(source, mayRetry ? REPEATABLE_BODY_BYTES_MAX : 0);
+    if (this.#isInMemory) return;
+    if (isNodeStream(body)) this.#observe(body);
+    else if (isIterable(body))
+      this.#recording = new Recording(body, mayRetry ? REPEATABLE_BODY_BYTES_MAX : 0);
   }
 
-  /** Whether the source has thrown an error. */
+  /** Whether the source has failed. undici reports that like a failure of the connection. */
   get hasFailed(): boolean {
-    return this.#recording?.hasFailed === true;
+    return this.#hasStreamFailed || this.#recording?.hasFailed === true;
+  }
+
+  /** If the connection fails, undici destroys the stream too, but these events then follow its report. */
+  #observe(stream: Readable): void {
+    const onClose = () => (this.#hasStreamFailed ||= stream.readableAborted);
+    onClose();
+    stream.on('close', onClose).on('error', () => (this.#hasStreamFailed = true));
   }
 
   /** Whether the body can be sent from its start although an attempt has read some of it. */
@@ -50,12 +57,10 @@ function isInMemory(body: unknown): boolean {
   return /^(?:ArrayBuffer|Blob|File|FormData)$/.test((body as Blob)[Symbol.toStringTag as never]);
 }
 
-function chunksOf(body: unknown): Chunks | undefined {
-  // A Node stream may fail before it is read. Its iterator reports that later.
-  if (body instanceof Readable) body.on('error', () => {});
-  const source = body as Partial<AsyncIterable<Uint8Array> & Iterable<Uint8Array>>;
-  return source[Symbol.asyncIterator]?.() ?? source[Symbol.iterator]?.();
-}
+const isNodeStream = (body: unknown): body is Readable => typeof (body as Readable).pipe === 'function';
+
+const isIterable = (body: unknown): body is Source =>
+  Symbol.asyncIterator in Object(body) || Symbol.iterator in Object(body);
 
 /** A link holds a promise, so that a retry also gets the chunk that the failed attempt was waiting for. */
 type Link = { chunk?: Promise<IteratorResult<Uint8Array>>; next?: Link };
@@ -65,7 +70,9 @@ type Link = { chunk?: Promise<IteratorResult<Uint8Array>>; next?: Link };
  * chunks from a reader that has yet to send them.
  */
 class Recording {
-  readonly #source: Chunks;
+  readonly #source: Source;
+  /** This is taken at the first read, because it locks a web stream. */
+  #chunks: AsyncIterator<Uint8Array> | Iterator<Uint8Array> | undefined;
   #head: Link | undefined = {};
   #bytesLeft: number;
   #readers = 0;
@@ -73,7 +80,7 @@ class Recording {
   #hasLastReaderQuit = false;
   hasFailed = false;
 
-  constructor(source: Chunks, bytesMax: number) {
+  constructor(source: Source, bytesMax: number) {
     this.#source = source;
     this.#bytesLeft = bytesMax;
   }
@@ -112,12 +119,15 @@ class Recording {
 
   #closeIfUnused(): void {
     // The request is over, so nobody is left to hear of a failure to close.
-    if (this.#isReleased && this.#hasLastReaderQuit) (async () => this.#source.return?.())().catch(() => {});
+    if (this.#isReleased && this.#hasLastReaderQuit) (async () => this.#chunks?.return?.())().catch(() => {});
   }
 
   async #read(): Promise<IteratorResult<Uint8Array>> {
     try {
-      const chunk = await this.#source.next();
+      const source = this.#source;
+      this.#chunks ??=
+        Symbol.asyncIterator in source ? source[Symbol.asyncIterator]() : source[Symbol.iterator]();
+      const chunk = await this.#chunks.next();
       if (chunk.done) return chunk;
       // undici also accepts strings as chunks.
       this.#bytesLeft -= Buffer.byteLength(chunk.value);

@@ -1,4 +1,4 @@
-import type { Dispatcher } from 'undici';
+import { type Dispatcher, errors } from 'undici';
 
 type Given = Dispatcher.DispatchOptions['headers'];
 
@@ -12,13 +12,19 @@ export function headerList(headers: Given): string[] {
     if (String(name).toLowerCase() !== 'host') list.push(name, value);
   };
   if (Array.isArray(headers) && !Array.isArray(headers[0])) {
+    if (headers.length % 2 !== 0) throw malformed();
     for (let i = 0; i < headers.length; i += 2) add(headers[i], headers[i + 1]);
   } else if (headers) {
     const pairs = Symbol.iterator in headers ? headers : Object.entries(headers);
-    for (const [name, value] of pairs as Iterable<unknown[]>) add(name, value);
+    for (const pair of pairs as Iterable<unknown>) {
+      if (!Array.isArray(pair) || pair.length !== 2) throw malformed();
+      add(pair[0], pair[1]);
+    }
   }
   return list as string[];
 }
+
+const malformed = () => new errors.InvalidArgumentError('expected a name and a value for each header');
 
 /** An idempotency key lets the server recognize a duplicate, which makes a retry safe. */
 export function hasIdempotencyKey(list: readonly string[]): boolean {

@@ -92,7 +92,7 @@ export class ServiceCalls {
     try {
       call = new Call(this, options, handler);
     } catch (error) {
-      // The headers are malformed, or the body is a stream that is in use.
+      // The headers are malformed.
       return fail(handler, error as Error);
     }
     call.send(target);
