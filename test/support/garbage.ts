@@ -6,3 +6,13 @@ setFlagsFromString('--expose-gc');
 
 /** Runs a full garbage collection. The target of a `WeakRef` survives it in the turn in which it was made or read. */
 export const collectGarbage = runInNewContext('gc') as () => void;
+
+/** Returns the bytes of heap that one result of `make` keeps, as an average over 200. */
+export function bytesOfEach(make: () => unknown): number {
+  make();
+  collectGarbage();
+  const before = process.memoryUsage().heapUsed;
+  const made = Array.from({ length: 200 }, make);
+  collectGarbage();
+  return (process.memoryUsage().heapUsed - before) / made.length;
+}

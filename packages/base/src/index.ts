@@ -32,6 +32,7 @@ export { type Log, LogThrottle } from './log.ts';
 export { longStepsOf } from './long-steps.ts';
 export { LoopTurns } from './loop-turns.ts';
 export { expectMarks, listenToMarks, mark } from './marks.ts';
+export { objectOf, setMember } from './members.ts';
 export { nearest } from './nearest.ts';
 export { networkOf } from './network.ts';
 export { PASSWORD_BYTES_MAX, passwordOf } from './password.ts';

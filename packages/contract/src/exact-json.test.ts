@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { bytesOfEach } from '../../../test/support/garbage.ts';
 import { parseAnyNames, parseExactJson } from './exact-json.ts';
 
 test('an escaped member name is not taken for a name of an earlier text', () => {
@@ -14,4 +15,8 @@ test('a text with escaped names keeps its order, its duplicates, its strings and
   const expected = String.raw`{"1":[],"b":"\\","a":["\":",{"__proto__":{"":null}}]}`;
   assert.equal(JSON.stringify(parseAnyNames(text)), expected);
   assert.throws(() => parseAnyNames(String.raw`{"\n":1,}`), /position 8/);
+});
+
+test('a member whose name is a number takes no more memory beside an escaped name', () => {
+  assert.ok(bytesOfEach(() => parseAnyNames(String.raw`{"a\/b":0,"1000":0}`)) < 4000);
 });

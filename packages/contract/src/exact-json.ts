@@ -1,3 +1,5 @@
+import { objectOf } from '@muster/base';
+
 /** Node has `JSON.rawJSON`, but TypeScript has no type for it yet. */
 type ExactJson = { rawJSON(text: string): unknown };
 
@@ -28,9 +30,7 @@ export function parseAnyNames(text: string, revive?: typeof exact): unknown {
   return JSON.parse(numbered, (name, value, context?: Parameters<typeof exact>[2]) => {
     if (typeof value !== 'object' || value === null) return revive ? revive(name, value, context) : value;
     if (Array.isArray(value)) return value;
-    return Object.fromEntries(
-      Object.entries(value).map(([i, member]) => [JSON.parse(names[+i] as string), member]),
-    );
+    return objectOf(Object.entries(value).map(([i, member]) => [JSON.parse(names[+i] as string), member]));
   });
 }
 

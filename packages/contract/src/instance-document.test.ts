@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
+import { bytesOfEach } from '../../../test/support/garbage.ts';
 import { shownInstance } from './instance-document.ts';
 
 function shown(document: object) {
@@ -16,4 +17,10 @@ test('no override puts an instance up whose URL is invalid', () => {
 
 test('an empty URL gives way to the address and the port', () => {
   assert.equal(shown({ url: '', address: 'a', port: 80 }).url, 'http://a:80');
+});
+
+test('metadata whose names are numbers takes no more memory than other metadata', () => {
+  const document = { metadata: { 1000: 'text', dropped: 1 } };
+  assert.deepEqual(shown(document).metadata, { 1000: 'text' });
+  assert.ok(bytesOfEach(() => shown(document)) < 4000);
 });

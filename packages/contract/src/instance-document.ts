@@ -1,5 +1,5 @@
 /** The JSON document under an instance's key, and its conversion to an `Instance`. */
-import { HASHED_CHARS_MAX, utf8, utf8TextOrUndefined } from '@muster/base';
+import { HASHED_CHARS_MAX, objectOf, utf8, utf8TextOrUndefined } from '@muster/base';
 import { KvError } from './errors.ts';
 import { parseAnyNames, parseExactJson } from './exact-json.ts';
 import { isHarmless, isInstanceHost, isInstanceUrl } from './instance-address.ts';
@@ -221,7 +221,7 @@ function texts(from: Record<string, unknown>, names: readonly TextMember[]) {
 }
 
 function textMembers(from: Record<string, unknown>): Record<string, string> {
-  return Object.fromEntries(
+  return objectOf(
     Object.entries(from).filter((entry): entry is [string, string] => typeof entry[1] === 'string'),
   );
 }

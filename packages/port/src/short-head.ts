@@ -1,4 +1,5 @@
 /** Recognises a strict subset of HTTP/1.1 request heads (RFC 9112), which every parser reads in the same way. */
+import { setMember } from '@muster/base';
 
 export type ShortHead = {
   readonly url: string;
@@ -25,7 +26,7 @@ export function parseShortHead(text: string): ShortHead | undefined {
     const name = field?.[1]?.toLowerCase();
     // This also turns away `constructor`, which every object has.
     if (name === undefined || UNUSUAL.has(name) || name in headers) return undefined;
-    headers[name] = field?.[2];
+    setMember(headers, name, field?.[2]);
   }
   const { host, connection = 'keep-alive', 'content-length': length = '' } = headers;
   if (host === undefined || connection.toLowerCase() !== 'keep-alive' || !LENGTH.test(length))

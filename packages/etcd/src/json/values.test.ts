@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { runSteps } from '@muster/base';
 import { parseAnyNames } from '@muster/contract';
 import fc from 'fast-check';
+import { bytesOfEach } from '../../../../test/support/garbage.ts';
 import { buildValue, RawNumber } from './values.ts';
 
 function reference(text: string): unknown {
@@ -31,4 +32,8 @@ test('a value is built as JSON.parse builds it, with the source of its numbers',
   );
   for (const text of ['{"a":1,"a":[-0,1E+400]}', '{"__proto__":{"key":"YQ=="},"":{}}', '"\\u0041"'])
     assert.deepEqual(runSteps(buildValue(text)), reference(text));
+});
+
+test('a member whose name is a number takes no more memory than another', () => {
+  assert.ok(bytesOfEach(() => runSteps(buildValue('{"1000":0}'))) < 4000);
 });

@@ -1,5 +1,5 @@
 /** Builds JSON values in steps and with exact numbers, neither of which `JSON.parse` can do at a bearable cost. */
-import type { Steps } from '@muster/base';
+import { type Steps, setMember } from '@muster/base';
 
 /** A number kept as it was written, where a double could not hold it or its spelling matters. */
 export class RawNumber {
@@ -56,8 +56,8 @@ export function* buildValue(text: string): Steps<JsonValue> {
     if (Array.isArray(parent)) parent.push(value);
     else if (name === undefined) name = value as string;
     else {
-      // No message has this field, and assigning it would replace the object's prototype.
-      if (name !== '__proto__') parent[name] = value;
+      // No message has this field.
+      if (name !== '__proto__') setMember(parent, name, value);
       name = undefined;
     }
     if (opened === undefined) continue;

@@ -1,4 +1,5 @@
 /** Turns a request's fields into headers, if they obey the rules of RFC 9113, sections 8.2 and 8.3. */
+import { setMember } from '@muster/base';
 import type { Field } from './hpack.ts';
 
 /** Header values by their names in lower case, including `:method`, `:path`, `:scheme` and `:authority`. */
@@ -51,7 +52,7 @@ export function requestHeadOf(fields: readonly Field[]): RequestHead | undefined
       if (!isRegularField(field)) return undefined;
     }
     rawHeaders.push(name, value);
-    if (before === undefined) headers[name] = value;
+    if (before === undefined) setMember(headers, name, value);
     else if (!SINGLE_HEADERS.has(name)) headers[name] = before + (name === 'cookie' ? '; ' : ', ') + value;
   }
   const length = headers['content-length'];

@@ -1,5 +1,5 @@
 /** `/v1/services`: discovery and registration. */
-import { utf8 } from '@muster/base';
+import { setMember, utf8 } from '@muster/base';
 import {
   DEFAULT_NAMESPACE,
   decodeOverride,
@@ -62,7 +62,7 @@ function filterOf(query: Readonly<Record<string, unknown>>): InstanceFilter {
     throw badRequest(`query /version: ${VERSION_FILTER_EXPECTED} expected`);
   const metadata: Record<string, string> = Object.create(null);
   for (const [name, value] of Object.entries(query)) {
-    if (name.startsWith('meta.')) metadata[name.slice('meta.'.length)] = value as string;
+    if (name.startsWith('meta.')) setMember(metadata, name.slice('meta.'.length), value as string);
   }
   const picked: Record<string, unknown> = {};
   for (const name of ['status', 'health', 'zone', 'version', 'tag']) {
