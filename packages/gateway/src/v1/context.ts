@@ -39,6 +39,8 @@ export type V1Deps = {
 
 /** Decoding a value of this size can take a millisecond. */
 const LARGE_BYTES = 64 * 1024;
+/** So can parsing a document of this size and writing it again, if it consists of very small parts. */
+const COSTLY_DOCUMENT_BYTES = 1024;
 
 const RENEWING_MAX = 100;
 /** The turns of a flood end late and together, so neither one address nor two may have them all. */
@@ -156,6 +158,12 @@ export class V1Context {
     } catch {
       return undefined;
     }
+  }
+
+  /** Await this right before parsing an instance's document or override. It never refuses. */
+  turnToParse(kv: KeyValue | undefined, call: CallOptions): Promise<void> | undefined {
+    if (kv === undefined || kv.value.length < COSTLY_DOCUMENT_BYTES) return undefined;
+    return this.turnAfterWrite(kv, call) ?? slicesOf(this.clock).turn(call.caller);
   }
 
   #reserveIfLarge(kv: KeyValue | undefined, { caller }: CallOptions): (() => void) | undefined {

@@ -5,6 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ByteBudget, deferred, ManualClock, slicesOf, utf8, utf8Text } from '@muster/base';
 import { KvError, servicesPrefix } from '@muster/contract';
 import type { CallOptions, RangeRequest } from '@muster/kv';
+import { countParses } from '../../test/parses.ts';
 import { putJson, serveV1, testV1 } from '../../test/v1-harness.ts';
 
 test('a list of instances is charged while it is read, and a pick keeps only one of them', async () => {
@@ -275,3 +276,40 @@ test('a flood of listings runs a few at a time, refuses the rest in time, and le
   const answered = (await Promise.all(flood)).filter(({ ok }) => ok).length;
   assert.ok(answered >= 8, `${answered} listings were answered`);
 });
+
+for (const [method, path, body] of [
+  ['GET', '', undefined],
+  ['POST', '/heartbeat', { load: 1 }],
+  ['PATCH', '', { weight: 2 }],
+  ['PUT', '', { url: 'http://b' }],
+  ['DELETE', '', undefined],
+] as const) {
+  test(`documents of a few kilobytes, and their overrides, are decoded in turns too: ${method}`, async (t) => {
+    const clock = new ManualClock();
+    const { api, v1 } = testV1({ clock });
+    const { id: lease } = await api.leaseGrant({ id: 0n, ttlSeconds: 3600 });
+    const value = utf8(JSON.stringify({ url: 'http://a', parts: Array(1000).fill({}) }));
+    const ids = Array.from({ length: 20 }, (_, i) => `i${i}`);
+    for (const id of ids.flatMap((one) => [one, `${one}/override`]))
+      await api.put({ key: utf8(`${servicesPrefix('default', 'big')}${id}`), value, lease });
+    const parses = countParses(t, '"parts"');
+    t.mock.method(clock, 'nowMs', () => 10 * parses());
+    const statuses: number[] = [];
+    for (const id of ids) {
+      const url = `http://test/v1/services/big/instances/${id}${path}`;
+      const response = v1.app.request(url, body ? putJson(body, method) : { method });
+      void Promise.resolve(response).then(({ status }) => statuses.push(status));
+    }
+    let most = 0;
+    for (let before = 0; statuses.length < ids.length; clock.runDeferred()) {
+      await nextTurn();
+      most = Math.max(most, parses() - before);
+      before = parses();
+    }
+    assert.ok(
+      statuses.every((status) => status < 300),
+      `${statuses}`,
+    );
+    assert.ok(most <= 3, `${most} documents were parsed in one turn`);
+  });
+}

@@ -29,12 +29,12 @@ export type LastingOverride = {
 };
 
 export async function readOverride(
-  { api }: V1Context,
+  context: V1Context,
   name: InstanceId,
   call: CallOptions,
 ): Promise<LastingOverride> {
   const key = overrideKey(name);
-  const read = async (as: CallOptions) => (await api.range({ key }, as)).kvs[0];
+  const read = async (as: CallOptions) => (await context.api.range({ key }, as)).kvs[0];
   const denied = (error: unknown): 'denied' => {
     if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
     return 'denied';
@@ -47,8 +47,10 @@ export async function readOverride(
       const detail = `through a stand-alone gateway, this call needs the right to read ${utf8Text(key)}`;
       throw new KvError('PERMISSION_DENIED', { detail });
     }
+    await context.turnToParse(own, call);
     return { override: own && decodeOverride(own.value), unchanged: [] };
   }
+  await context.turnToParse(kv, call);
   return { override: kv && decodeOverride(kv.value), unchanged: [ifModRevision(key, kv?.modRevision)] };
 }
 

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock, utf8 } from '@muster/base';
+import { utf8 } from '@muster/base';
 import type { Instance, InstanceList, OverrideList } from '@muster/contract';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
 
 const AT = '/v1/services/config/instances/a';
 
 function registry() {
-  const { api, ask } = testV1({ clock: new ManualClock() });
+  const { api, ask } = testV1();
   return {
     api,
     ask,

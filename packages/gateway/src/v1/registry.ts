@@ -91,6 +91,7 @@ export class Registry {
     try {
       for (let attempt = 0; attempt < this.#context.limits.casAttempts; attempt++) {
         const { current, lasting } = await this.#readForOwner(name, wanted, conditions, call);
+        await this.#context.turnToParse(current.kv, call);
         const before = withOverride(current.kv && decodeStored(current.kv.value), lasting);
         const own = isOwner(put, wanted, current.kv, before) ? current.kv : undefined;
         const health = put.health ?? (own && before?.health) ?? 'unknown';
@@ -148,6 +149,7 @@ export class Registry {
       const kept = await this.#context.api.leaseKeepAlive({ id: kv.lease }, call);
       if (kept.ttlSeconds <= 0) throw expired(name);
       const registered = { created: false, lease: kv.lease, ttlSeconds: kept.ttlSeconds };
+      await this.#context.turnToParse(kv, call);
       const before = decodeStored(kv.value);
       if (before === undefined || equalBytes(encodeStored(before), encodeStored({ ...before, ...beat }))) {
         if (before) await requireMirror(this.#context, name, before, call);
@@ -182,6 +184,7 @@ export class Registry {
     call: CallOptions,
   ): Promise<never> {
     if (!kv || KvError.from(error).code !== 'NO_SPACE') throw error;
+    await this.#context.turnToParse(kv, call);
     const listed = decodeStored(kv.value);
     if (!listed || !wantsCalls(listed) || wantsCalls(wanted)) throw error;
     // A write that crosses the quota is applied although it is refused, and then the revision differs.
@@ -206,6 +209,7 @@ export class Registry {
       const { kv } = current;
       if (!kv) throw noSuchInstance(name);
       this.#require(conditions, current);
+      await this.#context.turnToParse(kv, call);
       const before = decodeStored(kv.value);
       if (!before) throw malformed(name);
       const lasting = await readOverride(this.#context, name, call);
@@ -215,6 +219,7 @@ export class Registry {
       if (isSameOverride(override, before.override) && isSameOverride(override, lasting.override))
         return { ...current, kv };
       const isEmpty = Object.keys(override).length === 0;
+      await this.#context.turnToParse(kv, call);
       const value = withMembers(kv.value, { override: isEmpty ? undefined : override });
       const after = { lease: kv.lease, stored: { ...before, override } };
       const mirror = await mirrored(this.#context, name, false, { kv, stored: before }, after, call);
@@ -235,6 +240,7 @@ export class Registry {
     if (forgotten) return forgotten;
     const { kv } = await this.#read(name, call);
     const lasting = await readOverride(this.#context, name, call);
+    await this.#context.turnToParse(kv, call);
     if (!kv || !withOverride(decodeStored(kv.value), lasting)?.override) {
       throw new KvError('NOT_FOUND', { detail: `there is no override for ${name.service}/${name.id}` });
     }
@@ -281,12 +287,14 @@ export class Registry {
    * while they are `up`. Such an instance is therefore set to `draining` first. Returns its new revision, if it was.
    */
   async #markLeaving(name: InstanceId, kv: KeyValue, call: CallOptions): Promise<number | undefined> {
+    await this.#context.turnToParse(kv, call);
     const stored = decodeStored(kv.value);
     if (!stored || { ...stored, ...applying(stored, stored.override) }.status !== 'up') return undefined;
     try {
       const span = serviceSpan(name.ns, name.service);
       const size = await permitted(this.#context.api.range({ ...span, countOnly: true }, call));
       if (size !== undefined && size.count < MASS_LOSS_MIN) return undefined;
+      await this.#context.turnToParse(kv, call);
       const value = withMembers(kv.value, { status: 'draining' });
       const header = await withoutMirror(this.#context, name, kv, call, (mirror) =>
         this.#putIf(name, kv, { value, ignoreLease: true }, call, mirror),

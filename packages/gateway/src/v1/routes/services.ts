@@ -212,7 +212,7 @@ export async function getInstance(context: V1Context, request: V1Request<'getIns
   const serializable = request.query.consistency === 'serializable';
   const { header, kvs } = await context.api.range({ key, serializable }, request.call);
   const kv = kvs[0];
-  await context.turnFor(kv, request.call);
+  await (context.turnFor(kv, request.call) ?? context.turnToParse(kv, request.call));
   const instance = kv && instanceOf(kv, name.ns);
   if (!kv || !instance) throw noSuchInstance(name);
   const headers = storeHeaders(context, header);
@@ -272,6 +272,7 @@ export async function patchInstance(
   const { header, kv } = await registry.patch(name, await request.json(), conditions, request.call);
   const headers = storeHeaders(context, header);
   headers.set('etag', keyEtag(context.epochOf(header), kv.modRevision));
+  await context.turnToParse(kv, request.call);
   return json(instanceOf(kv, name.ns), 200, headers);
 }
 
@@ -387,6 +388,6 @@ async function pick(context: V1Context, request: V1Request<'pickInstance'>): Pro
   const kv =
     picked.kv ??
     ((await context.api.range({ key, revision, serializable }, request.call)).kvs[0] as KeyValue);
-  await context.turnFor(kv, request.call);
+  await (context.turnFor(kv, request.call) ?? context.turnToParse(kv, request.call));
   return json(instanceOf(kv, ns), 200, headers);
 }
