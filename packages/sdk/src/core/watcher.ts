@@ -52,7 +52,10 @@ export type Change<T> =
       readonly prev?: Entry<T>;
       readonly cause: 'live' | 'repair';
     }
-  /** The watch is in sync with the store. This follows a snapshot or repair, or starts a watch that has no snapshot. */
+  /**
+   * Everything up to `cursor` has been delivered. This follows a snapshot or repair, or starts a watch that has no snapshot.
+   * With `from`, the changes since that cursor come after it.
+   */
   | {
       readonly type: 'synced';
       readonly cursor: Cursor;
