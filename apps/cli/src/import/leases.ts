@@ -169,6 +169,8 @@ export class ImportedLeases {
       if (isLost) this.lost.set(id, true);
     }
     lease.targetUntil = sentAt + (ttlSeconds > 0 ? ttlSeconds : lease.ttlSeconds) * 1000;
+    // The source may have granted the id again with a longer TTL than the destination's lease has.
+    if (ttlSeconds > 0) lease.ttlSeconds = Math.min(lease.ttlSeconds, ttlSeconds);
   }
 
   /** Returns false if the destination has the lease already. */

@@ -39,3 +39,26 @@ test('a key of the source that has the name of the marker is left out', async ()
   await target.apply(changes, markerAt(1), async () => true);
   assert.deepEqual(written, ['a', 'b', 'm']);
 });
+
+test('writes that timed out and are applied late are not taken for another import', async () => {
+  const encoded = (revision: number) => Buffer.from(JSON.stringify(markerAt(revision)));
+  let value: Uint8Array | undefined = encoded(4);
+  const written: string[] = [];
+  const txn = async ({ success }: TxnRequest) => {
+    for (const one of success) if (one.type === 'put') written.push(`${(value = one.put.value)}`);
+    return { succeeded: true, responses: [{ type: 'range', range: { kvs: [{ value }] } }] };
+  };
+  const api = { txn, range: async () => ({ kvs: [{ value }] }) };
+  const client = { api, options: () => ({}) } as unknown as EtcdClient;
+  const target = new ImportTarget(client, new MarkerKey(client, 'm'), 128, new AbortController().signal);
+  const sent = [5, 6, 7].map(markerAt);
+  assert.equal(await target.settle(markerAt(4), sent), 0);
+  value = encoded(6);
+  for (const marker of sent) await target.apply([], marker, async () => true);
+  assert.deepEqual(written, [`${encoded(7)}`]);
+  value = encoded(6);
+  await assert.rejects(
+    target.apply([], markerAt(8), async () => true),
+    /another import writes/,
+  );
+});

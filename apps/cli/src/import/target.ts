@@ -22,6 +22,8 @@ export class ImportTarget {
   readonly #marker: MarkerKey;
   readonly #opsMax: number;
   readonly #signal: AbortSignal;
+  /** The markers that `settle` found unwritten and `apply` has not finished. A write that timed out may still arrive. */
+  #late: Buffer[] = [];
 
   constructor(client: EtcdClient, marker: MarkerKey, opsMax: number, signal: AbortSignal) {
     this.#client = client;
@@ -42,7 +44,7 @@ export class ImportTarget {
       const isLast = from + room >= changes.length;
       try {
         await this.#commit(part, isLast ? marker : undefined, judge);
-        if (isLast) return;
+        if (isLast) break;
         from += room;
       } catch (error) {
         if (!isTooLarge(error) || !part[0]) throw error;
@@ -50,6 +52,7 @@ export class ImportTarget {
         room = part.length >> 1;
       }
     }
+    this.#late.shift();
   }
 
   /**
@@ -69,7 +72,7 @@ export class ImportTarget {
     }
   }
 
-  /** Returns how many of the markers sent after `before` have been written. */
+  /** Returns how many of the markers sent after `before` have been written. `apply` must follow for each of the others. */
   async settle(before: Marker, sent: readonly Marker[]): Promise<number> {
     const held = await this.#marker.read(this.#signal);
     const isHeld = (marker: Marker) =>
@@ -77,6 +80,7 @@ export class ImportTarget {
     const at = sent.findLastIndex(isHeld);
     const isUntouched = held === undefined ? before.revision === 0 : isHeld(before);
     if (at < 0 && !isUntouched) throw otherImport();
+    this.#late = sent.slice(at + 1).map((marker) => this.#marker.encode(marker));
     return at + 1;
   }
 
@@ -98,6 +102,7 @@ export class ImportTarget {
     for (let attempt = 1; attempt <= TRIES_MAX; attempt++) {
       try {
         const [held, ...found] = await this.#read([this.#marker.key, ...changes.map(({ key }) => key)]);
+        if (held && this.#late.some((late) => late.equals(held.value))) return this.#marker.wrote(held.value);
         if (!this.#marker.isAsLastSeen(held?.value)) {
           if (attempt > 1 && next && held && next.equals(held.value)) return this.#marker.wrote(next);
           throw otherImport();

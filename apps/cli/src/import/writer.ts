@@ -22,6 +22,8 @@ export class ImportWriter {
   readonly #steps: Pipeline<Step>;
   /** Keys that the source has created anew while the destination has them under an ended lease, with that lease. */
   readonly #waiting = new TextMap<bigint>();
+  /** The deletions that were left to the end of each lease at the destination. */
+  readonly #skipped = new IntegerMap<bigint, TextMap<Change>>();
 
   constructor(target: ImportTarget, leases: ImportedLeases, marker: Marker, warn: (text: string) => void) {
     this.marker = marker;
@@ -50,9 +52,12 @@ export class ImportWriter {
     for (const change of all) {
       const { before, after } = change;
       if (after) await this.#leases.ensure(after.lease);
-      if (before && !after && (await this.#leases.mayOutlive(before.lease, revision)))
+      if (before && !after && (await this.#leases.mayOutlive(before.lease, revision))) {
         outliving.set(before.lease, true);
-      else changes.push(change);
+        const skipped = this.#skipped.get(before.lease) ?? new TextMap<Change>();
+        skipped.set(binaryString(change.key), change);
+        this.#skipped.set(before.lease, skipped);
+      } else changes.push(change);
     }
     for (const [id] of outliving)
       this.#warn(
@@ -73,15 +78,15 @@ export class ImportWriter {
   }
 
   get hasKeysToRestore(): boolean {
-    return this.#leases.lost.size > 0 || this.#freedKeys().length > 0;
+    return this.#leases.lost.size > 0 || this.#freedKeys().length > 0 || this.#revived().length > 0;
   }
 
   /** Creates the keys that a lease's expiry at the destination took or held up, in their order. */
   async restore(copiedKeys: () => AsyncIterable<KeyValue>): Promise<void> {
     if (!this.hasKeysToRestore) return;
     await this.#leases.findLost();
+    const freed = await this.#deleteSkipped();
     const { lost } = this.#leases;
-    const freed = new TextMap<true>();
     for (const key of this.#freedKeys()) freed.set(key, true);
     this.#leases.lost = new IntegerMap();
     for (const [key] of freed) this.#waiting.delete(key);
@@ -101,6 +106,28 @@ export class ImportWriter {
       this.#warn(`restored ${keyText(key)}, whose lease had ended at the destination`);
     if (restored.size > 0)
       this.#warn('in a lock or an election, restored keys now wait behind those that stayed');
+  }
+
+  /** Lists the leases with skipped deletions that the source has granted again, and forgets those that are gone. */
+  #revived(): bigint[] {
+    const ids = [...this.#skipped].map(([id]) => id);
+    for (const id of ids) if (this.#leases.stateOf(id) === undefined) this.#skipped.delete(id);
+    return ids.filter((id) => this.#leases.stateOf(id) === 'live');
+  }
+
+  /** The import renews a revived lease, so its former keys would stay. Returns them, because the source may have them again. */
+  async #deleteSkipped(): Promise<TextMap<true>> {
+    const keys = new TextMap<true>();
+    for (const id of this.#revived()) {
+      const changes = [...(this.#skipped.get(id) ?? [])].map(([, change]) => change);
+      this.#skipped.delete(id);
+      await this.#target.apply(changes, this.marker, async ({ key, before }, found) => {
+        const isFormer = isSame(found, before);
+        if (isFormer) keys.set(binaryString(key), true);
+        return isFormer;
+      });
+    }
+    return keys;
   }
 
   #freedKeys(): string[] {
@@ -131,6 +158,9 @@ export class ImportWriter {
           `lease ${idText(found.lease)} still holds the key at the destination. It is copied when that ends`,
         );
       }
+      // `restore` replaces what a revived lease has left.
+      const skipped = found && this.#skipped.get(found.lease)?.get(binaryString(key));
+      if (skipped && isSame(found, skipped.before)) return false;
       if (found) return keep('the destination has another value or lease');
       if (!(await leases.mayHaveExpired(before?.lease ?? 0n)))
         return keep('the key was deleted at the destination');
