@@ -59,13 +59,36 @@ describe('projects on one machine', () => {
     other.close();
   });
 
-  it("write to no other project's registry while their own is off", async () => {
+  it("write to no other project's registry while their own is off", async (t) => {
     const port = await portsInARow(2);
     const [ours, theirs] = [newProject(), newProject()];
-    await (await serve(ours, '--port', String(port))).registry.stop('SIGINT');
+    const first = await serve(ours, '--port', String(port));
+    const running = musterd(
+      ours,
+      'ctl',
+      'service',
+      'register',
+      'old',
+      '--address',
+      '127.0.0.1',
+      '--port',
+      '1',
+      '--ttl',
+      '3s',
+    );
+    await running.ready(
+      async () => assert.ok((await fetch(`${first.url}/v1/services/old/pick`)).ok),
+      START_MS,
+    );
+    t.after(() => running.stop('SIGKILL'));
+    // It must not connect in the instant between the other's listening and its claim of the port.
+    running.process.kill('SIGSTOP');
+    await first.registry.stop('SIGINT');
     const other = await serve(theirs, '--port', String(port));
+    running.process.kill('SIGCONT');
     const stranger = `${other.url} is the registry of another project, ${theirs}, and this project's own is off: start it with`;
 
+    await running.ready(async () => assert.ok(running.output.includes(stranger), running.output), START_MS);
     const program = musterd(ours, 'run', 'orders', '--', process.execPath, '-e', PROGRAM);
     for (const args of [
       ['ctl', 'put', 'k', 'v'],
@@ -93,7 +116,10 @@ describe('projects on one machine', () => {
       };
       return services.map(({ name }) => name);
     };
-    assert.deepEqual(await servicesAt(own.url), ['orders', 'payments']);
+    assert.deepEqual(
+      (await servicesAt(own.url)).filter((name) => name !== 'old'),
+      ['orders', 'payments'],
+    );
     assert.deepEqual(await servicesAt(other.url), []);
     await program.stop();
   });

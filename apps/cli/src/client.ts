@@ -27,6 +27,8 @@ export type ConnectSpec = {
   readonly skipVerify: boolean;
   readonly insecureTransport: boolean;
   readonly credentials: ClientCredentials | undefined;
+  /** See `Guard.refusal`. */
+  readonly refusal?: () => string | undefined;
 };
 
 /** Builds the connection settings from the global flags. Prompts for a password if only a user is given. */
@@ -58,6 +60,7 @@ export async function connectTo(spec: ConnectSpec, globals: Globals, io: Io): Pr
       endpoints: spec.endpoints.map((endpoint) => addressOf(endpoint, spec)),
       ...(tls && { tls }),
       ...(spec.credentials && { credentials: spec.credentials }),
+      ...(spec.refusal && { refusal: spec.refusal }),
       dialTimeoutMs: callTimeoutMs(globals['dial-timeout']),
       keepaliveTimeMs: Math.max(KEEPALIVE_MIN_MS, globals['keepalive-time'].ms),
       keepaliveTimeoutMs: globals['keepalive-timeout'].ms,

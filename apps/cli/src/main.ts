@@ -2,17 +2,16 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { SAME_SIGNAL_MS } from '@muster/base';
 import { textOf } from './range.ts';
-import { run } from './run.ts';
+import { type Guard, run } from './run.ts';
 
 /** 128 plus the signal's number: how a shell shows a program that a signal ended. */
 const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
 /**
  * Runs musterctl as a process. The first signal lets the command clean up, for example release a lock; the second ends
- * it at once, unless a child program runs. Child programs inherit the real environment, not `env`. `onOpen` is called
- * before connecting.
+ * it at once, unless a child program runs. Child programs inherit the real environment, not `env`.
  */
-export async function main(env: NodeJS.ProcessEnv = process.env, onOpen?: () => void): Promise<void> {
+export async function main(env: NodeJS.ProcessEnv = process.env, guard?: Guard): Promise<void> {
   const stop = new AbortController();
   let bySignal: number | undefined;
   let signalledMs = Number.NEGATIVE_INFINITY;
@@ -49,7 +48,7 @@ export async function main(env: NodeJS.ProcessEnv = process.env, onOpen?: () => 
       errIsTerminal: process.stderr.isTTY === true,
     },
     signal: stop.signal,
-    onOpen,
+    guard,
   });
   await Promise.all([flushed(process.stdout), flushed(process.stderr)]);
   // Exit explicitly, so that an idle socket cannot keep the process alive.

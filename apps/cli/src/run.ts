@@ -13,20 +13,27 @@ const WITHOUT_TABLE = FORMATS.filter((format) => format !== 'table');
 
 type Connect = (spec: ConnectSpec, globals: Globals, io: Io) => Promise<EtcdClient>;
 
+/** Lets the program that embeds musterctl decide whether the default endpoints may be used. */
+export type Guard = {
+  /** Called before connecting. If it throws, the command fails. */
+  readonly onOpen: () => void;
+  /** Called for each connection, also a later one. It returns a reason if the connection must not be used. */
+  readonly refusal: () => string | undefined;
+};
+
 type RunOptions = {
   /** The name by which the program was invoked. */
   readonly name: string;
   readonly argv: readonly string[];
   readonly io: Io;
   readonly signal: AbortSignal;
-  /** Called before connecting. If it throws, the command fails. */
-  readonly onOpen?: (() => void) | undefined;
+  readonly guard?: Guard | undefined;
   /** Replaces the network connection in tests. */
   readonly connect?: Connect;
 };
 
 /** Runs one command line to its end, errors printed; resolves with the exit code. */
-export async function run({ name, argv, io, signal, onOpen, connect }: RunOptions): Promise<number> {
+export async function run({ name, argv, io, signal, guard, connect }: RunOptions): Promise<number> {
   const opened: Promise<EtcdClient>[] = [];
   const kept = (client: Promise<EtcdClient>) => {
     opened.push(client);
@@ -55,8 +62,15 @@ export async function run({ name, argv, io, signal, onOpen, connect }: RunOption
       signal,
       printer: printerFor(format, globals.hex, io),
       connect: (endpoints) => {
-        onOpen?.();
-        return kept(open(globals, endpoints, io, connect));
+        guard?.onOpen();
+        return kept(
+          open(
+            globals,
+            { ...(endpoints && { endpoints }), ...(guard && { refusal: guard.refusal }) },
+            io,
+            connect,
+          ),
+        );
       },
       dial: (spec) => kept(dial(spec, globals, io, connect)),
     };
@@ -79,13 +93,13 @@ function globalsOf(command: Command): Flags {
 
 async function open(
   globals: Globals,
-  endpoints: readonly string[] | undefined,
+  more: Partial<ConnectSpec>,
   io: Io,
   connect: Connect | undefined,
 ): Promise<EtcdClient> {
   const { specOf } = await import('./client.ts');
   const spec = await specOf(globals, io);
-  return dial({ ...spec, endpoints: endpoints ?? spec.endpoints }, globals, io, connect);
+  return dial({ ...spec, ...more }, globals, io, connect);
 }
 
 async function dial(

@@ -26,7 +26,8 @@ export async function ctl(args: readonly string[]): Promise<void> {
   process.noDeprecation = true;
   // musterctl reads `process.argv`.
   process.argv.splice(2, process.argv.length, ...args);
-  await main(env, isNamed('endpoints', args, process.env) ? undefined : () => checkOwner(registry));
+  const guard = { onOpen: () => checkOwner(registry), refusal: () => strangerText(registry) };
+  await main(env, isNamed('endpoints', args, process.env) ? undefined : guard);
 }
 
 /** Refuses to use another project's registry that has taken over this project's port. */

@@ -7,7 +7,7 @@ import { CallSender } from './call-sender.ts';
 import { Certificates } from './certificates.ts';
 import { type ChannelSettings, EndpointChannel } from './channel.ts';
 import { isSecure, parseEndpoint } from './endpoint.ts';
-import { EndpointChecks } from './endpoint-checks.ts';
+import { EndpointChecks, refusedConnections } from './endpoint-checks.ts';
 import { KeepAlives } from './keep-alives.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { ClientTls, ConnectOptions } from './options.ts';
@@ -74,6 +74,7 @@ class RemoteCluster implements RemoteEtcd {
   readonly #certificates: Certificates;
   readonly #channels = new Map<string, EndpointChannel>();
   readonly #checks: EndpointChecks;
+  readonly #isRefused: (channel: EndpointChannel) => boolean;
   readonly #main: Access;
   readonly #direct = new Map<string, Access>();
   #syncTimer: Timer | undefined;
@@ -94,6 +95,7 @@ class RemoteCluster implements RemoteEtcd {
     };
     if (options.endpoints.length === 0) throw new TypeError('endpoints: expected at least one');
     const { log, onForeignEndpoint = (text: string) => log?.warn({}, text) } = options;
+    this.#isRefused = refusedConnections(options.refusal, onForeignEndpoint);
     this.#checks = new EndpointChecks(
       this.#clock,
       () => this.#wake(),
@@ -176,7 +178,12 @@ class RemoteCluster implements RemoteEtcd {
 
   #access(allows: (channel: EndpointChannel) => boolean): Access {
     const { balance, counts, dialTimeoutMs = CLIENT_LIMITS.dialTimeoutMs } = this.#options;
-    const balancer = new Balancer(this.#clock, dialTimeoutMs, balance === 'sticky', allows);
+    const balancer = new Balancer(
+      this.#clock,
+      dialTimeoutMs,
+      balance === 'sticky',
+      (channel) => allows(channel) && !this.#isRefused(channel),
+    );
     const sender = new CallSender(
       balancer,
       new Tokens(balancer, this.#options, this.#clock),
