@@ -4,6 +4,8 @@ import { Agent, createServer, get, type IncomingMessage, type Server, type Serve
 import type { AddressInfo } from 'node:net';
 import os from 'node:os';
 import { after, before, test } from 'node:test';
+import { deferred } from '@muster/base';
+import { KvError } from '@muster/contract';
 import { collectGarbage } from '../../../../test/support/garbage.ts';
 import { serveV1, type TestServer } from '../../../gateway/test/v1-harness.ts';
 import { RestCaller } from '../core/caller.ts';
@@ -289,4 +291,18 @@ test('more instances than a socket may watch are all restored, and leave room fo
   await using view = await muster.services.discover('many');
   assert.equal(view.instances.length, 300);
   await Promise.all(all.map((one) => one.close()));
+});
+
+test('an instance that stays lost says so, even if its member still answers', {
+  timeout: 20_000,
+}, async (t) => {
+  const cutOff = await serveV1({ deps: { askOthers: async () => [] } });
+  t.after(() => cutOff.stop());
+  const warned = deferred<string>();
+  t.mock.method(console, 'warn', (text: string) => text.includes('alone/a') && warned.resolve(text));
+  await using client = connect({ endpoints: `127.0.0.1:${cutOff.port}` });
+  await client.services.register({ name: 'alone', id: 'a', url: 'http://a', ttl: '2s', shutdown: false });
+  cutOff.api.failure = new KvError('NO_LEADER');
+  assert.match(await warned.promise, /^Muster: alone\/a may be missing from the registry .*: /);
+  cutOff.api.failure = undefined;
 });

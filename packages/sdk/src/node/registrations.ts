@@ -90,10 +90,7 @@ export function registrar(services: OwnServices, caller: RestCaller, parts: Reso
         departure = departing(begun, { caller, shutdown, leaving, own });
       },
     );
-    registration.on('state', ({ state, cause }) => {
-      if (state !== 'gone' || cause === 'deregistered') return;
-      logger.warn(`Muster: ${registration.name}/${registration.id} was ${cause}`);
-    });
+    warnOfLoss(registration, logger);
     const resolverKey = new ResolverKey(registration, parts);
     resolverKey.follow(what.etcdNaming);
     const update = registration.update.bind(registration);
@@ -106,6 +103,19 @@ export function registrar(services: OwnServices, caller: RestCaller, parts: Reso
       drain: (options?: DrainOptions) => (departure as Departure).drain(options),
     });
   };
+}
+
+/** Warns if the instance is gone without being deregistered, or stays lost. A loss that is repaired at once is no news. */
+function warnOfLoss(registration: CommonRegistration, logger: Logger): void {
+  const instance = `Muster: ${registration.name}/${registration.id}`;
+  let late: NodeJS.Timeout | undefined;
+  registration.on('state', ({ state, cause }) => {
+    clearTimeout(late);
+    if (state === 'gone' && cause !== 'deregistered') logger.warn(`${instance} was ${cause}`);
+    if (state !== 'lost') return;
+    const text = `${instance} may be missing from the registry until a member with a leader accepts it again: ${cause}`;
+    late = setTimeout(() => logger.warn(text), WAIT_WARN_MS).unref();
+  });
 }
 
 type Leaving = {
