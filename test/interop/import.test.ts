@@ -110,7 +110,7 @@ describe('an import beside clients of the destination', { concurrency: true, tim
   test('a lease whose id the source grants again loses its former keys, and keeps its new ones', async (t) => {
     const id = await grant(old, SHORT_TTL);
     const stop = renew(t, old, id);
-    for (const key of ['dead', 'moved', 'same']) await put(old, `r/${key}`, 'old', id);
+    for (const key of ['dead', 'same', 'moved', 'plain']) await put(old, `r/${key}`, 'old', id);
     const child = await following(t, 'r/');
     stop();
     const stopThere = renew(t, fresh, id);
@@ -118,12 +118,13 @@ describe('an import beside clients of the destination', { concurrency: true, tim
     await old.leaseGrant({ id, ttlSeconds: 300 });
     await put(old, 'r/moved', 'new', id);
     await put(old, 'r/same', 'old', id);
-    await arrives(child, 'r/', 'moved=new same=old');
+    await put(old, 'r/plain', 'new');
+    await arrives(child, 'r/', 'moved=new same=old plain=new');
     stopThere();
     // A lease of the same length shows when the other would have expired.
     await put(fresh, 'timer-r', '', await grant(fresh, SHORT_TTL + 1));
     await arrives(child, 'timer-r', '');
-    assert.equal(await listed(fresh, 'r/'), 'moved=new same=old');
+    assert.equal(await listed(fresh, 'r/'), 'moved=new same=old plain=new');
     assert.doesNotMatch(child.output, /conflict/);
   });
 

@@ -47,6 +47,7 @@ export class ImportWriter {
 
   /** Sends the changes of one revision. Resolves when there is room for another. */
   async add(all: readonly Change[], revision: number, copying?: number): Promise<void> {
+    await this.#deleteFormer(all);
     const changes: Change[] = [];
     const outliving = new IntegerMap<bigint, true>();
     for (const change of all) {
@@ -85,8 +86,13 @@ export class ImportWriter {
   async restore(copiedKeys: () => AsyncIterable<KeyValue>): Promise<void> {
     if (!this.hasKeysToRestore) return;
     await this.#leases.findLost();
-    const freed = await this.#deleteSkipped();
+    for (const id of this.#revived()) {
+      // The import renews this lease again, so its former keys would stay.
+      await this.#deleteSkipped([...(this.#skipped.get(id) ?? [])].map(([, change]) => change));
+      this.#skipped.delete(id);
+    }
     const { lost } = this.#leases;
+    const freed = new TextMap<true>();
     for (const key of this.#freedKeys()) freed.set(key, true);
     this.#leases.lost = new IntegerMap();
     for (const [key] of freed) this.#waiting.delete(key);
@@ -115,19 +121,24 @@ export class ImportWriter {
     return ids.filter((id) => this.#leases.stateOf(id) === 'live');
   }
 
-  /** The import renews a revived lease, so its former keys would stay. Returns them, because the source may have them again. */
-  async #deleteSkipped(): Promise<TextMap<true>> {
-    const keys = new TextMap<true>();
-    for (const id of this.#revived()) {
-      const changes = [...(this.#skipped.get(id) ?? [])].map(([, change]) => change);
-      this.#skipped.delete(id);
-      await this.#target.apply(changes, this.marker, async ({ key, before }, found) => {
-        const isFormer = isSame(found, before);
-        if (isFormer) keys.set(binaryString(key), true);
-        return isFormer;
-      });
+  /** A key that comes back under the id of its former lease is deleted first, so that it loses its place in a queue. */
+  async #deleteFormer(changes: readonly Change[]): Promise<void> {
+    if (this.#skipped.size === 0) return;
+    const former: Change[] = [];
+    for (const { key, after } of changes) {
+      const skipped = after && this.#skipped.get(after.lease);
+      const deletion = skipped?.get(binaryString(key));
+      if (!deletion) continue;
+      former.push(deletion);
+      skipped?.delete(binaryString(key));
     }
-    return keys;
+    if (former.length === 0) return;
+    await this.drain();
+    await this.#deleteSkipped(former);
+  }
+
+  #deleteSkipped(changes: readonly Change[]): Promise<void> {
+    return this.#target.apply(changes, this.marker, async ({ before }, found) => isSame(found, before));
   }
 
   #freedKeys(): string[] {
@@ -160,7 +171,10 @@ export class ImportWriter {
       }
       // `restore` replaces what a revived lease has left.
       const skipped = found && this.#skipped.get(found.lease)?.get(binaryString(key));
-      if (skipped && isSame(found, skipped.before)) return false;
+      if (found && skipped && isSame(found, skipped.before)) {
+        this.#waiting.set(binaryString(key), found.lease);
+        return false;
+      }
       if (found) return keep('the destination has another value or lease');
       if (!(await leases.mayHaveExpired(before?.lease ?? 0n)))
         return keep('the key was deleted at the destination');
