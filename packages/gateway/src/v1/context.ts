@@ -163,7 +163,9 @@ export class V1Context {
   /** Await this right before parsing an instance's document or override. It never refuses. */
   turnToParse(kv: KeyValue | undefined, call: CallOptions): Promise<void> | undefined {
     if (kv === undefined || kv.value.length < COSTLY_DOCUMENT_BYTES) return undefined;
-    return this.turnAfterWrite(kv, call) ?? slicesOf(this.clock).turn(call.caller);
+    return kv.value.length < LARGE_BYTES
+      ? slicesOf(this.clock).turn(call.caller)
+      : this.turnAfterWrite(kv, call);
   }
 
   #reserveIfLarge(kv: KeyValue | undefined, { caller }: CallOptions): (() => void) | undefined {

@@ -47,10 +47,10 @@ export async function readOverride(
       const detail = `through a stand-alone gateway, this call needs the right to read ${utf8Text(key)}`;
       throw new KvError('PERMISSION_DENIED', { detail });
     }
-    await context.turnToParse(own, call);
+    await (context.turnFor(own, call) ?? context.turnToParse(own, call));
     return { override: own && decodeOverride(own.value), unchanged: [] };
   }
-  await context.turnToParse(kv, call);
+  await (context.turnFor(kv, call) ?? context.turnToParse(kv, call));
   return { override: kv && decodeOverride(kv.value), unchanged: [ifModRevision(key, kv?.modRevision)] };
 }
 

@@ -90,9 +90,8 @@ export class Registry {
     let used: Held | undefined;
     try {
       for (let attempt = 0; attempt < this.#context.limits.casAttempts; attempt++) {
-        const { current, lasting } = await this.#readForOwner(name, wanted, conditions, call);
-        await this.#context.turnToParse(current.kv, call);
-        const before = withOverride(current.kv && decodeStored(current.kv.value), lasting);
+        const { current, lasting, listed } = await this.#readForOwner(name, wanted, conditions, call);
+        const before = withOverride(listed, lasting);
         const own = isOwner(put, wanted, current.kv, before) ? current.kv : undefined;
         const health = put.health ?? (own && before?.health) ?? 'unknown';
         const nowMs = this.#context.clock.wallMs();
@@ -377,10 +376,16 @@ export class Registry {
     wanted: bigint | undefined,
     conditions: Preconditions | undefined,
     call: CallOptions,
-  ): Promise<{ readonly current: Current; readonly lasting: LastingOverride }> {
+  ): Promise<{
+    readonly current: Current;
+    readonly lasting: LastingOverride;
+    readonly listed: StoredInstance | undefined;
+  }> {
     const read = this.#read(name, call).then(async (current) => {
       this.#require(conditions, current);
-      return { current, lasting: await readOverride(this.#context, name, call) };
+      const lasting = await readOverride(this.#context, name, call);
+      await this.#context.turnToParse(current.kv, call);
+      return { current, lasting, listed: current.kv && decodeStored(current.kv.value) };
     });
     return wanted === undefined ? read : renewingIfLate(this.#context, instanceKey(name), wanted, call, read);
   }
