@@ -28,7 +28,7 @@ export type ConnectSpec = {
   readonly insecureTransport: boolean;
   readonly credentials: ClientCredentials | undefined;
   /** See `Guard.refusal`. */
-  readonly refusal?: () => string | undefined;
+  readonly refusal?: (url: string) => string | undefined;
 };
 
 /** Builds the connection settings from the global flags. Prompts for a password if only a user is given. */

@@ -18,7 +18,7 @@ export type Guard = {
   /** Called before connecting. If it throws, the command fails. */
   readonly onOpen: () => void;
   /** Called for each connection, also a later one. It returns a reason if the connection must not be used. */
-  readonly refusal: () => string | undefined;
+  readonly refusal: (url: string) => string | undefined;
 };
 
 type RunOptions = {

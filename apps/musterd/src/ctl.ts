@@ -26,7 +26,10 @@ export async function ctl(args: readonly string[]): Promise<void> {
   process.noDeprecation = true;
   // musterctl reads `process.argv`.
   process.argv.splice(2, process.argv.length, ...args);
-  const guard = { onOpen: () => checkOwner(registry), refusal: () => strangerText(registry) };
+  const guard = {
+    onOpen: () => checkOwner(registry),
+    refusal: (url: string) => strangerText(registry, [url]),
+  };
   await main(env, isNamed('endpoints', args, process.env) ? undefined : guard);
 }
 

@@ -127,8 +127,8 @@ export function endpoints(registry: Registry = registryOf(process.env)): readonl
 }
 
 /** Returns an error message if another project has taken the registry's port. */
-export function strangerText(registry: Registry): string | undefined {
-  for (const url of endpoints(registry)) {
+export function strangerText(registry: Registry, urls = endpoints(registry)): string | undefined {
+  for (const url of urls) {
     const text = URL.canParse(url) && registry.refusal(new URL(url).port);
     if (text)
       return `${url} ${text}: start it with \`npx musterd\`, or name the one that is meant in MUSTER_ENDPOINTS`;

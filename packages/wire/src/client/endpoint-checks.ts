@@ -208,14 +208,14 @@ export class EndpointChecks {
 
 /** Returns a test of whether a channel's open connection is refused. `refusal` is asked once for each connection. */
 export function refusedConnections(
-  refusal: (() => string | undefined) | undefined,
+  refusal: ((url: string) => string | undefined) | undefined,
   report: (text: string) => void,
 ): (channel: EndpointChannel) => boolean {
   const judged = new WeakMap<EndpointChannel, { connection: number; reason: string | undefined }>();
   return (channel) => {
     if (!refusal || !channel.ready) return false;
     if (judged.get(channel)?.connection !== channel.connection) {
-      const reason = refusal();
+      const reason = refusal(channel.endpoint.url);
       judged.set(channel, { connection: channel.connection, reason });
       if (reason !== undefined) report(reason);
     }

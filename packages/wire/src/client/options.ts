@@ -59,7 +59,7 @@ export type ConnectOptions = {
   /** Reports each endpoint that is left out because it serves another cluster. Default: a warning in `log`. */
   readonly onForeignEndpoint?: (text: string) => void;
   /** Called for each new connection. If it returns a reason, that is reported likewise, and the connection gets no calls. */
-  readonly refusal?: () => string | undefined;
+  readonly refusal?: (url: string) => string | undefined;
   /** Creates the turns of one connection, for a client that serves many callers. By default no call waits. */
   readonly turns?: () => CallTurns;
   /** The most watches, and the most credentials that have streams open. Default: those of `CLIENT_LIMITS`. */
