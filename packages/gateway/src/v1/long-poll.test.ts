@@ -251,10 +251,10 @@ test('such a poll gets a newer cursor once its history has shown no change', asy
   assert.deepEqual([status, headers.get('x-store-cursor')], [304, since?.replace(/2$/, '3')]);
 });
 
-test('a poll whose history never comes keeps its cursor, and gets no tag of what it has not seen', async (t) => {
-  const { since, replayAfter } = await pollWithSlowHistory(t, 'k');
-  const { status, headers } = await replayAfter(60_000);
-  assert.deepEqual([status, headers.get('x-store-cursor'), headers.get('etag')], [304, since, null]);
+test('a poll whose history never comes gets the current state, and is not told that nothing has changed', async (t) => {
+  const { replayAfter } = await pollWithSlowHistory(t, 'k');
+  const response = await replayAfter(60_000);
+  assert.deepEqual([response.status, await response.text()], [200, 'new']);
 });
 
 test('a poll whose watch is at a member that lags asks for progress again', async (t) => {

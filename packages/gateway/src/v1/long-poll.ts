@@ -91,10 +91,13 @@ async function holdFrom(
       const response = await lookAgain(news === 'changed');
       if (response !== undefined) return response;
     }
+    if (!change.hasReadHistory) {
+      if (request.signal()?.aborted) throw new KvError('CANCELED');
+      // The history may hold a change, so 304 could be wrong. The current state is always right.
+      return await (await lookInTurn(context, request)).respond();
+    }
     if (last.respondMissing) return last.respondMissing();
-    // A cursor or a tag from beyond the history that was read would make the client skip changes.
-    const known = change.hasReadHistory ? last : { header: { ...first.header, revision } };
-    return notModified(context, known, Math.round(waitMs / 1000));
+    return notModified(context, last, Math.round(waitMs / 1000));
   } catch (error) {
     const code = error instanceof KvError ? error.code : undefined;
     // A client without a cursor only asked for a change, and a new store is one.
