@@ -51,6 +51,8 @@ export interface Outlet {
 }
 
 export type FeedOptions = {
+  /** Without `from` and `snapshot`, the feed begins at this revision. By default it begins whenever its watch does. */
+  readonly startRevision?: number;
   /** Resumes after this cursor. */
   readonly from: Cursor | undefined;
   readonly snapshot: boolean;
@@ -165,7 +167,7 @@ export class Feed {
   start(epoch: string): void {
     if (!this.#retain()) return;
     this.#epoch = epoch;
-    const { from, snapshot } = this.#options;
+    const { from, snapshot, startRevision = 0 } = this.#options;
     if (from && from.epoch !== epoch) {
       this.#repair('epoch', formatCursor(from.epoch, from.revision));
     } else if (from) {
@@ -173,7 +175,7 @@ export class Feed {
     } else if (snapshot) {
       void this.#snapshot(false);
     } else {
-      this.#watch(0);
+      this.#watch(startRevision);
     }
   }
 

@@ -129,3 +129,18 @@ test('a watch that a new epoch ends says so, and a long poll gets the new state'
   assert.equal((await poll).status, 200);
   assert.match(await stream.text(), /the store was replaced/);
 });
+
+test('a stream has the writes that follow its 200, even if its watch is slow to begin', async (t) => {
+  const { api, ask } = testV1();
+  const watch = api.watch.bind(api);
+  const written = deferred<void>();
+  t.mock.method(api, 'watch', (...args: Parameters<typeof watch>) => {
+    const handle = written.promise.then(() => watch(...args));
+    return { cancel: () => void handle.then((one) => one.cancel()), resume() {}, requestProgress() {} };
+  });
+  const stream = await ask('/v1/watch?prefix=k');
+  await ask('/v1/kv/k', { method: 'PUT', body: 'early' });
+  written.resolve();
+  await ask('/v1/kv/k', { method: 'PUT', body: 'late' });
+  assert.match(JSON.stringify((await frames(stream, 2))[1]), /early/);
+});

@@ -14,7 +14,7 @@ import { cutAnswerIn } from '../../middleware/open-requests.ts';
 import { holderIn } from '../../middleware/request-body.ts';
 import { Outboxes } from '../../outbox/outbox.ts';
 import type { ClusterWatch } from '../cluster-state.ts';
-import type { V1Context } from '../context.ts';
+import { revisionOf, type V1Context } from '../context.ts';
 import { parseCursor } from '../cursors.ts';
 import { badRequest, problemOf } from '../errors.ts';
 import { requireFitting } from '../fitting.ts';
@@ -102,6 +102,8 @@ export class WatchGateway implements StreamOwner {
       format,
       selection,
       from,
+      // Clients take the 200 for the start, but a watch at a frozen member begins seconds later.
+      startRevision: revisionOf(header) + 1,
       snapshot: query.snapshot === true,
       coalesce: query.coalesce === 'key',
       call: request.call,
