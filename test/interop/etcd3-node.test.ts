@@ -185,7 +185,13 @@ for (const kind of KINDS) {
           await assert.rejects(asAnn.get('other').exec(), EtcdPermissionDeniedError);
           await assert.rejects(wrong.get('shared/a').exec(), EtcdAuthenticationFailedError);
           await asRoot.auth.authDisable();
-          assert.equal(await client.get('mine/a').string(), 'hers');
+          // A member refuses calls without a token until it has applied that change.
+          const read = (): Promise<string | null> =>
+            client
+              .get('mine/a')
+              .string()
+              .catch((error) => (/user name is empty/.test(error.message) ? read() : Promise.reject(error)));
+          assert.equal(await read(), 'hers');
         } finally {
           for (const each of [asRoot, asAnn, wrong]) each.close();
         }
