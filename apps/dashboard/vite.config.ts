@@ -1,6 +1,7 @@
+import { fileURLToPath } from 'node:url';
 import { build, defineConfig, type Plugin } from 'vite';
 
-const SDK = new URL('./src/sdk.ts', import.meta.url).pathname;
+const SDK = fileURLToPath(new URL('./src/sdk.ts', import.meta.url));
 
 /**
  * The SDK for pages without a bundler, which members serve as `/sdk.js`: one file that imports nothing. It is built

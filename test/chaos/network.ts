@@ -1,10 +1,11 @@
 /** Machines in network namespaces of their own, and the router between them that loses, delays and cuts. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
 import { type Deferred, deferred } from '@muster/base';
 import { PYTHON } from './sandbox.ts';
 
-const ROUTER = new URL('router.py', import.meta.url).pathname;
+const ROUTER = fileURLToPath(new URL('router.py', import.meta.url));
 const SUBNET = '10.77.0';
 
 /** What befalls packets on their way from one machine to another. Probabilities in [0, 1], times in milliseconds. */

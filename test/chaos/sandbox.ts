@@ -1,8 +1,9 @@
 /** Where a chaos run happens: namespaces of its own for network, mounts and processes, which end with it. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
 import { debianFile, debianProgram } from '../support/debian.ts';
 
-const WORLD = new URL('world.child.ts', import.meta.url).pathname;
+const WORLD = fileURLToPath(new URL('world.child.ts', import.meta.url));
 
 /** Debian's own interpreter, whatever else is on the path. */
 export const PYTHON = '/usr/bin/python3';

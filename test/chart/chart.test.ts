@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { parse, parseAllDocuments } from 'yaml';
 import { goProgram } from '../support/go.ts';
 import { CHART, MANIFESTS, manifests } from './manifests.ts';
@@ -10,7 +11,7 @@ import { CHART, MANIFESTS, manifests } from './manifests.ts';
 const helm = goProgram('helm-chart') ?? '';
 
 /** What the operator's guide says to those who write programs. */
-const PROGRAMS = new URL('../../docs/operating/programs.md', import.meta.url).pathname;
+const PROGRAMS = fileURLToPath(new URL('../../docs/operating/programs.md', import.meta.url));
 
 type Variable = {
   readonly name: string;

@@ -1,11 +1,12 @@
 /** The manifests of `musterd init kubernetes` are the chart, rendered. `node test/chart/manifests.ts` writes them anew. */
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { goProgram } from '../support/go.ts';
 
-export const CHART = new URL('../../apps/musterd/deploy/chart', import.meta.url).pathname;
-export const MANIFESTS = new URL('../../apps/musterd/deploy/kubernetes.yaml', import.meta.url).pathname;
-const VALUES = new URL('./kubernetes-values.yaml', import.meta.url).pathname;
+export const CHART = fileURLToPath(new URL('../../apps/musterd/deploy/chart', import.meta.url));
+export const MANIFESTS = fileURLToPath(new URL('../../apps/musterd/deploy/kubernetes.yaml', import.meta.url));
+const VALUES = fileURLToPath(new URL('./kubernetes-values.yaml', import.meta.url));
 
 const HEAD = `# Three members as a StatefulSet, in the namespace muster. The secrets muster-client-tls and muster-peer-tls have ca.crt,
 # tls.crt and tls.key, as cert-manager writes them, for servers and for clients, valid for

@@ -6,11 +6,12 @@ import { createServer } from 'node:http';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { after, before, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { type Client, connect } from '@muster/sdk';
 import { atExit } from '../support/at-exit.ts';
 import { type MusterCluster, type MusterMember, startMuster } from '../support/muster.ts';
 
-const SHOP = new URL('shop.child.ts', import.meta.url).pathname;
+const SHOP = fileURLToPath(new URL('shop.child.ts', import.meta.url));
 const PER_SECOND = 500;
 /** About 75 are in flight at that pace. A machine that cannot keep it would otherwise pile up requests without end. */
 const IN_FLIGHT_MAX = 200;

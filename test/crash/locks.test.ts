@@ -5,11 +5,12 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { type FencedWrite, type Hold, judgeLock } from '../model/lock-rules.ts';
 import { atExit } from '../support/at-exit.ts';
 import { type MusterMember, startMuster } from '../support/muster.ts';
 
-const PROGRAM = new URL('locks.child.ts', import.meta.url).pathname;
+const PROGRAM = fileURLToPath(new URL('locks.child.ts', import.meta.url));
 const PROGRAMS = 3;
 const NAMES = Array.from({ length: Number(process.env.LOCKS ?? 10) }, (_, i) => `lock/${i}`);
 /** The long form is `HAND_OVERS=10000 LOCKS=50`. It takes about ten minutes. */

@@ -6,12 +6,13 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, openSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { temporaryDirectory } from '../support/at-exit.ts';
 import { readEnvFile } from '../support/env-file.ts';
 import { freePorts } from '../support/ports.ts';
 import { MUSTER_GATEWAY, MUSTERCTL, MUSTERD } from '../support/programs.ts';
 
-const ROOT = new URL('../..', import.meta.url).pathname.replace(/\/$/, '');
+const ROOT = fileURLToPath(new URL('../..', import.meta.url)).replace(/\/$/, '');
 /** In the guide, where npm has put it. */
 const INSTALLED = '/opt/muster/node_modules/musterd/dist/musterd.js';
 /** In the guide: where operators sit, and the members at 10.0.0.11 to 10.0.0.13. */

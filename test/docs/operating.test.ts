@@ -3,10 +3,11 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { debianProgram } from '../support/debian.ts';
 import { Hosts } from './hosts.ts';
 
-const root = new URL('../..', import.meta.url).pathname;
+const root = fileURLToPath(new URL('../..', import.meta.url));
 const only = process.env.GUIDE_PAGE;
 
 type Step = { readonly host: string; readonly command: string; readonly expected: readonly string[] };

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { servicesPrefix } from '@muster/contract';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { buildDashboard } from '../support/dashboard.ts';
@@ -13,7 +14,7 @@ import { assertMedianBelow } from '../support/medians.ts';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
 import { freePorts } from '../support/ports.ts';
 
-const ROOT = new URL('../..', import.meta.url).pathname;
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const SAMPLE = join(ROOT, 'apps/demo/src/services/sample-service.ts');
 /** A name that no member advertises. */
 const ALIAS = 'board.example';

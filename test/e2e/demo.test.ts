@@ -2,11 +2,12 @@
 import assert from 'node:assert/strict';
 import { delimiter } from 'node:path';
 import { after, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { temporaryDirectory } from '../support/at-exit.ts';
 import { Child } from '../support/child.ts';
 import { portsInARow } from '../support/ports.ts';
 
-const MAIN = new URL('../../apps/demo/src/main.ts', import.meta.url).pathname;
+const MAIN = fileURLToPath(new URL('../../apps/demo/src/main.ts', import.meta.url));
 const children: Child[] = [];
 after(() => Promise.all(children.map((child) => child.stop('SIGKILL'))));
 

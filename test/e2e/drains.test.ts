@@ -2,13 +2,14 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { type Client, connect, type DrainReport } from '@muster/sdk';
 import { Child } from '../support/child.ts';
 import { CLUSTER_KINDS, type ClusterKind } from '../support/clusters.ts';
 import { type MusterCluster, type MusterMember, startMuster } from '../support/muster.ts';
 
 const [, GATEWAYS] = CLUSTER_KINDS as [ClusterKind, ClusterKind];
-const CALLER = new URL('caller.child.ts', import.meta.url).pathname;
+const CALLER = fileURLToPath(new URL('caller.child.ts', import.meta.url));
 
 let cluster: MusterCluster;
 let muster: Client;

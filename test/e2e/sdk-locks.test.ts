@@ -4,11 +4,12 @@ import { spawn } from 'node:child_process';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { after, before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { type Client, connect, type Lock } from '@muster/sdk';
 import { atExit } from '../support/at-exit.ts';
 import { CLUSTER_KINDS, type ClusterKind, type TestCluster } from '../support/clusters.ts';
 
-const LEADER = new URL('leader.child.ts', import.meta.url).pathname;
+const LEADER = fileURLToPath(new URL('leader.child.ts', import.meta.url));
 /** More than a member, or a gateway, takes subscriptions on a socket. */
 const MANY = 270;
 

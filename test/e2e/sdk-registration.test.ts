@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { SAME_SIGNAL_MS } from '@muster/base';
 import {
   type Client,
@@ -32,7 +33,7 @@ function suite(kind: ClusterKind): void {
     await cluster?.close();
   });
 
-  const SAMPLE = new URL('../../apps/demo/src/services/sample-service.ts', import.meta.url).pathname;
+  const SAMPLE = fileURLToPath(new URL('../../apps/demo/src/services/sample-service.ts', import.meta.url));
 
   /**
    * Resolves when the view satisfies `holds`; the milliseconds it took. `of` is a registration that `holds` looks at too:

@@ -1,6 +1,7 @@
 /** Debian's Patroni, unchanged, on three members of the real etcd and of Muster, without and with users. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { Child } from '../support/child.ts';
 import { debianFile } from '../support/debian.ts';
 import { base64 } from '../support/etcd-json.ts';
@@ -8,7 +9,7 @@ import { canRun, KINDS, type Servers, startServers } from './servers.ts';
 
 /** Debian's own interpreter: another one on the path would not find Debian's modules. */
 const PYTHON = '/usr/bin/python3';
-const SCRIPT = new URL('python/patroni_dcs.py', import.meta.url).pathname;
+const SCRIPT = fileURLToPath(new URL('python/patroni_dcs.py', import.meta.url));
 const present = debianFile('/usr/lib/python3/dist-packages/patroni/dcs/etcd3.py', 'patroni') !== undefined;
 
 /** A user that has what Patroni's own guide gives it: the keys of its name space. */

@@ -1,6 +1,7 @@
 /** Debian's Python clients, unchanged, on the real etcd and on Muster, plain and over TLS. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { Child } from '../support/child.ts';
 import { debianFile } from '../support/debian.ts';
 import { canRun, KINDS, startServers } from './servers.ts';
@@ -24,7 +25,7 @@ for (const { module, pkg, script } of CLIENTS) {
             const [host, port] = (servers.addresses[0] as string).split(':') as [string, string];
             const paths = servers.files;
             const files = paths ? [paths.ca, paths.client.cert, paths.client.key] : [];
-            const path = new URL(`python/${script}`, import.meta.url).pathname;
+            const path = fileURLToPath(new URL(`python/${script}`, import.meta.url));
             // requests would take another bundle that the environment names for ours. The stubs of python3-etcd3 are older than Debian's protobuf takes in C.
             const env = {
               PROTOCOL_BUFFERS_PYTHON_IMPLEMENTATION: 'python',

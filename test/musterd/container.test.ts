@@ -6,13 +6,14 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { clusterAdmin } from '../../apps/server/src/container/cluster-admin.ts';
 import { leaveWhenShrunk } from '../../apps/server/src/container/leave.ts';
 import { temporaryDirectory } from '../support/at-exit.ts';
 import { CertificateAuthority } from '../support/certificates.ts';
 import { type Pod, podsOf } from '../support/pod.ts';
 
-const MANIFESTS = new URL('../../apps/musterd/deploy/kubernetes.yaml', import.meta.url).pathname;
+const MANIFESTS = fileURLToPath(new URL('../../apps/musterd/deploy/kubernetes.yaml', import.meta.url));
 const FOUNDERS = 3;
 const NAMES = ['muster-0', 'muster-1', 'muster-2'];
 const PASSWORD = 'root-secret';

@@ -6,6 +6,7 @@ import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { utf8 } from '@muster/base';
 import { connectEtcd } from '../../packages/wire/src/client/remote-etcd.ts';
 import { temporaryDirectory } from '../support/at-exit.ts';
@@ -15,7 +16,7 @@ import { type MusterMember, makeMember } from '../support/muster.ts';
 import { freePorts } from '../support/ports.ts';
 import { MUSTERD } from '../support/programs.ts';
 
-const SDK = new URL('../../packages/sdk/src/node/index.ts', import.meta.url).pathname;
+const SDK = fileURLToPath(new URL('../../packages/sdk/src/node/index.ts', import.meta.url));
 /** Asks with what `musterd run` handed down. */
 const PROGRAM = `
 import { createServer } from 'node:http';

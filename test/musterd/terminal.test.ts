@@ -45,7 +45,7 @@ class Terminal {
   output = '';
 
   constructor(command: string) {
-    const line = `exec ${process.execPath} ${MUSTERD} run orders -- ${command}`;
+    const line = `exec '${process.execPath}' '${MUSTERD}' run orders -- ${command}`;
     this.process = spawn('script', ['-qec', line, '/dev/null'], {
       cwd,
       env: { ...process.env, SHELL: '/bin/sh', MUSTER_ENDPOINTS: cluster.endpoints.join() },

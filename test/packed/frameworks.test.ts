@@ -5,6 +5,7 @@ import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { type Client, connect } from '@muster/sdk';
 import { NAMES } from '../../apps/dev/src/release/published.ts';
@@ -14,7 +15,7 @@ import { type MusterCluster, startMuster } from '../support/muster.ts';
 import { install, nodeOf } from '../support/npm.ts';
 import { packed, plainEnv } from './install.ts';
 
-const EXAMPLES = new URL('../../apps/examples/frameworks/', import.meta.url).pathname;
+const EXAMPLES = fileURLToPath(new URL('../../apps/examples/frameworks/', import.meta.url));
 const FRAMEWORKS = ['express', 'fastify', 'hono', 'nest'];
 /** Each service starts on the first of these and is upgraded, one at a time, to the Node that runs this test. */
 const OLDER_NODES = ['20.19.0', '22.19.0'];

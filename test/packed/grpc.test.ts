@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { checkPackage } from '../../apps/dev/src/release/pack.ts';
 import { NAMES } from '../../apps/dev/src/release/published.ts';
@@ -13,7 +14,7 @@ import { nodeOf, projectWith } from '../support/npm.ts';
 import { packed } from './install.ts';
 
 const run = promisify(execFile);
-const ROOT = new URL('../..', import.meta.url).pathname;
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const [EXAMPLE = ''] = examplesOf(readFileSync(join(ROOT, 'packages/grpc/README.md'), 'utf8'));
 /** The ends of the range that the package asks for. */
 const VERSIONS = ['1.14.0', '1.14'] as const;

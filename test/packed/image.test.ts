@@ -4,11 +4,12 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { before, describe, it } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { NAMES } from '../../apps/dev/src/release/published.ts';
 import { temporaryDirectory } from '../support/at-exit.ts';
 import { packed, plainEnv } from './install.ts';
 
-const DOCKERFILE = new URL('../../apps/musterd/deploy/Dockerfile', import.meta.url).pathname;
+const DOCKERFILE = fileURLToPath(new URL('../../apps/musterd/deploy/Dockerfile', import.meta.url));
 const CPUS = { amd64: 'x64', arm64: 'arm64' } as const;
 
 const context = temporaryDirectory('context');

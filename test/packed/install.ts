@@ -13,6 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, delimiter, dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { packPackage } from '../../apps/dev/src/release/pack.ts';
 import { PUBLISHED } from '../../apps/dev/src/release/published.ts';
@@ -21,7 +22,7 @@ import { temporaryDirectory } from '../support/at-exit.ts';
 const run = promisify(execFile);
 const UNREACHABLE = /\b(ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ENETUNREACH)\b/;
 
-const ROOT = new URL('../..', import.meta.url).pathname;
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 /** What was packed, by a hash of the sources: several files of tests install the same packages. */
 const KEPT = join(ROOT, 'node_modules/.muster-packed');
 const SOURCES = [

@@ -6,6 +6,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { NAMES } from '../../apps/dev/src/release/published.ts';
 import { temporaryDirectory } from '../support/at-exit.ts';
@@ -16,7 +17,7 @@ import { installed, type NodeVersion, nodes, packed, plainEnv, sizesOf } from '.
 import { publishHere } from './registry.ts';
 
 const execute = promisify(execFile);
-const ROOT = new URL('../..', import.meta.url).pathname;
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const MB = 1_000_000;
 const FETCHED_MAX = 32 * MB;
 const FIRST_ANSWER_MAX_MS = 5_000;

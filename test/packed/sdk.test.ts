@@ -5,6 +5,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { checkPackage } from '../../apps/dev/src/release/pack.ts';
@@ -15,7 +16,7 @@ import { nodeOf, projectWith } from '../support/npm.ts';
 import { packed } from './install.ts';
 
 const run = promisify(execFile);
-const root = new URL('../..', import.meta.url).pathname;
+const root = fileURLToPath(new URL('../..', import.meta.url));
 
 /** The oldest that `engines` lets in, of each line, and the newest. */
 const NODES = ['20.19.0', '22.12.0'] as const;

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { NAMES, PUBLISHED } from '../../apps/dev/src/release/published.ts';
 import { temporaryDirectory } from '../support/at-exit.ts';
@@ -12,7 +13,7 @@ import { install, nodeOf } from '../support/npm.ts';
 import { freePorts } from '../support/ports.ts';
 import { packed, plainEnv } from './install.ts';
 
-const SHOP = new URL('../../apps/examples/shop/', import.meta.url).pathname;
+const SHOP = fileURLToPath(new URL('../../apps/examples/shop/', import.meta.url));
 const README = readFileSync(new URL('../../README.md', import.meta.url), 'utf8');
 const CHROMIUM = debianProgram('chromium', 'chromium');
 const FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-background-networking'];

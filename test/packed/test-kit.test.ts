@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { checkPackage } from '../../apps/dev/src/release/pack.ts';
 import { NAMES } from '../../apps/dev/src/release/published.ts';
@@ -13,7 +14,7 @@ import { nodeOf, projectWith } from '../support/npm.ts';
 import { packed, plainEnv } from './install.ts';
 
 const run = promisify(execFile);
-const ROOT = new URL('../..', import.meta.url).pathname;
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const README = readFileSync(join(ROOT, 'apps/musterd/src/test-kit/README.md'), 'utf8');
 const EXAMPLES = [...README.matchAll(/^```js\n([\s\S]*?)^```/gm)].map(([, code]) => code as string);
 

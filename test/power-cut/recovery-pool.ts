@@ -1,9 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
 import { sourcesEnv } from './planted.ts';
 import type { Outcome, RecoveryRequest } from './recovery.ts';
 
-const CHILD = new URL('./recover.child.ts', import.meta.url).pathname;
+const CHILD = fileURLToPath(new URL('./recover.child.ts', import.meta.url));
 /** A process is replaced after so many states: what LMDB leaves behind in it is not ours to find. */
 const STATES_PER_CHILD = 1500;
 const ERRORS_KEPT = 4000;

@@ -3,10 +3,11 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { atExit, temporaryDirectory } from './at-exit.ts';
 import { portsInARow } from './ports.ts';
 
-const MAIN = new URL('../../apps/demo/src/main.ts', import.meta.url).pathname;
+const MAIN = fileURLToPath(new URL('../../apps/demo/src/main.ts', import.meta.url));
 const UP = 'Ctrl-C stops everything in order.';
 const START_TIMEOUT_MS = 60_000;
 

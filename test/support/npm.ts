@@ -2,12 +2,13 @@
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { temporaryDirectory } from './at-exit.ts';
 
 const run = promisify(execFile);
 /** Caches downloaded Node binaries, which are more than 100 MB each. */
-const NODES = new URL('../../node_modules/.muster-nodes', import.meta.url).pathname;
+const NODES = fileURLToPath(new URL('../../node_modules/.muster-nodes', import.meta.url));
 const UNREACHABLE = /\b(ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ENETUNREACH|EHOSTUNREACH)\b/;
 
 /** An empty project outside the repository in which `packages` were installed. */

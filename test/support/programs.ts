@@ -1,8 +1,9 @@
 /** The programs of Muster that tests start: as `npm test` has built them, else from their sources. */
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 
 const BUILT = process.env.PROGRAMS_UNDER_TEST;
-const APPS = new URL('../../apps/', import.meta.url).pathname;
+const APPS = fileURLToPath(new URL('../../apps/', import.meta.url));
 
 const program = (built: string, source: string) => (BUILT ? join(BUILT, built) : join(APPS, source));
 

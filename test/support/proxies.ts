@@ -29,7 +29,7 @@ function configOf(
     new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, 'm').exec(readFileSync(PAGE, 'utf8')) ?? [];
   return changes.reduce((text, [from, to]) => {
     const changed = text.replaceAll(from, to);
-    if (changed === text) throw new Error(`${PAGE.pathname}: no ${from} in the block for ${language}`);
+    if (changed === text) throw new Error(`${PAGE}: no ${from} in the block for ${language}`);
     return changed;
   }, block ?? '');
 }

@@ -4,8 +4,9 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 
-const root = new URL('../..', import.meta.url).pathname;
+const root = fileURLToPath(new URL('../..', import.meta.url));
 const tracked = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], {
   cwd: root,
   encoding: 'utf8',
@@ -183,6 +184,14 @@ test('what a client sent or stored is read with parseUrl, and not checked with U
   const wrong = sources
     .filter(({ path }) => workspace(path) !== undefined && !isTest(path) && !allowed.test(path))
     .filter(({ text }) => withoutComments(text).includes('URL.canParse'));
+  assert.deepEqual(
+    wrong.map(({ path }) => path),
+    [],
+  );
+});
+
+test('a file URL becomes a path with fileURLToPath, because its pathname has %20 for a space', () => {
+  const wrong = sources.filter(({ text }) => /import\.meta\.url,?\s*\)\.pathname/.test(text));
   assert.deepEqual(
     wrong.map(({ path }) => path),
     [],

@@ -1,8 +1,10 @@
 /** Bundles TypeScript and workspace packages into a few JavaScript files. */
+
+import { fileURLToPath } from 'node:url';
 import { build } from 'tsdown';
 import { carriedFiles } from './carried-files.ts';
 
-const ROOT = new URL('../../..', import.meta.url).pathname;
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
 type Bundle = {
   /** Maps output names to source files. */

@@ -4,12 +4,13 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
 import { temporaryDirectory } from '../../../test/support/at-exit.ts';
 import { readEnvFile } from '../../../test/support/env-file.ts';
 import { startOf } from '../../../test/support/member-config.ts';
 
-const MAIN = new URL('./main.ts', import.meta.url).pathname;
+const MAIN = fileURLToPath(new URL('./main.ts', import.meta.url));
 
 function written(target: string): string {
   const cwd = temporaryDirectory('init');

@@ -14,6 +14,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeEach, it } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { deferred } from '@muster/base';
 import { connect } from '@muster/sdk';
 import { holderFile, registryOf } from '@muster/sdk/project';
@@ -221,7 +222,10 @@ it('is found by programs that are started along with it, before it serves', asyn
     `--initial-advertise-peer-urls=${own}`,
     `--initial-cluster=m1=${own},m2=http://127.0.0.1:${other}`,
   ];
-  const musterd = new Child(process.execPath, [new URL('./main.ts', import.meta.url).pathname, ...flags]);
+  const musterd = new Child(process.execPath, [
+    fileURLToPath(new URL('./main.ts', import.meta.url)),
+    ...flags,
+  ]);
   await musterd.ready(async () => assert.equal(await asked(), url));
   new Project().leave();
   assert.equal(await asked(), url, 'what another process wrote stays');

@@ -4,11 +4,12 @@ import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { expectMarks } from '@muster/base';
 import { DataDirLocked, openDataDir } from './index.ts';
 import { canLimitFiles, limitFiles } from './testing/limit-files.ts';
 
-const HOLDER = new URL('./testing/hold-data-dir.child.ts', import.meta.url).pathname;
+const HOLDER = fileURLToPath(new URL('./testing/hold-data-dir.child.ts', import.meta.url));
 
 async function inTemporary(body: (path: string) => Promise<void>): Promise<void> {
   const path = mkdtempSync(`${tmpdir()}/muster-dir-`);

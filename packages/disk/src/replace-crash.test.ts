@@ -3,10 +3,11 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { openEngine, openImageStore } from './index.ts';
 import { unitOf } from './testing/units.ts';
 
-const CHILD = new URL('./testing/replace.child.ts', import.meta.url).pathname;
+const CHILD = fileURLToPath(new URL('./testing/replace.child.ts', import.meta.url));
 /** More than there are. */
 const STEPS_MAX = 30;
 

@@ -1,11 +1,12 @@
 /** Builds a publishable folder from a workspace package, with types and with its workspace imports bundled. */
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { bundle } from '../bundle.ts';
 import { carryPackage } from './carried-packages.ts';
 import type { Published } from './published.ts';
 
-const ROOT = new URL('../../../..', import.meta.url).pathname;
+const ROOT = fileURLToPath(new URL('../../../..', import.meta.url));
 const REPOSITORY_FILES = ['LICENSE', 'CHANGELOG.md'];
 
 type Manifest = {

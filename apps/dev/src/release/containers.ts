@@ -2,9 +2,10 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { manifestOf } from './build.ts';
 
-const DEPLOY = new URL('../../../musterd/deploy', import.meta.url).pathname;
+const DEPLOY = fileURLToPath(new URL('../../../musterd/deploy', import.meta.url));
 const PLATFORMS = 'linux/amd64,linux/arm64';
 const REGISTRY = 'REGISTRY.EXAMPLE/YOU';
 

@@ -1,10 +1,11 @@
 /** `npm run release`: builds and checks the packages, and prints the commands that publish and install them. */
 import { mkdirSync, statSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { imageFolder, packChart } from './containers.ts';
 import { checkPackage, packPackage } from './pack.ts';
 import { NAMES, PUBLISHED } from './published.ts';
 
-const OUT = new URL('../../dist', import.meta.url).pathname;
+const OUT = fileURLToPath(new URL('../../dist', import.meta.url));
 mkdirSync(OUT, { recursive: true });
 
 const tarballs: string[] = [];

@@ -1,12 +1,13 @@
 /** Packs and checks the tarballs that npm would upload. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { buildPackage } from './build.ts';
 import type { Published } from './published.ts';
 
 const run = promisify(execFile);
-const INSTALLED = new URL('../../node_modules', import.meta.url).pathname;
+const INSTALLED = fileURLToPath(new URL('../../node_modules', import.meta.url));
 
 /** Builds and packs it below `into`; resolves with the tarball. */
 export async function packPackage(what: Published, into: string): Promise<string> {

@@ -4,9 +4,10 @@
  */
 import { chmodSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { bundle } from '../bundle.ts';
 
-const ROOT = new URL('../../../..', import.meta.url).pathname;
+const ROOT = fileURLToPath(new URL('../../../..', import.meta.url));
 const ENTRIES = {
   'muster-server': 'apps/server/src/main.ts',
   'muster-gateway': 'apps/gateway/src/main.ts',
