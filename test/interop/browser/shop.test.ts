@@ -1,0 +1,125 @@
+/** The shop of the README as its readers have it: outside of the repository, installed by npm, and used from a browser. */
+import assert from 'node:assert/strict';
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { type Browser, chromium, type Page } from 'playwright-core';
+import { NAMES, PUBLISHED } from '../../../apps/dev/src/release/published.ts';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import { Child } from '../../support/child.ts';
+import { debianProgram } from '../../support/debian.ts';
+import { install, nodeOf } from '../../support/npm.ts';
+import { packed, plainEnv } from '../../support/packed.ts';
+import { freePorts } from '../../support/ports.ts';
+
+const SHOP = fileURLToPath(new URL('../../../apps/examples/shop/', import.meta.url));
+const README = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8');
+const CHROMIUM = debianProgram('chromium', 'chromium');
+const FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-background-networking'];
+/** The oldest that the README lets in, for the frameworks of the shop. */
+const OLDEST = '22.12.0';
+const USUAL = 'http://127.0.0.1:2379';
+
+/** What the README shows of `/today`; the numbers of processes are others each time. */
+const [, SHOWN = ''] = /^\$ curl localhost:3000\/today\n([\s\S]*?)^```/m.exec(README) ?? [];
+const TODAY = new RegExp(`^${SHOWN.replace(/process \d+/g, 'process (\\d+)')}$`);
+
+it('is what the README shows: files, commands, and an answer', () => {
+  const files = readdirSync(SHOP).map((name) => readFileSync(join(SHOP, name), 'utf8'));
+  const shown = [...README.matchAll(/^```(?:js|html)\n([\s\S]*?)^```/gm)].map(([, code]) => code as string);
+  assert.ok(shown.length >= 4, `${shown.length} files`);
+  for (const code of shown) assert.ok(files.includes(code), `no file of apps/examples/shop is:\n${code}`);
+  const { scripts } = JSON.parse(readFileSync(join(SHOP, 'package.json'), 'utf8'));
+  const { start, ...commands } = scripts as Record<string, string>;
+  for (const [name, command] of Object.entries(commands)) {
+    assert.ok(start?.includes(`npm:${name}`), `npm start leaves ${name} out`);
+    assert.ok(README.includes(command), `the README does not say: ${command}`);
+  }
+  assert.match(SHOWN, /process \d+\n.*process \d+\n$/);
+});
+
+it('names the Node that it runs on, and the one that the packages need', () => {
+  assert.ok(README.includes(`You need Node ${OLDEST.replace(/\.0$/, '')} or newer`));
+  for (const { name, node, from, readme = 'README.md' } of PUBLISHED) {
+    const text = readFileSync(new URL(`../../${from}/${readme}`, import.meta.url), 'utf8');
+    const [, oldest] = /^(?:\^|>=)(\d+\.\d+)/.exec(node) ?? [];
+    for (const said of [README, text]) assert.match(said, new RegExp(`needs? Node ${oldest} or newer`), name);
+  }
+});
+
+describe('the shop', { skip: CHROMIUM === undefined }, () => {
+  const cwd = join(temporaryDirectory('shop'), 'shop');
+  const children: Child[] = [];
+  let env: NodeJS.ProcessEnv;
+  let api: string;
+  let browser: Browser;
+  let page: Page;
+
+  const npm = (...args: string[]) => {
+    const child = new Child('npm', args, { cwd, env });
+    children.push(child);
+    return child;
+  };
+  /** What the api has heard from one instance of each service. */
+  const today = async () => {
+    const answer = await fetch(`${api}/today`);
+    const said = await answer.text();
+    const [, orders, payments] = TODAY.exec(said) ?? [];
+    assert.ok(orders && payments, said);
+    return { orders: Number(orders), payments: Number(payments) };
+  };
+  const shown = (pattern: RegExp) => page.locator('pre', { hasText: pattern }).waitFor();
+
+  before(async () => {
+    cpSync(SHOP, cwd, { recursive: true });
+    await install(cwd, [await packed(NAMES.sdk), await packed(NAMES.musterd)]);
+    // The usual ports may be somebody's.
+    const [registryPort, apiPort] = await freePorts(2);
+    const registry = `http://127.0.0.1:${registryPort}`;
+    api = `http://localhost:${apiPort}`;
+    env = {
+      ...plainEnv({ version: OLDEST, directory: dirname(await nodeOf(OLDEST)) }),
+      ETCD_LISTEN_CLIENT_URLS: registry,
+      ETCD_ADVERTISE_CLIENT_URLS: registry,
+      MUSTER_ENDPOINTS: registry,
+      PORT: String(apiPort),
+    };
+    const index = readFileSync(join(cwd, 'index.html'), 'utf8');
+    assert.ok(index.includes(USUAL));
+    writeFileSync(join(cwd, 'index.html'), index.replace(USUAL, registry));
+    browser = await chromium.launch({ executablePath: CHROMIUM ?? '', args: FLAGS });
+  });
+  after(async () => {
+    await browser?.close();
+    await Promise.all(children.map((child) => child.stop('SIGKILL')));
+  });
+
+  it('answers with what both services said, and shows both on its page', async () => {
+    await npm('start').ready(today, 60_000);
+    page = await browser.newPage();
+    await page.goto(api);
+    await shown(/^orders at \S+\npayments at \S+$/);
+  });
+
+  it('uses a second instance, which the page shows without being loaded again', async () => {
+    const { orders: first } = await today();
+    const second = npm('run', 'orders');
+    await shown(/^orders at \S+\norders at \S+\npayments at \S+$/);
+    await second.ready(async () => assert.notEqual((await today()).orders, first));
+  });
+
+  it('goes on without an instance that is killed', async () => {
+    const { orders: killed } = await today();
+    process.kill(killed, 'SIGKILL');
+    for (let i = 0; i < 20; i++) assert.notEqual((await today()).orders, killed);
+  });
+
+  it('ends with Ctrl-C, and leaves nothing running', async () => {
+    const [start] = children as [Child];
+    process.kill(-(start.process.pid as number), 'SIGINT');
+    await start.exited;
+    await assert.rejects(fetch(api));
+    await assert.rejects(fetch(env.MUSTER_ENDPOINTS as string));
+  });
+});

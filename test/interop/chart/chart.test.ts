@@ -1,0 +1,195 @@
+/** The Helm chart, by Helm itself and by Kubernetes' own types. Its StatefulSet runs in test/system/musterd/container.test.ts. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { describe, it } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { parse, parseAllDocuments } from 'yaml';
+import { goProgram } from '../../support/go.ts';
+import { CHART, MANIFESTS, manifests } from './manifests.ts';
+
+const helm = goProgram('helm-chart') ?? '';
+
+/** What the operator's guide says to those who write programs. */
+const PROGRAMS = fileURLToPath(new URL('../../../docs/operating/programs.md', import.meta.url));
+
+type Variable = {
+  readonly name: string;
+  readonly value?: string;
+  readonly valueFrom?: { readonly secretKeyRef?: { readonly name: string; readonly key: string } };
+};
+type Resource = { readonly kind: string; readonly metadata: { readonly name: string } };
+
+const template = (...set: readonly string[]) =>
+  spawnSync(helm, [CHART, 'my', 'default', ...set.flatMap((one) => ['--set', one])], { encoding: 'utf8' });
+
+/** What is rendered, without a fault that Helm finds or a field that Kubernetes does not know. */
+function rendered(...set: readonly string[]) {
+  const { status, stdout, stderr } = template(...set);
+  assert.equal(status, 0, stderr);
+  return {
+    resources: parseAllDocuments(stdout).map((document) => document.toJS() as Resource),
+    notes: stderr,
+  };
+}
+
+/** Returns the variables that a member gets, by name. */
+function variables(...set: readonly string[]): Readonly<Record<string, string | undefined>> {
+  const { spec } = rendered(...set).resources.find(({ kind }) => kind === 'StatefulSet') as Resource & {
+    readonly spec: { template: { spec: { containers: [{ env: readonly Variable[] }] } } };
+  };
+  return Object.fromEntries(spec.template.spec.containers[0].env.map(({ name, value }) => [name, value]));
+}
+
+describe('the chart', { skip: helm === '' && 'it takes Go to build Helm' }, () => {
+  it('makes objects that Kubernetes knows, with few values and with many', () => {
+    const kinds = (...set: readonly string[]) =>
+      rendered(...set)
+        .resources.map(({ kind }) => kind)
+        .sort();
+    assert.deepEqual(kinds(), [
+      'PodDisruptionBudget',
+      'Role',
+      'RoleBinding',
+      'Secret',
+      'Service',
+      'Service',
+      'ServiceAccount',
+      'StatefulSet',
+    ]);
+    const least = [
+      'auth.rbac.create=false',
+      'pdb.create=false',
+      'serviceAccount.create=false',
+      'persistence.enabled=false',
+    ];
+    assert.deepEqual(kinds(...least), ['Service', 'Service', 'StatefulSet']);
+    rendered(
+      'global.imageRegistry=registry.example',
+      'global.imagePullSecrets={one}',
+      'image.pullSecrets={two}',
+      'image.digest=sha256:00',
+      'commonLabels.team=a',
+      'commonAnnotations.team=a',
+      'podAnnotations.a=b',
+      'podLabels.a=b',
+      'auth.peer.secureTransport=true',
+      'auth.peer.useAutoTLS=true',
+      'extraEnvVars[0].name=ETCD_QUOTA_BACKEND_BYTES',
+      'extraEnvVars[0].value="4294967296"',
+      'extraEnvVarsCM=more',
+      'extraEnvVarsSecret=more',
+      'persistence.storageClass=-',
+      'persistence.annotations.a=b',
+      'persistence.labels.a=b',
+      'persistentVolumeClaimRetentionPolicy.enabled=true',
+      'service.type=LoadBalancer',
+      'service.nodePorts.client=30379',
+      'service.loadBalancerSourceRanges={10.0.0.0/8}',
+      'service.annotations.a=b',
+      'pdb.minAvailable=51%',
+      'metrics.enabled=true',
+      'serviceAccount.annotations.a=b',
+      'nodeSelector.disk=fast',
+      'tolerations[0].key=a',
+      'topologySpreadConstraints[0].maxSkew=1',
+      'topologySpreadConstraints[0].topologyKey=zone',
+      'topologySpreadConstraints[0].whenUnsatisfiable=DoNotSchedule',
+      'priorityClassName=high',
+    );
+  });
+
+  it('tells where the release is reached, and with which password', () => {
+    const { notes, resources } = rendered('replicaCount=2');
+    const service = resources.find(
+      ({ kind, metadata }) => kind === 'Service' && !/headless/.test(metadata.name),
+    );
+    assert.match(
+      notes,
+      new RegExp(`^ +http://${service?.metadata.name}\\.default\\.svc\\.cluster\\.local:2379$`, 'm'),
+    );
+    const secret = resources.find(({ kind }) => kind === 'Secret');
+    assert.match(notes, new RegExp(`get secret --namespace default ${secret?.metadata.name} `));
+    assert.match(notes, /consider replicaCount=3/);
+  });
+
+  it('gives the containers of others what they need to reach it, the README with the same words', () => {
+    const { notes, resources } = rendered();
+    const block = (text: string) => /^( *)env:\n(?:\1 +.*\n)+/m.exec(text)?.[0] ?? '';
+    const env = parse(block(notes)).env as readonly Variable[];
+    const value = (name: string) => env.find((one) => one.name === name);
+    assert.equal(value('MUSTER_ENDPOINTS')?.value, 'http://my-muster.default.svc.cluster.local:2379');
+    const reference = value('MUSTER_PASSWORD')?.valueFrom?.secretKeyRef;
+    const secret = resources.find(({ kind }) => kind === 'Secret') as Resource & { readonly data: object };
+    assert.equal(reference?.name, secret.metadata.name);
+    assert.ok(Object.hasOwn(secret.data, reference?.key ?? ''));
+    for (const path of [`${CHART}/README.md`, PROGRAMS]) {
+      assert.deepEqual(parse(block(readFileSync(path, 'utf8'))).env, env, path);
+    }
+    const open = rendered('auth.rbac.create=false').notes;
+    assert.deepEqual(
+      parse(block(open)).env.map(({ name }: Variable) => name),
+      ['MUSTER_ENDPOINTS', 'POD_IP'],
+    );
+  });
+
+  it('refuses by name what it does not have, and what does not go together', () => {
+    const refused = [
+      ['disasterRecovery.enabled=true', /disasterRecovery/],
+      ['auth.client.useAutoTLS=true', /useAutoTLS/],
+      ['auth.client.secureTransport=true', /auth\.client\.existingSecret/],
+      ['auth.peer.enableAuthentication=true', /auth\.peer\.secureTransport/],
+      ['auth.rbac.allowNoneAuthentication=false,auth.rbac.create=false', /one of them has to be true/],
+    ] as const;
+    for (const [set, expected] of refused) {
+      const { status, stderr } = template(set);
+      assert.notEqual(status, 0, set);
+      assert.match(stderr, expected);
+    }
+  });
+
+  it('tells the members if they may not run without authentication', () => {
+    assert.equal(variables().ALLOW_NONE_AUTHENTICATION, undefined);
+    assert.equal(variables('auth.rbac.allowNoneAuthentication=false').ALLOW_NONE_AUTHENTICATION, 'no');
+  });
+
+  it('can forbid the members to found a cluster', () => {
+    assert.equal(variables().ETCD_INITIAL_CLUSTER_STATE, undefined);
+    assert.equal(variables('initialClusterState=existing').ETCD_INITIAL_CLUSTER_STATE, 'existing');
+  });
+
+  it('lists the host names if neither a login nor TLS keeps web pages out', () => {
+    const hosts = (...set: readonly string[]) => variables(...set).ETCD_HOST_WHITELIST?.split(',');
+    const open = 'auth.rbac.create=false';
+    assert.deepEqual(hosts(open), [
+      'localhost',
+      '127.0.0.1',
+      '$(POD_IP)',
+      ...['my-muster', 'my-muster-headless', '$(ETCD_NAME).my-muster-headless'].flatMap((name) =>
+        ['', '.default', '.default.svc', '.default.svc.cluster.local'].map((suffix) => name + suffix),
+      ),
+    ]);
+    const names = Object.keys(variables(open));
+    assert.equal(names[names.indexOf('ETCD_HOST_WHITELIST') - 1], 'POD_IP');
+    assert.equal(hosts(), undefined);
+    assert.equal(hosts(open, 'auth.client.secureTransport=true', 'auth.client.existingSecret=a'), undefined);
+    assert.deepEqual(hosts('hostWhitelist={registry.example}'), [...(hosts(open) ?? []), 'registry.example']);
+  });
+
+  it('is what musterd init kubernetes writes', () => {
+    const objects = (text: string) => parseAllDocuments(text).map((document) => document.toJS());
+    const written = objects(readFileSync(MANIFESTS, 'utf8'));
+    assert.deepEqual(
+      written,
+      objects(manifests(helm)),
+      'node test/interop/chart/manifests.ts writes them anew',
+    );
+  });
+
+  it('has a table of all its values', () => {
+    const readme = readFileSync(`${CHART}/README.md`, 'utf8');
+    const values = parse(readFileSync(`${CHART}/values.yaml`, 'utf8')) as Record<string, unknown>;
+    const missing = Object.keys(values).filter((name) => !readme.includes(`\`${name}`));
+    assert.deepEqual(missing, []);
+  });
+});

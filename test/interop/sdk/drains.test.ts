@@ -1,0 +1,34 @@
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { connect } from '@muster/sdk';
+import { names, startCaller, stopCallers } from '../../sdk/callers.ts';
+import { skip, startGateways } from './gateways.ts';
+
+after(stopCallers);
+
+test('a gateway before an etcd waits for its own clients, and says that it knows no others', {
+  skip,
+}, async () => {
+  const running = await startGateways(1);
+  const [url] = running.endpoints as [string];
+  const client = connect({ endpoints: url });
+  try {
+    const registration = await client.services.register({ name: 'orders', url: 'http://a/' });
+    const slow = await startCaller('orders', 'slow', url);
+    slow.process.kill('SIGSTOP');
+    const drained = registration.drain({ waitForObservers: true, timeout: '20s' });
+    await delay(1_500);
+    assert.equal(registration.state, 'draining');
+    slow.process.kill('SIGCONT');
+    const report = await drained;
+    assert.deepEqual(names(report), ['slow has seen it']);
+    assert.deepEqual(
+      [report.allSeen, report.unknown],
+      [false, ['the clients of other gateways, and of the cluster itself']],
+    );
+  } finally {
+    await client.close();
+    await running.close();
+  }
+});

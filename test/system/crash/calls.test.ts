@@ -1,0 +1,161 @@
+/** Who calls a service by its name notices nothing when its instances are replaced, and little when one is killed. */
+import assert from 'node:assert/strict';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { after, before, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { type Client, connect } from '@muster/sdk';
+import { atExit } from '../../support/at-exit.ts';
+import { type MusterCluster, type MusterMember, startMuster } from '../../support/muster.ts';
+
+const SHOP = fileURLToPath(new URL('shop.child.ts', import.meta.url));
+const PER_SECOND = 500;
+/** About 75 are in flight at that pace. A machine that cannot keep it would otherwise pile up requests without end. */
+const IN_FLIGHT_MAX = 200;
+/** The long form is `CALLS_ROUNDS=10 CALLS_AWAY_MS=60000`: ten rolling restarts, and a minute without the registry. */
+const ROUNDS = Number(process.env.CALLS_ROUNDS ?? 1);
+const AWAY_MS = Number(process.env.CALLS_AWAY_MS ?? 3_000);
+
+type Shop = { readonly process: ChildProcess; readonly port: number };
+
+let cluster: MusterCluster;
+let muster: Client;
+const shops: Shop[] = [];
+
+before(async () => {
+  cluster = await startMuster(1);
+  muster = connect({ endpoints: cluster.endpoints });
+  shops.push(...(await Promise.all([open(), open(), open()])));
+  // Whoever has never seen a service cannot call it while the registry is away.
+  await muster.fetch('http://shop.muster/');
+});
+after(async () => {
+  for (const shop of shops) shop.process.kill('SIGKILL');
+  await muster?.close();
+  await cluster?.close();
+});
+
+/** Resolves when it is registered. */
+async function open(...args: string[]): Promise<Shop> {
+  const env = { ...process.env, MUSTER_ENDPOINTS: cluster.endpoints.join() };
+  const started = spawn(process.execPath, [SHOP, ...args], { env, stdio: ['ignore', 'pipe', 'inherit'] });
+  started.once(
+    'exit',
+    atExit(() => started.kill('SIGKILL')),
+  );
+  const [line] = (await once(started.stdout, 'data')) as [Buffer];
+  return { process: started, port: Number(line) };
+}
+
+async function end(shop: Shop, signal: NodeJS.Signals): Promise<void> {
+  const exited = once(shop.process, 'exit');
+  shop.process.kill(signal);
+  await exited;
+}
+
+type Failure = { readonly text: string; readonly sentAtMs: number; readonly failedAtMs: number };
+type Tally = { calls: number; readonly failures: Failure[]; readonly byShop: Map<string, number> };
+
+/** Calls the shop at an even pace while `happens` runs, whether answers come or not. */
+async function callWhile(init: () => RequestInit, happens: () => Promise<void>) {
+  const tally: Tally = { calls: 0, failures: [], byShop: new Map() };
+  const pending = new Set<Promise<void>>();
+  const call = async () => {
+    const one = init();
+    const sentAtMs = performance.now();
+    try {
+      const answer = await muster.fetch('http://shop.muster/', one);
+      const pid = await answer.text();
+      tally.byShop.set(pid, (tally.byShop.get(pid) ?? 0) + 1);
+    } catch (error) {
+      const { message, cause } = error as Error;
+      const text = `${one.method ?? 'GET'}: ${message} (${cause})`;
+      tally.failures.push({ text, sentAtMs, failedAtMs: performance.now() });
+    }
+  };
+  const startedAt = performance.now();
+  const timer = setInterval(() => {
+    // Requests that fell due while this process was stalled are sent now, as real clients would have sent them.
+    const due = ((performance.now() - startedAt) * PER_SECOND) / 1000;
+    while (tally.calls < due && pending.size < IN_FLIGHT_MAX) {
+      tally.calls++;
+      const one = call().finally(() => pending.delete(one));
+      pending.add(one);
+    }
+  }, 10);
+  await happens().finally(() => clearInterval(timer));
+  const perSecond = Math.round((tally.calls / (performance.now() - startedAt)) * 1000);
+  await Promise.all(pending);
+  return { ...tally, perSecond };
+}
+
+const halfPosts = () => (Math.random() < 0.5 ? {} : { method: 'POST', body: 'x' });
+
+for (let round = 1; round <= ROUNDS; round++)
+  test(`rolling restart ${round} of three instances fails no call`, async (t) => {
+    const stalls = monitorEventLoopDelay({ resolution: 5 });
+    stalls.enable();
+    const { calls, perSecond, failures, byShop } = await callWhile(halfPosts, async () => {
+      for (const [i, shop] of [...shops].entries()) {
+        // Each is restarted twice: the second time it has a way of its own to end.
+        const heir = await open(i === 1 ? 'client' : 'server');
+        await end(shop, 'SIGTERM');
+        shops[i] = await open();
+        await end(heir, 'SIGTERM');
+      }
+      await delay(200);
+    });
+    stalls.disable();
+    const stalledMs = stalls.max / 1e6;
+    t.diagnostic(
+      `${calls} calls, ${perSecond} a second, the longest pause of their process took ${Math.round(stalledMs)} ms`,
+    );
+    assert.deepEqual(failures, []);
+    assert.equal(byShop.size, 9);
+  });
+
+test('calls go on while the registry is away', async (t) => {
+  const [member] = cluster.members as [MusterMember];
+  const { calls, perSecond, failures } = await callWhile(halfPosts, async () => {
+    await member.stop('SIGKILL');
+    await delay(AWAY_MS);
+    await member.start();
+    await delay(1_000);
+  });
+  t.diagnostic(`${calls} calls, ${perSecond} a second`);
+  assert.deepEqual(failures, []);
+});
+
+test('of an instance that is killed only calls that must not be repeated fail, and nobody asks it again', async (t) => {
+  const [killed] = shops as [Shop];
+  let asked = 0;
+  let [killedAtMs, goneAtMs] = [0, 0];
+  const { calls, perSecond, failures } = await callWhile(halfPosts, async () => {
+    await delay(1_000);
+    killedAtMs = performance.now();
+    await end(killed, 'SIGKILL');
+    goneAtMs = performance.now();
+    await delay(200);
+    const ghost = createServer((_, response) => {
+      asked++;
+      response.end();
+    }).listen(killed.port, '127.0.0.1');
+    await once(ghost, 'listening');
+    await delay(2_000);
+    ghost.close();
+  });
+  t.diagnostic(
+    `${calls} calls, ${perSecond} a second, ${failures.length} were under way and must not be repeated`,
+  );
+  // How many requests are in flight depends on the machine's load, so each failure is judged by its times.
+  const wasInFlight = ({ sentAtMs, failedAtMs }: Failure) => sentAtMs < goneAtMs && failedAtMs > killedAtMs;
+  assert.deepEqual(
+    failures.filter((failure) => !failure.text.startsWith('POST') || !wasInFlight(failure)),
+    [],
+  );
+  assert.ok(failures.length > 0, 'the kill interrupted a POST');
+  assert.equal(asked, 0);
+});

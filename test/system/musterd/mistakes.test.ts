@@ -1,0 +1,180 @@
+/** What `musterd run` and `musterd url` say to somebody who asks for something that cannot be. */
+import assert from 'node:assert/strict';
+import { realpathSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { after, before, describe, it } from 'node:test';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import { Child } from '../../support/child.ts';
+import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { freePorts } from '../../support/ports.ts';
+import { MUSTERD } from '../../support/programs.ts';
+
+const START_MS = 60_000;
+const SERVER =
+  "require('node:http').createServer((_, answer) => answer.end(process.argv.join())).listen(process.argv[1])";
+
+const cwd = temporaryDirectory('mistakes');
+const children: Child[] = [];
+let cluster: MusterCluster;
+let registry: string;
+
+before(async () => {
+  cluster = await startMuster(1);
+  [registry = ''] = cluster.endpoints;
+});
+after(async () => {
+  await Promise.all(children.map((child) => child.stop()));
+  await cluster?.close();
+});
+
+function start(args: readonly string[], env: Record<string, string> = {}, directory = cwd): Child {
+  const child = new Child(process.execPath, [MUSTERD, ...args], {
+    cwd: directory,
+    env: { MUSTER_ENDPOINTS: registry, ...env },
+  });
+  children.push(child);
+  return child;
+}
+
+async function musterd(...args: string[]) {
+  const child = start(args);
+  return { how: await child.exited, output: child.output };
+}
+
+const register = async (name: string) => {
+  const url = `${registry}/v1/services/${name}/instances/one`;
+  const body = JSON.stringify({ url: 'http://localhost:1', ttl: '60s' });
+  const answer = await fetch(url, { method: 'PUT', body, headers: { 'content-type': 'application/json' } });
+  assert.ok(answer.ok, await answer.text());
+};
+
+describe('musterd', () => {
+  it('says which registry it asked for a service, and which services there are', async () => {
+    const none = `no instance of slat is registered at ${registry}`;
+    assert.deepEqual(await musterd('url', 'slat'), { how: 'exit code 1', output: `${none}\n` });
+    for (const name of ['salt', 'flour']) await register(name);
+    assert.equal((await musterd('url', 'slat')).output, `${none}; there are: flour, salt\n`);
+  });
+
+  it('prints no URL of an instance whose weight is 0', async () => {
+    await register('yeast');
+    const body = JSON.stringify({ weight: 0 });
+    const headers = { 'content-type': 'application/json' };
+    await fetch(`${registry}/v1/services/yeast/instances/one`, { method: 'PATCH', body, headers });
+    assert.match((await musterd('url', 'yeast')).output, /no instance of yeast .*weight/);
+  });
+
+  it('serves on the port that --port says, or says that it is taken', async () => {
+    const [port] = await freePorts(1);
+    const first = realpathSync(temporaryDirectory('first'));
+    const serving = start(['--ephemeral', '--port', String(port)], {}, first);
+    const page = `The live page:  http://127.0.0.1:${port}/ui/`;
+    await serving.ready(async () => assert.ok(serving.output.includes(page)), START_MS);
+    assert.doesNotMatch(serving.output, /in use/);
+    const second = start(['--ephemeral', `--port=${port}`], {}, temporaryDirectory('second'));
+    assert.equal(await second.exited, 'exit code 1');
+    assert.match(
+      second.output,
+      new RegExp(`^port ${port} or ${Number(port) + 1} is in use by Muster, for the project ${first}: end`),
+    );
+    await serving.stop();
+  });
+
+  it('answers a flag that it does not know with one line', async () => {
+    const see = 'See musterd --help, and musterd server --help';
+    for (const [flag, meant] of Object.entries({
+      prot: 'Did you mean --port? ',
+      'hartbeat-interval': 'Did you mean --heartbeat-interval? ',
+      xxxxxxxxxxxx: '',
+    })) {
+      const output = `flag provided but not defined: -${flag}. ${meant}${see}\n`;
+      assert.deepEqual(await musterd(`--${flag}`, '3'), { how: 'exit code 2', output });
+    }
+  });
+
+  it('explains its commands', async () => {
+    for (const [line, text] of [
+      ['run --help', /^musterd run NAME .*-- COMMAND[\s\S]*--linger SECONDS /],
+      ['help run', /^musterd run NAME /],
+      ['help url', /^musterd url NAME/],
+      ['help init', /^musterd init compose\|/],
+      ['help ctl put', /musterd ctl put \[options\] <key>/],
+      ['help server', /--listen-client-urls/],
+      ['help', /^ +musterd run NAME -- COMMAND/m],
+    ] as const) {
+      const { how, output } = await musterd(...line.split(' '));
+      assert.equal(how, 'exit code 0', line);
+      assert.match(output, text);
+    }
+  });
+
+  it('names the command that a wrong word was meant to be', async () => {
+    for (const [word, meant] of [
+      ['rnu', 'musterd run'],
+      ['put', 'musterd ctl put'],
+      ['start', 'musterd'],
+      ['xxxxxxxx', undefined],
+    ] as const) {
+      const hint = meant === undefined ? '' : ` Did you mean: ${meant}`;
+      const output = `musterd has no command ${word}. Its commands are run, url, ctl, server, container, init, help.${hint}\n`;
+      assert.deepEqual(await musterd(word), { how: 'exit code 2', output });
+    }
+    const { output } = await musterd('init', 'kubernets');
+    assert.equal(output, 'expected one of compose, systemd, kubernetes, helm: musterd init kubernetes\n');
+  });
+
+  it('refuses what cannot be the name of a service before the program starts', async () => {
+    const expected = {
+      how: 'exit code 2',
+      output:
+        '"my shop" cannot be the name of a service: expected letters, digits, dots, dashes and underscores, the first of them a letter or a digit, and at most 128\n',
+    };
+    assert.deepEqual(await musterd('run', 'my shop', '--', 'echo', 'started'), expected);
+    assert.deepEqual(await musterd('url', 'my shop'), expected);
+  });
+
+  it("does not register somebody else's server for a program whose port is taken", async () => {
+    const server = createServer((_, answer) => answer.end());
+    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+    const { port } = server.address() as AddressInfo;
+    const { how, output } = await musterd('run', 'sugar', '--port', String(port), '--', 'echo', 'started');
+    server.close();
+    assert.equal(how, 'exit code 1');
+    assert.equal(output, `port ${port} is in use by another program: end that one, or choose another port\n`);
+  });
+
+  it('puts the port where the command says $PORT', async () => {
+    const program = start([
+      'run',
+      'sugar',
+      '--',
+      process.execPath,
+      '-e',
+      SERVER,
+      '$PORT',
+      '--at=$PORT/',
+      '$PORTS',
+    ]);
+    await program.ready(async () => assert.match(program.output, /is registered at/), START_MS);
+    const [, url = '', port] = /(http:\S+:(\d+))/.exec(program.output) ?? [];
+    assert.equal(await (await fetch(url)).text(), `${process.execPath},${port},--at=${port}/,$PORTS`);
+    await program.stop();
+  });
+
+  it('says how to start a registry where none answers', async () => {
+    const program = start(['run', 'sugar', '--', 'sleep', '60'], { MUSTER_ENDPOINTS: 'http://127.0.0.1:1' });
+    const expected =
+      /^musterd: sugar is not registered yet, after 3 s: no registry answers at http:\/\/127\.0\.0\.1:1\. Start one with: npx musterd/;
+    await program.ready(async () => assert.match(program.output, expected), START_MS);
+    await program.stop();
+  });
+
+  it('does not register a program that begins to listen after it was told to stop', async () => {
+    const late = `process.on('SIGTERM', () => { ${SERVER}; setTimeout(process.exit, 1000) }); setInterval(() => {}, 1000); console.log('started')`;
+    const program = start(['run', 'pepper', '--', process.execPath, '-e', late, '$PORT']);
+    await program.ready(async () => assert.match(program.output, /^started/), START_MS);
+    await program.stop('SIGTERM');
+    assert.doesNotMatch(program.output, /registered/);
+  });
+});

@@ -1,0 +1,92 @@
+/** Services of the usual frameworks, whose programs end in their own ways, are replaced without a lost call. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { type Client, connect } from '@muster/sdk';
+import { NAMES } from '../../../apps/dev/src/release/published.ts';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import { Child } from '../../support/child.ts';
+import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { install, nodeOf } from '../../support/npm.ts';
+import { packed, plainEnv } from '../../support/packed.ts';
+
+const EXAMPLES = fileURLToPath(new URL('../../../apps/examples/frameworks/', import.meta.url));
+const FRAMEWORKS = ['express', 'fastify', 'hono', 'nest'];
+/** Each service starts on the first of these and is upgraded, one at a time, to the Node that runs this test. */
+const OLDER_NODES = ['20.19.0', '22.19.0'];
+/** These are orders: a call that fails is not repeated. */
+const CALL_EVERY_MS = 5;
+
+describe('a service is replaced without a lost call, made with', () => {
+  const cwd = join(temporaryDirectory('frameworks'), 'examples');
+  let cluster: MusterCluster;
+  let muster: Client;
+  let nodes: readonly string[];
+
+  before(async () => {
+    cpSync(EXAMPLES, cwd, { recursive: true });
+    await install(cwd, [await packed(NAMES.sdk), 'typescript@5', '@types/node@20']);
+    // Nest is written with decorators, which its users compile.
+    await promisify(execFile)('node_modules/.bin/tsc', { cwd }).catch((error) => assert.fail(error.stdout));
+    nodes = [...(await Promise.all(OLDER_NODES.map(nodeOf))), process.execPath];
+    cluster = await startMuster(1);
+    muster = connect({ endpoints: cluster.endpoints });
+  });
+  after(async () => {
+    await muster?.close();
+    await cluster?.close();
+  });
+
+  for (const name of FRAMEWORKS) {
+    test(`${name}, on Node 20, 22 and 24`, async (t) => {
+      const view = await muster.services.discover(name);
+      const start = async (node: string) => {
+        const env = { ...plainEnv(), MUSTER_ENDPOINTS: cluster.endpoints.join() };
+        const before = view.instances.length;
+        const child = new Child(node, [`${name}.js`], { cwd, env });
+        await child.ready(async () => assert.equal(view.instances.length, before + 1), 30_000);
+        return child;
+      };
+      const failures: string[] = [];
+      const pending = new Set<Promise<void>>();
+      let calls = 0;
+      const call = async () => {
+        try {
+          const answer = await muster.fetch(`http://${name}.muster/orders`, { method: 'POST' });
+          const text = await answer.text();
+          if (text !== `ordered from ${name}`) failures.push(`${answer.status}: ${text}`);
+        } catch (error) {
+          failures.push(String(error));
+        }
+      };
+      let running = await start(nodes[0] as string);
+      const timer = setInterval(() => {
+        calls++;
+        const one = call().finally(() => pending.delete(one));
+        pending.add(one);
+      }, CALL_EVERY_MS);
+      t.after(() => clearInterval(timer));
+      const stop = async (child: Child, remaining: number) => {
+        assert.match(await child.stop(), /^(exit code 0|SIGTERM)$/, child.output);
+        await delay(100);
+        assert.equal(view.all.length, remaining);
+      };
+      for (const node of nodes.slice(1)) {
+        const next = await start(node);
+        await stop(running, 1);
+        running = next;
+      }
+      clearInterval(timer);
+      // The last instance has no successor, but it must still finish the requests in flight.
+      await stop(running, 0);
+      await Promise.all(pending);
+      t.diagnostic(`${calls} calls`);
+      assert.deepEqual(failures, []);
+    });
+  }
+});

@@ -1,0 +1,276 @@
+/** The SDK as others get it: packed, installed by npm outside of the repository, and used there. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { gzipSync } from 'node:zlib';
+import { checkPackage } from '../../../apps/dev/src/release/pack.ts';
+import { NAMES } from '../../../apps/dev/src/release/published.ts';
+import { assertPrints, exampleCertificates, examplesOf } from '../../support/examples.ts';
+import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { nodeOf, projectWith } from '../../support/npm.ts';
+import { packed } from '../../support/packed.ts';
+
+const run = promisify(execFile);
+const root = fileURLToPath(new URL('../../..', import.meta.url));
+
+/** The oldest that `engines` lets in, of each line, and the newest. */
+const NODES = ['20.19.0', '22.12.0'] as const;
+
+/** By names of their own, so that they are installed together. */
+const UNDICIS = ['undici-7@npm:undici@7', 'undici-8@npm:undici@8'] as const;
+
+/** HTTP clients that are built on `fetch`. */
+const LIBRARIES = ['ky@1', 'ofetch@1', 'axios@1', 'openapi-fetch@0', '@trpc/client@11'] as const;
+
+const PROGRAM = `
+import assert from 'node:assert/strict';
+import { createRequire } from 'node:module';
+import { connect, MusterError } from '${NAMES.sdk}';
+
+const required = createRequire(import.meta.url)('${NAMES.sdk}');
+assert.equal(required.connect, connect);
+
+const muster = connect();
+const id = 'on-' + process.versions.node;
+const view = await muster.services.discover('orders');
+const found = new Promise((resolve) =>
+  view.on('change', ({ added }) => added.some((instance) => instance.id === id) && resolve()),
+);
+const registration = await muster.services.register({ name: 'orders', id, url: 'http://127.0.0.1:8080/' });
+await found;
+await registration.drain();
+
+const key = 'packed/' + id;
+const seen = [];
+for await (const change of muster.watch({ key })) {
+  if (change.type === 'synced') await muster.kv.put(key, 'here');
+  else seen.push(change.entry.value);
+  if (seen.length === 1) break;
+}
+assert.deepEqual(seen, ['here']);
+await assert.rejects(muster.kv.put(key, 'again', { ifAbsent: true }), MusterError);
+await muster.close();
+console.log(id);
+`;
+
+/** Calls by name through what the platform has, and through what a project may have installed of undici. */
+const CALLING = `
+import assert from 'node:assert/strict';
+import { createServer } from 'node:http';
+import { createTRPCUntypedClient, httpLink } from '@trpc/client';
+import axios from 'axios';
+import ky from 'ky';
+import { ofetch } from 'ofetch';
+import createClient from 'openapi-fetch';
+import { connect } from '${NAMES.sdk}';
+
+const server = createServer((request, response) => request.pipe(response));
+await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
+const url = 'http://127.0.0.1:' + server.address().port;
+const muster = connect();
+await muster.services.register({ name: 'mirror', url, shutdown: false });
+const here = 'http://mirror.muster/';
+const post = { method: 'POST', body: 'hello' };
+
+const answer = await muster.fetch(new Request(here, post));
+assert.ok(answer instanceof Response);
+assert.equal(await answer.text(), 'hello');
+assert.equal(await (await muster.fetch(url, post)).text(), 'hello');
+assert.equal(await (await muster.fetch(here, new Request(url, post))).text(), 'hello');
+await assert.rejects(muster.fetch('http://nobody.muster/'), { code: 'NO_INSTANCE' });
+
+const dispatcher = muster.dispatcher;
+for (const name of process.argv.slice(2)) {
+  const undici = await import(name);
+  const { body } = await undici.request(here, { ...post, dispatcher });
+  assert.equal(await body.text(), 'hello', name);
+  assert.equal(await (await undici.fetch(here, { ...post, dispatcher })).text(), 'hello', name);
+  await assert.rejects(undici.request('http://nobody.muster/', { dispatcher }), { code: 'NO_INSTANCE' });
+}
+
+const json = { result: { data: 7 } };
+async function callThroughLibraries(own) {
+  assert.deepEqual(await ky.put(here, { json, ...own }).json(), json);
+  assert.deepEqual(await ofetch.create({}, own)(here, { method: 'POST', body: json }), json);
+  assert.deepEqual((await axios.post(here, json, { adapter: 'fetch', env: own })).data, json);
+  assert.deepEqual((await createClient({ baseUrl: here, ...own }).POST('/', { body: json })).data, json);
+  const trpc = createTRPCUntypedClient({ links: [httpLink({ url: here, ...own })] });
+  assert.equal(await trpc.mutation('mirror', json), 7);
+}
+await callThroughLibraries({ fetch: muster.fetch });
+
+muster.install();
+await callThroughLibraries({});
+assert.equal(await (await fetch(here, post)).text(), 'hello');
+assert.equal(await (await fetch(url, post)).text(), 'hello');
+for (const name of process.argv.slice(2)) {
+  const undici = await import(name);
+  assert.equal(await (await undici.fetch(here, post)).text(), 'hello', name);
+  assert.equal(await (await undici.fetch(url, post)).text(), 'hello', name);
+}
+await muster.close();
+server.close();
+console.log('done');
+`;
+
+/** What a library of somebody's own would export: it needs every name in the types to be one that can be written down. */
+const TYPED = `
+import { type Change, connect, jsonCodec, type MusterError } from '${NAMES.sdk}';
+
+export const muster = connect({ endpoints: 'http://127.0.0.1:2379' });
+export const visits = jsonCodec<number>();
+export const read = () => muster.kv.get('visits', { codec: visits });
+export async function follow(heard: (change: Change<number>) => void): Promise<MusterError | undefined> {
+  for await (const change of muster.watch('visits', { codec: visits })) heard(change);
+  return undefined;
+}
+`;
+
+/** What the package's own README shows. */
+const EXAMPLES = examplesOf(readFileSync(join(root, 'packages/sdk/README.md'), 'utf8'));
+
+const READING = `
+import { createWatchClient, discover, get, watch } from '${NAMES.sdk}/modular';
+
+const client = createWatchClient();
+console.log(await get(client, 'app/greeting'), (await discover(client, 'orders')).instances);
+for await (const change of watch(client, 'app/')) console.log(change);
+`;
+
+describe('the SDK as a package', () => {
+  let tarball: string;
+  let project: string;
+  let cluster: MusterCluster;
+
+  before(async () => {
+    const started = startMuster(1).then((running) => {
+      cluster = running;
+    });
+    tarball = await packed(NAMES.sdk);
+    project = await projectWith(tarball, '@types/node@20', 'typescript@5', 'zod@4', ...UNDICIS, ...LIBRARIES);
+    await started;
+  });
+  after(() => cluster?.close());
+
+  test('is well-formed for those who check packages', () => checkPackage(tarball));
+
+  for (const version of [...NODES, process.versions.node]) {
+    test(`registers, finds, watches and writes on Node ${version}`, async () => {
+      const node = version === process.versions.node ? process.execPath : await nodeOf(version);
+      const program = join(project, 'program.js');
+      writeFileSync(program, PROGRAM);
+      const env = { ...process.env, MUSTER_ENDPOINTS: cluster.endpoints.join() };
+      // 22.12 warns of every `require` of a module.
+      const flags = ['--disable-warning=ExperimentalWarning'];
+      const { stdout, stderr } = await run(node, [...flags, program], { env, timeout: 30_000 });
+      assert.equal(stdout, `on-${version}\n`);
+      assert.equal(stderr, '');
+    });
+  }
+
+  // undici 8 wants Node 22.19.
+  const beside = {
+    '20.19.0': ['undici-7'],
+    '22.12.0': ['undici-7'],
+    '22.19.0': ['undici-7', 'undici-8'],
+    '26.10.0': ['undici-7', 'undici-8'],
+  };
+  for (const [version, undicis] of Object.entries({
+    ...beside,
+    [process.versions.node]: ['undici-8', 'undici-7'],
+  })) {
+    test(`calls by name on Node ${version}, with ${undicis.join(' and ')} installed beside it`, async () => {
+      const node = version === process.versions.node ? process.execPath : await nodeOf(version);
+      const program = join(project, 'calling.js');
+      writeFileSync(program, CALLING);
+      const env = { ...process.env, MUSTER_ENDPOINTS: cluster.endpoints.join() };
+      const { stdout } = await run(node, [program, ...undicis], { env, timeout: 30_000 });
+      assert.equal(stdout, 'done\n');
+    });
+  }
+
+  test('says on an older Node which one it needs', async () => {
+    const program = join(project, 'old.js');
+    writeFileSync(program, `import '${NAMES.sdk}';`);
+    const refused = run(await nodeOf('18.20.8'), [program]);
+    await assert.rejects(
+      refused,
+      /Error: Muster's SDK needs Node 20\.19 or newer, and this is Node 18\.20\.8\. Install/,
+    );
+  });
+
+  test('runs the examples of its README as they stand, as JavaScript, one after the other and again', async () => {
+    const registry = cluster.endpoints.join();
+    const env = { ...process.env, MUSTER_ENDPOINTS: registry, TLS_DIR: exampleCertificates() };
+    const node = await nodeOf('22.12.0');
+    for (const [i, code] of [...EXAMPLES, ...EXAMPLES].entries()) {
+      const program = join(project, `example-${i}.js`);
+      writeFileSync(program, code.replaceAll('http://127.0.0.1:2379', registry));
+      const { stdout } = await run(node, [program], { env, timeout: 30_000 });
+      assertPrints(code, stdout);
+    }
+    assert.ok(EXAMPLES.length >= 4, `found ${EXAMPLES.length}`);
+  });
+
+  const compilers = {
+    // The compiler that most have, with the types of Node alone; and this repository's, with a browser's alone.
+    nodenext: ['typescript/bin/tsc', { module: 'nodenext', lib: ['es2022'], types: ['node'] }],
+    bundler: [
+      join(root, 'node_modules/typescript/bin/tsc'),
+      { module: 'esnext', moduleResolution: 'bundler', lib: ['es2022', 'dom'], types: [] },
+    ],
+  } as const;
+  for (const [resolution, [compiler, options]] of Object.entries(compilers)) {
+    test(`has types for module resolution ${resolution}, checked to the last line`, async () => {
+      const directory = join(project, resolution);
+      mkdirSync(directory);
+      writeFileSync(join(directory, 'library.ts'), TYPED);
+      // They begin with an import of Node's.
+      const examples = resolution === 'nodenext' ? EXAMPLES : [];
+      for (const [i, code] of examples.entries()) writeFileSync(join(directory, `example-${i}.ts`), code);
+      // TypeScript's own libraries are not ours to check; the packages' types are, to the last line.
+      const emitted = { skipDefaultLibCheck: true, declaration: true, outDir: 'out' };
+      const compilerOptions = { ...options, ...emitted, target: 'es2022', strict: true };
+      writeFileSync(join(directory, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
+      const program = createRequire(join(project, 'package.json')).resolve(compiler);
+      await run(process.execPath, [program, '-p', directory]).catch((error) => assert.fail(error.stdout));
+      assert.match(
+        readFileSync(join(directory, 'out/library.d.ts'), 'utf8'),
+        /Promise<.*Entry<number> \| null>/,
+      );
+    });
+  }
+
+  /** Compressed size of a page's script. */
+  const bundled = async (name: string, script: string): Promise<number> => {
+    const page = join(project, name);
+    mkdirSync(page);
+    writeFileSync(join(page, 'index.html'), '<!doctype html><script type="module" src="main.js"></script>');
+    writeFileSync(join(page, 'main.js'), script);
+    // The polyfill for browsers without preloading of modules is Vite's, not ours.
+    const config = 'export default { build: { modulePreload: { polyfill: false } } };';
+    writeFileSync(join(page, 'vite.config.js'), config);
+    const dashboard = createRequire(join(root, 'apps/dashboard/package.json'));
+    const vite = join(dirname(dashboard.resolve('vite/package.json')), 'bin/vite.js');
+    await run(process.execPath, [vite, 'build', page, '--logLevel', 'warn'], { cwd: page });
+    const assets = join(page, 'dist/assets');
+    const scripts = readdirSync(assets).map((file) => readFileSync(join(assets, file)));
+    return gzipSync(Buffer.concat(scripts)).length;
+  };
+
+  test('is small in a page that Vite builds', async (t) => {
+    const whole = await bundled(
+      'whole',
+      `import { connect } from '${NAMES.sdk}';\nconsole.log(await connect().kv.get('app/greeting'));\n`,
+    );
+    const reading = await bundled('reading', READING);
+    t.diagnostic(`connect(): ${whole} bytes; watch, discover and get: ${reading} bytes`);
+    assert.ok(whole <= 24_300, `connect() takes ${whole} bytes`);
+    assert.ok(reading <= 10_000, `watch, discover and get take ${reading} bytes`);
+  });
+});

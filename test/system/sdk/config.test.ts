@@ -1,0 +1,157 @@
+/** Live configuration, checked by the schemas that people use, and written by whatever writes. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import {
+  bytesCodec,
+  type Client,
+  type ConfigChange,
+  connect,
+  type InvalidConfig,
+  type LiveConfig,
+} from '@muster/sdk';
+import type { StandardSchemaV1 } from '@standard-schema/spec';
+import { type } from 'arktype';
+import * as v from 'valibot';
+import { z } from 'zod';
+import { type MusterCluster, startMuster } from '../../support/muster.ts';
+
+let cluster: MusterCluster;
+let muster: Client;
+const warnings: string[] = [];
+
+before(async () => {
+  cluster = await startMuster(1);
+  const logger = { info() {}, warn: (text: string) => void warnings.push(text) };
+  muster = connect({ endpoints: cluster.endpoints, logger });
+});
+after(async () => {
+  await muster?.close();
+  await cluster?.close();
+});
+
+/** As `curl -X PUT …/v1/kv/config/<name>` does it. */
+async function write(name: string, body: string): Promise<void> {
+  const answer = await fetch(`${cluster.endpoints[0]}/v1/kv/config/${name}`, { method: 'PUT', body });
+  assert.ok(answer.ok, await answer.text());
+}
+
+const changed = <T>(config: LiveConfig<T>) =>
+  new Promise<ConfigChange<T>>((resolve) => config.on('change', resolve));
+const refused = (config: LiveConfig<unknown>) =>
+  new Promise<InvalidConfig>((resolve) => config.on('invalid', resolve));
+
+type Limits = { limits: { rate: number } };
+const SCHEMAS: Readonly<Record<string, StandardSchemaV1<unknown, Limits>>> = {
+  zod: z.object({ limits: z.object({ rate: z.number() }) }),
+  valibot: v.object({ limits: v.object({ rate: v.number() }) }),
+  arktype: type({ limits: { rate: 'number' } }),
+};
+
+describe('live configuration', { timeout: 60_000 }, () => {
+  for (const [library, schema] of Object.entries(SCHEMAS)) {
+    test(`follows what ${library} lets through, and says what it does not`, async () => {
+      await write(library, '{ "limits": { "rate": 10 } }');
+      const config = await muster.config(library, schema);
+      const rate: number = config.value.limits.rate;
+      assert.equal(rate, 10);
+
+      const bad = refused(config);
+      await write(library, '{ "limits": { "rate": "fast" } }');
+      const { message, revision } = await bad;
+      assert.match(message, /^limits\.rate: .*number/);
+      assert.equal(config.value.limits.rate, 10);
+      assert.deepEqual(config.invalid, { message, revision });
+      const warning = warnings.at(-1) ?? '';
+      assert.ok(warning.includes(`config/${library}`) && warning.includes(message), warning);
+
+      const good = changed(config);
+      await write(library, '{ "limits": { "rate": 20 } }');
+      const { value, before } = await good;
+      assert.deepEqual([value.limits.rate, before.limits.rate, config.value], [20, 10, value]);
+      assert.equal(config.invalid, undefined);
+      await config.close();
+    });
+  }
+
+  test('no part of a program can change it for the others', async () => {
+    await write('shared', '{ "hosts": [{ "name": "a" }] }');
+    const schema = z.object({ hosts: z.array(z.object({ name: z.string() })) });
+    await using config = await muster.config('shared', schema);
+    const { hosts } = config.value;
+    assert.throws(() => hosts.push({ name: 'b' }), TypeError);
+    assert.throws(() => Object.assign(hosts[0] ?? {}, { name: 'b' }), TypeError);
+    assert.deepEqual(config.value, { hosts: [{ name: 'a' }] });
+  });
+
+  test('refuses bytes that are not UTF-8', async () => {
+    await write('bytes', '255');
+    await using config = await muster.config('bytes', z.unknown());
+    // The second value reads as the valid one when it is converted to a string.
+    for (const bytes of [Uint8Array.of(0x22, 0xff, 0x22), Uint8Array.of(255)]) {
+      const heard = Promise.race([refused(config), changed(config)]);
+      await muster.kv.put('config/bytes', bytes, { codec: bytesCodec });
+      await heard;
+      assert.deepEqual([config.value, config.invalid?.message], [255, 'it is not UTF-8 text']);
+    }
+  });
+
+  test('keeps the last value through a deletion and through what is not JSON', async () => {
+    await write('kept', '7');
+    const config = await muster.config('kept', z.number());
+    const gone = refused(config);
+    await muster.kv.delete('config/kept');
+    assert.match((await gone).message, /expected number, received undefined/);
+    const torn = refused(config);
+    await write('kept', '{ "a": ');
+    assert.match((await torn).message, /^it is not JSON: /);
+    assert.equal(config.value, 7);
+  });
+
+  test('has what the schema gives where nothing is written', async () => {
+    const config = await muster.config('absent', z.object({ rate: z.number() }).default({ rate: 5 }));
+    assert.equal(config.value.rate, 5);
+    const first = changed(config);
+    await write('absent', '{ "rate": 6 }');
+    assert.equal((await first).value.rate, 6);
+  });
+
+  test('begins with the newest version that fits, where what is written does not', async () => {
+    const versions = {
+      9: '{"text":"9"}',
+      10: '{"text":"10"}',
+      11: '{"text":"\\"wrong\\""}',
+      last: '{"text":"12"}',
+    };
+    for (const [number, text] of Object.entries(versions)) await write(`former@${number}`, text);
+    await write('former', '"wrong"');
+    const config = await muster.config('former', z.number());
+    assert.equal(config.value, 10);
+    assert.match(config.invalid?.message ?? '', /expected number, received string/);
+  });
+
+  test('rejects where nothing fits, and says what to write', async () => {
+    await assert.rejects(muster.config('none', z.number()), {
+      code: 'INVALID_CONFIG',
+      message:
+        /^config\/none does not exist \(.*expected number.*\); write .*: npx musterd ctl config set none '\{…\}'$/,
+    });
+    await write('wrong', '{}');
+    await assert.rejects(muster.config('wrong', z.number()), /config\/wrong does not match its schema/);
+    for (const name of ['', 'a@1', '/a']) {
+      await assert.rejects(muster.config(name, z.number()), /expected a name such as orders/);
+    }
+    await assert.rejects(muster.config('none', {} as never), /expected a schema of zod/);
+  });
+
+  test('follows on after the registry was away', async () => {
+    await write('away', '1');
+    const config = await muster.config('away', z.number());
+    const [member] = cluster.members;
+    await member?.stop('SIGKILL');
+    assert.equal(config.value, 1);
+    await member?.start();
+    const next = changed(config);
+    await write('away', '2');
+    assert.equal((await next).value, 2);
+  });
+});

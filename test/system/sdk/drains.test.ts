@@ -1,0 +1,152 @@
+/** Instances that leave wait for those who call them. */
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { type Client, connect } from '@muster/sdk';
+import { names, startCaller, stopCallers } from '../../sdk/callers.ts';
+import { type MusterCluster, type MusterMember, startMuster } from '../../support/muster.ts';
+
+let cluster: MusterCluster;
+let muster: Client;
+
+before(async () => {
+  cluster = await startMuster(3);
+  muster = connect({ endpoints: cluster.endpoints[0] as string });
+});
+after(async () => {
+  await stopCallers();
+  await muster?.close();
+  await cluster?.close();
+});
+
+const register = (name: string) => muster.services.register({ name, url: 'http://a/', shutdown: false });
+
+/** Connected to another member than the instance that it calls. */
+const caller = (service: string, name: string, member = 1) =>
+  startCaller(service, name, cluster.endpoints[member] as string);
+
+test('a drain returns when a caller that stood still for three seconds has seen it', async () => {
+  const registration = await register('orders');
+  const [slow] = await Promise.all([caller('orders', 'slow'), caller('orders', 'fast', 2)]);
+  slow.process.kill('SIGSTOP');
+  const startedAt = performance.now();
+  const drained = registration.drain({ waitForObservers: true, timeout: '20s' });
+  await delay(3_000);
+  assert.equal(registration.state, 'draining');
+  slow.process.kill('SIGCONT');
+  const report = await drained;
+  const tookMs = performance.now() - startedAt;
+  assert.ok(tookMs >= 3_000 && tookMs < 6_000, `${tookMs} ms`);
+  assert.match(slow.output, /^draining$/m);
+  assert.deepEqual([report.allSeen, report.unknown], [true, []]);
+  assert.deepEqual(names(report), ['fast has seen it', 'slow has seen it']);
+  assert.equal(registration.state, 'gone');
+});
+
+test('a drain tells at its deadline who has not seen it', async () => {
+  const registration = await register('customers');
+  const [frozen] = await Promise.all([caller('customers', 'frozen', 2), caller('customers', 'fast')]);
+  frozen.process.kill('SIGSTOP');
+  const report = await registration.drain({ waitForObservers: true, timeout: '1s' });
+  assert.deepEqual([report.allSeen, report.seen, report.waiting], [false, 1, 1]);
+  assert.deepEqual(names(report), ['fast has seen it', 'frozen has not seen it']);
+});
+
+test('a drain takes an instant where all callers are awake', async (t) => {
+  const registration = await register('invoices');
+  await Promise.all([caller('invoices', 'a', 0), caller('invoices', 'b'), caller('invoices', 'c', 2)]);
+  const startedAt = performance.now();
+  const report = await registration.drain({ waitForObservers: true });
+  const tookMs = performance.now() - startedAt;
+  t.diagnostic(`${Math.round(tookMs)} ms`);
+  assert.deepEqual([report.allSeen, report.seen], [true, 3]);
+  assert.ok(tookMs < 1_000, `${tookMs} ms`);
+});
+
+test('a member that stands still hides nobody who is connected to the others', async () => {
+  const leader = await cluster.leader();
+  const still = leader === 1 ? 2 : 1;
+  const registration = await register('returns');
+  const slow = await caller('returns', 'slow', 3 - still);
+  const { process: frozen } = cluster.members[still] as MusterMember;
+  frozen?.kill('SIGSTOP');
+  slow.process.kill('SIGSTOP');
+  try {
+    const drained = registration.drain({ waitForObservers: true, timeout: '8s' });
+    await delay(2_500);
+    assert.equal(registration.state, 'draining');
+    slow.process.kill('SIGCONT');
+    const report = await drained;
+    assert.deepEqual(names(report), ['slow has seen it']);
+    assert.deepEqual(
+      [report.allSeen, report.unknown],
+      [false, [`the clients of member m${still + 1}, which did not report`]],
+    );
+  } finally {
+    frozen?.kill('SIGCONT');
+  }
+});
+
+test('a drain does not claim that all have seen it where a member does not answer', async () => {
+  const registration = await register('parcels');
+  await cluster.members[2]?.stop('SIGKILL');
+  const report = await registration.drain({ waitForObservers: true, timeout: '1s' });
+  assert.deepEqual([report.allSeen, report.waiting, report.memberSilent], [false, 0, true]);
+  assert.deepEqual(report.unknown, ['the clients of member m3, which did not report']);
+});
+
+test('a drain waits for the callers that a restarted or removed member may have had', async () => {
+  const drainWaits = async (service: string) => {
+    const registration = await register(service);
+    const startedAt = performance.now();
+    const report = await registration.drain({ waitForObservers: true, timeout: '600ms' });
+    assert.deepEqual([report.allSeen, report.reconnecting], [false, true], service);
+    assert.ok(performance.now() - startedAt >= 590, service);
+  };
+  await cluster.members[2]?.start();
+  const [first, , third] = cluster.endpoints;
+  const post = (url: string, body: object) => fetch(url, { method: 'POST', body: JSON.stringify(body) });
+  const status = await post(`${third}/v3/kv/range`, { key: 'AA==' });
+  const { header } = (await status.json()) as { header: { member_id: string } };
+  // The first member may connect to the restarted one a moment later than the leader does.
+  const report = async () => (await fetch(`${first}/v1/services/any/observers`)).text();
+  while ((await report()).includes('did not report')) await delay(20);
+  await drainWaits('after-restart');
+  await cluster.members[2]?.stop('SIGKILL');
+  assert.ok((await post(`${first}/v3/cluster/member/remove`, { ID: header.member_id })).ok);
+  await drainWaits('after-removal');
+});
+
+test("the key for Go's resolver returns when an operator undoes a drain", { timeout: 60_000 }, async () => {
+  const instance = { name: 'quotes', id: 'q1', url: 'http://a/', etcdNaming: true, shutdown: false } as const;
+  await muster.services.register(instance);
+  const base = `${cluster.endpoints[0]}/v1`;
+  const decide = (status: string | null) =>
+    fetch(`${base}/services/quotes/instances/q1`, {
+      method: 'PATCH',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ status }),
+    });
+  await decide('draining');
+  const drained = await fetch(`${base}/kv/quotes/q1`);
+  assert.equal(drained.status, 404);
+  await decide(null);
+  const since = drained.headers.get('x-store-cursor');
+  assert.equal((await fetch(`${base}/kv/quotes/q1?since=${since}&wait=50s`)).status, 200);
+});
+
+test("the key for Go's resolver returns when somebody deletes it", { timeout: 20_000 }, async () => {
+  const instance = { name: 'rates', id: 'r1', url: 'http://a/', etcdNaming: true, shutdown: false } as const;
+  await using registration = await muster.services.register(instance);
+  const returns = async (key: string) => {
+    const url = `${cluster.endpoints[0]}/v1/kv/${key}`;
+    const deleted = await fetch(url, { method: 'DELETE' });
+    assert.ok(deleted.ok);
+    const since = deleted.headers.get('x-store-cursor');
+    assert.equal((await fetch(`${url}?since=${since}&wait=10s`)).status, 200);
+  };
+  await returns('rates/r1');
+  await returns('rates/r1');
+  await registration.update({ etcdNaming: 'shop/rates' });
+  await returns('shop/rates/r1');
+});
