@@ -322,7 +322,9 @@ describe('the client port', () => {
     });
   });
 
-  it('has the kernel ask whether silent clients are still there', async () => {
+  it('has the kernel ask whether silent clients are still there', {
+    skip: process.platform !== 'linux' && 'needs /proc/net/tcp',
+  }, async () => {
     await withPort(async (port, number) => {
       const client = await dial(number);
       await until(() => port.connections > 0);

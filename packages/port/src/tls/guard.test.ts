@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import fs, { copyFileSync, readFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -123,7 +123,10 @@ test('certificates that are over, soon over or not valid yet are named in the lo
   ]);
 });
 
-test('what the other side has against a certificate is said in words', async () => {
+test('what the other side has against a certificate is said in words', {
+  // Node's own client closes the connection without an alert.
+  skip: spawnSync('openssl', ['version']).status !== 0 && 'needs openssl',
+}, async () => {
   const ca = new CertificateAuthority();
   const { identity, warnings } = renewable(
     { validFrom: new Date('2020-01-01'), validTo: new Date('2021-01-01') },

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { connect, createServer, type TLSSocket } from 'node:tls';
-import { CertificateAuthority, type KeyPair } from '../../../../test/support/certificates.ts';
+import { CertificateAuthority, type KeyPair, VALIDITY_MS } from '../../../../test/support/certificates.ts';
 import { guardTls } from './guard.ts';
 import { TlsIdentity } from './identity.ts';
 
@@ -116,10 +115,10 @@ test('a file that cannot even be looked up does not end the process', { timeout:
 
 test('a list is reported before and after it expires, once for each authority', (t) => {
   const root = new CertificateAuthority('root');
-  const crl = root.revoke();
+  const issuedMs = new Date().setMilliseconds(0);
+  const endMs = issuedMs + VALIDITY_MS;
+  const crl = root.revocationList(new Date(issuedMs));
   const old = readFileSync(crl);
-  const printed = execFileSync('openssl', ['crl', '-in', crl, '-noout', '-nextupdate'], { encoding: 'utf8' });
-  const endMs = Date.parse(printed.replace('nextUpdate=', ''));
   const warningsAt = (nowMs: number) => {
     const said: string[] = [];
     const warn = ({ file, subject, validTo }: Record<string, unknown>, text: string) => {

@@ -38,12 +38,14 @@ test('a server says where it is reached, also when it listens later', async (t) 
   assert.equal(late.instances[0]?.url, `http://127.0.0.1:${portOf(server)}`);
   assert.equal(await (await late.fetch('/')).text(), 'hello');
 
-  const local = createServer(hello).listen(0, '127.0.0.2');
+  // Only Linux has more than one loopback address.
+  const host = process.platform === 'linux' ? '127.0.0.2' : '127.0.0.1';
+  const local = createServer(hello).listen(0, host);
   t.after(() => local.close());
   const named = { name: 'named', server: local, shutdown: false } as const;
   await using here = await muster.services.register(named);
   const view = await muster.services.discover('named');
-  assert.equal(view.instances[0]?.url, `http://127.0.0.2:${portOf(local)}`);
+  assert.equal(view.instances[0]?.url, `http://${host}:${portOf(local)}`);
   await here.close();
   await using there = await muster.services.register({ ...named, address: 'orders.internal' });
   await until(view, () => view.instances[0]?.id === there.id);
