@@ -4,6 +4,7 @@ import { after, before, test } from 'node:test';
 import { Prng } from '@muster/base';
 import { type Change, type Client, connect, type Watch } from '@muster/sdk';
 import { CutProxy } from '../support/cut-proxy.ts';
+import { until } from '../support/until.ts';
 import type { StartCluster, TestCluster } from './cluster.ts';
 
 export function watchSuite(startCluster: StartCluster): void {
@@ -167,12 +168,5 @@ export function watchSuite(startCluster: StartCluster): void {
 
 /** Real etcd gives up on writes that were under way when its leader died; whether they happened does not matter here. */
 async function putUntilDone(muster: Client, key: string): Promise<void> {
-  for (const end = performance.now() + 20_000; ; ) {
-    try {
-      await muster.kv.put(key, '1', { timeout: '20s' });
-      return;
-    } catch (error) {
-      if (performance.now() > end) throw error;
-    }
-  }
+  await until(() => muster.kv.put(key, '1', { timeout: '20s' }));
 }

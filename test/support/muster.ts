@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { atExit, temporaryDirectory } from './at-exit.ts';
 import { freePorts } from './ports.ts';
 import { SERVER } from './programs.ts';
+import { until } from './until.ts';
 
 const READY = 'ready to serve client requests';
 /** Generous, for a machine that is busy with other tests; a process that ends is noticed at once. */
@@ -156,18 +157,15 @@ export function makeMember(config: {
   };
 }
 
-async function findLeader(members: readonly MusterMember[]): Promise<number> {
-  for (const end = Date.now() + START_TIMEOUT_MS; Date.now() < end; ) {
-    const answers = await Promise.all(members.filter((m) => m.process).map((m) => statusOf(m.clientUrl)));
-    const [first] = answers;
-    if (first && first.leader !== undefined && answers.every((a) => a?.leader === first.leader)) {
-      const alive = members.filter((m) => m.process);
-      const at = answers.findIndex((a) => a?.header.member_id === first.leader);
-      if (at >= 0) return members.indexOf(alive[at] as MusterMember);
-    }
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-  throw new Error('the members did not agree on a leader in time');
+function findLeader(members: readonly MusterMember[]): Promise<number> {
+  return until(async () => {
+    const alive = members.filter((member) => member.process);
+    const answers = await Promise.all(alive.map((member) => statusOf(member.clientUrl)));
+    const id = answers[0]?.leader;
+    if (id === undefined || answers.some((answer) => answer?.leader !== id)) return false;
+    const leader = alive.find((_, i) => answers[i]?.header.member_id === id);
+    return leader !== undefined && members.indexOf(leader);
+  });
 }
 
 /** etcd's maintenance status of one member, or `undefined` when it does not answer. */

@@ -8,6 +8,7 @@ import { CertificateAuthority } from './certificates.ts';
 import { Child } from './child.ts';
 import { freePorts } from './ports.ts';
 import { MUSTERD } from './programs.ts';
+import { until } from './until.ts';
 
 const START_MS = 60_000;
 const RESTART_MS = 200;
@@ -137,15 +138,9 @@ export class Pod {
 
   /** Retries `look` until it succeeds, and returns its result. */
   async until<T>(look: () => Promise<T>): Promise<T> {
-    for (const deadline = performance.now() + START_MS; ; ) {
-      try {
-        return await look();
-      } catch (error) {
-        const output = this.#output + this.#child?.output;
-        if (performance.now() > deadline) throw new Error(`not so in time:\n${output}`, { cause: error });
-        await new Promise((resolve) => setTimeout(resolve, 50));
-      }
-    }
+    return until(look).catch((cause) => {
+      throw new Error(`the pod has said:\n${this.#output}${this.#child?.output}`, { cause });
+    });
   }
 
   #start(): void {

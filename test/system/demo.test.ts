@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { temporaryDirectory } from '../support/at-exit.ts';
 import { Child } from '../support/child.ts';
 import { portsInARow } from '../support/ports.ts';
+import { until } from '../support/until.ts';
 
 const MAIN = fileURLToPath(new URL('../../apps/demo/src/main.ts', import.meta.url));
 const children: Child[] = [];
@@ -83,11 +84,7 @@ test('it stops in order when a signal ends npm alone, which passes none on', asy
   const { status } = await fetch(`http://127.0.0.1:${base}/v1/services`, { headers });
   assert.equal(status, 200, 'a flag for the members');
   npm.process.kill('SIGTERM');
-  const deadline = performance.now() + 30_000;
-  while (!npm.output.includes('everything has stopped')) {
-    assert(performance.now() < deadline, npm.output);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+  await until(() => assert.match(npm.output, /everything has stopped/));
   await assert.rejects(fetch(`http://127.0.0.1:${base}/health`));
 });
 

@@ -7,6 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { debianProgram } from '../support/debian.ts';
 import { type RunningDemo, startDemo } from '../support/demo.ts';
+import { until } from '../support/until.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 type Instance = {
@@ -68,7 +69,7 @@ describe('the main job', () => {
     const { instances } = await list('orders');
     const leaving = instances.find(({ id }) => id === 'orders-2');
     process.kill(Number(leaving?.metadata.pid), 'SIGTERM');
-    await until(async () => (await list('orders')).instances.length === 1, 5_000);
+    await until(async () => (await list('orders')).instances.length === 1);
   });
 
   test('a service that is killed is gone at its ttl and a second at the latest', async (t) => {
@@ -77,20 +78,12 @@ describe('the main job', () => {
     const ttlMs = victim.ttl * 1_000;
     const started = performance.now();
     process.kill(Number(victim.metadata.pid), 'SIGKILL');
-    await until(async () => (await list('payments', 2)).instances.length === 0, ttlMs + 5_000);
+    await until(async () => (await list('payments', 2)).instances.length === 0);
     const took = performance.now() - started;
     t.diagnostic(`gone after ${(took / 1000).toFixed(1)} s of a ttl of ${victim.ttl} s`);
     assert.ok(took <= ttlMs + 1_000, `took ${took} ms`);
   });
 });
-
-async function until(holds: () => Promise<boolean>, timeoutMs: number): Promise<void> {
-  const end = performance.now() + timeoutMs;
-  while (!(await holds())) {
-    assert.ok(performance.now() < end, `not within ${timeoutMs} ms`);
-    await new Promise((resolve) => setTimeout(resolve, 25));
-  }
-}
 
 function missingTools(): string | false {
   const missing = [

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { type IncomingMessage, request, type ServerResponse } from 'node:http';
 import { connect, Server, type Socket } from 'node:net';
 import { describe, it, type TestContext } from 'node:test';
+import { until } from '../../../test/support/until.ts';
 import { bindAddress } from './bind.ts';
 import { ClientPort, type HttpHandler } from './client-port.ts';
 import { Places } from './places.ts';
@@ -55,10 +56,6 @@ async function answer(socket: Socket): Promise<string> {
   });
   await once(socket, 'close');
   return text;
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setImmediate(resolve));
 }
 
 /** Returns a function that advances the mock timers, by default to the deadline for headers. */

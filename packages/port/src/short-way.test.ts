@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ByteBudget, deferred, Prng } from '@muster/base';
+import { until } from '../../../test/support/until.ts';
 import { ClientPort } from './client-port.ts';
 import { Places } from './places.ts';
 import { parseShortHead } from './short-head.ts';
@@ -19,10 +19,6 @@ function answer(res: ShortResponse, text: string): true {
 }
 
 const echo: ShortHandler = (_, body, res) => answer(res, `<short ${body}>`);
-
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await nextTurn();
-}
 
 async function open(t: TestContext, short: ShortHandler | undefined, budget?: ByteBudget) {
   const parsed: object[] = [];

@@ -6,6 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { debianProgram } from '../../support/debian.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { until } from '../../support/until.ts';
 
 const CHROMIUM = debianProgram('chromium', 'chromium');
 const FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-background-networking'];
@@ -166,13 +167,7 @@ describe('pages in a browser', { skip: CHROMIUM === undefined }, () => {
       );
     }, `${member}/v1/kv?prefix=a`);
     // A page hears nothing of its prefetches.
-    for (
-      const end = performance.now() + 15_000;
-      (await refusals()) === before;
-      await page.waitForTimeout(25)
-    ) {
-      assert.ok(performance.now() < end, 'the prefetch was not refused');
-    }
+    await until(async () => (await refusals()) !== before);
     await page.close();
   });
 

@@ -1,6 +1,7 @@
 /** The same requests to two servers, whose answers must be the same but for ids, terms, hashes and known decisions. */
 import assert from 'node:assert/strict';
 import { type Answer, type Ask, ask } from '../../../packages/gateway/test/gateway-harness.ts';
+import { until } from '../../support/until.ts';
 
 export type Step = readonly [path: string, body: string, ask?: Ask];
 
@@ -84,12 +85,7 @@ export class Comparison {
   }
 
   /** Waits until both are in a state. */
-  async settled(condition: (port: number) => Promise<boolean>, timeoutMs = 5000): Promise<void> {
-    const deadline = performance.now() + timeoutMs;
-    for (const port of this.ports) {
-      while (!(await condition(port))) {
-        if (performance.now() > deadline) throw new Error(`the server on ${port} did not get there`);
-      }
-    }
+  async settled(condition: (port: number) => Promise<boolean>): Promise<void> {
+    for (const port of this.ports) await until(() => condition(port));
   }
 }

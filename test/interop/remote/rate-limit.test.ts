@@ -17,6 +17,7 @@ import { firstAnswer } from '../../support/grpc-call.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { RealClock } from '../../support/real-clock.ts';
+import { until } from '../../support/until.ts';
 
 const redisServer = debianProgram('redis-server', 'redis-server');
 
@@ -46,7 +47,7 @@ describe('a rate limit in Redis', { skip: redisServer === undefined }, () => {
     const servers = ledgers.map(({ ledger }) => new Budgets(new RealClock(), ledger, max, windowMs));
     try {
       // What is asked before there is a connection counts in one server alone.
-      while (!(await shared())) await pause(10);
+      await until(shared);
       let passed = 0;
       for (let i = 0; i < 3 * max; i++) {
         if (servers[i % 2]?.take('client').ok) passed++;
@@ -79,7 +80,7 @@ describe('a rate limit in Redis', { skip: redisServer === undefined }, () => {
     let counts: number[] = [];
     try {
       // A server counts alone until it has connected.
-      await eventually(async () => {
+      await until(async () => {
         const key = `passing ${round++}`;
         counts = [];
         for (const { ledger } of servers) counts.push((await ledger.consume(key, 1)).consumedPoints);
@@ -108,13 +109,13 @@ describe('a rate limit in Redis', { skip: redisServer === undefined }, () => {
     try {
       await pause(200);
       await redis.stop('SIGKILL');
-      await eventually(() => member.log().includes('this server applies the rate limit locally'));
+      await until(() => member.log().includes('this server applies the rate limit locally'));
       redis = await startRedis();
-      await eventually(() => member.log().includes('the rate limit is shared again'));
+      await until(() => member.log().includes('the rate limit is shared again'));
       redis.process.kill('SIGSTOP');
-      await eventually(() => member.log().split('this server applies the rate limit locally').length === 3);
+      await until(() => member.log().split('this server applies the rate limit locally').length === 3);
       redis.process.kill('SIGCONT');
-      await eventually(() => member.log().split('the rate limit is shared again').length === 3);
+      await until(() => member.log().split('the rate limit is shared again').length === 3);
     } finally {
       asking = false;
       await Promise.all(clients);
@@ -190,16 +191,16 @@ test('a gateway that has used up its budget at a member still serves heartbeats 
   const { member, ask } = await startBehindGateway(t, ['--rate-limit=20']);
   const instance = '/v1/services/s/instances/i';
   const description = { address: '10.0.0.1', port: 1, ttl: '1h', etcdNaming: 's', health: 'passing' };
-  await eventually(async () => (await ask('PUT', instance, description)) < 300);
+  await until(async () => (await ask('PUT', instance, description)) < 300);
   for (let round = 0; round < 3; round++) {
-    await eventually(async () => {
+    await until(async () => {
       const reads = await Promise.all(Array.from({ length: 30 }, () => ask('GET', '/v1/kv/a')));
       return reads.includes(429);
     });
     assert.equal(await ask('POST', `${instance}/heartbeat`, { health: 'passing' }), 200);
     for (const path of ['/readyz', '/livez', '/health']) assert.equal(await ask('GET', path), 200, path);
   }
-  await eventually(() => member.log().includes('--trusted-gateways'));
+  await until(() => member.log().includes('--trusted-gateways'));
 });
 
 test('a member does not limit the calls of a trusted gateway, but still HTTP from its address', async (t) => {
@@ -230,11 +231,4 @@ function upgradeStatus(url: string, options?: ClientOptions): Promise<number> {
     socket.once('unexpected-response', (_, answer) => resolve(answer.statusCode ?? 0));
     socket.once('upgrade', (answer) => resolve(answer.statusCode ?? 0));
   }).finally(() => socket.terminate()) as Promise<number>;
-}
-
-async function eventually(check: () => boolean | Promise<boolean>): Promise<void> {
-  for (const end = Date.now() + 20_000; !(await check()); ) {
-    assert.ok(Date.now() < end);
-    await pause(20);
-  }
 }

@@ -8,23 +8,11 @@ import { openEngine } from '@muster/disk';
 import type { EtcdApi } from '@muster/kv';
 import { connectEtcd } from '@muster/wire';
 import { type MusterMember, startMuster } from '../../support/muster.ts';
+import { until } from '../../support/until.ts';
 
 const MIB = 1024 * 1024;
 /** Characters of each member's log. */
 const LOG_SHOWN = 4000;
-
-async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
-  let last: unknown = 'it was not so';
-  for (const end = Date.now() + 40_000; Date.now() < end; ) {
-    try {
-      if (await holds()) return;
-    } catch (error) {
-      last = error;
-    }
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-  assert.fail(`${what} did not come true in time: ${last}`);
-}
 
 test('space that ran out: alarm, compaction, defragmentation, disarm, and writes are taken again', {
   timeout: 120_000,
@@ -62,10 +50,7 @@ test('space that ran out: alarm, compaction, defragmentation, disarm, and writes
     // The file that took the other's place is found at the next start.
     await cluster.members[0]?.stop();
     await cluster.members[0]?.start();
-    await until(
-      'the member serves again',
-      async () => (await api.range({ key: utf8('grows') })).kvs.length === 1,
-    );
+    await until(async () => (await api.range({ key: utf8('grows') })).kvs.length === 1);
   } finally {
     await remote.close();
     await cluster.close();
@@ -89,7 +74,7 @@ test('a member is defragmented while it takes writes and feeds watches: nothing 
     });
     for (let round = 0; round < 5; round++) {
       const target = written + 200;
-      await until('writes go on', async () => written >= target);
+      await until(async () => written >= target);
       await api.defragment();
     }
     stopping = true;
@@ -99,7 +84,7 @@ test('a member is defragmented while it takes writes and feeds watches: nothing 
     const { hash } = await api.hashKv({ revision: 0 });
     await cluster.members[0]?.stop('SIGKILL');
     await cluster.members[0]?.start();
-    await until('the member serves again', async () => (await api.range(all)).count === written);
+    await until(async () => (await api.range(all)).count === written);
     assert.equal((await api.hashKv({ revision: 0 })).hash, hash);
   } finally {
     await remote.close();
@@ -177,12 +162,12 @@ test('a member whose data went bad gets the alarm CORRUPT, and writes stop', {
     const own = connectEtcd({ endpoints: [spoilt.clientUrl] });
     const { memberId } = (await own.api.status()).header;
     let alarms: readonly unknown[] = [];
-    await until('the alarm', async () => {
+    await until(async () => {
       ({ alarms } = await api.alarm({ action: 'get', memberId: 0n, alarm: 'none' }));
       return alarms.length > 0;
     });
     assert.deepEqual(alarms, [{ memberId, alarm: 'corrupt' }]);
-    await until('every member knows', async () => (await own.api.status()).errors.length > 0);
+    await until(async () => (await own.api.status()).errors.length > 0);
     assert.deepEqual((await own.api.status()).errors, [`memberID:${memberId} alarm:CORRUPT `]);
     for (const write of [
       () => api.put({ key: utf8('k1'), value: utf8('') }),

@@ -9,6 +9,7 @@ import { canLimitFiles, limitFiles } from '../../../packages/disk/src/testing/li
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { type MusterMember, makeMember } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
+import { until } from '../../support/until.ts';
 
 /** What there is on a full disk: files as they are stay as they are. */
 const ROOM_BYTES = 100_000;
@@ -114,7 +115,7 @@ test('a full disk with the log on it costs lines, not the member, which says wha
     assert.match(await alarms.text(), /"alarm":"NOSPACE"/);
     // Something to log; of the two outputs one is a pipe.
     await ask('/v1/kv/before', { origin: 'https://elsewhere.example' });
-    while (!member.log().includes('elsewhere')) await new Promise((resolve) => setTimeout(resolve, 50));
+    await until(() => member.log().includes('elsewhere'));
     limitFiles('unlimited', pid);
     await health(/^200 /);
     assert.ok([200, 201].includes(await stuck));

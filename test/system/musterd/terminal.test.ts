@@ -8,6 +8,7 @@ import { after, before, describe, it } from 'node:test';
 import { atExit, temporaryDirectory } from '../../support/at-exit.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { MUSTERD } from '../../support/programs.ts';
+import { until } from '../../support/until.ts';
 
 const CTRL_C = '\x03';
 const START_MS = 60_000;
@@ -97,14 +98,6 @@ async function instances(): Promise<readonly { status: string }[]> {
   return answer.status === 404 ? [] : (await answer.json()).instances;
 }
 
-async function assertGone(pid: number): Promise<void> {
-  const deadline = performance.now() + START_MS;
-  while (isAlive(pid)) {
-    assert.ok(performance.now() < deadline, `the server still runs as process ${pid}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-}
-
 function isAlive(pid: number): boolean {
   try {
     return process.kill(pid, 0);
@@ -152,16 +145,15 @@ describe('musterd run at a terminal', () => {
     const terminal = new Terminal('sh -c "node server.cjs; exit 5"');
     const pid = await terminal.serverPid();
     terminal.process.kill('SIGKILL');
-    await assertGone(pid);
-    const deadline = performance.now() + START_MS;
-    while ((await instances()).length > 0) assert.ok(performance.now() < deadline, 'still registered');
+    await until(() => !isAlive(pid));
+    await until(async () => (await instances()).length === 0);
   });
 
   it('leaves nothing running when the terminal is closed on a program that outlives SIGHUP', async () => {
     const terminal = new Terminal('node server.cjs reloads');
     const pid = await terminal.serverPid();
     terminal.process.kill('SIGKILL');
-    await assertGone(pid);
+    await until(() => !isAlive(pid));
   });
 
   it('passes on a SIGHUP that is no hangup, and does not drain a program that reloads', async () => {

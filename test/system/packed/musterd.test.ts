@@ -14,6 +14,7 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { installed, type NodeVersion, nodes, packed, plainEnv, sizesOf } from '../../support/packed.ts';
 import { freePorts } from '../../support/ports.ts';
+import { until } from '../../support/until.ts';
 import { publishHere } from './registry.ts';
 
 const execute = promisify(execFile);
@@ -364,17 +365,3 @@ process.on('SIGINT', async () => {
   process.exit(7);
 });
 `;
-
-/** Tries until it is so: the end of a process and the start of another one cannot be awaited from here. */
-async function until(isSo: () => Promise<unknown>): Promise<void> {
-  const deadline = performance.now() + 30_000;
-  for (;;) {
-    try {
-      await isSo();
-      return;
-    } catch (error) {
-      if (performance.now() > deadline) throw error;
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
-  }
-}

@@ -11,6 +11,7 @@ import { base64, post } from '../../support/etcd-json.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { GATEWAY } from '../../support/programs.ts';
+import { until } from '../../support/until.ts';
 
 /** A transaction that reads the large key this often exceeds the budget. */
 const READS = 30;
@@ -67,10 +68,8 @@ test('an HTTP watch is not charged for a snapshot that it has read', async () =>
     assert.ok(value, 'the stream stays open');
     text += Buffer.from(value).toString('latin1');
   }
-  const deadlineMs = performance.now() + 10_000;
-  for (let charged = ''; charged !== '0'; ) {
-    assert.ok(performance.now() < deadlineMs, `${charged} bytes are still charged`);
-    charged = /^muster_client_bytes (\d+)/m.exec(await (await fetch(`${url}/metrics`)).text())?.[1] ?? '';
-  }
+  await until(async () =>
+    assert.match(await (await fetch(`${url}/metrics`)).text(), /^muster_client_bytes 0$/m),
+  );
   await reader.cancel();
 });

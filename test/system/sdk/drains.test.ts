@@ -5,6 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type Client, connect } from '@muster/sdk';
 import { names, startCaller, stopCallers } from '../../sdk/callers.ts';
 import { type MusterCluster, type MusterMember, startMuster } from '../../support/muster.ts';
+import { until } from '../../support/until.ts';
 
 let cluster: MusterCluster;
 let muster: Client;
@@ -110,7 +111,7 @@ test('a drain waits for the callers that a restarted or removed member may have 
   const { header } = (await status.json()) as { header: { member_id: string } };
   // The first member may connect to the restarted one a moment later than the leader does.
   const report = async () => (await fetch(`${first}/v1/services/any/observers`)).text();
-  while ((await report()).includes('did not report')) await delay(20);
+  await until(async () => !(await report()).includes('did not report'));
   await drainWaits('after-restart');
   await cluster.members[2]?.stop('SIGKILL');
   assert.ok((await post(`${first}/v3/cluster/member/remove`, { ID: header.member_id })).ok);

@@ -5,6 +5,7 @@ import { ByteBudget, ManualClock } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { JsonScanner, METHODS } from '@muster/etcd';
 import { WebSocket } from 'ws';
+import { until } from '../../../../test/support/until.ts';
 import { ask, RawStream, startServer, type TestServer } from '../../test/gateway-harness.ts';
 import { gatewayLimits } from '../limits.ts';
 import { createMetrics } from '../ops/metrics.ts';
@@ -23,14 +24,6 @@ function open(path: string): RawStream {
   const stream = new RawStream((server as TestServer).port, path);
   streams.push(stream);
   return stream;
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  const endMs = performance.now() + 10_000;
-  while (!holds()) {
-    assert.ok(performance.now() < endMs, 'in time');
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
 }
 
 const CREATE = '{"create_request":{"key":"YQ=="}}';

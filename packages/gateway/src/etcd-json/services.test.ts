@@ -6,6 +6,7 @@ import { TLSSocket } from 'node:tls';
 import { KvError } from '@muster/contract';
 import type { SnapshotChunk } from '@muster/kv';
 import { RealClock } from '../../../../test/support/real-clock.ts';
+import { until } from '../../../../test/support/until.ts';
 import { type Answer, ask, RawStream, startServer, type TestServer } from '../../test/gateway-harness.ts';
 import { StoreApi } from '../../test/store-api.ts';
 import { commonNameCheck } from '../middleware/common-name.ts';
@@ -23,14 +24,6 @@ async function keysUnder(port: number, prefix: string): Promise<number> {
   const body = JSON.stringify({ key: b64(`${prefix}/`), range_end: b64(`${prefix}0`), count_only: true });
   const { json } = await ask(port, '/v3/kv/range', { body });
   return Number((json as { count?: string }).count ?? 0);
-}
-
-async function until(condition: () => Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 5000;
-  while (!(await condition())) {
-    assert.ok(performance.now() < deadline, 'it did not come to that');
-    await new Promise((resolve) => setImmediate(resolve));
-  }
 }
 
 /** A lock that is held, and one that waits for it. */

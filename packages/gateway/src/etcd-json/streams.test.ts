@@ -5,6 +5,7 @@ import { ByteBudget } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Event, WatchBatch } from '@muster/kv';
 import { RealClock } from '../../../../test/support/real-clock.ts';
+import { until } from '../../../../test/support/until.ts';
 import { watchBatchLine, watchFragmentLines } from '../../../etcd/src/json/responses.ts';
 import { ask, RawStream, startServer, type TestServer } from '../../test/gateway-harness.ts';
 import { StoreApi } from '../../test/store-api.ts';
@@ -318,11 +319,7 @@ test('a client that hangs up leaves no watch behind', async () => {
   await stream.count(3);
   assert.equal(api.hub.stats().watchers, 3);
   stream.close();
-  const deadline = performance.now() + 5000;
-  while (api.hub.stats().watchers > 0) {
-    assert.ok(performance.now() < deadline, 'watches are still there');
-    await new Promise((resolve) => setImmediate(resolve));
-  }
+  await until(() => api.hub.stats().watchers === 0);
 });
 
 test('HTTP/1.0 and pipelined clients get their streams too', async () => {

@@ -4,6 +4,7 @@ import { connect, type Socket } from 'node:net';
 import { afterEach, test } from 'node:test';
 import { ByteBudget, Refusals } from '@muster/base';
 import { RealClock } from '../../../../test/support/real-clock.ts';
+import { until } from '../../../../test/support/until.ts';
 import { ask, startServer, type TestServer } from '../../test/gateway-harness.ts';
 
 let server: TestServer;
@@ -39,14 +40,6 @@ function send(request: string): Socket {
 
 /** Nine megabytes, of which the kernel takes half. A second one is answered when the first has been taken. */
 const PAGE = 'GET /v1/kv?prefix=k HTTP/1.1\r\nHost: test\r\n\r\n';
-
-async function until(holds: () => boolean): Promise<void> {
-  const endMs = performance.now() + 10_000;
-  while (!holds()) {
-    assert.ok(performance.now() < endMs, 'in time');
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-}
 
 test('answers that are not read are counted, and forgotten with their client', async () => {
   const budget = new ByteBudget();

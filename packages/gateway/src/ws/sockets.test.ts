@@ -7,6 +7,7 @@ import { WATCH_PROTOCOL } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { type ClientOptions, WebSocket } from 'ws';
 import { RealClock } from '../../../../test/support/real-clock.ts';
+import { until } from '../../../../test/support/until.ts';
 import { ask, startServer, type TestServer } from '../../test/gateway-harness.ts';
 import { StoreApi } from '../../test/store-api.ts';
 import { gatewayLimits } from '../limits.ts';
@@ -122,12 +123,10 @@ test('sockets on paths and hosts that are not served, and one too many', async (
   const first = await new Client('/v3/watch').open();
   assert.equal(await new Client('/v3/watch').ended, 'HTTP 503');
   first.ws.terminate();
-  const deadline = performance.now() + 5000;
-  for (;;) {
+  await until(async () => {
     const next = new Client('/v3/watch');
-    if ((await Promise.race([next.open().then(() => 'open'), next.ended])) === 'open') break;
-    assert.ok(performance.now() < deadline, 'its place was not given back');
-  }
+    return (await Promise.race([next.open().then(() => 'open'), next.ended])) === 'open';
+  });
 });
 
 test('the credential of a handshake: the cookie first, then the Bearer protocol, never the header', async () => {
@@ -324,11 +323,7 @@ test('a close in the middle of events is answered, nothing follows the answer, a
   await Promise.all(leaving);
   await stays.until((client) => client.frames.length === PUTS + 1);
   assert.equal(told(stays).length, PUTS + 1);
-  const deadline = performance.now() + 5000;
-  while (api.hub.stats().watchers > 1) {
-    assert.ok(performance.now() < deadline, 'watches of closed sockets are still there');
-    await new Promise((resolve) => setImmediate(resolve));
-  }
+  await until(() => api.hub.stats().watchers <= 1);
   assert.deepEqual(server.errors, []);
 });
 

@@ -9,6 +9,7 @@ import { encodeFramed, METHODS } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
 import { NodeClock } from '@muster/port/clock';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support/http2-frames.ts';
+import { until } from '../../../../test/support/until.ts';
 import { watchRequest, watchResponse } from '../../../etcd/src/protobuf/watch.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
@@ -56,14 +57,6 @@ function against(
       await rig.close();
     }
   });
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  const endMs = performance.now() + 5000;
-  while (!holds()) {
-    assert.ok(performance.now() < endMs, 'in time');
-    await new Promise((resolve) => setImmediate(resolve));
-  }
 }
 
 against('watches that are asked for and given up in one breath leave nothing behind', async (rig) => {

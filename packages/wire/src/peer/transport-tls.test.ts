@@ -8,6 +8,7 @@ import { connect as connectTls } from 'node:tls';
 import type { TlsIdentityOptions } from '@muster/port';
 import { temporaryDirectory } from '../../../../test/support/at-exit.ts';
 import { CertificateAuthority, type KeyPair } from '../../../../test/support/certificates.ts';
+import { until } from '../../../../test/support/until.ts';
 import { encodeHello, PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from './handshake.ts';
 import type { SnapshotMessage } from './image-receiver.ts';
 import { PEER_LIMITS } from './limits.ts';
@@ -47,12 +48,8 @@ async function withStations(stations: readonly Station[], run: () => Promise<voi
 
 /** Resolves with the reason once a station has logged this. */
 async function said(station: Station, text: string): Promise<string> {
-  for (const end = performance.now() + 20_000; ; ) {
-    const line = station.logged.find((one) => one.text === text);
-    if (line) return String(line.fields.reason);
-    assert.ok(performance.now() < end, `nobody said "${text}": ${JSON.stringify(station.logged.slice(-5))}`);
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
+  const line = await until(() => station.logged.find((one) => one.text === text) ?? false);
+  return String(line.fields.reason);
 }
 
 describe('the peer transport over TLS', () => {
