@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
+import { stressTimeLimit } from '../support/stress.ts';
 import { isLinearizable } from './exhaustive.ts';
 import { describe } from './explain.ts';
 import { judgeHistory } from './judge.ts';
@@ -72,5 +73,5 @@ test('ten thousand concurrent operations are judged in less than ten seconds', a
   const ms = performance.now() - startedMs;
   t.diagnostic(`${ms.toFixed(0)} ms, ${attempts} attempts`);
   assert.equal(verdict, 'ok');
-  assert.ok(ms < 10_000, `${ms} ms`);
+  stressTimeLimit(ms, 10_000);
 });

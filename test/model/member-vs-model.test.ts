@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { CoreApi, Event, WatchHandle, WatchRequest } from '@muster/kv';
-import fc from 'fast-check';
 import { SimCluster } from '../../packages/member/test/sim-cluster.ts';
+import { fc } from '../support/fast-check.ts';
 import { EtcdModel } from './etcd-model.ts';
 import { type Step, step } from './random-ops.ts';
 import { callOf, outcome } from './steps.ts';

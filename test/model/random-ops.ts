@@ -1,6 +1,6 @@
 import { utf8 } from '@muster/base';
 import type { Compare, RequestOp, TxnRequest, WatchFilter } from '@muster/kv';
-import fc from 'fast-check';
+import { fc } from '../support/fast-check.ts';
 
 /** One step of a random run. Revisions are told as how far back from the current one, so that they mean something. */
 export type Step =

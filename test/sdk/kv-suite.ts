@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { bytesCodec, type Client, connect, jsonCodec, MusterError } from '@muster/sdk';
 import { freePorts } from '../support/ports.ts';
+import { stressTimeLimit } from '../support/stress.ts';
 import type { StartCluster, TestCluster } from './cluster.ts';
 
 export function kvSuite(startCluster: StartCluster): void {
@@ -146,7 +147,7 @@ export function kvSuite(startCluster: StartCluster): void {
     await using alone = connect({ endpoints: [`http://127.0.0.1:${dead}`] });
     const startedAt = performance.now();
     await assert.rejects(alone.kv.get('e/key', { timeout: '500ms' }), code('CONNECT_FAILED'));
-    assert.ok(performance.now() - startedAt < 1500);
+    stressTimeLimit(performance.now() - startedAt, 1500);
     const abort = new AbortController();
     const call = alone.kv.get('e/key', { timeout: '30s', signal: abort.signal });
     abort.abort();

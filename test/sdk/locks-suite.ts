@@ -7,6 +7,7 @@ import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { type Client, connect, type Lock } from '@muster/sdk';
 import { atExit } from '../support/at-exit.ts';
+import { stressTimeLimit } from '../support/stress.ts';
 import type { StartCluster, TestCluster } from './cluster.ts';
 
 const LEADER = fileURLToPath(new URL('leader.child.ts', import.meta.url));
@@ -171,7 +172,7 @@ export function locksSuite(startCluster: StartCluster): void {
       const toldAt = performance.now();
       child.kill('SIGTERM');
       // Its ttl is 15 s.
-      assert.ok(((await taken) as number) - toldAt < 5_000);
+      stressTimeLimit(((await taken) as number) - toldAt, 5_000);
       await closed;
       assert.equal(child.signalCode, 'SIGTERM');
       assert.match(said, /^the lock stopped\/\w+ was released: this process was told to stop$/m);
@@ -184,6 +185,7 @@ export function locksSuite(startCluster: StartCluster): void {
     child.kill('SIGTERM');
     await once(child, 'exit');
     const tookMs = performance.now() - toldAt;
-    assert.ok(tookMs >= 3_000 && tookMs < 6_000, `took ${tookMs} ms`);
+    assert.ok(tookMs >= 3_000, `took ${tookMs} ms`);
+    stressTimeLimit(tookMs, 6_000);
   });
 }

@@ -15,7 +15,7 @@ import {
   type RegistrationState,
   type ServiceView,
 } from '@muster/sdk';
-import { assertMedianBelow } from '../stress/medians.ts';
+import { stressTimeLimit } from '../support/stress.ts';
 import type { StartCluster, TestCluster } from './cluster.ts';
 
 export function registrationSuite(startCluster: StartCluster): void {
@@ -94,17 +94,6 @@ export function registrationSuite(startCluster: StartCluster): void {
     assert.deepEqual([statuses, reasons], [['draining'], ['deregistered']]);
   });
 
-  test('a registration is seen by a watcher within 100 ms at the median', async () => {
-    await using view = await muster.services.discover('fast');
-    await assertMedianBelow(100, 21, async (i) => {
-      const seen = until(view, has(`f${i}`));
-      const registration = await muster.services.register({ name: 'fast', id: `f${i}`, url: 'http://f/' });
-      const tookMs = await seen;
-      await registration.close();
-      return tookMs;
-    });
-  });
-
   test('it comes back when its key is deleted and when its lease is revoked', async () => {
     await using view = await muster.services.discover('back');
     const registration = await muster.services.register({
@@ -147,16 +136,19 @@ export function registrationSuite(startCluster: StartCluster): void {
     await using view = await muster.services.discover('proc');
     const stopped = await startSample('proc', '--ttl', '30s');
     await until(view, has('p1'));
+    const reasons: string[] = [];
+    view.on('change', ({ removed }) => reasons.push(...removed.map(({ reason }) => reason)));
     const gone = until(view, lacks('p1'));
     const exit = once(stopped, 'exit');
     stopped.kill('SIGTERM');
-    assert.ok((await gone) < 1000);
+    stressTimeLimit(await gone, 1000);
     assert.deepEqual(await exit, [null, 'SIGTERM'], 'ends as the signal would have ended it');
     const killed = await startSample('proc', '--ttl', '2s');
     await until(view, has('p1'));
     killed.kill('SIGKILL');
     const took = await until(view, lacks('p1'));
-    assert.ok(took < 3000 + 500, `took ${took} ms`);
+    stressTimeLimit(took, 3000 + 500);
+    assert.deepEqual(reasons, ['deregistered', 'expired']);
   });
 
   test('a process that lingers is seen draining, and a second signal cuts it short', async () => {
@@ -168,7 +160,7 @@ export function registrationSuite(startCluster: StartCluster): void {
     await until(view, ({ all, instances }) => all[0]?.status === 'draining' && instances.length === 0);
     await sleep(SAME_SIGNAL_MS);
     child.kill('SIGTERM');
-    assert.ok((await until(view, lacks('p1'))) < 3000);
+    stressTimeLimit(await until(view, lacks('p1')), 3000);
     assert.deepEqual(await exit, [null, 'SIGTERM']);
   });
 
@@ -180,7 +172,7 @@ export function registrationSuite(startCluster: StartCluster): void {
       child.kill('SIGSTOP');
       await until(view, lacks('p1'));
       child.kill('SIGCONT');
-      assert.ok((await until(view, has('p1'))) < 3000);
+      stressTimeLimit(await until(view, has('p1')), 3000);
     } finally {
       child.kill('SIGKILL');
     }

@@ -4,6 +4,7 @@ import { after, before, test } from 'node:test';
 import { Prng } from '@muster/base';
 import { type Change, type Client, connect, type Watch } from '@muster/sdk';
 import { CutProxy } from '../support/cut-proxy.ts';
+import { SEED } from '../support/stress.ts';
 import { until } from '../support/until.ts';
 import type { StartCluster, TestCluster } from './cluster.ts';
 
@@ -68,8 +69,7 @@ export function watchSuite(startCluster: StartCluster): void {
   });
 
   test('cut a hundred times: every revision, in order, whole; a slow consumer too', async () => {
-    const seed = Number(process.env.SEED ?? Date.now() % 1e9);
-    const prng = new Prng(seed);
+    const prng = new Prng(SEED);
     const proxies = await Promise.all(cluster.endpoints.map((url) => CutProxy.start(url, prng, 20_000)));
     const client = connect({ endpoints: proxies.map((proxy) => proxy.url) });
     try {
@@ -85,7 +85,7 @@ export function watchSuite(startCluster: StartCluster): void {
           const puts = changes.filter((change) => change.type === 'put');
           if (puts[0]?.entry.key === 'c/end') break;
           if (puts.length === 0) continue;
-          assert.equal(puts.length, 2, `seed ${seed}: revision ${revision} is torn`);
+          assert.equal(puts.length, 2, `seed ${SEED}: revision ${revision} is torn`);
           seen.push(revision);
           if (slow && cuts() >= 100) for (const proxy of proxies) proxy.cutting = false;
           if (slow && prng.chance(0.01)) await new Promise((resolve) => setTimeout(resolve, 20));
@@ -105,7 +105,7 @@ export function watchSuite(startCluster: StartCluster): void {
       }
       await muster.kv.put('c/end', '', { idempotent: true });
       const [seen, expected] = await collected;
-      assert.deepEqual(seen, expected, `seed ${seed}`);
+      assert.deepEqual(seen, expected, `seed ${SEED}`);
       assert.ok(expected.length >= 1500);
       assert.ok(cuts() >= 20, `cut ${cuts()} times`);
     } finally {

@@ -4,12 +4,13 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { cannotRun, startWorld } from '../chaos/sandbox.ts';
 import { temporaryDirectory } from '../support/at-exit.ts';
+import { SEED } from '../support/stress.ts';
 
-const seed = process.env.CHAOS_SEED ?? String(Date.now() % 1_000_000);
+const seed = String(SEED);
 const refused = cannotRun();
 if (refused !== undefined) console.error(`SKIPPED: the chaos run: ${refused}`);
 
-test(`a partition and a kill between real members (CHAOS_SEED=${seed})`, {
+test(`a partition and a kill between real members (SEED=${seed})`, {
   skip: refused ?? false,
   timeout: 120_000,
 }, async (t) => {

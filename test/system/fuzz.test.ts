@@ -1,10 +1,10 @@
-/** A short hunt with a new seed, and every seed that once failed. The long one is `pnpm fuzz`. */
+/** A short hunt with one seed, and every seed that once failed. The long one is `pnpm fuzz`. */
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import { fuzz, replay, TARGETS } from '../fuzz/runner.ts';
 import { type MusterCluster, type MusterMember, startMuster } from '../support/muster.ts';
+import { SEED } from '../support/stress.ts';
 
 const SHORT_MS = 3000;
 /** On a machine that is busy with other tests these take longer. */
@@ -28,7 +28,7 @@ describe('almost right input', { timeout: 120_000 }, () => {
   }
 
   for (const target of Object.keys(TARGETS)) {
-    const seed = randomBytes(4).toString('hex');
+    const seed = String(SEED);
     test(`to ${target}, seed ${seed}`, async () => {
       const { cases, finding } = await fuzz(member, target, seed, SHORT_MS, CASES_MIN);
       assert.equal(finding && `${finding.target} ${finding.seed}: ${finding.error.message}`, undefined);

@@ -7,6 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { debianProgram } from '../support/debian.ts';
 import { type RunningDemo, startDemo } from '../support/demo.ts';
+import { stressTimeLimit } from '../support/stress.ts';
 import { until } from '../support/until.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -68,8 +69,10 @@ describe('the main job', () => {
   test('a service that is told to stop is gone at once', async () => {
     const { instances } = await list('orders');
     const leaving = instances.find(({ id }) => id === 'orders-2');
+    const started = performance.now();
     process.kill(Number(leaving?.metadata.pid), 'SIGTERM');
     await until(async () => (await list('orders')).instances.length === 1);
+    stressTimeLimit(performance.now() - started, 5_000);
   });
 
   test('a service that is killed is gone at its ttl and a second at the latest', async (t) => {
@@ -81,7 +84,7 @@ describe('the main job', () => {
     await until(async () => (await list('payments', 2)).instances.length === 0);
     const took = performance.now() - started;
     t.diagnostic(`gone after ${(took / 1000).toFixed(1)} s of a ttl of ${victim.ttl} s`);
-    assert.ok(took <= ttlMs + 1_000, `took ${took} ms`);
+    stressTimeLimit(took, ttlMs + 1_000);
   });
 });
 

@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { cutPower, type PowerCutOptions } from '../power-cut/run.ts';
 import { debianProgram } from '../support/debian.ts';
+import { SEED } from '../support/stress.ts';
 
 const skip = debianProgram('strace', 'strace') === undefined;
 /** What clients do and which states are chosen; the order of system calls is the machine's. */
-const seed = process.env.POWER_CUT_SEED ?? String(Date.now());
+const seed = String(SEED);
 const SHORT = { states: 160, steps: 24, extent: 'restart' } as const;
 
 async function founder(options: Partial<PowerCutOptions>) {
@@ -29,7 +30,7 @@ async function faultSeen(planted: string) {
   return undefined;
 }
 
-test(`whatever a power cut leaves of a member has all that was acknowledged, and nothing torn (POWER_CUT_SEED=${seed})`, {
+test(`whatever a power cut leaves of a member has all that was acknowledged, and nothing torn (SEED=${seed})`, {
   skip,
 }, async () => {
   const { found, opened, claims, moments } = await founder({});
@@ -47,7 +48,7 @@ test(`whatever a power cut leaves of a member has all that was acknowledged, and
     assert.ok(moments.has(moment), `none at: ${moment}`);
 });
 
-test(`a log that acknowledges before it has written, and a store that flushes in no order, are seen (POWER_CUT_SEED=${seed})`, {
+test(`a log that acknowledges before it has written, and a store that flushes in no order, are seen (SEED=${seed})`, {
   skip,
 }, async () => {
   const [early, unordered] = await Promise.all([

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AssertionFailed, utf8 } from '@muster/base';
-import fc from 'fast-check';
+import { fc } from '../../../test/support/fast-check.ts';
 import type { Permission } from './auth-api.ts';
 import { type Command, decodeCommand, encodeCommand } from './commands.ts';
 import type { Compare, PutRequest, RangeRequest, RequestOp, TxnRequest } from './types.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, utf8 } from '@muster/base';
 import { ERRORS } from '@muster/contract';
-import fc from 'fast-check';
+import { fc } from '../../../test/support/fast-check.ts';
 import { deleteRequest, Harness, op, putRequest, txnRequest } from '../test/store-harness.ts';
 import type { Command } from './commands.ts';
 import { DELETE_BYTES_MAX } from './delete-limit.ts';

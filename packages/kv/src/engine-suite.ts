@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { binaryString, utf8, utf8Text } from '@muster/base';
-import fc from 'fast-check';
+import { fc } from '../../../test/support/fast-check.ts';
 import { type Bounds, type Engine, type EngineView, TABLES, type Table } from './engine.ts';
 
 /** An empty engine for one test. `close` is called at the test's end, whatever its outcome. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng, utf8 } from '@muster/base';
+import { SEED } from '../../../test/support/stress.ts';
 import { Harness, kvText, rangeRequest } from '../test/store-harness.ts';
 
 /** One key's history, dumbly: every record in order. */
@@ -29,8 +30,7 @@ test('create revision, version and mod revision run per generation (2.1)', () =>
 });
 
 test('reads of long chains agree with a list of versions, whatever was compacted', () => {
-  const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 1e9));
-  const prng = new Prng(seed);
+  const prng = new Prng(SEED);
   const h = new Harness({ compactionBatch: 97 });
   const history = new Map<string, Version[]>([
     ['hot', []],
@@ -45,7 +45,7 @@ test('reads of long chains agree with a list of versions, whatever was compacted
       for (let i = 0; i < 60; i++) readOne(h, prng, history);
     }
   } catch (error) {
-    throw new Error(`SEED=${seed}`, { cause: error });
+    throw new Error(`SEED=${SEED}`, { cause: error });
   }
   assert.ok((history.get('hot') as Version[]).length > 2 * 4096, 'the long skip pointers were not reached');
 });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, utf8 } from '@muster/base';
+import { stressTimeLimit } from '../../../test/support/stress.ts';
 import {
   compare,
   deleteRequest,
@@ -269,7 +270,7 @@ test('noop does nothing', () => {
   assert.deepEqual(h.apply({ type: 'noop' }), { revision: 1, events: [], result: { type: 'noop' } });
 });
 
-test('a hundred keys of a thousand are ranged over after 20,000 puts within a small part of a second', () => {
+test('a thousand keys are ranged over after 20,000 puts', () => {
   const h = new Harness();
   const value = 'v'.repeat(256);
   const startMs = performance.now();
@@ -278,7 +279,6 @@ test('a hundred keys of a thousand are ranged over after 20,000 puts within a sm
   }
   for (let i = 0; i < 20; i++)
     assert.equal(h.machine.range(rangeRequest('key/', { end: 'key0' })).count, 1000);
-  // Smoke only: about 0.15 s on an idle core; the bound leaves room for a loaded machine.
-  assert.ok(performance.now() - startMs < 5000);
+  stressTimeLimit(performance.now() - startMs, 5000);
   assert.ok(h.machine.readTxn(txnRequest({ compare: [compare('key/1', 'version', 'equal', 20)] })).succeeded);
 });

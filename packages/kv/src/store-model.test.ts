@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, runSteps, type Steps, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
-import fc from 'fast-check';
+import { fc } from '../../../test/support/fast-check.ts';
 import { eventText, Harness, kvText, rangeRequest } from '../test/store-harness.ts';
 import { type ModelOutcome, StoreModel } from '../test/store-model.ts';
 import type { ApplyResult } from './applier.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, runSteps } from '@muster/base';
+import { stressTimeLimit } from '../../../test/support/stress.ts';
 import {
   compare,
   errorCode,
@@ -128,7 +129,7 @@ test('a transaction of very many nested operations is checked in reasonable time
     });
   const before = performance.now();
   assert.equal(check({ success: [level(2, 'x')] }, 1024), 'no error');
-  assert.ok(performance.now() - before < 5000, `${performance.now() - before} ms for 30,000 operations`);
+  stressTimeLimit(performance.now() - before, 5000);
 });
 
 // --- compares ---

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, Prng, utf8 } from '@muster/base';
+import { SEED } from '../../../test/support/stress.ts';
 import { type Change, holds, WatchHistory } from '../test/watch-history.ts';
 import type { WatchFilter, WatchHandle, WatchRequest, WatchResponse } from './api.ts';
 import type { Event } from './types.ts';
@@ -227,7 +228,7 @@ class Run {
 
 test('every watcher gets exactly its events, in order and in whole revisions, or a compaction cancel', () => {
   const only = process.env.WATCH_SEED;
-  const base = only === undefined ? Date.now() % 1_000_000_000 : Number(only);
+  const base = only === undefined ? SEED : Number(only);
   let canceled = 0;
   let watchers = 0;
   for (let seed = base; seed < base + (only === undefined ? RUNS : 1); seed++) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, Prng, utf8 } from '@muster/base';
-import fc from 'fast-check';
+import { fc } from '../../../test/support/fast-check.ts';
 import { holds, WatchHistory } from '../test/watch-history.ts';
 import { HistoryRing } from './history-ring.ts';
 import { IntervalIndex } from './interval-index.ts';

@@ -1,6 +1,6 @@
 import { strict as assert } from 'node:assert';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '../../../test/support/fast-check.ts';
 import { ConfChangeError, decodeConfChange, encodeConfChange } from './conf-change-codec.ts';
 
 const change = fc.record({

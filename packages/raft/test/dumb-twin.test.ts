@@ -2,7 +2,7 @@
 import { strict as assert } from 'node:assert';
 import { describe, test } from 'node:test';
 import { expectMarks } from '@muster/base';
-import fc from 'fast-check';
+import { fc } from '../../../test/support/fast-check.ts';
 import { type ConfState, EMPTY_CONF_STATE, type Entry, MemoryLog, nextConfState } from '../src/index.ts';
 import { Inflights } from '../src/inflights.ts';
 import { RaftLog } from '../src/log.ts';

@@ -8,11 +8,11 @@ import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { servicesPrefix } from '@muster/contract';
 import { type Browser, chromium, type Page } from 'playwright-core';
-import { assertMedianBelow } from '../../stress/medians.ts';
 import { buildDashboard } from '../../support/dashboard.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
+import { stressTimeLimit } from '../../support/stress.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const SAMPLE = join(ROOT, 'apps/demo/src/services/sample-service.ts');
@@ -108,7 +108,8 @@ describe('the dashboard', { skip: CHROMIUM === undefined }, () => {
   });
 
   test('a registration is on the page within 100 ms at the median', async () => {
-    await assertMedianBelow(100, 11, async (i) => {
+    const times: number[] = [];
+    for (let i = 0; i < 11; i++) {
       const shown = page.evaluate(
         (id) =>
           new Promise<number>((resolve) => {
@@ -129,8 +130,9 @@ describe('the dashboard', { skip: CHROMIUM === undefined }, () => {
         address: '10.0.0.1',
         port: 80 + i,
       });
-      return (await shown) - startedAt;
-    });
+      times.push((await shown) - startedAt);
+    }
+    stressTimeLimit(times.sort((a, b) => a - b)[5] as number, 100);
   });
 
   test('keys written and deleted are in the feed, and the revision moves with them', async () => {
@@ -257,18 +259,15 @@ describe('the dashboard', { skip: CHROMIUM === undefined }, () => {
     // Nobody has said how old it is, and the page has not seen it come.
     assert.equal(await fresh.locator('[data-instance="i2999"] td').last().textContent(), '');
     await fresh.close();
-    // On a quiet machine it is less than one second; others may be measuring beside this one.
-    const times = await assertMedianBelow(3_000, 1, async () => {
-      const measured = await browser.newPage();
-      await measured.goto(`${cluster.endpoints[1]}/ui/`);
-      const mark = await measured.waitForFunction(
-        () => performance.getEntriesByName('services-shown')[0]?.startTime,
-      );
-      const shownIn = Number(await mark.jsonValue());
-      await measured.close();
-      return shownIn;
-    });
-    t.diagnostic(`shown after ${times[0]?.toFixed(0)} ms`);
+    const measured = await browser.newPage();
+    await measured.goto(`${cluster.endpoints[1]}/ui/`);
+    const mark = await measured.waitForFunction(
+      () => performance.getEntriesByName('services-shown')[0]?.startTime,
+    );
+    const shownIn = Number(await mark.jsonValue());
+    await measured.close();
+    stressTimeLimit(shownIn, 3_000);
+    t.diagnostic(`shown after ${shownIn.toFixed(0)} ms`);
     await put(
       '/v3/kv/deleterange',
       {

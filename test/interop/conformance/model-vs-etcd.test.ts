@@ -4,13 +4,13 @@ import { setTimeout } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { ManualClock } from '@muster/base';
 import type { TxnRequest } from '@muster/kv';
-import fc from 'fast-check';
 import { JsonApi } from '../../conformance/targets/json-api.ts';
 import { EtcdModel } from '../../model/etcd-model.ts';
 import { type Step, step } from '../../model/random-ops.ts';
 import { callOf, outcome } from '../../model/steps.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { startEtcd } from '../../support/etcd.ts';
+import { fc } from '../../support/fast-check.ts';
 
 /**
  * The model itself against the real etcd: random calls (no watches, whose timing differs), equal answers and errors.

@@ -11,6 +11,7 @@ import { debianProgram } from '../../support/debian.ts';
 import { startEtcdCluster } from '../../support/etcd-cluster.ts';
 import { startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
+import { SEED } from '../../support/stress.ts';
 
 const program = debianProgram('etcd', 'etcd-server');
 const skip = program === undefined ? 'the etcd-server package of Debian is missing' : false;
@@ -91,9 +92,8 @@ function suite(start: () => Promise<TestCluster>): void {
   test('a watch through connections that are cut tells every change once, in order', {
     timeout: 60_000,
   }, async () => {
-    const seed = Date.now();
-    console.log(`seed ${seed}`);
-    const prng = new Prng(seed);
+    console.log(`seed ${SEED}`);
+    const prng = new Prng(SEED);
     const proxies = await Promise.all(cluster.endpoints.map((url) => CutProxy.start(url, prng, 4000)));
     const remote = connectEtcd({ endpoints: proxies.map(({ url }) => url), prng });
     const direct = connectEtcd({ endpoints: cluster.endpoints });

@@ -4,11 +4,11 @@ import { after, before, test } from 'node:test';
 import { Prng } from '@muster/base';
 import { post, readAll } from '../../support/etcd-json.ts';
 import { type MusterCluster, type MusterMember, startMuster } from '../../support/muster.ts';
+import { SEED } from '../../support/stress.ts';
 import { Load } from './load.ts';
 
 const ROUNDS = Number(process.env.CRASH_ROUNDS ?? 10);
-const seed = Number(process.env.CRASH_SEED ?? Date.now() % 1_000_000);
-const prng = new Prng(seed);
+const prng = new Prng(SEED);
 let cluster: MusterCluster;
 
 before(async () => {
@@ -16,7 +16,7 @@ before(async () => {
 });
 after(() => cluster?.close());
 
-test(`kill -9 of any member, of the leader, of all at once, ${ROUNDS} times (CRASH_SEED=${seed})`, async (t) => {
+test(`kill -9 of any member, of the leader, of all at once, ${ROUNDS} times (SEED=${SEED})`, async (t) => {
   const load = new Load({
     endpoints: () => cluster.members.filter((m) => m.process).map((m) => m.clientUrl),
     prefix: 'crash/',
@@ -31,7 +31,7 @@ test(`kill -9 of any member, of the leader, of all at once, ${ROUNDS} times (CRA
   }
   await load.progress(50);
   await load.stop();
-  t.diagnostic(`${load.acks.length} writes acknowledged, ${load.failures} failed, seed ${seed}`);
+  t.diagnostic(`${load.acks.length} writes acknowledged, ${load.failures} failed, seed ${SEED}`);
   assert.ok(load.acks.length > ROUNDS * 80);
   await assertAllThere(load);
   await assertSameHashes(load);

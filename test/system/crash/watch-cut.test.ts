@@ -6,13 +6,13 @@ import { connect } from '@muster/sdk';
 import { CutProxy } from '../../support/cut-proxy.ts';
 import { base64, post } from '../../support/etcd-json.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { SEED } from '../../support/stress.ts';
 
 const REVISIONS = 3001;
 const CUTS = 100;
-const seed = Number(process.env.WATCH_CUT_SEED ?? Date.now() % 1_000_000);
 
-test(`${REVISIONS} revisions through ${CUTS} cuts, a compaction and a leader change (WATCH_CUT_SEED=${seed})`, async (t) => {
-  const prng = new Prng(seed);
+test(`${REVISIONS} revisions through ${CUTS} cuts, a compaction and a leader change (SEED=${SEED})`, async (t) => {
+  const prng = new Prng(SEED);
   const cluster = await startMuster(3);
   const proxies = await Promise.all(cluster.endpoints.map((url) => CutProxy.start(url, prng, 24_000)));
   const client = connect({ endpoints: proxies.map((proxy) => proxy.url) });
@@ -46,7 +46,7 @@ test(`${REVISIONS} revisions through ${CUTS} cuts, a compaction and a leader cha
       if (cuts() >= CUTS) for (const proxy of proxies) proxy.cutting = false;
       if (batch.revision === last) break;
     }
-    t.diagnostic(`${seen.length} revisions, ${cuts()} cuts, seed ${seed}`);
+    t.diagnostic(`${seen.length} revisions, ${cuts()} cuts, seed ${SEED}`);
     assert.deepEqual(
       seen,
       Array.from({ length: REVISIONS }, (_, i) => first + i),

@@ -9,6 +9,7 @@ import { deferred, Prng } from '@muster/base';
 import { WATCH_PROTOCOL, WATCH_VERSION } from '@muster/contract';
 import { post, readAll } from '../../support/etcd-json.ts';
 import type { MusterMember } from '../../support/muster.ts';
+import { SEED } from '../../support/stress.ts';
 import { Load } from '../crash/load.ts';
 import { ended, Fleet } from './fleet.ts';
 
@@ -16,8 +17,7 @@ const ROUNDS = Number(process.env.MEMBERSHIP_ROUNDS ?? 1);
 /** Writes a second that the long version must have kept up, over everything that happened. */
 const FLOOR = Number(process.env.MEMBERSHIP_FLOOR ?? 0);
 const WIDTH = Number(process.env.MEMBERSHIP_WIDTH ?? 16);
-const seed = Number(process.env.MEMBERSHIP_SEED ?? Date.now() % 1_000_000);
-const prng = new Prng(seed);
+const prng = new Prng(SEED);
 let fleet: Fleet;
 
 before(async () => {
@@ -29,7 +29,7 @@ after(() => fleet?.close());
 const REFUSED = /already been bootstrapped|error validating peerURLs/;
 const REMOVED = /the member has been permanently removed from the cluster/;
 
-test(`members are replaced under load, ${ROUNDS} times (MEMBERSHIP_SEED=${seed})`, async (t) => {
+test(`members are replaced under load, ${ROUNDS} times (SEED=${SEED})`, async (t) => {
   const loads: Load[] = [];
   for (let round = 0; round < ROUNDS; round++) {
     const load = new Load({ endpoints: () => fleet.endpoints(), prefix: `round${round}/`, width: WIDTH });

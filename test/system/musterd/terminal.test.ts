@@ -8,6 +8,7 @@ import { after, before, describe, it } from 'node:test';
 import { atExit, temporaryDirectory } from '../../support/at-exit.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { MUSTERD } from '../../support/programs.ts';
+import { stressTimeLimit } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 
 const CTRL_C = '\x03';
@@ -118,7 +119,8 @@ describe('musterd run at a terminal', () => {
       const pid = await terminal.serverPid();
       terminal.type(CTRL_C);
       const { ms } = await terminal.end();
-      assert.ok(ms < SOON_MS, `${ms} ms:\n${terminal.output}`);
+      stressTimeLimit(ms, SOON_MS);
+      assert.doesNotMatch(terminal.output, /killed/);
       assert.match(terminal.output, /server got SIG/);
       assert.ok(!isAlive(pid));
       assert.deepEqual(await instances(), []);

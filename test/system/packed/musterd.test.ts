@@ -9,11 +9,11 @@ import { after, before, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { NAMES } from '../../../apps/dev/src/release/published.ts';
-import { assertMedianBelow } from '../../stress/medians.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { installed, type NodeVersion, nodes, packed, plainEnv, sizesOf } from '../../support/packed.ts';
 import { freePorts } from '../../support/ports.ts';
+import { stressTimeLimit } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 import { publishHere } from './registry.ts';
 
@@ -109,16 +109,14 @@ describe('musterd from npm', () => {
         const unit = await outputOf(terminal(`${npx} init systemd`, temporaryDirectory('empty'), node));
         assert.match(unit.output, /^ {2}sudo npm install --prefix \/opt\/muster musterd@[\d.]+$/m);
         assert.doesNotMatch(unit.output, /not from npm/);
-        const times = await assertMedianBelow(FIRST_ANSWER_MAX_MS, 1, async () => {
-          const from = performance.now();
-          const child = terminal(`${npx} --ephemeral`, temporaryDirectory('empty'), node);
-          const { curl } = await banner(child);
-          await execute('sh', ['-c', curl]);
-          const ms = performance.now() - from;
-          await child.stop();
-          return ms;
-        });
-        console.log(`Node ${node.version}: the first curl was answered after ${times[0]?.toFixed(0)} ms`);
+        const from = performance.now();
+        const child = terminal(`${npx} --ephemeral`, temporaryDirectory('empty'), node);
+        const { curl } = await banner(child);
+        await execute('sh', ['-c', curl]);
+        const ms = performance.now() - from;
+        await child.stop();
+        stressTimeLimit(ms, FIRST_ANSWER_MAX_MS);
+        console.log(`Node ${node.version}: the first curl was answered after ${ms.toFixed(0)} ms`);
       } finally {
         registry.close();
       }

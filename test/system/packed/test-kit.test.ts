@@ -12,6 +12,7 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { nodeOf, projectWith } from '../../support/npm.ts';
 import { packed, plainEnv } from '../../support/packed.ts';
+import { stressTimeLimit } from '../../support/stress.ts';
 
 const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
@@ -147,7 +148,7 @@ describe('the kit for tests as a package', () => {
       await child.ready(async () => JSON.parse(child.output), 60_000);
       const { median, url } = JSON.parse(child.output) as { median: number; url: string };
       console.log(`median of 50 starts beside three others: ${median.toFixed(1)} ms`);
-      assert.ok(median < 300, `${median} ms`);
+      stressTimeLimit(median, 300);
       assert.deepEqual(childrenOf(child.process.pid as number), []);
       child.process.kill('SIGKILL');
       await child.exited;

@@ -14,6 +14,7 @@ import { interceptors, MockAgent, request, FormData as UndiciForm } from 'undici
 import { WebSocketServer } from 'ws';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { stressTimeLimit } from '../../support/stress.ts';
 
 let cluster: MusterCluster;
 let muster: Client;
@@ -312,7 +313,7 @@ describe('calls by name', () => {
     const leftAt = performance.now();
     await registration.drain();
     await Promise.all(closed);
-    assert.ok(performance.now() - leftAt < 1_000);
+    stressTimeLimit(performance.now() - leftAt, 1_000);
   });
 
   test('check certificates for the name that the instance has registered', async (t) => {

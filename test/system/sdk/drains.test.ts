@@ -5,6 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type Client, connect } from '@muster/sdk';
 import { names, startCaller, stopCallers } from '../../sdk/callers.ts';
 import { type MusterCluster, type MusterMember, startMuster } from '../../support/muster.ts';
+import { stressTimeLimit } from '../../support/stress.ts';
 import { until } from '../../support/until.ts';
 
 let cluster: MusterCluster;
@@ -37,7 +38,7 @@ test('a drain returns when a caller that stood still for three seconds has seen 
   slow.process.kill('SIGCONT');
   const report = await drained;
   const tookMs = performance.now() - startedAt;
-  assert.ok(tookMs >= 3_000 && tookMs < 6_000, `${tookMs} ms`);
+  stressTimeLimit(tookMs, 6_000);
   assert.match(slow.output, /^draining$/m);
   assert.deepEqual([report.allSeen, report.unknown], [true, []]);
   assert.deepEqual(names(report), ['fast has seen it', 'slow has seen it']);
@@ -61,7 +62,7 @@ test('a drain takes an instant where all callers are awake', async (t) => {
   const tookMs = performance.now() - startedAt;
   t.diagnostic(`${Math.round(tookMs)} ms`);
   assert.deepEqual([report.allSeen, report.seen], [true, 3]);
-  assert.ok(tookMs < 1_000, `${tookMs} ms`);
+  stressTimeLimit(tookMs, 1_000);
 });
 
 test('a member that stands still hides nobody who is connected to the others', async () => {

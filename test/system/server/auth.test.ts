@@ -8,6 +8,7 @@ import { Readable } from 'node:stream';
 import { after, before, describe, test } from 'node:test';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { stressTimeLimit } from '../../support/stress.ts';
 
 const b64 = (text: string): string => Buffer.from(text).toString('base64');
 
@@ -169,10 +170,7 @@ describe('three members', () => {
     );
     const besideMs = await twentyWrites();
     // Hashes take what is left of the processors; on a busy machine the writes are slow without them, too.
-    assert.ok(
-      besideMs < 3000 + 10 * usualMs,
-      `20 writes took ${besideMs} ms, ${usualMs} ms before the guesses`,
-    );
+    stressTimeLimit(besideMs, 3000 + 10 * usualMs);
     const statuses = (await Promise.all(guesses)).map(({ status }) => status);
     assert.ok(!statuses.includes(200));
     const refusedUnseen = (await Promise.all(guesses)).filter(({ body }) =>
@@ -234,7 +232,7 @@ test('a password that takes too long is answered in time, and holds nobody else 
     assert.equal((await put(endpoint, 'a')).status, 200);
     const { status, body } = await added;
     assert.deepEqual([status, body.message], [503, 'etcdserver: request timed out']);
-    assert.ok(performance.now() - began < 20_000);
+    stressTimeLimit(performance.now() - began, 20_000);
     assert.match(member?.log() ?? '', /a password was not checked in time.*--bcrypt-cost/);
   } finally {
     await member?.stop('SIGKILL');

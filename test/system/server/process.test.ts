@@ -9,6 +9,7 @@ import { after, before, describe, it } from 'node:test';
 import { deferred } from '@muster/base';
 import { freePorts } from '../../support/ports.ts';
 import { SERVER } from '../../support/programs.ts';
+import { stressTimeLimit } from '../../support/stress.ts';
 
 /** A server process with what it says. */
 class Run {
@@ -253,7 +254,7 @@ describe('the server process', () => {
     const began = performance.now();
     assert.equal((await run.end('SIGTERM')).code, 0);
     const tookMs = performance.now() - began;
-    assert.ok(tookMs < 3000, `it took ${Math.round(tookMs)} ms`);
+    stressTimeLimit(tookMs, 3000);
   });
 
   it('replaces a leader that is killed, and hands over from one that is stopped', async () => {

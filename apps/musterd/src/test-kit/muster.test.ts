@@ -51,20 +51,6 @@ describe('a registry for tests', () => {
     assert.equal(trailers['grpc-status'], '0');
   });
 
-  test('starts again and again within 300 ms', async () => {
-    await (await startMuster()).close();
-    const times: number[] = [];
-    for (let i = 0; i < 50; i++) {
-      const from = performance.now();
-      const muster = await startMuster();
-      times.push(performance.now() - from);
-      await muster.close();
-    }
-    const median = times.sort((a, b) => a - b)[25] as number;
-    console.log(`median of ${times.length} starts: ${median.toFixed(1)} ms`);
-    assert.ok(median < 300, `${median} ms`);
-  });
-
   test('shares nothing with another one', async (t) => {
     const [one, other] = await Promise.all([started(t), started(t)]);
     await one.client.kv.put('a', '1');

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
-import fc from 'fast-check';
+import { fc } from '../../../../test/support/fast-check.ts';
+import { SEED } from '../../../../test/support/stress.ts';
 import { BoltDamaged } from './format.ts';
 import { BoltFile } from './reader.ts';
 import { memorySource } from './source.ts';
@@ -91,8 +92,7 @@ test('random contents come back', () => {
 });
 
 test('a file with any damage is read to an end or refused by name, and never differently', () => {
-  const seed = Number(process.env.BOLT_SEED ?? Math.floor(Math.random() * 2 ** 31));
-  const prng = new Prng(seed);
+  const prng = new Prng(SEED);
   const whole = write([
     ['a', some(prng, 900)],
     ['b', some(prng, 20)],
@@ -109,11 +109,11 @@ test('a file with any damage is read to an end or refused by name, and never dif
     try {
       read(cut);
     } catch (error) {
-      assert.ok(error instanceof BoltDamaged, `seed ${seed}, file ${i}: ${(error as Error).stack}`);
+      assert.ok(error instanceof BoltDamaged, `seed ${SEED}, file ${i}: ${(error as Error).stack}`);
       refused++;
     }
   }
-  assert.ok(refused > 50, `seed ${seed}: only ${refused} were refused`);
+  assert.ok(refused > 50, `seed ${SEED}: only ${refused} were refused`);
 });
 
 test('a cycle of pages, a page of another, a tree of two buckets are refused', () => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { httpStatusOfGrpc } from '@muster/contract';
-import fc from 'fast-check';
+import { fc } from '../../../../test/support/fast-check.ts';
 import { METHODS } from '../methods.ts';
 import { statusOf } from '../status.ts';
 import { decodeBase64, encodeBase64 } from './base64.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '../../../../test/support/fast-check.ts';
 import { JsonScanner } from './scanner.ts';
 
 /** Feeds `source` in pieces of the given sizes, in bytes, and returns the whole values and what came of the rest. */

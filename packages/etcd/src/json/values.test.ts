@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runSteps } from '@muster/base';
 import { parseAnyNames } from '@muster/contract';
-import fc from 'fast-check';
+import { fc } from '../../../../test/support/fast-check.ts';
 import { bytesOfEach } from '../../../../test/support/garbage.ts';
 import { buildValue, RawNumber } from './values.ts';
 

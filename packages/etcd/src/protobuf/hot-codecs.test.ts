@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
 import type { Compare, Event, KeyValue, RequestOp, ResponseHeader, ResponseOp, TxnResult } from '@muster/kv';
-import fc from 'fast-check';
+import { fc } from '../../../../test/support/fast-check.ts';
 import { COMPARE_RESULTS, COMPARE_TARGETS, SORT_ORDERS, SORT_TARGETS, WATCH_FILTERS } from '../enums.ts';
 import * as rpc from '../gen/rpc_pb.js';
 import { METHODS } from '../methods.ts';

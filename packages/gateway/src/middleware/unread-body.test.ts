@@ -5,7 +5,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { ByteBudget, ManualClock } from '@muster/base';
-import fc from 'fast-check';
+import { fc } from '../../../../test/support/fast-check.ts';
 import { oneAtATime } from './pipeline.ts';
 import { gatherUnread } from './unread-body.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KvError } from '@muster/contract';
-import fc from 'fast-check';
+import { fc } from '../../../../test/support/fast-check.ts';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
 
 test('a body that is not JSON, not UTF-8, or not sent as JSON', async () => {

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { encodeFrame, parseClientFrame } from '@muster/contract';
 import { Ajv2020 } from 'ajv/dist/2020.js';
-import fc from 'fast-check';
+import { fc } from '../../../../test/support/fast-check.ts';
 import { testV1 } from '../../test/v1-harness.ts';
 import { honoPath } from './router.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
-import fc from 'fast-check';
+import { fc } from '../../../../test/support/fast-check.ts';
 import { AuthModel } from '../../test/auth-model.ts';
 import type { PermissionType } from '../auth-api.ts';
 import type { Command } from '../commands.ts';

@@ -3,12 +3,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
-import fc, { type Scheduler } from 'fast-check';
+import type { Scheduler } from 'fast-check';
+import { fc } from '../../../../test/support/fast-check.ts';
+import { SEED } from '../../../../test/support/stress.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import type { EtcdApi } from '../api.ts';
 import { createConcurrency } from './concurrency.ts';
 
-const SEED = Number(process.env.SEED ?? 1);
 const LEASES = 4;
 const name = utf8('q');
 const QUEUE = { key: utf8('q/'), rangeEnd: utf8('q0') } as const;
@@ -165,6 +166,6 @@ test(`never two holders, the oldest first, no key left behind (seed ${SEED})`, a
       fc.array(step, { minLength: 5, maxLength: 40, size: 'max' }),
       (scheduler, steps) => new Run(scheduler).all(steps),
     ),
-    { numRuns: Number(process.env.RUNS ?? 300), seed: SEED },
+    { numRuns: Number(process.env.RUNS ?? 300) },
   );
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
-import fc from 'fast-check';
+import { fc } from '../../../../test/support/fast-check.ts';
 import { FAILURES_IN_ROW, LEFT_OUT } from '../core/limits.ts';
 import type { Instance } from '../core/service-view.ts';
 import { Balancer } from './balancer.ts';

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import type { ServiceEvent, Instance as WireInstance } from '@muster/contract';
+import { stressTimeLimit } from '../../../../test/support/stress.ts';
 import { FakeTransport } from '../../test/fake-transport.ts';
 import { Connection } from './connection.ts';
 import { Endpoints } from './endpoints.ts';
@@ -343,11 +344,11 @@ for (const [what, serviceOf, together] of [
     const cost = (events: ServiceEvent[]) => {
       const before = process.cpuUsage();
       for (const batch of together ? [events] : events.map((one) => [one])) event(() => batch);
-      return process.cpuUsage(before).user;
+      return process.cpuUsage(before).user / 1000;
     };
     const arrival = cost(all.map((instance) => ({ type: 'put', instance })));
     const expiry = cost(all.map(({ service, id }) => ({ type: 'delete', service, id, modRevision: 1e6 })));
     assert.equal(view.all.length, serviceOf(0) === 'orders' ? all.length : 0);
-    assert.ok(expiry < 5 * arrival + 100_000, `${expiry} µs against ${arrival} µs`);
+    stressTimeLimit(expiry, 5 * arrival + 100);
   });
 }

@@ -10,6 +10,7 @@ import {
 import { utf8 } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
 import { encode, METHODS, NO_HEADER } from '@muster/etcd';
+import { stressTimeLimit } from '../../../../test/support/stress.ts';
 import { parseEndpoint } from './endpoint.ts';
 import { failureOf, kvErrorOf } from './failure.ts';
 import type { ConnectOptions } from './options.ts';
@@ -215,7 +216,7 @@ test('trying again ends with the deadline and with the signal', async () => {
   try {
     const startedAt = performance.now();
     await assert.rejects(remote.api.range({ key: utf8('a') }, { timeoutMs: 150 }), KvError);
-    assert.ok(performance.now() - startedAt < 1000);
+    stressTimeLimit(performance.now() - startedAt, 1000);
     const abort = new AbortController();
     const call = remote.api.range({ key: utf8('a') }, { signal: abort.signal });
     setImmediate(() => abort.abort());

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { ByteReader, ByteWriter } from '@muster/base';
 import type { PeerMessage } from '@muster/member';
 import type { Message } from '@muster/raft';
-import fc from 'fast-check';
+import { fc } from '../../../../test/support/fast-check.ts';
 import { decodePeerMessage, encodePeerMessage, peerMessageBytes } from './codec.ts';
 import { MalformedFrame } from './frames.ts';
 

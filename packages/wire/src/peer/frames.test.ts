@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { concatBytes } from '@muster/base';
-import fc from 'fast-check';
+import { fc } from '../../../../test/support/fast-check.ts';
 import {
   batchMessages,
   FRAME,

@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import type { Clock } from '@muster/base';
 import type { PeerEvent, PeerMessage } from '@muster/member';
 import type { Message } from '@muster/raft';
+import { stressTimeLimit } from '../../../../test/support/stress.ts';
 import { fetchClusterInfo, speaksWith } from './cluster-info.ts';
 import { FRAME, frameOf } from './frames.ts';
 import { encodeHello } from './handshake.ts';
@@ -301,7 +302,7 @@ describe('the peer transport', () => {
       b.transport.setPeers(new Map([[1n, [a.url]]]));
       await a.until(() => a.count('connected') === 2);
       const tookMs = performance.now() - startedMs;
-      assert.ok(tookMs < 500, `took ${tookMs} ms`);
+      stressTimeLimit(tookMs, 500);
       assert.deepEqual(
         a.events.map((event) => event.type),
         ['connected', 'disconnected', 'connected'],

@@ -1,0 +1,15 @@
+/**
+ * What could fail by chance is left to `npm run test:stress`. Besides its own folder, that tier runs every test file that
+ * imports this module, directly or not, with a new seed and with its time limits enforced.
+ */
+import assert from 'node:assert/strict';
+
+/** The seed of a randomized test. `SEED=7 npm test -- FILE` replays another one. */
+export const SEED: number = Number(process.env.SEED ?? 1);
+assert.ok(Number.isSafeInteger(SEED), `SEED: expected a whole number, got ${process.env.SEED}`);
+
+/** Fails if `tookMs` reaches `limitMs`, but only in the stress tier, which has an idle machine. */
+export function stressTimeLimit(tookMs: number, limitMs: number): void {
+  if (process.env.TEST_TIER !== 'stress') return;
+  assert.ok(tookMs < limitMs, `it took ${Math.round(tookMs)} ms, and the limit is ${Math.round(limitMs)} ms`);
+}
