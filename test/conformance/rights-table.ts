@@ -1,6 +1,6 @@
 /**
  * Who may do what once users count: each call of etcd's protocol by somebody without a token, with a bad one, as a user
- * without any right, and as root. What is not said is `USUAL`. What etcd 3.7.4 answers is what Muster answers, unless
+ * without any right, and as root. What is not said is `USUAL`. What etcd 3.7.5 answers is what Muster answers, unless
  * `muster` says otherwise, with the reason.
  */
 import type { DescMethod, DescService } from '@bufbuild/protobuf';

@@ -22,7 +22,7 @@ until grep -q 'ready to serve' log; do
 done
 
 failed=0
-for version in ${VERSIONS:-3.3.27 3.4.23 3.5.0 3.5.21 3.6.17 3.7.4}; do
+for version in ${VERSIONS:-3.3.27 3.4.23 3.5.0 3.5.21 3.6.17 3.7.5}; do
   "$here/go-clients/build.sh" "$version" client >build.log 2>&1 || { cat build.log; exit 1; }
   plain=$(./client "http://127.0.0.1:$port") || failed=1
   secure=$(./client "https://127.0.0.1:$((port + 1))" cert.pem cert.pem key.pem) || failed=1

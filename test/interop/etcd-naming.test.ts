@@ -30,8 +30,8 @@ async function serve(id: string): Promise<{ readonly server: Server; readonly po
   return { server, port };
 }
 
-describe("Go's etcd resolver 3.7.4", { timeout: 120_000 }, () => {
-  const program = goProgram('etcd-naming-3.7.4');
+describe("Go's etcd resolver 3.7.5", { timeout: 120_000 }, () => {
+  const program = goProgram('etcd-naming-3.7.5');
   const skip = program === undefined;
   for (const [namespace, target] of [
     ['default', 'orders'],

@@ -42,7 +42,7 @@ function wasOvertaken(output: string): boolean {
 describe('h2spec 2.2.1', { timeout: 240_000 }, () => {
   const h2spec = goProgram('h2spec');
   const skip = h2spec === undefined;
-  // etcd 3.7.4 passes 139 over TLS and 112 without. More streams than this it would open one by one.
+  // etcd 3.7.5 passes 139 over TLS and 112 without. More streams than this it would open one by one.
   test('passes whole, with TLS and without', { skip }, async () => {
     const [plain, secure] = (await freePorts(2)) as [number, number];
     const pair = new CertificateAuthority().issue({ name: '127.0.0.1' });

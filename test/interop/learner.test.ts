@@ -101,10 +101,10 @@ async function startWithLearner([program, ...first]: readonly [string, ...string
   return { addresses: [`127.0.0.1:${ports[0]}`, `127.0.0.1:${ports[2]}`], stop };
 }
 
-const newest = goProgram('etcd-3.7.4');
+const newest = goProgram('etcd-3.7.5');
 const MUSTER = [process.execPath, SERVER] as const;
 
-describe('learners of Muster and of etcd 3.7.4', { skip: newest === undefined, timeout: 60_000 }, () => {
+describe('learners of Muster and of etcd 3.7.5', { skip: newest === undefined, timeout: 60_000 }, () => {
   test('refuse the same calls with the same code', async () => {
     const pairs = await Promise.all([startWithLearner([newest as string]), startWithLearner(MUSTER)]);
     try {

@@ -354,9 +354,9 @@ for (const kind of KINDS) {
   });
 }
 
-const newest = goProgram('etcdctl-3.7.4');
+const newest = goProgram('etcdctl-3.7.5');
 
-describe('musterctl and etcdctl 3.7.4', { skip: newest === undefined, timeout: 120_000 }, () => {
+describe('musterctl and etcdctl 3.7.5', { skip: newest === undefined, timeout: 120_000 }, () => {
   test('print the same of what is new', async () => {
     const servers = await startServers('muster');
     const on = (program: string, line: string) =>

@@ -141,7 +141,7 @@ const options = {
 };
 const scenarios = values.only?.split(',').map(named) ?? SCENARIOS;
 const muster = measuredMuster();
-const etcdPath = values['no-etcd'] ? undefined : goProgram('etcd-3.7.4');
+const etcdPath = values['no-etcd'] ? undefined : goProgram('etcd-3.7.5');
 const etcd = etcdPath === undefined ? undefined : etcdProgram(etcdPath);
 const heads = ['scenario', 'program', ...Object.keys(COLUMNS)];
 printRow(heads);

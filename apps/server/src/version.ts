@@ -7,7 +7,7 @@ export const MUSTER_VERSION: string = manifest.version;
  * The etcd version that this server is compatible with and tested against. It is plain semver because clients parse it:
  * kube-apiserver requires at least 3.5.13, or 3.6.
  */
-export const ETCD_VERSION = '3.7.4';
+export const ETCD_VERSION = '3.7.5';
 /** The cluster version of etcd's `/version`: the minor line with a zero patch. */
 export const ETCD_CLUSTER_VERSION = '3.7.0';
 /** The storage version in status responses. */

@@ -8,7 +8,7 @@ import { goProgram } from '../../support/go.ts';
 
 /** The oracles: what passes here is how etcd behaves. Reasons name what a release does otherwise than Muster. */
 const program = debianProgram('etcd', 'etcd-server');
-const newest = goProgram('etcd-3.7.4');
+const newest = goProgram('etcd-3.7.5');
 
 const NEWEST_LACKS: Target['lacks'] = {
   'watch-back-pressure': 'the server and the sockets between buffer: when the sink is full is not seen there',
@@ -61,7 +61,7 @@ if (program === undefined) {
 }
 
 if (newest === undefined) {
-  test('conformance of etcd 3.7.4', { skip: 'it cannot be built here' }, () => {});
+  test('conformance of etcd 3.7.5', { skip: 'it cannot be built here' }, () => {});
 } else {
-  runConformance(etcd('websocket', { name: 'etcd 3.7.4', lacks: NEWEST_LACKS }, newest), ALL_CASES);
+  runConformance(etcd('websocket', { name: 'etcd 3.7.5', lacks: NEWEST_LACKS }, newest), ALL_CASES);
 }

@@ -1,4 +1,4 @@
-/** Muster beside etcd 3.7.4, the release whose version it tells: what no other test here asks both. */
+/** Muster beside etcd 3.7.5, the release whose version it tells: what no other test here asks both. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
@@ -16,7 +16,7 @@ import { base64, post } from '../../support/etcd-json.ts';
 import { goProgram } from '../../support/go.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 
-const program = goProgram('etcd-3.7.4');
+const program = goProgram('etcd-3.7.5');
 
 /** The keys that a range in parts brings, or what it is refused with. */
 async function streamed(url: string, request: Readonly<Record<string, unknown>>): Promise<string> {
@@ -39,7 +39,7 @@ async function streamed(url: string, request: Readonly<Record<string, unknown>>)
   }
 }
 
-describe('Muster and etcd 3.7.4', { skip: program === undefined }, () => {
+describe('Muster and etcd 3.7.5', { skip: program === undefined }, () => {
   let etcd: EtcdProcess;
   let muster: MusterCluster;
   let urls: readonly [string, string];
@@ -104,7 +104,7 @@ describe('Muster and etcd 3.7.4', { skip: program === undefined }, () => {
       return { said, version, storageVersion, dbSizeQuota, downgradeInfo };
     });
     assert.deepEqual(ours, theirs);
-    assert.deepEqual(ours.said, { etcdserver: '3.7.4', etcdcluster: '3.7.0', storage: '3.7.0' });
+    assert.deepEqual(ours.said, { etcdserver: '3.7.5', etcdcluster: '3.7.0', storage: '3.7.0' });
   });
 
   test('refuse paths and methods that there are not in the same way', async () => {

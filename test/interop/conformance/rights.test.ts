@@ -1,4 +1,4 @@
-/** Every call by callers with and without a login, to etcd 3.7.4 and to Muster, over gRPC, JSON and WebSockets. */
+/** Every call by callers with and without a login, to etcd 3.7.5 and to Muster, over gRPC, JSON and WebSockets. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { create, toJson } from '@bufbuild/protobuf';
@@ -16,11 +16,11 @@ type Token = string | undefined;
 type Way = 'grpc' | 'json' | 'socket';
 
 const SILENCE_MS = 1_000;
-const etcd = goProgram('etcd-3.7.4');
+const etcd = goProgram('etcd-3.7.5');
 
 for (const way of ['grpc', 'json', 'socket'] as const) {
   describe(`rights over ${way}`, () => {
-    test('etcd 3.7.4 answers as the table says', { skip: etcd === undefined }, async () => {
+    test('etcd 3.7.5 answers as the table says', { skip: etcd === undefined }, async () => {
       const server = await startEtcd(etcd as string, ['--bcrypt-cost=4']);
       try {
         // Over sockets it answers calls with one request only when no more can come, which a socket never says.
