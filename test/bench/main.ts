@@ -1,5 +1,5 @@
 /**
- * `pnpm bench [--quick] [--only stage[,stage]] [--programs muster,etcd] [--first-port n] [--no-write] [--sources]`
+ * `npm run bench -- [--quick] [--only stage[,stage]] [--programs muster,etcd] [--first-port n] [--no-write] [--sources]`
  *
  * Measures Muster and etcd in turn and prints the table; a full run also writes docs/benchmarks.md.
  * Muster is bundled first, as for a release; `--sources` runs its TypeScript files instead.
@@ -147,7 +147,7 @@ async function main(): Promise<void> {
   if (values.quick || values['no-write'] || values.sources || only.length > 0 || programs.length < 2) return;
   const versions = programs.map(({ name, version }) => `${name}: ${version}`);
   const date = new Date().toISOString().slice(0, 10);
-  writePart('store', page({ table: text, notes: remarks, versions, command: 'pnpm bench', date, size }));
+  writePart('store', page({ table: text, notes: remarks, versions, command: 'npm run bench', date, size }));
 }
 
 if (import.meta.main) await main();

@@ -1,5 +1,5 @@
 /**
- * `pnpm chaos [--minutes N] [--members 3|5] [--seed text] [--faults a,b] [--keep]`: real members in namespaces of their
+ * `npm run chaos -- [--minutes N] [--members 3|5] [--seed text] [--faults a,b] [--keep]`: real members in namespaces of their
  * own, under faults that a seed chooses. Exit code 1 on any violation; then, or with --keep, logs and histories are kept.
  */
 import { randomBytes } from 'node:crypto';

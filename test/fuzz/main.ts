@@ -1,5 +1,5 @@
 /**
- * `pnpm fuzz [--minutes N] [--target name] [--seed text]`: the decoders of a real member, by inputs that are almost
+ * `npm run fuzz -- [--minutes N] [--target name] [--seed text]`: the decoders of a real member, by inputs that are almost
  * right. A failing seed is printed and belongs into seeds.txt, from where every test run replays it.
  */
 import { randomBytes } from 'node:crypto';

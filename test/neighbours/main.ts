@@ -1,5 +1,5 @@
 /**
- * `pnpm neighbours [--only name[,name]] [--no-etcd] [--members n] [--seconds n] [--first-port n]`
+ * `npm run neighbours -- [--only name[,name]] [--no-etcd] [--members n] [--seconds n] [--first-port n]`
  *
  * Plays each scenario on three fresh members of Muster and then of etcd, while a victim puts small keys, and prints a
  * table. It exits with 1 if a scenario could not be played on Muster, or cost its leader the lead.

@@ -1,5 +1,5 @@
 /**
- * `pnpm sim:planted [--only id,...] [--seeds-max N] [--jobs N] [--from N]`: does the simulator see the bugs that are put
+ * `npm run sim:planted -- [--only id,...] [--seeds-max N] [--jobs N] [--from N]`: does the simulator see the bugs that are put
  * in on purpose? Each planted bug is switched on alone and the simulator is run over seeds until it finds something; then
  * the same seeds are run with none planted, and must be clean. Fails when a bug is missed, when another oracle finds it
  * than ought to, or when something is found where nothing is planted.

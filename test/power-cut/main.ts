@@ -1,4 +1,4 @@
-/** `pnpm power-cut`: records real members, and opens what power cuts would have left of them. README.md has the rules. */
+/** `npm run power-cut`: records real members, and opens what power cuts would have left of them. README.md has the rules. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -60,7 +60,7 @@ function print({ name, operations, points, opened, built, claims, moments, found
   }
   for (const { fault, text, choice, path } of found) {
     console.log(`\n  ${fault.toUpperCase()}: ${text}\n  on the disk, beside what is durable: ${choice}`);
-    if (path !== undefined) console.log(`  again with: pnpm power-cut --replay ${path}`);
+    if (path !== undefined) console.log(`  again with: npm run power-cut -- --replay ${path}`);
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * `pnpm sim [--from n] [--seeds n] [--jobs n]` runs seeds of the simulator and shrinks the first failure. `--seed 7`
+ * `npm run sim -- [--from n] [--seeds n] [--jobs n]` runs seeds of the simulator and shrinks the first failure. `--seed 7`
  * replays one seed with its timeline. `--seed 7 --shrink` shrinks it and prints the flags that replay the result.
  */
 import { parseArgs } from 'node:util';

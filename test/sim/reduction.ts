@@ -44,5 +44,5 @@ export function commandOf(seed: number, left: Reduction): string {
   const texts = Object.entries(flags)
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => `--${name} ${String(value) || NONE}`);
-  return ['pnpm sim --seed', seed, ...texts].join(' ');
+  return ['npm run sim -- --seed', seed, ...texts].join(' ');
 }

@@ -17,7 +17,7 @@ async function passes(seed: number): Promise<void> {
   const { violation, story } = await runSeed(seed, true);
   if (violation === undefined) return;
   const lines = [`seed ${seed}: ${violation.oracle}: ${violation.message}`, ...story];
-  assert.fail(`${lines.join('\n')}\nreplay with: pnpm sim --seed ${seed} --shrink`);
+  assert.fail(`${lines.join('\n')}\nreplay with: npm run sim -- --seed ${seed} --shrink`);
 }
 
 test('seeds that once failed pass', async () => {
@@ -63,6 +63,6 @@ test('a seed that fails is shrunk to a short story, and the command beside it re
   const verdict = story.at(-1) ?? '';
   assert.match(verdict, /VIOLATION of raft/);
   assert.ok(story.length <= 40);
-  const command = /^replay with: pnpm sim (.* --injections .*)$/.exec(lines.at(-1) ?? '')?.[1] ?? '';
+  const command = /^replay with: npm run sim -- (.* --injections .*)$/.exec(lines.at(-1) ?? '')?.[1] ?? '';
   assert.ok((await simulate(command.split(' '))).includes(verdict));
 });

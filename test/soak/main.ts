@@ -1,5 +1,5 @@
 /**
- * `pnpm soak [--minutes N] [--watchers N] [--registrations N] [--pace part] [--seed text] [--out file]`: real members under
+ * `npm run soak -- [--minutes N] [--watchers N] [--registrations N] [--pace part] [--seed text] [--out file]`: real members under
  * hours of mixed load. Exit code 1 when something was lost, or is not flat; then the members' logs are kept.
  */
 import { randomBytes } from 'node:crypto';
@@ -34,7 +34,7 @@ const settings = {
   seed: values.seed,
 };
 const { minutes, watchers, registrations, pace, seed } = settings;
-const command = `pnpm soak --minutes ${minutes} --watchers ${watchers} --registrations ${registrations} --pace ${pace} --seed ${seed}`;
+const command = `npm run soak -- --minutes ${minutes} --watchers ${watchers} --registrations ${registrations} --pace ${pace} --seed ${seed}`;
 console.log(command);
 const result = await soak({ settings, command, print: (text) => console.log(text) });
 console.log(`\n${result.summary}`);

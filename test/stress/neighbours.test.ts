@@ -1,4 +1,4 @@
-/** The short form of `pnpm neighbours`: no client may make a turn of a member's main thread long. */
+/** The short form of `npm run neighbours`: no client may make a turn of a member's main thread long. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

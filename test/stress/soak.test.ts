@@ -4,7 +4,7 @@ import { soak } from '../soak/soak.ts';
 
 test('a small soak in which leadership moves: every watcher sees every event, no registration is lost', async () => {
   const settings = { minutes: 3 / 60, watchers: 60, registrations: 40, pace: 1, seed: 'smoke' };
-  const { run, verdict, summary } = await soak({ settings, command: 'pnpm soak', print: () => {} });
+  const { run, verdict, summary } = await soak({ settings, command: 'npm run soak', print: () => {} });
   assert.deepEqual(verdict.findings, [], summary);
   const total = (read: (counts: (typeof run.intervals)[number]['counts']) => number): number =>
     run.intervals.reduce((sum, { counts }) => sum + read(counts), 0);

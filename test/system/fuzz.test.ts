@@ -1,4 +1,4 @@
-/** A short hunt with one seed, and every seed that once failed. The long one is `pnpm fuzz`. */
+/** A short hunt with one seed, and every seed that once failed. The long one is `npm run fuzz`. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';

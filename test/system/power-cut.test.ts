@@ -34,7 +34,9 @@ test(`whatever a power cut leaves of a member has all that was acknowledged, and
   skip,
 }, async () => {
   const { found, opened, claims, moments } = await founder({});
-  const text = found.map((each) => `${each.text} (${each.choice}): pnpm power-cut --replay ${each.path}`);
+  const text = found.map(
+    (each) => `${each.text} (${each.choice}): npm run power-cut -- --replay ${each.path}`,
+  );
   assert.deepEqual(found, [], text.join('\n'));
   assert.ok(opened >= SHORT.states / 2 && claims.revision > SHORT.steps, `${opened} states`);
   for (const moment of [
