@@ -103,7 +103,7 @@ function chosenPrograms(names: readonly string[], fromSources: boolean): Program
   return names.map((name) => {
     if (name === 'muster') return musterProgram(fromSources ? SERVER_SOURCES : bundledServer());
     if (name !== 'etcd') throw new Error(`no program ${name}; there are: muster, etcd`);
-    const path = goProgram('etcd-3.7.5') ?? debianProgram('etcd', 'etcd-server');
+    const path = goProgram('etcd-3.7.5') ?? debianProgram('etcd');
     if (!path) throw new Error('etcd is not installed');
     return etcdProgram(path);
   });
@@ -127,7 +127,7 @@ async function main(): Promise<void> {
       'no-write': { type: 'boolean', default: false },
     },
   });
-  const wrk = debianProgram('wrk', 'wrk');
+  const wrk = debianProgram('wrk');
   if (!wrk) throw new Error('wrk is not installed');
   const only = list(values.only);
   const size = values.quick ? QUICK : FULL;

@@ -173,7 +173,7 @@ async function putAndRange(cluster: Cluster, size: Size, wrk: string): Promise<F
 
 /** A key over and over, by as many calls at a time as the JSON load has connections, 16 on each connection. */
 async function grpc(cluster: Cluster, size: Size): Promise<Figure[]> {
-  const h2load = debianProgram('h2load', 'nghttp2-client');
+  const h2load = debianProgram('h2load');
   if (h2load === undefined) throw new Error('h2load is not installed');
   const node = cluster.nodes[0] as Node;
   const key = Buffer.from('grpc');

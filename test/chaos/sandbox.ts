@@ -1,14 +1,14 @@
 /** Where a chaos run happens: namespaces of its own for network, mounts and processes, which end with it. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { debianFile, debianProgram } from '../support/debian.ts';
+import { debianProgram, skipWithout } from '../support/debian.ts';
 
 const WORLD = fileURLToPath(new URL('world.child.ts', import.meta.url));
 
 /** Debian's own interpreter, whatever else is on the path. */
 export const PYTHON = '/usr/bin/python3';
 /** Shifts the wall clock of a process, as a file says, while it runs. */
-export const FAKETIME = '/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1';
+export const FAKETIME = debianProgram('libfaketime') ?? '';
 
 export type WorldOptions = {
   readonly seed: string;
@@ -22,18 +22,11 @@ export type WorldOptions = {
   readonly dir: string;
 };
 
-/** Why it cannot run here, or `undefined`. Installs what Debian has and this machine has not. */
+/** Why it cannot run here, or `undefined`. */
 export function cannotRun(): string | undefined {
   if (process.getuid?.() !== 0) return refused('namespaces take root');
-  const programs = [
-    ['ip', 'iproute2'],
-    ['strace', 'strace'],
-    ['mkfs.ext4', 'e2fsprogs'],
-  ] as const;
-  const missing = programs.find(([program, pkg]) => debianProgram(program, pkg) === undefined);
-  if (missing) return refused(`${missing[0]} is missing`);
-  if (debianFile(PYTHON, 'python3') === undefined) return refused('python3 is missing');
-  if (debianFile(FAKETIME, 'libfaketime') === undefined) return refused('libfaketime is missing');
+  const absent = skipWithout('ip', 'strace', 'mkfs.ext4', 'python3', 'libfaketime');
+  if (absent) return absent;
   const { status, stderr } = spawnSync('unshare', [...NAMESPACES, 'test', '-c', '/dev/net/tun']);
   return status === 0 ? undefined : refused(`no namespaces, or no /dev/net/tun: ${stderr}`);
 }

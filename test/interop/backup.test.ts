@@ -15,8 +15,8 @@ import { healthy, startEtcd } from '../support/etcd.ts';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
 import { freePorts } from '../support/ports.ts';
 
-const etcd = debianProgram('etcd', 'etcd-server');
-const etcdctl = debianProgram('etcdctl', 'etcd-client');
+const etcd = debianProgram('etcd');
+const etcdctl = debianProgram('etcdctl');
 const skip = etcd && etcdctl ? false : 'the etcd-server and etcd-client packages of Debian are missing';
 
 const ALL = { key: new Uint8Array([0]), rangeEnd: new Uint8Array([0]) };

@@ -14,9 +14,9 @@ import { debianProgram } from '../support/debian.ts';
 import { portsInARow } from '../support/ports.ts';
 
 const firstPort = await portsInARow(6);
-const wrk = debianProgram('wrk', 'wrk');
-const h2load = debianProgram('h2load', 'nghttp2-client');
-const etcd = debianProgram('etcd', 'etcd-server');
+const wrk = debianProgram('wrk');
+const h2load = debianProgram('h2load');
+const etcd = debianProgram('etcd');
 
 test('every stage runs on Muster and gives every figure', { skip: !wrk || !h2load }, async () => {
   const program = musterProgram();

@@ -13,7 +13,7 @@ import { readEnvFile } from '../support/env-file.ts';
 import { freePorts } from '../support/ports.ts';
 import { MUSTERCTL, SERVER } from '../support/programs.ts';
 
-const etcdctl = debianProgram('etcdctl', 'etcd-client');
+const etcdctl = debianProgram('etcdctl');
 
 type Node = {
   readonly name: string;

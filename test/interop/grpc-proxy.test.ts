@@ -8,7 +8,7 @@ import { debianProgram } from '../support/debian.ts';
 import { freePorts } from '../support/ports.ts';
 import { canRun, KINDS, startServers } from './servers.ts';
 
-const proxyProgram = debianProgram('etcd', 'etcd-server');
+const proxyProgram = debianProgram('etcd');
 
 for (const kind of KINDS) {
   const skip = proxyProgram === undefined || !canRun(kind);

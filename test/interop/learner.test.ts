@@ -16,7 +16,7 @@ import { freePorts } from '../support/ports.ts';
 import { SERVER } from '../support/programs.ts';
 import { canRun, KINDS, SERVING } from './servers.ts';
 
-const etcdctl = debianProgram('etcdctl', 'etcd-client');
+const etcdctl = debianProgram('etcdctl');
 const NOT_FOR_LEARNERS = /etcdserver: rpc not supported for learner/;
 
 type Result = { readonly code: number; readonly out: string };
@@ -140,9 +140,7 @@ for (const kind of KINDS) {
   describe(`a learner of ${kind}`, { skip, timeout: 60_000 }, () => {
     test('answers its status and serializable ranges, and refuses the rest', async () => {
       const program =
-        kind === 'muster'
-          ? MUSTER
-          : ([debianProgram('etcd', 'etcd-server') as string, '--logger=zap'] as const);
+        kind === 'muster' ? MUSTER : ([debianProgram('etcd') as string, '--logger=zap'] as const);
       const pair = await startWithLearner(program);
       const [voter, learner] = pair.addresses;
       try {

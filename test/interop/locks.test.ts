@@ -10,7 +10,7 @@ import { MUSTERCTL } from '../support/programs.ts';
 const isLocked = (error: unknown) => error instanceof MusterError && error.code === 'LOCKED';
 
 for (const [name, program] of [
-  ['etcdctl', debianProgram('etcdctl', 'etcd-client')],
+  ['etcdctl', debianProgram('etcdctl')],
   ['musterctl', MUSTERCTL],
 ] as const) {
   describe(`beside ${name}`, { skip: program === undefined, timeout: 60_000 }, () => {

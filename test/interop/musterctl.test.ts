@@ -12,7 +12,7 @@ import { goProgram } from '../support/go.ts';
 import { MUSTERCTL } from '../support/programs.ts';
 import { canRun, KINDS, type Servers, startServers } from './servers.ts';
 
-const etcdctl = debianProgram('etcdctl', 'etcd-client');
+const etcdctl = debianProgram('etcdctl');
 
 type Output = { readonly code: number; readonly out: string; readonly err: string };
 

@@ -3,14 +3,14 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Child } from '../support/child.ts';
-import { debianFile } from '../support/debian.ts';
+import { debianProgram } from '../support/debian.ts';
 import { base64 } from '../support/etcd-json.ts';
 import { canRun, KINDS, type Servers, startServers } from './servers.ts';
 
 /** Debian's own interpreter: another one on the path would not find Debian's modules. */
 const PYTHON = '/usr/bin/python3';
 const SCRIPT = fileURLToPath(new URL('python/patroni_dcs.py', import.meta.url));
-const present = debianFile('/usr/lib/python3/dist-packages/patroni/dcs/etcd3.py', 'patroni') !== undefined;
+const present = debianProgram('patroni') !== undefined;
 
 /** A user that has what Patroni's own guide gives it: the keys of its name space. */
 async function addUsers({ endpoints }: Servers): Promise<void> {

@@ -3,18 +3,18 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Child } from '../support/child.ts';
-import { debianFile } from '../support/debian.ts';
+import { debianProgram } from '../support/debian.ts';
 import { canRun, KINDS, startServers } from './servers.ts';
 
 /** Debian's own interpreter: another one on the path would not find Debian's modules. */
 const PYTHON = '/usr/bin/python3';
 const CLIENTS = [
-  { module: 'etcd3', pkg: 'python3-etcd3', script: 'etcd3_client.py' },
-  { module: 'etcd3gw', pkg: 'python3-etcd3gw', script: 'etcd3gw_client.py' },
-];
+  { pkg: 'python3-etcd3', script: 'etcd3_client.py' },
+  { pkg: 'python3-etcd3gw', script: 'etcd3gw_client.py' },
+] as const;
 
-for (const { module, pkg, script } of CLIENTS) {
-  const present = debianFile(`/usr/lib/python3/dist-packages/${module}`, pkg) !== undefined;
+for (const { pkg, script } of CLIENTS) {
+  const present = debianProgram(pkg) !== undefined;
   for (const kind of KINDS) {
     for (const tls of [false, true]) {
       const skip = !present || !canRun(kind);

@@ -40,7 +40,7 @@ export const SERVING = /ready to serve client requests|serving (secure )?client 
 
 /** Whether servers of a kind can run here; loud when not. */
 export function canRun(kind: Kind): boolean {
-  return kind === 'muster' || debianProgram('etcd', 'etcd-server') !== undefined;
+  return kind === 'muster' || debianProgram('etcd') !== undefined;
 }
 
 /** `size` members of one cluster, serving. */
@@ -69,11 +69,7 @@ export async function startServers(
       ...flags,
     ];
     return kind === 'etcd'
-      ? new Child(debianProgram('etcd', 'etcd-server') as string, [
-          ...args,
-          '--logger=zap',
-          '--unsafe-no-fsync',
-        ])
+      ? new Child(debianProgram('etcd') as string, [...args, '--logger=zap', '--unsafe-no-fsync'])
       : new Child(process.execPath, [SERVER, ...args]);
   });
   const stop = async () => {

@@ -19,7 +19,7 @@ const { values } = parseArgs({
 });
 
 if (values.replay !== undefined) process.exitCode = await replay(values.replay);
-else if (debianProgram('strace', 'strace') === undefined) process.exitCode = 2;
+else if (debianProgram('strace') === undefined) process.exitCode = 2;
 else process.exitCode = await run();
 
 async function run(): Promise<number> {

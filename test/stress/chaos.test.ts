@@ -8,7 +8,6 @@ import { SEED } from '../support/stress.ts';
 
 const seed = String(SEED);
 const refused = cannotRun();
-if (refused !== undefined) console.error(`SKIPPED: the chaos run: ${refused}`);
 
 test(`a partition and a kill between real members (SEED=${seed})`, {
   skip: refused ?? false,

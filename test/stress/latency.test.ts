@@ -1,7 +1,7 @@
 /** How long users wait for what they do most often. */
 import { test } from 'node:test';
 import { connect } from '@muster/sdk';
-import { startMuster as startTestKit } from '../../apps/musterd/src/test-kit/muster.ts';
+import { startMuster as startTestKit } from '../../apps/musterd/src/test-kit/index.ts';
 import { skip, startGateways } from '../interop/sdk/gateways.ts';
 import { startMuster } from '../support/muster.ts';
 import { assertMedianBelow } from './medians.ts';

@@ -1,76 +1,55 @@
-import { spawnSync } from 'node:child_process';
-import { accessSync, constants, existsSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+/** The programs and libraries that tests take from Debian's packages. */
+import { existsSync } from 'node:fs';
+import { delimiter, resolve } from 'node:path';
+import { missing } from './missing.ts';
 
-/**
- * Returns the path of a program from a Debian package, installing it if permitted. If it is unavailable, this warns and
- * returns `undefined`. In CI it throws instead, so that no check is silently skipped.
- */
-export function debianProgram(program: string, pkg: string): string | undefined {
-  return ensured(program, pkg, () => which(program));
+const ARCHITECTURE = process.arch === 'arm64' ? 'aarch64' : 'x86_64';
+const PYTHON_MODULES = '/usr/lib/python3/dist-packages';
+
+/** Each entry has the package, and the file if that is not a command of the entry's name. */
+const PROGRAMS = {
+  chromium: ['chromium'],
+  curl: ['curl'],
+  etcd: ['etcd-server'],
+  etcdctl: ['etcd-client'],
+  h2load: ['nghttp2-client'],
+  haproxy: ['haproxy'],
+  ip: ['iproute2'],
+  jq: ['jq'],
+  libfaketime: ['libfaketime', `/usr/lib/${ARCHITECTURE}-linux-gnu/faketime/libfaketimeMT.so.1`],
+  'mkfs.ext4': ['e2fsprogs'],
+  nginx: ['nginx-light'],
+  openssl: ['openssl'],
+  patroni: ['patroni', `${PYTHON_MODULES}/patroni/dcs/etcd3.py`],
+  python3: ['python3', '/usr/bin/python3'],
+  'python3-etcd3': ['python3-etcd3', `${PYTHON_MODULES}/etcd3`],
+  'python3-etcd3gw': ['python3-etcd3gw', `${PYTHON_MODULES}/etcd3gw`],
+  'redis-server': ['redis-server'],
+  strace: ['strace'],
+  wrk: ['wrk'],
+} as const;
+
+type Name = keyof typeof PROGRAMS;
+
+/** Returns the path of a program. If it is not installed, this warns and returns `undefined`, or throws in CI. */
+export function debianProgram(name: Name): string | undefined {
+  return find(name) ?? missing(name);
 }
 
-/** Like `debianProgram`, for any file given by its absolute path. */
-export function debianFile(path: string, pkg: string): string | undefined {
-  return ensured(path, pkg, () => (existsSync(path) ? path : undefined));
+/** Returns the `skip` option for a test that needs all of these programs. */
+export function skipWithout(...names: readonly Name[]): string | false {
+  const absent = names.filter((name) => debianProgram(name) === undefined);
+  return absent.length > 0 && `needs ${absent.join(', ')}`;
 }
 
-function ensured(what: string, pkg: string, find: () => string | undefined): string | undefined {
-  const found = find();
-  if (found !== undefined) return found;
-  if (process.getuid?.() === 0) {
-    install(pkg);
-    const installed = find();
-    if (installed !== undefined) return installed;
-  }
-  const text = `${what} is missing: install Debian's package ${pkg} (apt-get install -y ${pkg})`;
-  if (process.env.CI === 'true') throw new Error(text);
-  console.error(`SKIPPED: ${text}`);
-  return undefined;
+/** Returns the packages that this machine lacks. */
+export function missingPackages(): string[] {
+  return (Object.keys(PROGRAMS) as Name[]).filter((name) => !find(name)).map((name) => PROGRAMS[name][0]);
 }
 
-function which(program: string): string | undefined {
-  for (const dir of (process.env.PATH ?? '').split(delimiter)) {
-    const path = join(dir, program);
-    try {
-      accessSync(path, constants.X_OK);
-      return path;
-    } catch {
-      // Not in this directory.
-    }
-  }
-  return undefined;
-}
-
-/** How long a machine that could not reach Debian's servers is not asked to try again. */
-const OFFLINE_MINUTES = 10;
-
-/**
- * Downloads have a timeout, but the installation has none, so that no package is left half installed. `$1` is the
- * package, and `$2` a file that marks the machine as offline.
- */
-const INSTALL = `
-apt() { LC_ALL=C apt-get -qq -o DPkg::Lock::Timeout=120 -o Acquire::Retries=1 -o Acquire::http::Timeout=15 "$@"; }
-fetch() { apt install -y --no-install-recommends --download-only "$1"; }
-export -f apt fetch
-test -z "$(find "$2" -mmin -${OFFLINE_MINUTES} 2>/dev/null)" || exit 1
-said=$(timeout 60 bash -c 'apt update 2>&1')
-case $?$said in
-124*) offline=1 ;;
-# One source of several may be broken.
-0) ;;
-*) timeout 60 bash -c 'fetch "$0"' "$1" || offline=1 ;;
-esac
-if [ -n "$offline" ]; then touch "$2"; exit 1; fi
-timeout 600 bash -c 'fetch "$0"' "$1" || exit 1
-apt install -y --no-install-recommends "$1"`;
-
-/** Takes a machine-wide lock, because test files run in parallel. */
-function install(pkg: string): void {
-  const lock = join(tmpdir(), 'muster-apt.lock');
-  spawnSync('flock', [lock, 'bash', '-c', INSTALL, 'bash', pkg, join(tmpdir(), 'muster-apt.offline')], {
-    env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive' },
-    stdio: 'ignore',
-  });
+function find(name: Name): string | undefined {
+  const [, file = name] = PROGRAMS[name];
+  // Servers such as nginx are not on the path of a user without root.
+  const folders = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin'];
+  return folders.map((folder) => resolve(folder, file)).find((path) => existsSync(path));
 }

@@ -1,15 +1,14 @@
-/** Builds third-party Go programs. That takes minutes, so `npm test` starts it first, in the background. */
-import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync } from 'node:fs';
+/** The programs that tests take from Go's modules. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { missing } from './missing.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const CACHE = join(ROOT, 'node_modules/.cache/muster-test');
-/** The limit for one build with cold caches on a busy machine. */
-const BUILD_MS = 1_200_000;
 
-/** Shell commands that leave the program at `$1`, in the order in which tests want them. */
+/** Shell commands that leave the program at `$1`. */
 const PROGRAMS = {
   'etcd-3.7.5': 'test/foreign/etcd-newest.sh 3.7.5 "$1"',
   'etcdctl-3.7.5': 'test/foreign/etcd-newest.sh 3.7.5 "$1" etcdctl',
@@ -20,28 +19,23 @@ const PROGRAMS = {
   'helm-chart': 'test/foreign/helm-chart/build.sh 3.19.0 "$1"',
 } as const;
 
-/**
- * The path of a program, which the first call on a machine builds while the others wait. `undefined`, after a loud line
- * on stderr, where there is no Go or the build fails.
- */
+/** Returns the path of a program. If it is not built, this warns and returns `undefined`, or throws in CI. */
 export function goProgram(name: keyof typeof PROGRAMS): string | undefined {
-  const program = join(CACHE, name);
-  if (existsSync(program)) return program;
-  if (spawnSync('go', ['version']).status !== 0) {
-    console.error(`SKIPPED: ${name} is built with Go, which is missing`);
-    return undefined;
-  }
-  mkdirSync(CACHE, { recursive: true });
-  // Build under a temporary name, so that nobody finds a partial file.
-  const build = `test -e "$2" || { ${PROGRAMS[name]} && mv "$1" "$2"; }`;
-  const { error, stderr } = spawnSync(
-    'flock',
-    [`${program}.lock`, 'sh', '-c', build, 'sh', `${program}.new`, program],
-    { cwd: ROOT, encoding: 'utf8', timeout: BUILD_MS },
-  );
-  if (existsSync(program)) return program;
-  console.error(`SKIPPED: ${name} could not be built: ${error?.message ?? stderr}`);
-  return undefined;
+  const path = join(CACHE, name);
+  return existsSync(path) ? path : missing(name);
 }
 
-if (import.meta.main) for (const name of Object.keys(PROGRAMS)) goProgram(name as keyof typeof PROGRAMS);
+/** Builds the programs that are not there yet, which takes minutes. Throws if Go is missing or a build fails. */
+export function buildGoPrograms(): void {
+  mkdirSync(CACHE, { recursive: true });
+  for (const [name, build] of Object.entries(PROGRAMS)) {
+    const path = join(CACHE, name);
+    if (existsSync(path)) continue;
+    if (spawnSync('go', ['version']).status !== 0)
+      throw new Error(`${name} is built with Go: install Go, and try again.`);
+    console.log(`Building ${name} with Go...`);
+    // An interrupted build must not leave a partial program.
+    execFileSync('sh', ['-c', build, 'sh', `${path}.new`], { cwd: ROOT, stdio: 'pipe' });
+    renameSync(`${path}.new`, path);
+  }
+}

@@ -10,7 +10,6 @@ import { freePorts } from './ports.ts';
 import { MUSTERD } from './programs.ts';
 import { until } from './until.ts';
 
-const START_MS = 60_000;
 const RESTART_MS = 200;
 
 type Container = {

@@ -138,7 +138,7 @@ test('a job reads the terminal, and may take Ctrl-C more than once', LIMIT, asyn
   const job = `process.on('SIGINT', () => console.log('ready'));
     fs.createReadStream('/dev/tty').once('data', (line) => console.log('got ' + line));
     console.log('ready');`;
-  const line = `exec ${MUSTERCTL} --endpoints=${cluster.endpoints} lock asks -- ${process.execPath} -e "$JOB"`;
+  const line = `exec '${MUSTERCTL}' --endpoints=${cluster.endpoints} lock asks -- '${process.execPath}' -e "$JOB"`;
   const env = { ...process.env, SHELL: '/bin/sh', JOB: job };
   const terminal = spawn('script', ['-qec', line, '/dev/null'], { env });
   t.after(() => terminal.kill('SIGKILL'));

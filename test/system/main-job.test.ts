@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { debianProgram } from '../support/debian.ts';
+import { debianProgram, skipWithout } from '../support/debian.ts';
 import { type RunningDemo, startDemo } from '../support/demo.ts';
 import { stressTimeLimit } from '../support/stress.ts';
 import { until } from '../support/until.ts';
@@ -32,8 +32,8 @@ describe('the main job', () => {
     return (await response.json()) as Listing;
   };
 
-  test('the tour of the README runs as it stands', { skip: missingTools() }, () => {
-    const hasEtcdctl = debianProgram('etcdctl', 'etcd-client') !== undefined;
+  test('the tour of the README runs as it stands', { skip: skipWithout('curl', 'jq') }, () => {
+    const hasEtcdctl = debianProgram('etcdctl') !== undefined;
     const [, behind = ''] = readFileSync(join(root, 'README.md'), 'utf8').split('## What is behind it\n');
     const tour = [...behind.matchAll(/^```console\n([\s\S]*?)^```/gm)].map((match) => match[1]).join('');
     const steps = tour
@@ -87,11 +87,3 @@ describe('the main job', () => {
     stressTimeLimit(took, ttlMs + 1_000);
   });
 });
-
-function missingTools(): string | false {
-  const missing = [
-    ['curl', 'curl'],
-    ['jq', 'jq'],
-  ].filter(([program, pkg]) => !debianProgram(program as string, pkg as string));
-  return missing.length > 0 && `missing: ${missing.map(([program]) => program).join(', ')}`;
-}

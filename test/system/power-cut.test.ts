@@ -4,7 +4,7 @@ import { cutPower, type PowerCutOptions } from '../power-cut/run.ts';
 import { debianProgram } from '../support/debian.ts';
 import { SEED } from '../support/stress.ts';
 
-const skip = debianProgram('strace', 'strace') === undefined;
+const skip = debianProgram('strace') === undefined;
 /** What clients do and which states are chosen; the order of system calls is the machine's. */
 const seed = String(SEED);
 const SHORT = { states: 160, steps: 24, extent: 'restart' } as const;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ESTree, parseSync, Visitor } from 'rolldown/utils';
-import { files, read } from './repository.ts';
+import { files, read } from '../../apps/dev/src/repository.ts';
 
 const MAX_LINES = 70;
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DEFAULT_LIMITS } from '@muster/gateway';
-import { files, read } from './repository.ts';
+import { files, read } from '../../apps/dev/src/repository.ts';
 
 test("in the gateway, v1/watch builds on v1, and only v1's index imports it", () => {
   const importers = files

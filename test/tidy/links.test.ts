@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { files, read } from './repository.ts';
+import { files, read } from '../../apps/dev/src/repository.ts';
 
 const documents = new Map(
   files

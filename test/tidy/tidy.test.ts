@@ -1,32 +1,18 @@
 /** The repository polices itself: import arrows, what the core may not touch, dead files and exports, sizes. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
-
-const root = fileURLToPath(new URL('../..', import.meta.url));
-const tracked = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], {
-  cwd: root,
-  encoding: 'utf8',
-})
-  .split('\n')
-  .filter((file) => file !== '');
+import { files, read } from '../../apps/dev/src/repository.ts';
 
 type Source = { readonly path: string; readonly text: string; readonly imports: readonly Import[] };
 type Import = { readonly from: string; readonly typeOnly: boolean; readonly names: readonly string[] };
 
-const sources: Source[] = tracked
+const sources: Source[] = files
   // Examples are programs of others.
   .filter((path) => /\.(ts|tsx|mjs)$/.test(path) && !/\.d\.ts$|^apps\/examples\//.test(path))
-  .flatMap((path) => {
-    try {
-      const text = readFileSync(join(root, path), 'utf8');
-      return [{ path, text, imports: importsOf(text) }];
-    } catch {
-      return [];
-    }
+  .map((path) => {
+    const text = read(path);
+    return { path, text, imports: importsOf(text) };
   });
 
 function importsOf(text: string): Import[] {
@@ -160,9 +146,7 @@ const ENTRY =
 /** What a package's own table of exports names. */
 function exportedFiles(path: string): string[] {
   if (!/^(packages|apps)\/[^/]+\/package\.json$/.test(path)) return [];
-  const table = JSON.stringify(
-    (JSON.parse(readFileSync(join(root, path), 'utf8')) as { exports?: unknown }).exports ?? {},
-  );
+  const table = JSON.stringify((JSON.parse(read(path)) as { exports?: unknown }).exports ?? {});
   return [...table.matchAll(/"(\.\/src\/[^"]+)"/g)].map((match) => join(dirname(path), match[1] as string));
 }
 
@@ -199,7 +183,7 @@ test('a file URL becomes a path with fileURLToPath, because its pathname has %20
 });
 
 test('every source file is reached by an import', () => {
-  const reached = new Set<string>(tracked.flatMap(exportedFiles));
+  const reached = new Set<string>(files.flatMap(exportedFiles));
   for (const { path, text, imports } of sources) {
     for (const { from } of imports)
       if (from.startsWith('.')) reached.add(normalize(join(dirname(path), from)));
@@ -243,8 +227,8 @@ test('every export is used outside its file, or is public', () => {
 test('no default exports, no star exports of values, no skipped tests', () => {
   const wrong: string[] = [];
   for (const { path, text } of sources) {
-    // Vite and Node's test runner ask for the default export of these.
-    if (/vite\.config\.ts$|test-report\.mjs$/.test(path)) continue;
+    // Vite asks for a default export.
+    if (path.endsWith('vite.config.ts')) continue;
     if (path === 'test/tidy/tidy.test.ts') continue;
     const code = withoutComments(text);
     if (/^export default/m.test(code)) wrong.push(`${path} has a default export`);
@@ -263,22 +247,16 @@ test('files stay below 600 lines, tests and generated code aside', () => {
 });
 
 test('nothing names a path of one machine', () => {
-  const wrong = tracked
+  const wrong = files
     .filter((path) => !/pnpm-lock|\.(png|ico|woff2|bin)$/.test(path) && path !== 'test/tidy/tidy.test.ts')
-    .filter((path) => {
-      try {
-        return /(^|[^A-Za-z0-9_.])\/(work|farm|root)\//.test(readFileSync(join(root, path), 'utf8'));
-      } catch {
-        return false;
-      }
-    });
+    .filter((path) => /(^|[^A-Za-z0-9_.])\/(work|farm|root)\//.test(read(path)));
   assert.deepEqual(wrong, []);
 });
 
 test('every package has a README', () => {
   const wrong: string[] = [];
-  for (const name of new Set(tracked.map((path) => /^packages\/[^/]+/.exec(path)?.[0]))) {
-    if (name && !tracked.includes(`${name}/README.md`)) wrong.push(`${name} has no README.md`);
+  for (const name of new Set(files.map((path) => /^packages\/[^/]+/.exec(path)?.[0]))) {
+    if (name && !files.includes(`${name}/README.md`)) wrong.push(`${name} has no README.md`);
   }
   assert.deepEqual(wrong, []);
 });

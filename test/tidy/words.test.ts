@@ -1,7 +1,7 @@
 /** Product code uses the project's vocabulary, and its comments can be read without knowing the answer. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { files, read } from './repository.ts';
+import { files, read } from '../../apps/dev/src/repository.ts';
 
 const RULES: readonly (readonly [pattern: RegExp, advice: string])[] = [
   [/\bdoors?\b/gi, 'say "handler"'],

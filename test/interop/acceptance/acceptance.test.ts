@@ -6,21 +6,12 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
-import { debianProgram } from '../../support/debian.ts';
+import { debianProgram, skipWithout } from '../../support/debian.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { portsInARow } from '../../support/ports.ts';
 import { MUSTERCTL, SERVER } from '../../support/programs.ts';
 
 const HERE = import.meta.dirname;
-
-const PROGRAMS = [
-  ['etcdctl', 'etcd-client'],
-  ['etcd', 'etcd-server'],
-  ['python3', 'python3'],
-  ['openssl', 'openssl'],
-  ['curl', 'curl'],
-  ['jq', 'jq'],
-] as const;
 
 describe('acceptance checks', { timeout: 600_000 }, () => {
   let one: MusterCluster;
@@ -40,15 +31,14 @@ describe('acceptance checks', { timeout: 600_000 }, () => {
     for (const address of addressesOf(three)) await checkGateway(address);
   });
 
-  const missing = PROGRAMS.filter(([program, pkg]) => debianProgram(program, pkg) === undefined);
   test('etcdctl on one member and on three, with TLS, membership and restore', {
-    skip: missing.length > 0 && `missing: ${missing.map(([, pkg]) => pkg).join(', ')}`,
+    skip: skipWithout('etcdctl', 'etcd', 'python3', 'openssl', 'curl', 'jq'),
   }, async () => {
     const dir = temporaryDirectory('etcdctl');
     const env = {
       ETCD_BIN: wrapper(dir, 'muster-server', SERVER),
-      REAL_ETCD: debianProgram('etcd', 'etcd-server') as string,
-      RESTORE_CMD: `${MUSTERCTL} snapshot restore $SNAP --name $NAME --data-dir $DIR --initial-cluster $NAME=$PEER --initial-advertise-peer-urls $PEER`,
+      REAL_ETCD: debianProgram('etcd') as string,
+      RESTORE_CMD: `'${MUSTERCTL}' snapshot restore $SNAP --name $NAME --data-dir $DIR --initial-cluster $NAME=$PEER --initial-advertise-peer-urls $PEER`,
       BASE_PORT: String(await portsInARow(40)),
       WORK: join(dir, 'work'),
       PATH: `${pythonAtOnce(dir)}:${process.env.PATH}`,

@@ -10,7 +10,7 @@ import { buildDashboard } from '../../support/dashboard.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 
-const CHROMIUM = debianProgram('chromium', 'chromium');
+const CHROMIUM = debianProgram('chromium');
 const FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-background-networking'];
 
 describe('a browser loses the response to a write', { skip: CHROMIUM === undefined }, () => {

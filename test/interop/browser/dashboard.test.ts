@@ -26,7 +26,7 @@ const FLAGS = [
   `--host-resolver-rules=MAP ${ALIAS} 127.0.0.1`,
 ];
 
-const CHROMIUM = debianProgram('chromium', 'chromium');
+const CHROMIUM = debianProgram('chromium');
 
 let cluster: MusterCluster;
 let browser: Browser;

@@ -8,7 +8,7 @@ import { debianProgram } from '../../support/debian.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { until } from '../../support/until.ts';
 
-const CHROMIUM = debianProgram('chromium', 'chromium');
+const CHROMIUM = debianProgram('chromium');
 const FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-background-networking'];
 
 describe('pages in a browser', { skip: CHROMIUM === undefined }, () => {

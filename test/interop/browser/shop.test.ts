@@ -15,7 +15,7 @@ import { freePorts } from '../../support/ports.ts';
 
 const SHOP = fileURLToPath(new URL('../../../apps/examples/shop/', import.meta.url));
 const README = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8');
-const CHROMIUM = debianProgram('chromium', 'chromium');
+const CHROMIUM = debianProgram('chromium');
 const FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-background-networking'];
 /** The oldest that the README lets in, for the frameworks of the shop. */
 const OLDEST = '22.12.0';

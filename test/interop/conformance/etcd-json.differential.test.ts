@@ -19,7 +19,7 @@ import { debianProgram } from '../../support/debian.ts';
 import { type EtcdProcess, startEtcd } from '../../support/etcd.ts';
 import { Comparison, normal, normalLine, type Step } from './comparison.ts';
 
-const etcdBinary = debianProgram('etcd', 'etcd-server');
+const etcdBinary = debianProgram('etcd');
 
 let etcd: EtcdProcess;
 let etcdPort: number;

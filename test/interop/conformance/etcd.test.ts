@@ -7,7 +7,7 @@ import { startEtcd } from '../../support/etcd.ts';
 import { goProgram } from '../../support/go.ts';
 
 /** The oracles: what passes here is how etcd behaves. Reasons name what a release does otherwise than Muster. */
-const program = debianProgram('etcd', 'etcd-server');
+const program = debianProgram('etcd');
 const newest = goProgram('etcd-3.7.5');
 
 const NEWEST_LACKS: Target['lacks'] = {

@@ -8,7 +8,7 @@ import { startEtcdCluster } from '../../support/etcd-cluster.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { freePorts } from '../../support/ports.ts';
 
-const program = debianProgram('etcd', 'etcd-server');
+const program = debianProgram('etcd');
 
 const LACKS: Target['lacks'] = {
   'one-member': 'there are three, and the one that is asked need not lead',

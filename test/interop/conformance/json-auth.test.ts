@@ -7,7 +7,7 @@ import { type EtcdProcess, startEtcd } from '../../support/etcd.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { Comparison } from './comparison.ts';
 
-const etcdBinary = debianProgram('etcd', 'etcd-server');
+const etcdBinary = debianProgram('etcd');
 const b64 = (text: string): string => Buffer.from(text).toString('base64');
 const portOf = (url: string): number => Number(new URL(url).port);
 const json = JSON.stringify;

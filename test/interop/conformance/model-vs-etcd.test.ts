@@ -18,7 +18,7 @@ import { fc } from '../../support/fast-check.ts';
  */
 const RUNS = Number(process.env.MODEL_RUNS ?? 10);
 
-const program = debianProgram('etcd', 'etcd-server');
+const program = debianProgram('etcd');
 
 /**
  * Without space etcd 3.4 lets a txn pass whose puts are all in nested txns, because it sums up only the direct ones;

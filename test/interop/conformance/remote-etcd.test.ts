@@ -6,7 +6,7 @@ import { remoteTarget } from '../../conformance/targets/remote.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { startEtcd } from '../../support/etcd.ts';
 
-const program = debianProgram('etcd', 'etcd-server');
+const program = debianProgram('etcd');
 
 if (program === undefined) {
   test('conformance of remote etcd 3.4', { skip: 'the etcd-server package of Debian is missing' }, () => {});

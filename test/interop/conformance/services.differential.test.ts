@@ -12,7 +12,7 @@ import { debianProgram } from '../../support/debian.ts';
 import { type EtcdProcess, startEtcd } from '../../support/etcd.ts';
 import { Comparison, normal } from './comparison.ts';
 
-const etcdBinary = debianProgram('etcd', 'etcd-server');
+const etcdBinary = debianProgram('etcd');
 const b64 = (text: string): string => Buffer.from(text).toString('base64');
 const json = JSON.stringify;
 

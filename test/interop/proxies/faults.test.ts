@@ -9,8 +9,8 @@ import { describe, type TestContext, test } from 'node:test';
 import { debianProgram } from '../../support/debian.ts';
 import { grpcAnswer, startHaproxy, startNginx } from '../../support/proxies.ts';
 
-const NGINX = debianProgram('nginx', 'nginx-light');
-const HAPROXY = debianProgram('haproxy', 'haproxy');
+const NGINX = debianProgram('nginx');
+const HAPROXY = debianProgram('haproxy');
 
 async function startMembers(
   t: TestContext,

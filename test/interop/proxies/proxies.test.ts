@@ -13,9 +13,9 @@ import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { grpcAnswer, type ProxyServer, startHaproxy, startNginx } from '../../support/proxies.ts';
 import { RawClient } from '../raw-client.ts';
 
-const CHROMIUM = debianProgram('chromium', 'chromium');
-const NGINX = debianProgram('nginx', 'nginx-light');
-const HAPROXY = debianProgram('haproxy', 'haproxy');
+const CHROMIUM = debianProgram('chromium');
+const NGINX = debianProgram('nginx');
+const HAPROXY = debianProgram('haproxy');
 const FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-background-networking'];
 const isMissing = [CHROMIUM, NGINX, HAPROXY].includes(undefined);
 

@@ -5,7 +5,7 @@ import { Prng, prefixEnd, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { WatchResponse } from '@muster/kv';
 import { connectEtcd } from '@muster/wire';
-import type { TestCluster } from '../../support/clusters.ts';
+import type { TestCluster } from '../../sdk/cluster.ts';
 import { CutProxy } from '../../support/cut-proxy.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { startEtcdCluster } from '../../support/etcd-cluster.ts';
@@ -13,7 +13,7 @@ import { startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { SEED } from '../../support/stress.ts';
 
-const program = debianProgram('etcd', 'etcd-server');
+const program = debianProgram('etcd');
 const skip = program === undefined ? 'the etcd-server package of Debian is missing' : false;
 
 describe('etcd', { skip }, () => suite(() => startEtcdCluster(program as string, 3)));

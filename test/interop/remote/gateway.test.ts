@@ -18,7 +18,7 @@ import { startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { GATEWAY } from '../../support/programs.ts';
 
-const program = debianProgram('etcd', 'etcd-server');
+const program = debianProgram('etcd');
 const options = {
   skip: program === undefined ? 'the etcd-server package of Debian is missing' : false,
   timeout: 60_000,

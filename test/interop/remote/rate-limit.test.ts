@@ -19,7 +19,7 @@ import { freePorts } from '../../support/ports.ts';
 import { RealClock } from '../../support/real-clock.ts';
 import { until } from '../../support/until.ts';
 
-const redisServer = debianProgram('redis-server', 'redis-server');
+const redisServer = debianProgram('redis-server');
 
 describe('a rate limit in Redis', { skip: redisServer === undefined }, () => {
   let port: number;

@@ -8,7 +8,7 @@ import { makeGateway } from '../../support/gateway.ts';
 import { freePorts } from '../../support/ports.ts';
 import { assertForeignCursors, keepPositions } from '../../support/positions.ts';
 
-const etcd = debianProgram('etcd', 'etcd-server');
+const etcd = debianProgram('etcd');
 
 test('before an etcd, which has no epoch, a position ahead of the store is a gap', {
   skip: etcd === undefined ? 'the etcd-server package of Debian is missing' : false,

@@ -14,7 +14,7 @@ import { debianProgram } from '../../support/debian.ts';
 import { startEtcd } from '../../support/etcd.ts';
 import { freePorts } from '../../support/ports.ts';
 
-const program = debianProgram('etcd', 'etcd-server');
+const program = debianProgram('etcd');
 const skip = program === undefined ? 'the etcd-server package of Debian is missing' : false;
 const refused = (code: string) => (error: unknown) => error instanceof KvError && error.code === code;
 

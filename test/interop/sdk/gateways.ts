@@ -4,7 +4,7 @@ import { startEtcdCluster } from '../../support/etcd-cluster.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { freePorts } from '../../support/ports.ts';
 
-const etcd = debianProgram('etcd', 'etcd-server');
+const etcd = debianProgram('etcd');
 export const skip = etcd === undefined;
 
 /** One gateway and one member of etcd stand and fall together; every gateway knows all members. */

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { debianProgram } from '../../support/debian.ts';
+import { skipWithout } from '../../support/debian.ts';
 import { Hosts } from './hosts.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -57,12 +57,7 @@ async function check(hosts: Hosts, { host, command, expected }: Step): Promise<v
   assert.equal(status !== 0, /^Error: /m.test(said), shown);
 }
 
-const missing = [
-  ['openssl', 'openssl'],
-  ['curl', 'curl'],
-].filter(([program, pkg]) => !debianProgram(program as string, pkg as string));
-
-describe('the operator’s guide', { skip: missing.length > 0 && `missing: ${missing}` }, () => {
+describe('the operator’s guide', { skip: skipWithout('openssl', 'curl') }, () => {
   let hosts: Hosts;
   let broken: string | undefined;
   before(async () => {

@@ -87,7 +87,8 @@ async function addUsers(): Promise<void> {
 
 function start(line: string, env: Record<string, string>): Child {
   const named = { MUSTER_ENDPOINTS: `${member.clientUrl}, `, ...env };
-  const child = new Child(process.execPath, [MUSTERD, ...line.split(' ')], { cwd, env: named });
+  const args = line.split(' ').map((word) => (word === 'node' ? process.execPath : word));
+  const child = new Child(process.execPath, [MUSTERD, ...args], { cwd, env: named });
   children.push(child);
   return child;
 }
@@ -98,7 +99,7 @@ async function musterd(line: string, env: Record<string, string>) {
 }
 
 const ANN = { MUSTER_USER: 'ann', MUSTER_PASSWORD: 'ann-secret' };
-const RUN = `run orders -- ${process.execPath} program.mjs`;
+const RUN = 'run orders -- node program.mjs';
 
 describe('a registry with users', () => {
   it('runs, and finds, a program whose own connect() needs no arguments', async () => {

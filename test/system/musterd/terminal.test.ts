@@ -161,7 +161,7 @@ describe('musterd run at a terminal', () => {
   it('passes on a SIGHUP that is no hangup, and does not drain a program that reloads', async () => {
     // Under npm, `node` can be a shell script that SIGHUP would kill.
     const terminal = new Terminal(
-      `sh -c "echo musterd is \\$PPID; exec ${process.execPath} server.cjs reloads"`,
+      `sh -c "echo musterd is \\$PPID; exec '${process.execPath}' server.cjs reloads"`,
     );
     await terminal.serverPid();
     const [, musterd] = await terminal.says(/musterd is (\d+)/);

@@ -1,0 +1,86 @@
+/** Runs one tier of tests, or the named files: `main.ts TIER [--test-name-pattern=REGEX] [FILE or FOLDER ...]`. */
+import { spawnSync } from 'node:child_process';
+import { randomInt } from 'node:crypto';
+import { availableParallelism } from 'node:os';
+import { join, relative } from 'node:path';
+import { run } from 'node:test';
+import { spec, type TestEvent } from 'node:test/reporters';
+import { parseArgs } from 'node:util';
+import { files, ROOT } from '../repository.ts';
+import { bundlePrograms } from './programs.ts';
+import { Summary } from './summary.ts';
+import { type Tier, testFiles } from './tiers.ts';
+
+const MINUTE_MS = 60_000;
+/** One file more than there are cores keeps them busy while tests wait. The cap bounds the memory. */
+const CONCURRENCY = Math.min(availableParallelism() + 1, 8);
+const TEST_TIMEOUT_MS = 8 * MINUTE_MS;
+/** A test's timeout does not end a file whose process stays alive, so a run that falls silent is aborted. */
+const SILENCE_MS = TEST_TIMEOUT_MS + MINUTE_MS;
+const CHECKS = {
+  types: ['node_modules/typescript/bin/tsc', '--noEmit'],
+  lint: ['node_modules/@biomejs/biome/bin/biome', 'check', '.'],
+};
+
+const { values, positionals } = parseArgs({
+  options: { 'test-name-pattern': { type: 'string', multiple: true } },
+  allowPositionals: true,
+});
+const [tier, ...named] = positionals as [Tier, ...string[]];
+const summary = new Summary();
+
+process.env.TEST_TIER = tier;
+// Without the cache, most tests spend half their time loading code.
+process.env.NODE_COMPILE_CACHE ??= join(ROOT, 'node_modules/.muster-compiled');
+if (tier === 'stress') process.env.SEED ??= String(randomInt(2 ** 31));
+
+if (named.length > 0) await runTests(named.flatMap(testFilesAt));
+else {
+  if (tier === 'unit') runChecks();
+  process.env.PROGRAMS_UNDER_TEST = await bundlePrograms();
+  await runTests(testFiles(tier));
+}
+console.log(`\n${summary} It took ${Math.round(process.uptime())} s.`);
+if (process.env.SEED !== undefined) console.log(`SEED=${process.env.SEED} repeats this run.`);
+process.exitCode = summary.failures.length > 0 ? 1 : 0;
+
+function testFilesAt(path: string): string[] {
+  const prefix = `${relative(ROOT, path)}/`;
+  const found = files.filter((file) => file.endsWith('.test.ts') && `${file}/`.startsWith(prefix));
+  if (found.length > 0) return found;
+  console.error(
+    `${path} has no tests: name a .test.ts file or a folder, by its path from the repository's root.`,
+  );
+  process.exit(2);
+}
+
+function runChecks(): void {
+  for (const [name, args] of Object.entries(CHECKS)) {
+    console.log(`Checking ${name}...`);
+    if (spawnSync(process.execPath, args, { stdio: 'inherit' }).status !== 0) summary.failures.push(name);
+  }
+}
+
+async function runTests(paths: readonly string[]): Promise<void> {
+  const stop = new AbortController();
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
+    process.once(signal, () => {
+      // This kills the running files. Those that have not begun are not worth listing as failures.
+      stop.abort();
+      process.kill(process.pid, signal);
+    });
+  }
+  const silence = setTimeout(() => stop.abort(new Error('a test file did not end')), SILENCE_MS).unref();
+  const events = run({
+    files: paths,
+    concurrency: tier === 'stress' ? 1 : CONCURRENCY,
+    execArgv: [`--test-timeout=${TEST_TIMEOUT_MS}`],
+    testNamePatterns: values['test-name-pattern'],
+    signal: stop.signal,
+  }).map((event: TestEvent) => {
+    silence.refresh();
+    summary.add(event);
+    return event;
+  });
+  for await (const text of events.compose(new spec())) process.stdout.write(text);
+}

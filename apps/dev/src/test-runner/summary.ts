@@ -1,0 +1,42 @@
+import { relative } from 'node:path';
+import type { TestEvent } from 'node:test/reporters';
+import { ROOT } from '../repository.ts';
+
+const SLOWEST_SHOWN = 5;
+
+/** Collects what a reader needs at the end of a long run: what was slow, what was skipped, and what failed. */
+export class Summary {
+  readonly failures: string[] = [];
+  readonly #skipped: string[] = [];
+  readonly #durations: { readonly file: string; readonly ms: number }[] = [];
+  #passed = 0;
+
+  add({ type, data }: TestEvent): void {
+    if (type !== 'test:summary' && type !== 'test:pass' && type !== 'test:fail') return;
+    const file = relative(ROOT, data.file ?? ROOT);
+    if (type === 'test:summary') {
+      if (file !== '') this.#durations.push({ file, ms: data.duration_ms });
+    } else if (type === 'test:fail') this.failures.push(`${file}: ${data.name}`);
+    else if (data.skip)
+      this.#skipped.push(`${file}: ${data.name}${data.skip === true ? '' : ` (${data.skip})`}`);
+    else if (data.details.type !== 'suite') this.#passed++;
+  }
+
+  toString(): string {
+    const slowest = this.#durations
+      .toSorted((a, b) => b.ms - a.ms)
+      .slice(0, SLOWEST_SHOWN)
+      .map(({ file, ms }) => `${file}: ${Math.round(ms / 1000)} s`);
+    const lists = {
+      'The slowest files': slowest,
+      'Skipped tests and suites': this.#skipped,
+      'Failures, which are explained above': this.failures,
+    };
+    return [
+      ...Object.entries(lists).flatMap(([title, lines]) =>
+        lines.length > 0 ? [[`${title}:`, ...lines].join('\n  ')] : [],
+      ),
+      `${this.#passed} tests passed, ${this.#skipped.length} skipped, ${this.failures.length} failed.`,
+    ].join('\n\n');
+  }
+}

@@ -1,0 +1,29 @@
+/** A test's folder decides its tier. docs/internals/testing.md says what each tier may need. */
+import { dirname, join } from 'node:path';
+import { files, read } from '../repository.ts';
+
+const TIERS = ['unit', 'system', 'interop', 'stress'] as const;
+export type Tier = (typeof TIERS)[number];
+
+const tierOf = (file: string): Tier => TIERS.find((tier) => file.startsWith(`test/${tier}/`)) ?? 'unit';
+
+/** Returns the test files of a tier. The stress tier also repeats those that have a seed or a time limit. */
+export function testFiles(tier: Tier): string[] {
+  const repeated = tier === 'stress' ? importersOf('test/support/stress.ts') : undefined;
+  return files.filter((file) => file.endsWith('.test.ts') && (tierOf(file) === tier || repeated?.has(file)));
+}
+
+/** Returns `module` and all files that reach it through relative imports of values. */
+export function importersOf(module: string): ReadonlySet<string> {
+  const imports = files
+    .filter((file) => file.endsWith('.ts'))
+    .flatMap((from) =>
+      [...read(from).matchAll(/^import (?!type )[^;]* from '(\.[^']+)'/gm)].map(([, to = '']) => ({
+        from,
+        to: join(dirname(from), to),
+      })),
+    );
+  const found = new Set([module]);
+  for (const file of found) for (const { from, to } of imports) if (to === file) found.add(from);
+  return found;
+}

@@ -1,0 +1,43 @@
+/** `npm run setup:interop` installs the Debian packages and builds the Go programs that the slower tiers use. */
+import { spawnSync } from 'node:child_process';
+import { missingPackages } from '../../support/debian.ts';
+import { buildGoPrograms } from '../../support/go.ts';
+
+function aptGet(...args: readonly string[]): void {
+  const command = [
+    'DEBIAN_FRONTEND=noninteractive',
+    'apt-get',
+    '-qq',
+    '-o',
+    'DPkg::Lock::Timeout=120',
+    ...args,
+  ];
+  spawnSync(process.getuid?.() === 0 ? 'env' : 'sudo', command, { stdio: 'inherit' });
+}
+
+function installPackages(): void {
+  const packages = missingPackages();
+  if (packages.length === 0) return;
+  console.log(`Installing with apt-get: ${packages.join(' ')}`);
+  console.log(
+    'Debian starts the servers among them as services. The tests start their own, so you can disable those.',
+  );
+  // One broken source fails the update, so only the result counts.
+  aptGet('update');
+  aptGet('install', '-y', '--no-install-recommends', ...packages);
+  const left = missingPackages().join(' ');
+  if (left !== '')
+    throw new Error(
+      `These packages are still missing: ${left}. Install them, or your system's equivalents, as root.`,
+    );
+}
+
+for (const step of [installPackages, buildGoPrograms]) {
+  try {
+    step();
+  } catch (error) {
+    console.error((error as Error).message);
+    process.exitCode = 1;
+  }
+}
+if (!process.exitCode) console.log('Everything that the tests need is installed.');
