@@ -83,7 +83,7 @@ const EXCEPTIONS = new Set([
   'apps/cli sdk:Balancer', // says which instances the SDK would call, and why
 ]);
 
-test('imports follow the arrows of docs/architecture.md', () => {
+test('imports follow the arrows of docs/internals/architecture.md', () => {
   const wrong: string[] = [];
   for (const { path, imports } of sources) {
     const own = workspace(path);

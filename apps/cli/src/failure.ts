@@ -1,7 +1,7 @@
 import { printableLines } from '@muster/base';
 import { ERRORS, GrpcCode, KvError } from '@muster/contract';
 
-/** etcdctl's exit codes (docs/etcd-behaviour.md#51-global-behaviour). */
+/** etcdctl's exit codes (docs/internals/etcd-behaviour.md#51-global-behaviour). */
 export const Exit = {
   SUCCESS: 0,
   ERROR: 1,
@@ -49,7 +49,7 @@ function camel(name: string): string {
 
 /**
  * Formats an error as etcdctl does: just the text if etcd's client knows it, and otherwise with the gRPC code in front
- * (docs/etcd-behaviour.md#32-untranslated-errors).
+ * (docs/internals/etcd-behaviour.md#32-untranslated-errors).
  */
 export function errorText(thrown: unknown): string {
   return printableLines(textOf(thrown));

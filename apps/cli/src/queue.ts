@@ -1,5 +1,5 @@
 /**
- * The queue of a lock or an election, run by the client as in etcdctl (docs/etcd-behaviour.md#211-lock-and-election).
+ * The queue of a lock or an election, run by the client as in etcdctl (docs/internals/etcd-behaviour.md#211-lock-and-election).
  * The members' own `Lock` and `Campaign` give up the place, possibly much later, when the call to them breaks. Here every
  * step can be repeated at any member, so the place lasts as long as the lease.
  */

@@ -1,5 +1,5 @@
 /**
- * The records of etcd's backend (docs/etcd-behaviour.md#21-revision-model): revisions with their key-values, leases,
+ * The records of etcd's backend (docs/internals/etcd-behaviour.md#21-revision-model): revisions with their key-values, leases,
  * alarms.
  */
 import { ByteWriter, hex } from '@muster/base';

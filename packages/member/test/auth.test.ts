@@ -243,7 +243,7 @@ describe('calls', () => {
     ]);
   });
 
-  test('each take the right listed in docs/etcd-behaviour.md#12-services', async (t) => {
+  test('each take the right listed in docs/internals/etcd-behaviour.md#12-services', async (t) => {
     expectMarks(t, 'member: refusal-checked-against-the-newest-rights');
     const cluster = await cluster3(11);
     const [a] = cluster.members as [SimMember];

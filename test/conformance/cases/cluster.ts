@@ -4,8 +4,8 @@ import { area, type Conformance } from '../suite.ts';
 const { cases, add } = area('cluster');
 
 /**
- * See docs/etcd-behaviour.md#29-hash-and-hashkv, docs/etcd-behaviour.md#212-cluster-api,
- * docs/etcd-behaviour.md#213-maintenance-api and docs/etcd-behaviour.md#85-nospace.
+ * See docs/internals/etcd-behaviour.md#29-hash-and-hashkv, docs/internals/etcd-behaviour.md#212-cluster-api,
+ * docs/internals/etcd-behaviour.md#213-maintenance-api and docs/internals/etcd-behaviour.md#85-nospace.
  */
 export const clusterCases = cases;
 

@@ -1,6 +1,6 @@
 /**
  * Sends the same requests to a real etcd and to this gateway over an in-memory store. The responses must be equal
- * except for ids, terms and docs/compatibility.md#differences. Needs Debian's etcd-server, and fails without it in CI.
+ * except for ids, terms and docs/reference/compatibility.md#differences. Needs Debian's etcd-server, and fails without it in CI.
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
@@ -56,7 +56,7 @@ describe('etcd and this gateway', { skip: etcdBinary === undefined }, () => {
     await etcd?.stop();
   });
 
-  test('the examples of docs/etcd-behaviour.md#42-responses', async () => {
+  test('the examples of docs/internals/etcd-behaviour.md#42-responses', async () => {
     const kv = (name: string) => `/v3/kv/${name}`;
     await compareAll([
       [kv('range'), '{"key":"Zm9v"}'],

@@ -55,7 +55,7 @@ describe('Muster and etcd 3.7.5', { skip: program === undefined }, () => {
   const ofBoth = <T>(ask: (url: string) => Promise<T>): Promise<[T, T]> =>
     Promise.all([ask(urls[0]), ask(urls[1])]);
 
-  test('differ where docs/compatibility.md says so', async () => {
+  test('differ where docs/reference/compatibility.md says so', async () => {
     const [theirs, ours] = await ofBoth(async (url) => {
       const hash = async () => ((await post(url, '/v3/maintenance/hashkv', {})) as { hash: number }).hash;
       const range = (more: object) =>

@@ -1,4 +1,4 @@
-/** Checks docs/architecture.md against the tree, and its two paths against what V8 sees a real member run. */
+/** Checks docs/internals/architecture.md against the tree, and its two paths against what V8 sees a real member run. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';
@@ -7,7 +7,7 @@ import { temporaryDirectory } from '../../support/at-exit.ts';
 import { freePorts } from '../../support/ports.ts';
 
 const ROOT = new URL('../../..', import.meta.url);
-const PAGE = readFileSync(new URL('docs/architecture.md', ROOT), 'utf8');
+const PAGE = readFileSync(new URL('docs/internals/architecture.md', ROOT), 'utf8');
 
 const inspector = new Session();
 inspector.connect();

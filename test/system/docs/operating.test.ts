@@ -14,7 +14,7 @@ type Step = { readonly host: string; readonly command: string; readonly expected
 
 /** The pages in the order of the index; the first sets up what the others use. */
 const pages = [
-  ...readFileSync(join(root, 'docs/operating.md'), 'utf8').matchAll(/\]\((operating\/[^)#]+\.md)\)/g),
+  ...readFileSync(join(root, 'docs/operating/README.md'), 'utf8').matchAll(/\]\((operating\/[^)#]+\.md)\)/g),
 ].map(([, path]) => path as string);
 
 function stepsOf(page: string): Step[] {

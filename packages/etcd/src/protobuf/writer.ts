@@ -10,7 +10,7 @@ export const Wire = { VARINT: 0, FIXED64: 1, BYTES: 2, FIXED32: 5 } as const;
 /**
  * Writes the protobuf wire format backwards, last field first. A message's length is then known when it is needed, and
  * nothing has to be measured in advance. Zero values are left out, except by the `set…` methods. Measurements are in
- * docs/decisions/0027-own-protobuf-reader-and-writer.md.
+ * docs/internals/decisions/0027-own-protobuf-reader-and-writer.md.
  */
 export class ProtoWriter {
   #bytes: Buffer = Buffer.allocUnsafeSlow(FIRST_BYTES);

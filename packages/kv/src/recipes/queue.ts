@@ -1,5 +1,5 @@
 /**
- * The queue that etcd's locks and elections are made of (docs/etcd-behaviour.md#211-lock-and-election): one key per
+ * The queue that etcd's locks and elections are made of (docs/internals/etcd-behaviour.md#211-lock-and-election): one key per
  * lease under a name, ordered by create revision; whoever is first holds.
  */
 import {
