@@ -34,8 +34,9 @@ describe('the main job', () => {
 
   test('the tour of the README runs as it stands', { skip: skipWithout('curl', 'jq') }, () => {
     const hasEtcdctl = debianProgram('etcdctl') !== undefined;
-    const [, behind = ''] = readFileSync(join(root, 'README.md'), 'utf8').split('## What is behind it\n');
-    const tour = [...behind.matchAll(/^```console\n([\s\S]*?)^```/gm)].map((match) => match[1]).join('');
+    const sections = readFileSync(join(root, 'README.md'), 'utf8').split(/^## /m);
+    const section = sections.find((text) => text.startsWith('A tour with curl\n')) ?? '';
+    const tour = [...section.matchAll(/^```console\n([\s\S]*?)^```/gm)].map((match) => match[1]).join('');
     const steps = tour
       .split(/^\$ /m)
       .slice(1)

@@ -5,7 +5,7 @@ const { cases, add } = area('cluster');
 
 /**
  * See docs/internals/etcd-behaviour.md#29-hash-and-hashkv, docs/internals/etcd-behaviour.md#212-cluster-api,
- * docs/internals/etcd-behaviour.md#213-maintenance-api and docs/internals/etcd-behaviour.md#85-nospace.
+ * docs/internals/etcd-behaviour.md#213-maintenance-api and docs/internals/etcd-behaviour.md#83-nospace.
  */
 export const clusterCases = cases;
 

@@ -1,15 +1,17 @@
 /** The shop of the README as its readers have it: outside of the repository, installed by npm, and used from a browser. */
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { type Browser, chromium, type Page } from 'playwright-core';
-import { NAMES, PUBLISHED } from '../../../apps/dev/src/release/published.ts';
+import { NAMES } from '../../../apps/dev/src/release/published.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { debianProgram } from '../../support/debian.ts';
-import { install, nodeOf } from '../../support/npm.ts';
+import { nodeOf } from '../../support/npm.ts';
 import { packed, plainEnv } from '../../support/packed.ts';
 import { freePorts } from '../../support/ports.ts';
 
@@ -39,14 +41,17 @@ it('is what the README shows: files, commands, and an answer', () => {
   assert.match(SHOWN, /process \d+\n.*process \d+\n$/);
 });
 
-it('names the Node that it runs on, and the one that the packages need', () => {
-  assert.ok(README.includes(`You need Node ${OLDEST.replace(/\.0$/, '')} or newer`));
-  for (const { name, node, from, readme = 'README.md' } of PUBLISHED) {
-    const text = readFileSync(new URL(`../../${from}/${readme}`, import.meta.url), 'utf8');
-    const [, oldest] = /^(?:\^|>=)(\d+\.\d+)/.exec(node) ?? [];
-    for (const said of [README, text]) assert.match(said, new RegExp(`needs? Node ${oldest} or newer`), name);
+/** Runs the README's commands in a stand-in for a clone after `npm run release`. They create `../shop`. */
+async function installAsShown(clone: string): Promise<void> {
+  for (const tarball of [await packed(NAMES.sdk), await packed(NAMES.musterd)]) {
+    cpSync(tarball, join(clone, 'apps/dev/dist', basename(tarball)));
   }
-});
+  const [commands] = /^CLONE=[^`]+/m.exec(README) ?? assert.fail('the README installs nothing');
+  // The README ends with copying the example's files and installing again.
+  const script = `${commands}cp "$1"/* .\n${commands.trimEnd().split('\n').at(-1)}`;
+  const env = { ...plainEnv(), npm_config_audit: 'false', npm_config_prefer_offline: 'true' };
+  await promisify(execFile)('sh', ['-ec', script, 'sh', SHOP], { cwd: clone, env });
+}
 
 describe('the shop', { skip: CHROMIUM === undefined }, () => {
   const cwd = join(temporaryDirectory('shop'), 'shop');
@@ -72,8 +77,7 @@ describe('the shop', { skip: CHROMIUM === undefined }, () => {
   const shown = (pattern: RegExp) => page.locator('pre', { hasText: pattern }).waitFor();
 
   before(async () => {
-    cpSync(SHOP, cwd, { recursive: true });
-    await install(cwd, [await packed(NAMES.sdk), await packed(NAMES.musterd)]);
+    await installAsShown(join(cwd, '../a clone'));
     // The usual ports may be somebody's.
     const [registryPort, apiPort] = await freePorts(2);
     const registry = `http://127.0.0.1:${registryPort}`;

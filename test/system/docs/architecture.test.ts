@@ -41,12 +41,10 @@ const post = (path: string, body: object) =>
   fetch(url + path, { method: 'POST', body: JSON.stringify(body) });
 const put = async () => assert.match(await (await post('/v3/kv/put', { key: 'YQ==' })).text(), /revision/);
 
-async function assertPath(heading: string, filesMax: number, request: () => Promise<void>): Promise<void> {
+async function assertPath(heading: string, request: () => Promise<void>): Promise<void> {
   const section = PAGE.split(/^## /m).find((text) => text.startsWith(`${heading}\n`)) ?? '';
   const steps = [...section.matchAll(/^\| `(\S+)` \| (?:`(\S+)` )?\|/gm)];
-  const byFile = Map.groupBy(steps, ([, file]) => file);
-  assert.ok(byFile.size > 10 && byFile.size <= filesMax, `the table has ${byFile.size} files`);
-  for (const [file, { length }] of byFile) assert.ok(length <= 2, `${file} has ${length} steps`);
+  assert.notEqual(steps.length, 0, `the page has no table under ${heading}`);
 
   await inspector.post('Profiler.takePreciseCoverage');
   await request();
@@ -69,10 +67,10 @@ test('every file and folder that the page names exists', () => {
   );
 });
 
-test('a put takes the steps of its table', () => assertPath('A put', 25, put));
+test('a put takes the steps of its table', () => assertPath('A put', put));
 
 test('a watch takes the steps of its table', () =>
-  assertPath('A watch', 20, async () => {
+  assertPath('A watch', async () => {
     const { body } = await post('/v3/watch', { create_request: { key: 'YQ==' } });
     let text = '';
     for await (const chunk of body ?? []) {

@@ -14,11 +14,11 @@ type Step = { readonly host: string; readonly command: string; readonly expected
 
 /** The pages in the order of the index; the first sets up what the others use. */
 const pages = [
-  ...readFileSync(join(root, 'docs/operating/README.md'), 'utf8').matchAll(/\]\((operating\/[^)#]+\.md)\)/g),
+  ...readFileSync(join(root, 'docs/operating/README.md'), 'utf8').matchAll(/\]\(([\w-]+\.md)\)/g),
 ].map(([, path]) => path as string);
 
 function stepsOf(page: string): Step[] {
-  const text = readFileSync(join(root, 'docs', page), 'utf8');
+  const text = readFileSync(join(root, 'docs/operating', page), 'utf8');
   const steps: { host: string; command: string; expected: string[] }[] = [];
   for (const [, block = ''] of text.matchAll(/^```console\n([\s\S]*?)^```/gm)) {
     for (const line of block.trimEnd().split('\n')) {

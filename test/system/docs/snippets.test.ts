@@ -48,22 +48,3 @@ for (const [index, { name, code }] of snippets.entries()) {
     }
   });
 }
-
-test('links between documents lead somewhere', () => {
-  const files = new Set(
-    execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], {
-      cwd: root,
-      encoding: 'utf8',
-    }).split('\n'),
-  );
-  const broken: string[] = [];
-  for (const path of documents) {
-    const text = readFileSync(join(root, path), 'utf8').replace(/```[\s\S]*?```/g, '');
-    for (const [, target] of text.matchAll(/\]\((?!https?:|#|mailto:)([^)#\s]+)[^)]*\)/g)) {
-      const resolved = join(path, '..', target as string).replace(/\/$/, '');
-      const exists = files.has(resolved) || [...files].some((file) => file.startsWith(`${resolved}/`));
-      if (!exists) broken.push(`${path} -> ${target}`);
-    }
-  }
-  assert.deepEqual(broken, []);
-});

@@ -131,8 +131,11 @@ export async function follow(heard: (change: Change<number>) => void): Promise<M
 }
 `;
 
-/** What the package's own README shows. */
-const EXAMPLES = examplesOf(readFileSync(join(root, 'packages/sdk/README.md'), 'utf8'));
+const GUIDES = readdirSync(join(root, 'docs/guide')).map((name) => `docs/guide/${name}`);
+/** What the documents show. The oldest Node has no SQLite, and the nightly job runs only once a day. */
+const EXAMPLES = ['packages/sdk/README.md', 'docs/reference/sdk.md', ...GUIDES]
+  .flatMap((path) => examplesOf(readFileSync(join(root, path), 'utf8')))
+  .filter((code) => !/node:sqlite|cleanUpOnce/.test(code));
 
 const READING = `
 import { createWatchClient, discover, get, watch } from '${NAMES.sdk}/modular';
@@ -204,7 +207,7 @@ describe('the SDK as a package', () => {
     );
   });
 
-  test('runs the examples of its README as they stand, as JavaScript, one after the other and again', async () => {
+  test('runs the examples of its documents as they stand, as JavaScript, one after the other and again', async () => {
     const registry = cluster.endpoints.join();
     const env = { ...process.env, MUSTER_ENDPOINTS: registry, TLS_DIR: exampleCertificates() };
     const node = await nodeOf('22.12.0');
