@@ -6,7 +6,7 @@ import { generate } from './generate.ts';
 
 test('the committed files are what the document generates', async () => {
   for (const { target, text } of await generate()) {
-    assert.equal(readFileSync(target, 'utf8'), text, 'run: pnpm --filter @muster/openapi generate');
+    assert.equal(readFileSync(target, 'utf8'), text, 'run: npm run generate');
   }
 });
 

@@ -1,4 +1,4 @@
-/** Writes what is made from the document: `pnpm --filter @muster/openapi generate`. */
+/** Writes what is made from the document: `npm run generate`. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import openapiTS, { astToString, COMMENT_HEADER } from 'openapi-typescript';
 import { parse } from 'yaml';

@@ -48,7 +48,7 @@ describe('static files', () => {
 
   it('say how to build the dashboard where there is none', async () => {
     const file = await loadStatic('/nonexistent/dist');
-    assert.match(new TextDecoder().decode(file('/')?.body), /pnpm --filter @muster\/dashboard build/);
+    assert.match(new TextDecoder().decode(file('/')?.body), /npm start/);
     assert.equal(file('/ui/index.html'), undefined);
   });
 });

@@ -23,9 +23,9 @@ const BYTES_MAX = 16 * 1024 * 1024;
 const NOT_BUILT = `<!doctype html>
 <meta charset="utf-8">
 <title>Muster</title>
-<p>This member runs, but its dashboard has not been built. In the repository:
-<pre>pnpm --filter @muster/dashboard build</pre>
-<p>and start the member again. The API is at <a href="../v1/services">/v1/services</a>.
+<p>This member runs, but its dashboard has not been built. In the repository, this builds it:
+<pre>npm start</pre>
+<p>Then start the member again. The API is at <a href="../v1/services">/v1/services</a>.
 `;
 
 /**

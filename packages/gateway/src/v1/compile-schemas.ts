@@ -7,7 +7,7 @@ import standalone from 'ajv/dist/standalone/index.js';
 import { OpenApiDocument } from './document.ts';
 
 const HEAD = `// @ts-nocheck
-// Generated from openapi/gateway.v1.yaml by \`pnpm --filter @muster/openapi generate\`. Do not edit it.
+// Generated from openapi/gateway.v1.yaml by \`npm run generate\`. Do not edit it.
 `;
 /** Ajv's code loads its helpers with `require`, even in a module. */
 const HELPER = /require\("(ajv\/dist\/runtime\/(\w+))"\)/g;

@@ -150,7 +150,7 @@ const NO_ERRORS: readonly ErrorObject[] = [];
 
 function checkOf(schema: JsonSchema): Check {
   const validate = VALIDATORS.get(JSON.stringify(schema)) as ValidateFunction | undefined;
-  assert(validate !== undefined, 'a schema has no validator: run pnpm --filter @muster/openapi generate');
+  assert(validate !== undefined, 'a schema has no validator: run npm run generate');
   return (value) => (validate(value) ? NO_ERRORS : (validate.errors ?? NO_ERRORS));
 }
 
