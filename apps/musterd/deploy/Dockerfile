@@ -1,11 +1,11 @@
 # One member, for amd64 and arm64. Its flags come as arguments or as ETCD_* variables; those of Bitnami's image of etcd are
-# taken, too. It is made of the package musterd as npm has it, or of a musterd-*.tgz beside this file.
+# taken, too. It is made of the musterd-*.tgz beside this file, which `npm run release` builds.
 FROM --platform=$BUILDPLATFORM node:24-trixie-slim AS install
 ARG TARGETARCH
 WORKDIR /opt/muster
 # Compiled parts come with the packages of each platform: nothing is built, and nothing runs that is not this machine's.
 RUN --mount=type=bind,target=/context \
-    package=$(ls /context/musterd-*.tgz 2>/dev/null || echo musterd@latest) && \
+    package=$(ls /context/musterd-*.tgz) && \
     npm install --ignore-scripts --no-audit --no-fund --os=linux --libc=glibc \
       --cpu=$(echo "$TARGETARCH" | sed s/amd64/x64/) "$package" && \
     printf '#!/bin/sh\nexec musterd ctl "$@"\n' | tee node_modules/.bin/etcdctl >node_modules/.bin/musterctl && \

@@ -53,7 +53,7 @@ it('writes a compose file whose members know each other and keep their data', ()
   );
   const ports = Object.values(services).flatMap((service) => service.ports);
   assert.equal(new Set(ports).size, 3);
-  assert.match(dockerfile, /\|\| echo musterd@\d+\.\d+\.\d+\)/);
+  assert.doesNotMatch(dockerfile, /musterd@/, 'that name on npm is not ours');
   const major = /^FROM node:(\d+)-/m.exec(dockerfile)?.[1];
   assert.equal(major, process.versions.node.split('.')[0], 'the image has the Node that the tests ran with');
 });

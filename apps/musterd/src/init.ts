@@ -107,8 +107,10 @@ function filesBelow(from: URL, into: string): Record<string, URL> {
 }
 
 function forNpm(text: string): string {
+  // The name in a package registry is known to be ours only if this program came from there.
+  const fallback = isFromNpm() ? ` 2>/dev/null || echo musterd@${MUSTER_VERSION}` : '';
   return text
     .replace(CHECKOUT_PROGRAM, NPM_PROGRAM)
     .replace(/^Documentation=.*\n/m, '')
-    .replace('musterd@latest', `musterd@${MUSTER_VERSION}`);
+    .replace('ls /context/musterd-*.tgz', (command) => command + fallback);
 }

@@ -3,8 +3,7 @@
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 if (major < 20 || (major === 20 && minor < 19)) {
   console.error(`musterd needs Node 20.19 or newer, and this is Node ${process.versions.node}.
-Install a newer one from https://nodejs.org, or let npm fetch one for this call:
-  npx -p node@24 -p musterd musterd ${process.argv.slice(2).join(' ')}`);
+Install a newer one from https://nodejs.org.`);
   process.exitCode = 1;
 } else {
   const { musterd } = await import('./musterd.ts');

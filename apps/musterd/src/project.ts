@@ -131,7 +131,7 @@ export function strangerText(registry: Registry, urls = endpoints(registry)): st
   for (const url of urls) {
     const text = URL.canParse(url) && registry.refusal(new URL(url).port);
     if (text)
-      return `${url} ${text}: start it with \`npx musterd\`, or name the one that is meant in MUSTER_ENDPOINTS`;
+      return `${url} ${text}: start it with \`npx --no-install musterd\`, or name the one that is meant in MUSTER_ENDPOINTS`;
   }
   return undefined;
 }

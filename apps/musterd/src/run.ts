@@ -192,7 +192,9 @@ function register(
 }
 
 function silenceOf({ members, stranger }: Registry): string {
-  return stranger() ?? `no registry answers at ${members().join(', ')}. Start one with: npx musterd`;
+  return (
+    stranger() ?? `no registry answers at ${members().join(', ')}. Start one with: npx --no-install musterd`
+  );
 }
 
 /** Polls until `ask` returns a value. Calls `slow` once after `slowMs`, and throws when the signal aborts. */

@@ -165,7 +165,7 @@ describe('musterd', () => {
   it('says how to start a registry where none answers', async () => {
     const program = start(['run', 'sugar', '--', 'sleep', '60'], { MUSTER_ENDPOINTS: 'http://127.0.0.1:1' });
     const expected =
-      /^musterd: sugar is not registered yet, after 3 s: no registry answers at http:\/\/127\.0\.0\.1:1\. Start one with: npx musterd/;
+      /^musterd: sugar is not registered yet, after 3 s: no registry answers at http:\/\/127\.0\.0\.1:1\. Start one with: npx --no-install musterd/;
     await program.ready(async () => assert.match(program.output, expected), START_MS);
     await program.stop();
   });

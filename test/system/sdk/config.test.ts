@@ -133,7 +133,7 @@ describe('live configuration', { timeout: 60_000 }, () => {
     await assert.rejects(muster.config('none', z.number()), {
       code: 'INVALID_CONFIG',
       message:
-        /^config\/none does not exist \(.*expected number.*\); write .*: npx musterd ctl config set none '\{…\}'$/,
+        /^config\/none does not exist \(.*expected number.*\); write .*: npx --no-install musterd ctl config set none '\{…\}'$/,
     });
     await write('wrong', '{}');
     await assert.rejects(muster.config('wrong', z.number()), /config\/wrong does not match its schema/);

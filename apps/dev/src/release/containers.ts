@@ -17,7 +17,7 @@ export function imageFolder(musterd: string, into: string): string {
   cpSync(join(DEPLOY, 'Dockerfile'), join(folder, 'Dockerfile'));
   cpSync(musterd, join(folder, basename(musterd)));
   const { version } = manifestOf('apps/musterd');
-  return `docker buildx build --platform ${PLATFORMS} --tag ${REGISTRY}/muster:${version} --push ${folder}`;
+  return `docker buildx build --platform ${PLATFORMS} --tag ${REGISTRY}/muster:${version} --push "${folder}"`;
 }
 
 /** Packs the chart as `helm package` would. Returns the command that pushes it. */
@@ -29,5 +29,5 @@ export function packChart(into: string): string {
   cpSync(join(DEPLOY, 'chart'), folder, { recursive: true });
   execFileSync('tar', ['-czf', file, '-C', into, 'muster']);
   rmSync(folder, { recursive: true });
-  return `helm push ${file} oci://${REGISTRY}/charts`;
+  return `helm push "${file}" oci://${REGISTRY}/charts`;
 }

@@ -13,8 +13,8 @@ for (const what of PUBLISHED) {
   const tarball = await packPackage(what, OUT);
   await checkPackage(tarball);
   tarballs.push(tarball);
-  console.log(`${what.name}: ${(statSync(tarball).size / 1000).toFixed(0)} kB\n  npm publish ${tarball}`);
+  console.log(`${what.name}: ${(statSync(tarball).size / 1000).toFixed(0)} kB\n  npm publish "${tarball}"`);
   if (what.name === NAMES.musterd) console.log(`the image, with it:\n  ${imageFolder(tarball, OUT)}`);
 }
 console.log(`the chart:\n  ${packChart(OUT)}`);
-console.log(`\nTo try the packages in another project:\n  npm install ${tarballs.join(' ')}`);
+console.log(`\nTo try the packages in another project:\n  npm install "${tarballs.join('" "')}"`);

@@ -127,7 +127,7 @@ test('a call that waits says for whom and why after three seconds, once a minute
   await pass(200);
   const why = 'http://a:1 refuses connections: nothing listens there (ECONNREFUSED)';
   const mend =
-    'Start a registry there, such as `npx musterd`, or point MUSTER_ENDPOINTS at a running one (in code: `endpoints`).';
+    'Start a registry there, such as `npx --no-install musterd`, or point MUSTER_ENDPOINTS at a running one (in code: `endpoints`).';
   assert.deepEqual(lines, [`discover("orders") has been waiting for 3 s: ${why}. ${mend}`]);
   const questions = transport.requests.filter(({ url }) => url.endsWith('/version'));
   assert.equal(questions.length, 1, 'one question for a warning, however often sockets are tried');

@@ -3,7 +3,7 @@ import { TransportError } from '../core/transport.ts';
 import { codeOf, OTHER_PROJECT } from './undici-transport.ts';
 
 const RUN_ONE =
-  'Start a registry there, such as `npx musterd`, or point MUSTER_ENDPOINTS at a running one (in code: `endpoints`).';
+  'Start a registry there, such as `npx --no-install musterd`, or point MUSTER_ENDPOINTS at a running one (in code: `endpoints`).';
 const REACH_IT = 'Check the address, and whether a firewall blocks it.';
 const TRUST_IT = 'Trust its authority with MUSTER_CACERT=FILE or NODE_EXTRA_CA_CERTS=FILE.';
 
@@ -35,7 +35,8 @@ export function explainFailure(error: unknown, endpoint: string): Diagnosis {
   const known = code === undefined ? undefined : BY_CODE[code];
   if (known) return { cause: `${known[0]} (${code})`, remedy: known[1] };
   if (code === OTHER_PROJECT) {
-    const remedy = 'Start it with `npx musterd`, or set MUSTER_ENDPOINTS to the registry that you want.';
+    const remedy =
+      'Start it with `npx --no-install musterd`, or set MUSTER_ENDPOINTS to the registry that you want.';
     return { cause: (error as Error).message, remedy };
   }
   const isTls = endpoint.startsWith('https:');

@@ -139,7 +139,7 @@ class FollowedConfig<T> implements LiveConfig<T> {
       this.#refuse(written, checked.message);
       return;
     }
-    const remedy = `write a valid value, for example with: npx musterd ctl config set ${this.#name} '{…}'`;
+    const remedy = `write a valid value, for example with: npx --no-install musterd ctl config set ${this.#name} '{…}'`;
     const what =
       written.raw === undefined ? `${this.#key} does not exist` : `${this.#key} does not match its schema`;
     throw new MusterError('INVALID_CONFIG', `${what} (${checked.message}); ${remedy}`);

@@ -164,7 +164,7 @@ export function registryOf(env: NodeJS.ProcessEnv): Registry {
   const notice =
     stranger &&
     `${USUAL_URL} is the registry of another project, ${stranger}. It is used because ${folders[0]} never had one: ` +
-      '`npx musterd` starts one there, and MUSTER_ENDPOINTS selects another';
+      '`npx --no-install musterd` starts one there, and MUSTER_ENDPOINTS selects another';
   return { members: () => found()?.join() ?? USUAL_URL, refusal, notice };
 }
 
