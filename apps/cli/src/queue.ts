@@ -1,7 +1,8 @@
 /**
- * The queue of a lock or an election, run by the client as in etcdctl (docs/internals/etcd-behaviour.md#211-lock-and-election).
- * The members' own `Lock` and `Campaign` give up the place, possibly much later, when the call to them breaks. Here every
- * step can be repeated at any member, so the place lasts as long as the lease.
+ * The queue of a lock or an election, run by the client as in etcdctl
+ * (docs/internals/etcd-behaviour.md#211-lock-and-election). The members' own `Lock` and `Campaign` give up the place,
+ * possibly much later, when the call to them breaks. Here every step can be repeated at any member, so the place lasts
+ * as long as the lease.
  */
 import { concatBytes, prefixEnd, utf8 } from '@muster/base';
 import { ifAbsent } from '@muster/contract';

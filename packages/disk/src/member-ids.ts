@@ -1,4 +1,6 @@
-/** Ids as etcd computes them (docs/internals/etcd-behaviour.md#212-cluster-api), so that an operator's notes stay true. */
+/**
+ * Ids as etcd computes them (docs/internals/etcd-behaviour.md#212-cluster-api), so that an operator's notes stay true.
+ */
 import { createHash } from 'node:crypto';
 
 /** The first 8 bytes (big-endian) of SHA-1 over the sorted peer URLs and `token`: the cluster token, or a time. */

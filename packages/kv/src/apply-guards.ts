@@ -5,7 +5,9 @@ import type { Command } from './commands.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import type { AlarmType, PutRequest, RequestOp, TxnRequest } from './types.ts';
 
-/** Bytes that a put or a grant is taken to need beyond its key and value (docs/internals/etcd-behaviour.md#83-nospace). */
+/**
+ * Bytes that a put or a grant is taken to need beyond its key and value (docs/internals/etcd-behaviour.md#83-nospace).
+ */
 const PUT_COST = 256;
 const LEASE_GRANT_COST = 64;
 

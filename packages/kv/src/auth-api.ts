@@ -10,8 +10,8 @@ export type Permission = {
 };
 
 /**
- * Users, roles and credentials (docs/internals/etcd-behaviour.md#214-auth). The member that receives a password hashes it, so
- * only bcrypt hashes are replicated. `hashedPassword` is such a hash too.
+ * Users, roles and credentials (docs/internals/etcd-behaviour.md#214-auth). The member that receives a password hashes
+ * it, so only bcrypt hashes are replicated. `hashedPassword` is such a hash too.
  */
 export interface AuthApi {
   authEnable(options?: CallOptions): Promise<WithHeader<unknown>>;

@@ -1,4 +1,7 @@
-/** Users, roles and the state of authentication as etcd's backend holds them (docs/internals/etcd-behaviour.md#13-messages). */
+/**
+ * Users, roles and the state of authentication as etcd's backend holds them
+ * (docs/internals/etcd-behaviour.md#13-messages).
+ */
 import { ByteWriter, prefixEnd, utf8, utf8Text } from '@muster/base';
 import {
   AUTH_META_KEY,

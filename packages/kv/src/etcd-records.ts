@@ -1,6 +1,6 @@
 /**
- * The records of etcd's backend (docs/internals/etcd-behaviour.md#21-revision-model): revisions with their key-values, leases,
- * alarms.
+ * The records of etcd's backend (docs/internals/etcd-behaviour.md#21-revision-model): revisions with their key-values,
+ * leases, alarms.
  */
 import { ByteWriter, hex } from '@muster/base';
 import {

@@ -28,9 +28,9 @@ type Found = {
 };
 
 /**
- * etcd's range at `revision` (docs/internals/etcd-behaviour.md#22-range): read, filter, sort, limit, strip. The answer's
- * `revision` is `visibleRevision`, the store's newest as the caller sees it. The request and the revision have been
- * checked.
+ * etcd's range at `revision` (docs/internals/etcd-behaviour.md#22-range): read, filter, sort, limit, strip. The
+ * answer's `revision` is `visibleRevision`, the store's newest as the caller sees it. The request and the revision have
+ * been checked.
  */
 export function readRange(
   store: MvccStore,

@@ -46,8 +46,8 @@ type PlannedOp =
   | { readonly type: 'txn'; readonly txn: PlannedTxn };
 
 /**
- * Chooses the path and checks everything on it that could fail (docs/internals/etcd-behaviour.md#26-txn), so that executing it
- * cannot. Throws with nothing changed.
+ * Chooses the path and checks everything on it that could fail (docs/internals/etcd-behaviour.md#26-txn), so that
+ * executing it cannot. Throws with nothing changed.
  */
 export function* planTxn(store: MvccStore, request: TxnRequest, putTotalMax?: number): Steps<PlannedTxn> {
   // An entry without `putTotalMax` may also be applied by an older member, which does not limit the bytes.

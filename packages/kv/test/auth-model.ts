@@ -1,6 +1,6 @@
 /**
- * The rules of users, roles and permissions (docs/internals/etcd-behaviour.md#214-auth) once more, as plainly as they can be
- * said.
+ * The rules of users, roles and permissions (docs/internals/etcd-behaviour.md#214-auth) once more, as plainly as they
+ * can be said.
  */
 import type { ErrorCode } from '@muster/contract';
 import type { Permission } from '../src/auth-api.ts';

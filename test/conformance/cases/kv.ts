@@ -5,8 +5,8 @@ import { area, joined } from '../suite.ts';
 const { cases, add } = area('kv');
 
 /**
- * See docs/internals/etcd-behaviour.md#21-revision-model, docs/internals/etcd-behaviour.md#23-put, docs/internals/etcd-behaviour.md#24-size-limits
- * and docs/internals/etcd-behaviour.md#25-deleterange.
+ * See docs/internals/etcd-behaviour.md#21-revision-model, docs/internals/etcd-behaviour.md#23-put,
+ * docs/internals/etcd-behaviour.md#24-size-limits and docs/internals/etcd-behaviour.md#25-deleterange.
  */
 export const kvCases = cases;
 

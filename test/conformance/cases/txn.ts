@@ -5,7 +5,9 @@ import { area, type Conformance } from '../suite.ts';
 
 const { cases, add } = area('txn');
 
-/** See docs/internals/etcd-behaviour.md#26-txn, and docs/internals/etcd-behaviour.md#21-revision-model on inner headers. */
+/**
+ * See docs/internals/etcd-behaviour.md#26-txn, and docs/internals/etcd-behaviour.md#21-revision-model on inner headers.
+ */
 export const txnCases = cases;
 
 const txn = (success: RequestOp[], failure: RequestOp[] = [], compare: Compare[] = []): TxnRequest => ({

@@ -45,7 +45,9 @@ function asTheClientSaysIt(theirs: Answer): Answer {
   return { ...theirs, status: 504, json: { ...(theirs.json as object), code: 4 } };
 }
 
-/** Up to 3.5, etcd reports a stream's malformed first message as its own failure. See docs/reference/compatibility.md. */
+/**
+ * Up to 3.5, etcd reports a stream's malformed first message as its own failure. See docs/reference/compatibility.md.
+ */
 function asBadRequest(path: string, theirs: Answer): Answer {
   if (theirs.status !== 500 || !['/v3/watch', '/v3/lease/keepalive'].includes(path)) return theirs;
   return { ...theirs, status: 400, json: { ...(theirs.json as object), code: 3 } };

@@ -1,6 +1,7 @@
 /**
  * Sends the same requests to a real etcd and to this gateway over an in-memory store. The responses must be equal
- * except for ids, terms and docs/reference/compatibility.md#differences. Needs Debian's etcd-server, and fails without it in CI.
+ * except for ids, terms and docs/reference/compatibility.md#differences. Needs Debian's etcd-server, and fails without
+ * it in CI.
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';

@@ -1,4 +1,7 @@
-/** Permission checks (docs/internals/etcd-behaviour.md#214-auth), run when a request arrives and again when it is applied. */
+/**
+ * Permission checks (docs/internals/etcd-behaviour.md#214-auth), run when a request arrives and again when it is
+ * applied.
+ */
 import { assertNever, hex, IntegerMap, mark, type Steps, utf8TextOrUndefined } from '@muster/base';
 import { idToHex, KvError } from '@muster/contract';
 import type { Command } from '../commands.ts';

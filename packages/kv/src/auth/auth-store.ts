@@ -31,8 +31,9 @@ export type AuthResult =
   | { readonly type: 'authenticate'; readonly token: string };
 
 /**
- * The replicated users and roles (docs/internals/etcd-behaviour.md#214-auth), kept in memory and in table `auth`. Every change
- * increments the auth revision; a command without effect does not. Each user's rights are cached until the next change.
+ * The replicated users and roles (docs/internals/etcd-behaviour.md#214-auth), kept in memory and in table `auth`. Every
+ * change increments the auth revision; a command without effect does not. Each user's rights are cached until the next
+ * change.
  */
 export class AuthStore {
   readonly #engine: Engine;

@@ -7,8 +7,8 @@ import { Leaders } from './leaders.ts';
 import { createdAt, firstUnder, type Place, prefixOf, Queue, type QueueRequest } from './queue.ts';
 
 /**
- * etcd's lock and election services over any store (docs/internals/etcd-behaviour.md#211-lock-and-election). They throw the
- * errors of the underlying calls, SESSION_EXPIRED and ELECTION_*; `grpcCodeOfRecipe` gives their gRPC code.
+ * etcd's lock and election services over any store (docs/internals/etcd-behaviour.md#211-lock-and-election). They throw
+ * the errors of the underlying calls, SESSION_EXPIRED and ELECTION_*; `grpcCodeOfRecipe` gives their gRPC code.
  *
  * Only `signal` aborts a call. The call removes its key and then rejects with the signal's reason if that is a
  * `KvError`, or else with CANCELED. With a `clock`, a disconnect is noticed even if it came while the thread was busy.

@@ -186,8 +186,9 @@ export class Calls {
   }
 
   /**
-   * Throws if this member must not serve the request: it is a learner (docs/internals/etcd-behaviour.md#81-learners), the client
-   * requires a leader and there is none, or the request is for another store. Internal requests are always served.
+   * Throws if this member must not serve the request: it is a learner (docs/internals/etcd-behaviour.md#81-learners),
+   * the client requires a leader and there is none, or the request is for another store. Internal requests are always
+   * served.
    */
   admit(options: CallOptions, forLearners = false): void {
     if (options.internal) return;
