@@ -146,9 +146,9 @@ export type CallOptions = {
   /** The client's address, if known. It is used to limit password guesses and to log changes to users. */
   readonly source?: string;
   /**
-   * etcd's `hasleader` metadata. With `true`, the call fails with NO_LEADER if the member sees no leader, and a running
-   * watch is canceled after three election timeouts without one. With `lasting`, calls too are refused only after those
-   * three timeouts, so that an ordinary election turns nobody away.
+   * The call or watch outlasts an election, but fails with NO_LEADER once its member has been without a leader for three
+   * election timeouts. `true` stands for etcd's `hasleader` metadata. `lasting` differs only in `connectEtcd`, where calls
+   * do not send that metadata, and watches also end if no member can be reached.
    */
   readonly requireLeader?: boolean | 'lasting';
   /** The epoch (`epochOf`) of the request's revisions. Any other store refuses with FOREIGN_EPOCH. */

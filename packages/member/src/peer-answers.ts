@@ -80,7 +80,7 @@ export class PeerAnswers {
       else this.#inTurn(call, done, () => this.#answerAsLeader(call, done, false));
     };
     const isUnaffected = call.type === 'keepAlive' ? () => this.#outlastsQueue(call.id) : undefined;
-    this.#member.reads.wait(undefined, confirmed, isUnaffected);
+    this.#member.reads.wait(undefined, confirmed, { isUnaffected });
   }
 
   /** Returns a function that tells whether all keys and rights are still as they are now. */

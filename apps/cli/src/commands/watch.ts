@@ -48,7 +48,7 @@ function wantedOf(
   return { request, program: program.length === 0 ? undefined : (program as unknown as Program) };
 }
 
-/** Without a leader, a watch on a partitioned member would just stay silent. Unlike etcdctl's, it outlasts an election. */
+/** Without a leader, a watch on a partitioned member would just stay silent. */
 const LED = { requireLeader: 'lasting' } as const;
 
 /** Prints until the server cancels or the command is stopped. */

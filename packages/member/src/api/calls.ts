@@ -37,6 +37,9 @@ const KEPT_MIB_MAX = 32;
 
 const tooMany = () => new KvError('TOO_MANY_REQUESTS');
 
+const needsLeader = ({ requireLeader, internal }: CallOptions): boolean =>
+  Boolean(requireLeader) && !internal;
+
 /** A read returns this if an image replaced the state under it, so that it has to start over. */
 const REPLACED = Symbol('replaced');
 
@@ -79,7 +82,7 @@ export class Calls {
   async permit(
     options: CallOptions,
     check: Check,
-    identified: Origin | Promise<Origin> = this.gate.identify(options),
+    identified: Origin | Promise<Origin> = this.#identify(options),
   ): Promise<Origin> {
     const origin = identified instanceof Promise ? await identified : identified;
     try {
@@ -103,7 +106,7 @@ export class Calls {
     check: Check,
     read: (origin: Origin) => T | Promise<T | typeof REPLACED>,
   ): Promise<T> {
-    const identified = this.gate.identify(options);
+    const identified = this.#identify(options);
     const origin = identified instanceof Promise ? await identified : identified;
     if (!serializable) await this.barrier(options);
     // A removed member stays only for its vote, and its data will never be current again.
@@ -121,6 +124,17 @@ export class Calls {
       if (settled !== REPLACED) return settled;
       mark('member: read-begins-again-in-another-state');
     }
+  }
+
+  /**
+   * Identifies the client. A call that requires a leader first waits for the end of an election. It has done nothing by
+   * then, so it can still be refused if the member turns out to be cut off.
+   */
+  #identify(options: CallOptions): Origin | Promise<Origin> {
+    if (!needsLeader(options) || this.member.soft.leader !== NONE) return this.gate.identify(options);
+    // Whether the epoch matters, and whether a learner may answer, is up to the call itself.
+    const { epoch: _, ...waiting } = options;
+    return this.barrier(waiting, true).then(() => this.gate.identify(options));
   }
 
   /** Waits for a later turn of the event loop, so that many reads released together do not block it. */
@@ -187,7 +201,7 @@ export class Calls {
 
   /**
    * Throws if this member must not serve the request: it is a learner (docs/internals/etcd-behaviour.md#81-learners),
-   * the client requires a leader and there is none, or the request is for another store. Internal requests are always
+   * the client requires a leader and that is lost, or the request is for another store. Internal requests are always
    * served.
    */
   admit(options: CallOptions, forLearners = false): void {
@@ -197,12 +211,11 @@ export class Calls {
     if (options.epoch !== undefined) this.#requireEpoch(options.epoch);
   }
 
-  /** Throws `NO_LEADER` if the client requires a leader and there is none. `lasting` tolerates an election. */
+  /** Throws `NO_LEADER` if the client requires a leader and there has been none for longer than an election takes. */
   requireLeader({ requireLeader }: CallOptions, hasLeader = this.member.soft.leader !== NONE): void {
     // STOPPED would leave the client in doubt whether its write was applied.
     if (requireLeader && this.member.removed) throw new KvError('NO_LEADER');
-    if (!requireLeader || hasLeader) return;
-    if (requireLeader === true || this.member.watchdog.lost) throw new KvError('NO_LEADER');
+    if (requireLeader && !hasLeader && this.member.watchdog.lost) throw new KvError('NO_LEADER');
   }
 
   #requireEpoch(asked: string): void {
@@ -216,17 +229,18 @@ export class Calls {
     return { ...result, header: this.member.header(revision) };
   }
 
-  async barrier(options: CallOptions): Promise<void> {
-    this.admit(options);
+  async barrier(options: CallOptions, forLearners = false): Promise<void> {
+    this.admit(options, forLearners);
     return new Promise((resolve, reject) => {
       const leave = takePlace(this.#reads, options, '');
       const stop = onAbort(options.signal, reject);
-      this.member.reads.wait(options.timeoutMs, (error) => {
+      const done = (error: KvError | undefined) => {
         leave();
         stop();
         if (error) reject(error);
         else resolve();
-      });
+      };
+      this.member.reads.wait(options.timeoutMs, done, { needsLeader: needsLeader(options) });
     });
   }
 
@@ -347,7 +361,7 @@ export class Calls {
   /** Identifies the client and checks its right. It returns a promise only if it must wait, to keep writes in order. */
   #writer(command: Command, options: CallOptions): Origin | Promise<Origin> {
     const { machine } = this.member;
-    const origin = this.gate.identify(options);
+    const origin = this.#identify(options);
     const isQuick = !(origin instanceof Promise) && !this.#isSlowToCheck(origin);
     if (isQuick && machine.refusalFor(command, origin) === undefined) return origin;
     const check: Check = (_, now) => {

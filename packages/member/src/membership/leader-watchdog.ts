@@ -13,7 +13,7 @@ const LATE_READS_MAX = 2;
 const ENDS_MAX = 500;
 
 /**
- * Notices when the member is cut off from the cluster, and then cancels the watches that require a leader (etcd's
+ * Notices when the member is cut off from the cluster, and then ends the watches and reads that require a leader (etcd's
  * metadata `hasleader`). It checks once per election timeout. A follower with a full disk counts as cut off.
  *
  * So does a member that hears its leader but cannot keep up, because of a slow disk or link. Only a linearizable read
@@ -63,7 +63,10 @@ export class LeaderWatchdog {
       this.#nextMs = nowMs + this.#member.options.electionMs;
       this.#missed = this.#member.isFollowing ? 0 : this.#missed + 1;
       if (this.#missed === 0) this.#hasFollowed = true;
-      if (this.lost && this.#member.soft.leader === NONE) this.#isUnproven = true;
+      if (this.lost && this.#member.soft.leader === NONE) {
+        this.#isUnproven = true;
+        this.#member.reads.onLeaderLost();
+      }
       if (this.watches.size > 0 || this.#lateReads > 0) this.#read();
     }
     // An unproven member always has a read waiting, so that it takes watches again as soon as it can serve a client's read.

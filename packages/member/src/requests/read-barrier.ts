@@ -9,7 +9,11 @@ type ReadWaiter = {
   readonly done: (error: KvError | undefined) => void;
   /** Whether the committed entries that are not applied yet leave the result of the read as it is. */
   readonly isUnaffected: (() => boolean) | undefined;
+  /** Whether the read fails as soon as the member is known to be cut off. */
+  readonly needsLeader: boolean;
 };
+
+type ReadOptions = Partial<Pick<ReadWaiter, 'isUnaffected' | 'needsLeader'>>;
 
 /** The leader has room for the lease calls of this many members, so that those do not crowd out its own reads. */
 const MEMBERS = 7;
@@ -39,14 +43,19 @@ export class ReadBarrier {
   }
 
   /** Calls `done` once a local read is linearizable, or with the reason why it is not. */
-  wait(timeoutMs: number | undefined, done: ReadWaiter['done'], isUnaffected?: () => boolean): void {
+  wait(
+    timeoutMs: number | undefined,
+    done: ReadWaiter['done'],
+    { isUnaffected, needsLeader = false }: ReadOptions = {},
+  ): void {
     const member = this.#member;
     if (!member.isServing) return done(new KvError('STOPPED'));
     const { pendingReadsMax, forwardedMax } = member.limits;
     if (this.#count >= pendingReadsMax + MEMBERS * forwardedMax)
       return done(new KvError('TOO_MANY_REQUESTS'));
     this.#count++;
-    this.#queued.push({ deadlineMs: member.clock.nowMs() + member.timeoutMs(timeoutMs), done, isUnaffected });
+    const deadlineMs = member.clock.nowMs() + member.timeoutMs(timeoutMs);
+    this.#queued.push({ deadlineMs, done, isUnaffected, needsLeader });
     member.wake();
   }
 
@@ -128,6 +137,13 @@ export class ReadBarrier {
     mark('member: read-behind-a-full-disk-refused');
     this.#known = [];
     this.#complete(behind, error);
+  }
+
+  /** Fails the queued reads that require a leader. */
+  onLeaderLost(): void {
+    const refused = this.#queued.filter((w) => w.needsLeader);
+    this.#queued = this.#queued.filter((w) => !w.needsLeader);
+    this.#complete(refused, new KvError('NO_LEADER'));
   }
 
   failAll(error: KvError): void {
