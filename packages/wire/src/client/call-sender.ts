@@ -65,7 +65,7 @@ export class CallSender {
           throw new CallFailure(GrpcCode.CANCELLED, 'context canceled', true);
         const sending = {
           token,
-          // `lasting` is not passed on, because the member would refuse the call during a mere election.
+          // `lasting` is not passed on, because etcd would refuse the call during a mere election.
           requireLeader: options?.requireLeader === true,
           epoch: options?.epoch,
           timeoutMs: leftMs(),
@@ -100,7 +100,9 @@ export class CallSender {
     // Repeating it for a gateway's client would multiply a flood of logins.
     if (failure.isLoginRefusal && options?.caller !== undefined) return false;
     if (failure.byLearner) return this.balancer.size > 1;
-    return failure.unavailable && (failure.notSent || repeatable);
+    // etcd refuses a call with `hasleader` even during an election, and has not executed it then.
+    const mayBeElection = options?.requireLeader === true && failure.message === ERRORS.NO_LEADER.text;
+    return failure.unavailable && (failure.notSent || repeatable || mayBeElection);
   }
 
   pause(ms: number, signal?: AbortSignal): Promise<void> {

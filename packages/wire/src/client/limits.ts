@@ -56,6 +56,8 @@ export const CLIENT_LIMITS = {
   watchReopenMaxMs: 2_000,
   /** A watch with `requireLeader: 'lasting'` ends when no member has accepted it for this long. */
   watchLostMs: 5_000,
+  /** Any other watch ends when the members have refused it for this long because they have no leader. */
+  electionMs: 2_000,
   /** Servers drop progress requests while a watch lags, so the request is repeated at this interval. */
   progressRetryMs: 200,
   /** The next request may follow this soon after a response, because a client's events may be held back for it. */

@@ -127,6 +127,14 @@ test('a read is sent again while no member can serve it, a write is not', async 
   }
 });
 
+test('a write that requires a leader is sent again while etcd elects one', async (t) => {
+  const refusals = Array.from({ length: 3 }, () => unavailable('etcdserver: no leader'));
+  const { calls, remote, close } = await serve('/etcdserverpb.KV/Put', refusals);
+  t.after(close);
+  await remote.api.put({ key: utf8('a') }, { requireLeader: true });
+  assert.equal(calls.length, 4);
+});
+
 test('a call is not sent again for a client that has left', async (t) => {
   const refusals = Array.from({ length: 9 }, () => unavailable('etcdserver: no leader'));
   const { calls, remote, close } = await serve('/etcdserverpb.KV/Range', refusals);

@@ -160,16 +160,14 @@ test('a stream keeps its turn until its token has proved valid or the stream is 
   assert.equal(await opened(), 5, 'watches without a token need no turn');
 });
 
-/** Starts a watch that requires a lasting leader. `failFor` fails each of its streams for at least that long. */
-function lastingWatch(awaitsMembers: boolean) {
+/** Starts a watch that requires a leader. `failFor` fails each of its streams for at least that long. */
+function lastingWatch(awaitsMembers: boolean, requireLeader: true | 'lasting' = 'lasting') {
   const { client, streams, clock } = silentClient(undefined, { watchesAwaitMembers: awaitsMembers });
   const ends: string[] = [];
   client.watch(
     { key: utf8('k') },
     (response) => response.type !== 'canceled' || ends.push(response.reason) > 0,
-    {
-      requireLeader: 'lasting',
-    },
+    { requireLeader },
   );
   const failFor = async (ms: number, details: string) => {
     for (const endMs = clock.nowMs() + ms + CLIENT_LIMITS.watchReopenMaxMs; clock.nowMs() < endMs; ) {
@@ -194,4 +192,13 @@ test("a gateway's watch ends in an outage, so that its client can try another ga
   const { ends, failFor } = lastingWatch(false);
   await failFor(2 * CLIENT_LIMITS.watchLostMs, 'Connection dropped');
   assert.equal(ends.length, 1);
+});
+
+test("a watch with etcd's `hasleader` outlasts an outage and an election, but no lasting lack of a leader", async () => {
+  const { ends, failFor } = lastingWatch(false, true);
+  await failFor(2 * CLIENT_LIMITS.watchLostMs, 'Connection dropped');
+  await failFor(0, ERRORS.NO_LEADER.text);
+  assert.deepEqual(ends, []);
+  await failFor(CLIENT_LIMITS.watchReopenMaxMs, ERRORS.NO_LEADER.text);
+  assert.deepEqual(ends, [ERRORS.NO_LEADER.text]);
 });

@@ -341,8 +341,10 @@ class WatchGroup implements WatchOwner {
       failure.code === GrpcCode.INTERNAL ||
       (failure.byLearner && this.#sender.balancer.size > 1);
     const now = this.#sender.clock.nowMs();
-    this.#lostMs = this.#settings.watchesAwaitMembers && !noLeader ? undefined : (this.#lostMs ?? now);
-    const lost = lasting ? now - (this.#lostMs ?? now) >= CLIENT_LIMITS.watchLostMs : noLeader;
+    const awaitsMembers = !lasting || this.#settings.watchesAwaitMembers;
+    this.#lostMs = awaitsMembers && !noLeader ? undefined : (this.#lostMs ?? now);
+    const patienceMs = lasting ? CLIENT_LIMITS.watchLostMs : CLIENT_LIMITS.electionMs;
+    const lost = now - (this.#lostMs ?? now) >= patienceMs;
     if (!passing || lost) {
       for (const watch of watches) this.#finish(watch, failure.toKvError().message);
       return;
@@ -377,7 +379,7 @@ class WatchGroup implements WatchOwner {
 
   /** Returns true if the watch should try another member, which might have a leader. */
   #movesOn({ cancelReason = '' }: WatchMessage): boolean {
-    return this.#options.requireLeader === 'lasting' && cancelReason.endsWith(ERRORS.NO_LEADER.text);
+    return Boolean(this.#options.requireLeader) && cancelReason.endsWith(ERRORS.NO_LEADER.text);
   }
 
   #canceled(watch: RemoteWatch, answer: WatchMessage, stream: SharedWatchStream): void {
