@@ -87,12 +87,11 @@ export class PeerAnswers {
   #sinceNow(): () => boolean {
     const { machine } = this.#member;
     const { currentRevision } = machine;
-    const { revision, enabled } = machine.auth;
+    const { generation } = machine.auth;
     return () =>
       this.#member.machine === machine &&
       machine.currentRevision === currentRevision &&
-      machine.auth.revision === revision &&
-      machine.auth.enabled === enabled;
+      machine.auth.generation === generation;
   }
 
   #answerAsLeader(call: LeaderCall, done: Done, isChecked: boolean): void {

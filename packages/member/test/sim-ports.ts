@@ -161,7 +161,7 @@ export type NetworkOptions = { loss: number; delayMs: number; duplicate: number 
 export class SimNetwork {
   readonly options: NetworkOptions = { loss: 0, delayMs: 1, duplicate: 0 };
   /** The version of the peer protocol that the oldest member speaks. */
-  protocol = 5;
+  protocol = 6;
   readonly #clock: Clock;
   readonly #prng: Prng;
   readonly #members = new Map<NodeId, SimTransport>();

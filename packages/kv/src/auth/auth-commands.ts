@@ -5,7 +5,8 @@ import type { Permission } from '../auth-api.ts';
 import { readPermission, writePermission } from './auth-records.ts';
 
 export type AuthCommand =
-  | { readonly type: 'authEnable' }
+  /** Older logs lack `keepsRevision`. There the command increments the auth revision, which later entries name. */
+  | { readonly type: 'authEnable'; readonly keepsRevision?: true }
   | { readonly type: 'authDisable' }
   /** The password was verified at `authRevision`. `token` is the random half of the new token. */
   | {
@@ -67,6 +68,8 @@ export function isAuthCommandType(type: string): type is AuthCommandType {
 export function writeAuthCommand(writer: ByteWriter, command: AuthCommand): void {
   switch (command.type) {
     case 'authEnable':
+      if (command.keepsRevision) writer.u8(1);
+      return;
     case 'authDisable':
       return;
     case 'authenticate':
@@ -104,6 +107,9 @@ export function writeAuthCommand(writer: ByteWriter, command: AuthCommand): void
 export function readAuthCommand(type: AuthCommandType, reader: ByteReader): AuthCommand {
   switch (type) {
     case 'authEnable':
+      if (!reader.hasMore) return { type };
+      if (reader.u8() !== 1) throw reader.malformed('an unknown form of authEnable');
+      return { type, keepsRevision: true };
     case 'authDisable':
       return { type };
     case 'authenticate':

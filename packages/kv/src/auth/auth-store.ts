@@ -31,9 +31,8 @@ export type AuthResult =
   | { readonly type: 'authenticate'; readonly token: string };
 
 /**
- * The replicated users and roles (docs/internals/etcd-behaviour.md#214-auth), kept in memory and in table `auth`. Every
- * change increments the auth revision; a command without effect does not. Each user's rights are cached until the next
- * change.
+ * The replicated users and roles (docs/internals/etcd-behaviour.md#214-auth), kept in memory and in table `auth`. As in
+ * etcd, every change but `authEnable` increments the auth revision. Each user's rights are cached until the next change.
  */
 export class AuthStore {
   readonly #engine: Engine;
@@ -59,6 +58,11 @@ export class AuthStore {
 
   get revision(): number {
     return this.#revision;
+  }
+
+  /** This number grows with every change of rights. Unlike the revision, it also does when authentication is enabled. */
+  get generation(): number {
+    return 2 * this.#revision + Number(this.#enabled);
   }
 
   user(name: string): AuthUser | undefined {
@@ -98,7 +102,7 @@ export class AuthStore {
   /** Applies the command at log `index`, whose permissions are already checked. A `KvError` changes nothing. */
   apply(command: AuthCommand, index: number): AuthResult {
     if (command.type === 'authenticate') return this.#authenticate(command, index);
-    if (this.#change(command)) this.#moveRevision();
+    if (this.#change(command)) this.#record(command);
     return { type: command.type };
   }
 
@@ -263,8 +267,8 @@ export class AuthStore {
     this.#engine.put('auth', roleKey(role.name), encodeAuthRole(role));
   }
 
-  #moveRevision(): void {
-    this.#revision++;
+  #record(change: AuthCommand): void {
+    if (change.type !== 'authEnable' || !change.keepsRevision) this.#revision++;
     this.#rights.clear();
     const meta = { enabled: this.#enabled, revision: this.#revision };
     this.#engine.put('auth', AUTH_META_KEY, encodeAuthMeta(meta));

@@ -25,6 +25,9 @@ const ROOT_PERMISSIONS: readonly Permission[] = [
 /** Names and keys are cut to this length in log messages. */
 const LOGGED_CHARS_MAX = 256;
 
+/** The first version of the peer protocol whose members know `keepsRevision`. */
+const KEEPS_REVISION_SINCE = 6;
+
 type ChangeCommand = Extract<
   Command,
   { type: 'authEnable' | 'authDisable' | `user${string}` | `role${string}` }
@@ -38,7 +41,9 @@ export function authService(calls: Calls) {
     ...roleCalls(calls),
 
     async authEnable(options = {}) {
-      return change(calls, { type: 'authEnable' }, options, 'authentication was enabled');
+      const keepsRevision = calls.member.options.transport.oldestProtocol() >= KEEPS_REVISION_SINCE;
+      const command = { type: 'authEnable', ...(keepsRevision && { keepsRevision }) } as const;
+      return change(calls, command, options, 'authentication was enabled');
     },
 
     async authDisable(options = {}) {

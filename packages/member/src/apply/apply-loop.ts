@@ -92,12 +92,12 @@ export class ApplyLoop {
     const end = Math.min(this.#queue.length, this.#head + limits.applyBatchMax);
     if (this.#head === end) return false;
     const done: Applied[] = [];
-    const authBefore = machine.auth.revision;
+    const authBefore = machine.auth.generation;
     let { index, term, confState } = meta;
     let long: Long | undefined;
     let watchCost = 0;
     // A change of rights ends the batch, so that watches are checked before they get later events.
-    while (this.#head < end && machine.auth.revision === authBefore) {
+    while (this.#head < end && machine.auth.generation === authBefore) {
       const entry = this.#queue[this.#head] as Entry;
       assert(entry.index === index + 1, () => `applying entry ${entry.index} after ${index}`);
       if (entry.type === 'config') confState = this.#configure(entry, confState, done);
@@ -112,7 +112,7 @@ export class ApplyLoop {
       // Events are published after the batch, so its time limit does not cover them.
       if (watchCost >= 1 || clock.nowMs() >= endMs) break;
     }
-    if (machine.auth.revision !== authBefore && this.#head < end)
+    if (machine.auth.generation !== authBefore && this.#head < end)
       mark('member: change-of-rights-cuts-a-batch');
     if (index > meta.index) this.#commit({ index, term, confState }, done, authBefore);
     return long ? this.#goOn(long, endMs) : this.#head < this.#queue.length;
@@ -132,7 +132,7 @@ export class ApplyLoop {
         this.#head++;
         const { index, term } = entry;
         const done = [{ decoded, outcome: step.value }];
-        this.#commit({ ...this.#member.meta, index, term }, done, this.#member.machine.auth.revision);
+        this.#commit({ ...this.#member.meta, index, term }, done, this.#member.machine.auth.generation);
         return this.#head < this.#queue.length;
       }
       if (this.#member.clock.nowMs() < endMs) continue;
@@ -153,7 +153,7 @@ export class ApplyLoop {
     for (const { outcome } of done) if (outcome.revision !== this.#revision) this.#publish(outcome);
     for (const applied of done) this.#respond(applied);
     if (meta.term > before.term) onTermApplied(member, meta.term);
-    if (member.machine.auth.revision !== authBefore) revokeWatches(member);
+    if (member.machine.auth.generation !== authBefore) revokeWatches(member);
     member.raft.onApplied(meta.index);
     member.reads.onApplied(meta.index);
   }

@@ -120,8 +120,8 @@ describe('the handshake', () => {
   it('is refused with the reason', () => {
     assert.equal(refusal({}), undefined);
     assert.match(
-      refusal({ versionMin: 6, versionMax: 7 })?.reason ?? '',
-      /speaks peer protocol 6 to 7, this member speaks 1 to 5/,
+      refusal({ versionMin: 7, versionMax: 8 })?.reason ?? '',
+      /speaks peer protocol 7 to 8, this member speaks 1 to 6/,
     );
     assert.match(
       refusal({ clusterId: 6n })?.reason ?? '',

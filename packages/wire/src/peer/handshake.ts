@@ -9,9 +9,9 @@ import { PEER_LIMITS } from './limits.ts';
  * The newest and oldest supported versions of the peer protocol. Version 2 added the log command `storeEpoch`, and
  * version 3 added `leaseRevokeUnused`. Since version 4, calls about leases name their client, changes of
  * members name the voters that they were checked against, and writes may carry `putTotalMax`. Version 5 added
- * the incarnations of leases.
+ * the incarnations of leases. Since version 6, `authEnable` keeps the auth revision.
  */
-export const PROTOCOL_VERSION = 5;
+export const PROTOCOL_VERSION = 6;
 export const PROTOCOL_VERSION_MIN = 1;
 
 export const MAGIC = 0x5253_554d; // "MUSR"

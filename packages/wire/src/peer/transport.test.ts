@@ -403,13 +403,13 @@ describe('the peer transport', () => {
       assert.deepEqual(info, {
         clusterId: 7n,
         versionMin: 1,
-        versionMax: 5,
+        versionMax: 6,
         serverVersion: '0.1.0',
         members,
         removed: [2n],
       });
       assert.ok(speaksWith(info));
-      assert.ok(!speaksWith({ versionMin: 6, versionMax: 9 }));
+      assert.ok(!speaksWith({ versionMin: 7, versionMax: 9 }));
     });
   });
 
