@@ -425,6 +425,19 @@ describe('a configuration file', () => {
     return path;
   };
 
+  it('founds a cluster of a named member at its advertised URLs, as flags and variables do', () => {
+    const urls = ['http://127.0.0.1:1', 'http://127.0.0.1:2'];
+    const path = file(`name: one\ninitial-advertise-peer-urls: ${urls}\ninitial-cluster:`);
+    const flags = `--name one --initial-advertise-peer-urls ${urls}`;
+    for (const config of [
+      read('', { ETCD_CONFIG_FILE: path }),
+      read('', { ETCD_NAME: 'one', ETCD_INITIAL_ADVERTISE_PEER_URLS: `${urls}`, ETCD_INITIAL_CLUSTER: '' }),
+      read(flags),
+      read(`${flags} --initial-cluster default=http://localhost:2380`),
+    ])
+      assert.deepEqual([...config.initialCluster], [['one', urls]]);
+  });
+
   it("has etcd's keys, and makes all other flags and variables count for nothing", () => {
     const path = file(`
 name: n1

@@ -338,11 +338,12 @@ function quotaOf(bytes: number, warnings: string[]): number {
   return Math.max(0, bytes);
 }
 
-/** Without `--initial-cluster`, the cluster consists of this member alone. */
-function initialClusterOf({ values, given }: CommandLine): ReadonlyMap<string, readonly string[]> {
-  const text = given.has('initial-cluster')
-    ? values['initial-cluster']
-    : FLAGS['initial-cluster'].fallback.replace(/^default=/, `${values.name}=`);
+/** As in etcd, a member with a name of its own takes the default `--initial-cluster` to mean itself alone. */
+function initialClusterOf({ values }: CommandLine): ReadonlyMap<string, readonly string[]> {
+  const text = values['initial-cluster'];
+  if (text === FLAGS['initial-cluster'].fallback && values.name !== FLAGS.name.fallback) {
+    return new Map([[values.name, values['initial-advertise-peer-urls']]]);
+  }
   const cluster = new Map<string, string[]>();
   // etcd ignores surplus commas in this list, though not in others.
   for (const pair of text.split(',').filter((one) => one !== '')) {
