@@ -1,6 +1,8 @@
 /** A project's `.muster` folder, with the note through which programs find its registry. */
+
 import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { withDefaultHost } from '@muster/base';
 import {
   type Holder,
   holderFile,
@@ -122,7 +124,7 @@ export function endpoints(registry: Registry = registryOf(process.env)): readonl
   const named = registry
     .members()
     .split(',')
-    .map((one) => one.trim());
+    .map((one) => withDefaultHost(one.trim()));
   return named.filter(Boolean).map((one) => (/^https?:\/\//.test(one) ? one : `http://${one}`));
 }
 

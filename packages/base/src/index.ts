@@ -34,7 +34,7 @@ export { LoopTurns } from './loop-turns.ts';
 export { expectMarks, listenToMarks, mark } from './marks.ts';
 export { objectOf, setMember } from './members.ts';
 export { nearest } from './nearest.ts';
-export { networkOf } from './network.ts';
+export { networkOf, withDefaultHost } from './network.ts';
 export { PASSWORD_BYTES_MAX, passwordOf } from './password.ts';
 export { abridged, printable, printableLines } from './printable.ts';
 export { type Chance, Prng } from './prng.ts';

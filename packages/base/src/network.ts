@@ -7,3 +7,8 @@ export function networkOf(address: string): string {
   const all = [...groups, ...Array<string>(missing).fill('0'), ...(tail ? tail.split(':') : [])];
   return all.slice(0, 4).join(':');
 }
+
+/** Completes an endpoint such as `:2379` or `http://:2379`. As in Go, an empty host means this machine. */
+export function withDefaultHost(endpoint: string): string {
+  return endpoint.replace(/^(https?:\/\/)?(?=:\d)/, '$&127.0.0.1');
+}

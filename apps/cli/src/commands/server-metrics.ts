@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { request as plain } from 'node:http';
 import { request as secure } from 'node:https';
+import { withDefaultHost } from '@muster/base';
 import { Failure } from '../failure.ts';
 import type { Globals } from '../globals.ts';
 
@@ -14,7 +15,9 @@ export async function residentBytes(
   signal: AbortSignal,
 ): Promise<number> {
   const https = /^https:/.test(endpoint) || (!/^http:/.test(endpoint) && !globals['insecure-transport']);
-  const host = endpoint.replace(/^https?:\/\//, '').replace(/\/$/, '');
+  const host = withDefaultHost(endpoint)
+    .replace(/^https?:\/\//, '')
+    .replace(/\/$/, '');
   const page = await fetchPage(`${https ? 'https' : 'http'}://${host}/metrics`, globals, signal);
   const match = /^process_resident_memory_bytes ([0-9.e+]+)$/m.exec(page);
   return match ? Number(match[1]) : 0;

@@ -1,4 +1,4 @@
-import { type Chance, type Clock, type Deferred, deferred } from '@muster/base';
+import { type Chance, type Clock, type Deferred, deferred, withDefaultHost } from '@muster/base';
 import { RestCaller } from './caller.ts';
 import { type ClusterView, LiveClusterView } from './cluster-view.ts';
 import { Connection } from './connection.ts';
@@ -159,7 +159,8 @@ function createChannels(options: ConnectOptions, platform: Platform) {
   const warnings = options.logger ?? CONSOLE;
   const headers: Record<string, string> = namespace === undefined ? {} : { 'x-namespace': namespace };
   const { endpoints: named } = options;
-  const found = () => listOf(named ?? platform.defaultEndpoints());
+  const found = () =>
+    listOf(named ?? platform.defaultEndpoints()).map((url) => withDefaultHost(String(url).trim()));
   const urls = platform.shuffle?.([...found()]) ?? found();
   const endpoints =
     named === undefined ? new MovingEndpoints(urls, clock, prng, found) : new Endpoints(urls, clock, prng);

@@ -28,6 +28,7 @@ test('without endpoints the environment names them, or this machine is meant', a
   process.env.MUSTER_ENDPOINTS = 'http://127.0.0.2:1,';
   assert.equal(await asked(), 'http://127.0.0.2:1');
   assert.equal(await asked('127.0.0.3:1'), 'http://127.0.0.3:1');
+  assert.equal(await asked(':1'), 'http://127.0.0.1:1');
   assert.throws(
     () => connect({ endpoints: [] }),
     /endpoints: expected http:..host:port or host:port, got none/,

@@ -1,3 +1,5 @@
+import { withDefaultHost } from '@muster/base';
+
 /** The address of a member. */
 export type Endpoint = {
   /** The URL as it was given. It identifies the connection. */
@@ -21,7 +23,8 @@ export const isSecure = (url: string): boolean => /^(https|unixs):/.test(url);
 export function parseEndpoint(url: string): Endpoint {
   const unix = /^unix(s?):(?:\/\/)?(.+)$/.exec(url);
   if (unix) return { url, target: `unix:${unix[2]}`, secure: unix[1] === 's' };
-  const match = /^(?:(https?):\/\/)?(\[[0-9a-fA-F:.]+\]|[^/:?#[\]]+)(?::(\d{1,5}))?\/?$/.exec(url);
+  const address = withDefaultHost(url);
+  const match = /^(?:(https?):\/\/)?(\[[0-9a-fA-F:.]+\]|[^/:?#[\]]+)(?::(\d{1,5}))?\/?$/.exec(address);
   const port = match?.[3] ?? DEFAULT_PORT;
   if (!match || Number(port) > 65_535 || Number(port) === 0) {
     throw new TypeError(

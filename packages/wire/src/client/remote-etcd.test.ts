@@ -27,7 +27,20 @@ test('endpoints as they are written', () => {
   assert.equal(target('https://[::1]:2379'), 'dns:[::1]:2379 tls');
   assert.equal(target('https://host'), 'dns:host:2379 tls');
   assert.equal(target('unix:///run/etcd.sock'), 'unix:/run/etcd.sock');
-  for (const bad of ['', 'ftp://a:1', 'a:0', 'a:70000', 'http://a:1/path', 'a b:1:2', 'user@host:1:1']) {
+  assert.equal(target(':1'), 'dns:127.0.0.1:1');
+  assert.equal(target('https://:1'), 'dns:127.0.0.1:1 tls');
+  for (const bad of [
+    '',
+    ':',
+    '::1',
+    'http://',
+    'ftp://a:1',
+    'a:0',
+    'a:70000',
+    'http://a:1/path',
+    'a b:1:2',
+    'user@host:1:1',
+  ]) {
     assert.throws(() => parseEndpoint(bad), TypeError, bad);
   }
 });
