@@ -22,6 +22,7 @@ export class Counters {
   imagesReceived = 0;
   lateHeartbeats = 0;
   learnersPromoted = 0;
+  lastCompactionUnixSeconds = 0;
   readonly #options: Options;
   #compactingSinceMs: number | undefined;
 

@@ -49,6 +49,7 @@ const NAMES: Readonly<Record<string, string>> = {
   etcd_debugging_mvcc_slow_watcher_total: 'gauge',
   etcd_debugging_mvcc_total_put_size_in_bytes: 'gauge',
   etcd_debugging_mvcc_db_compaction_keys_total: 'counter',
+  etcd_debugging_mvcc_db_compaction_last: 'gauge',
   etcd_debugging_mvcc_db_compaction_total_duration_milliseconds: 'histogram',
   etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds: 'histogram',
   etcd_debugging_lease_ttl_total: 'histogram',
@@ -172,6 +173,7 @@ test('what happens shows', async () => {
   const { header } = await api.range({ key });
   await api.deleteRange({ key: utf8('metrics/b') });
   await api.leaseRevoke({ id });
+  const beganSeconds = Math.floor(Date.now() / 1000);
   await api.compact({ revision: (header.revision ?? 0) + 1, physical: true });
   await api.hashKv({ revision: 0 });
   await api.defragment();
@@ -180,6 +182,9 @@ test('what happens shows', async () => {
   await fetch(`${cluster.endpoints[0]}/health`);
   const scrape = await Scrape.take();
   const grown = (name: string): number => scrape.value(name) - before.value(name);
+  const last = 'etcd_debugging_mvcc_db_compaction_last';
+  assert.equal(before.value(last), 0);
+  assert.ok(beganSeconds <= scrape.value(last) && scrape.value(last) <= Date.now() / 1000);
   const exactly: Readonly<Record<string, number>> = {
     [handled('etcdserverpb.Lease', 'LeaseGrant')]: 1,
     // One of them over JSON.

@@ -76,6 +76,7 @@ function sample(
     etcd_debugging_mvcc_compact_revision: Math.max(0, member.machine.compactRevision),
     etcd_debugging_mvcc_total_put_size_in_bytes: store.putBytes,
     etcd_debugging_mvcc_db_compaction_keys_total: store.compactedRecords,
+    etcd_debugging_mvcc_db_compaction_last: counters.lastCompactionUnixSeconds,
     etcd_debugging_mvcc_events_total: watches.eventsSent,
     etcd_debugging_lease_granted_total: store.leasesGranted,
     etcd_debugging_lease_revoked_total: store.leasesRevoked,

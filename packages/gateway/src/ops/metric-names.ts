@@ -38,6 +38,9 @@ export const SAMPLED = {
   etcd_debugging_mvcc_slow_watcher_total: gauge('Watchers that lag.'),
   etcd_debugging_mvcc_total_put_size_in_bytes: gauge('Bytes of keys and values put.'),
   etcd_debugging_mvcc_db_compaction_keys_total: counter('Keys removed by compactions.'),
+  etcd_debugging_mvcc_db_compaction_last: gauge(
+    'Unix time at which the last compaction ended. It is 0 after a start.',
+  ),
   etcd_debugging_lease_granted_total: counter('Leases granted.'),
   etcd_debugging_lease_revoked_total: counter('Leases revoked.'),
   etcd_debugging_lease_renewed_total: counter('Lease renewals.'),

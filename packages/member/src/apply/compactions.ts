@@ -11,7 +11,7 @@ export class Compactions {
 
   /** Removes one slice in an engine unit of its own. Returns whether more is left. */
   step(): boolean {
-    const { machine, engine, counters, applied } = this.#member;
+    const { machine, engine, counters, applied, options } = this.#member;
     if (!machine.compactionPending) return false;
     const finished = counters.compacting(() => {
       const last = machine.compactStep();
@@ -19,8 +19,10 @@ export class Compactions {
       engine.commit(applied);
       return last;
     });
-    if (finished) this.settle();
-    return !finished;
+    if (!finished) return true;
+    counters.lastCompactionUnixSeconds = options.membership.unixSeconds();
+    this.settle();
+    return false;
   }
 
   /** Runs `done` once no compaction is under way. */
