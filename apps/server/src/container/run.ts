@@ -64,10 +64,16 @@ function openToOthers(flags: readonly string[], env: NodeJS.ProcessEnv): void {
   }
 }
 
+/** Returns the member's flags from the command line of `musterd container`, as Linux reports it. */
+export function flagsOfProcess(cmdline: string): readonly string[] {
+  const [, argv = ''] = cmdline.split('\0container\0');
+  const words = argv.split('\0').filter((word) => word !== '' && word !== JOIN);
+  return words[0]?.startsWith('-') ? words : words.slice(1);
+}
+
 /** The image's health check. The member is the container's first process, and its flags say where it listens. */
 export async function checkContainer(): Promise<void> {
-  const [, argv = ''] = readFileSync('/proc/1/cmdline', 'utf8').split('\0container\0');
-  const flags = argv.split('\0').filter((flag) => flag !== '' && flag !== JOIN);
+  const flags = flagsOfProcess(readFileSync('/proc/1/cmdline', 'utf8'));
   try {
     takeBitnamiVariables(process.env);
     openToOthers(flags, process.env);
