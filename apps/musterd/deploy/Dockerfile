@@ -8,12 +8,16 @@ RUN --mount=type=bind,target=/context \
     package=$(ls /context/musterd-*.tgz) && \
     npm install --ignore-scripts --no-audit --no-fund --os=linux --libc=glibc \
       --cpu=$(echo "$TARGETARCH" | sed s/amd64/x64/) "$package" && \
-    printf '#!/bin/sh\nexec musterd ctl "$@"\n' | tee node_modules/.bin/etcdctl >node_modules/.bin/musterctl && \
-    chmod 755 node_modules/.bin/etcdctl node_modules/.bin/musterctl && \
+    mkdir bin && \
+    printf '#!/bin/sh\nexec musterd container etcd "$@"\n' >bin/etcd && \
+    printf '#!/bin/sh\nexec musterd ctl "$@"\n' | tee bin/etcdctl >bin/musterctl && \
+    chmod 755 bin/* && \
     install -d -o 1001 -g 0 -m 770 /data
 
 FROM node:24-trixie-slim
 COPY --from=install /opt/muster /opt/muster
+# Commands that were written for etcd's image look for its programs here.
+COPY --from=install /opt/muster/bin/ /usr/local/bin/
 # Where data goes, and where Bitnami's image has it: a volume is the user's own in either place.
 COPY --from=install --chown=1001:0 /data /var/lib/muster
 COPY --from=install --chown=1001:0 /data /bitnami/etcd

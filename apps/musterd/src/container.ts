@@ -1,9 +1,10 @@
 /** `musterd container`: the entry point of the container image. */
+import { basename } from 'node:path';
 import { checkContainer, leaveContainer, runContainer } from '@muster/server/container';
 import { ctl } from './ctl.ts';
 import { Failure } from './failure.ts';
 
-/** Subcommands, so that `docker run IMAGE etcdctl get key` works as with etcd's images. */
+/** Subcommands, so that `docker run IMAGE /usr/local/bin/etcdctl get key` works as with etcd's images. */
 const WORDS: Readonly<Record<string, (args: readonly string[]) => Promise<void>>> = {
   ready: () => checkContainer(),
   leave: () => leaveContainer(),
@@ -15,7 +16,8 @@ const WORDS: Readonly<Record<string, (args: readonly string[]) => Promise<void>>
 export async function container(args: readonly string[]): Promise<void> {
   const [word = '', ...rest] = args;
   if (word === '' || word.startsWith('-')) return runContainer(args, 'musterd container');
-  const run = Object.hasOwn(WORDS, word) ? WORDS[word] : undefined;
+  const name = basename(word);
+  const run = Object.hasOwn(WORDS, name) ? WORDS[name] : undefined;
   if (run === undefined) throw new Failure(`expected flags, or one of ${Object.keys(WORDS).join(', ')}`, 2);
   return run(rest);
 }

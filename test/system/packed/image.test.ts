@@ -40,8 +40,12 @@ describe('the image', () => {
       const { stdout } = spawnSync(process.execPath, [...args, '--version'], { encoding: 'utf8' });
       assert.match(stdout, /^Muster Version: /m);
       const path = `${join(modules, '.bin')}:${env.PATH}`;
-      const ctl = spawnSync('etcdctl', ['version'], { encoding: 'utf8', env: { ...env, PATH: path } });
-      assert.match(ctl.stdout, /^musterctl version: /);
+      // A container's `command` replaces the entry point, and names the programs where etcd's image has them.
+      const [, bin = ''] = /^COPY --from=install \/opt\/muster\/(\S+) \/usr\/local\/bin\/$/m.exec(text) ?? [];
+      const run = (name: string, arg: string) =>
+        execFileSync(join(folder, bin, name), [arg], { encoding: 'utf8', env: { ...env, PATH: path } });
+      assert.match(run('etcd', '--version'), /^Muster Version: /m);
+      for (const name of ['etcdctl', 'musterctl']) assert.match(run(name, 'version'), /^musterctl version: /);
     });
   }
 });

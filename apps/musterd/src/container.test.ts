@@ -1,0 +1,13 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { test } from 'node:test';
+import { MUSTERD } from '../../../test/support/programs.ts';
+
+const run = (...args: readonly string[]) =>
+  spawnSync(process.execPath, [MUSTERD, 'container', ...args], { encoding: 'utf8' });
+
+test("a container's arguments may begin with the path of one of etcd's programs", () => {
+  assert.match(run('/usr/local/bin/etcd', '--version').stdout, /^Muster Version: /m);
+  assert.match(run('/opt/bitnami/etcd/bin/etcdctl', 'version').stdout, /^musterctl version: /);
+  assert.match(run('/bin/sh').stderr, /^expected flags, or one of /m);
+});
