@@ -8,6 +8,7 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"strings"
 
@@ -41,6 +42,9 @@ func run(directory, release, namespace string, args []string) error {
 	if err != nil {
 		return err
 	}
+	if err := chartutil.ProcessDependenciesWithMerge(chart, values); err != nil {
+		return err
+	}
 	options := chartutil.ReleaseOptions{Name: release, Namespace: namespace, IsInstall: true, Revision: 1}
 	all, err := chartutil.ToRenderValues(chart, values, options, chartutil.DefaultCapabilities)
 	if err != nil {
@@ -56,7 +60,7 @@ func run(directory, release, namespace string, args []string) error {
 		}
 	}
 	fmt.Fprint(os.Stderr, files[chart.Name()+notes])
-	delete(files, chart.Name()+notes)
+	maps.DeleteFunc(files, func(name, _ string) bool { return strings.HasSuffix(name, notes) })
 	_, manifests, err := releaseutil.SortManifests(files, nil, releaseutil.InstallOrder)
 	if err != nil {
 		return err

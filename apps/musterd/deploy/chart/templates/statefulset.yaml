@@ -41,7 +41,7 @@ spec:
       {{- with concat (default list $global.imagePullSecrets) .Values.image.pullSecrets }}
       imagePullSecrets:
         {{- range . }}
-        - name: {{ . }}
+        - name: {{ if kindIs "map" . }}{{ .name }}{{ else }}{{ . }}{{ end }}
         {{- end }}
       {{- end }}
       {{- if .Values.podSecurityContext.enabled }}
