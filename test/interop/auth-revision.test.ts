@@ -6,7 +6,7 @@ import { base64, post } from '../support/etcd-json.ts';
 import { goProgram } from '../support/go.ts';
 import { startMuster } from '../support/muster.ts';
 
-const program = goProgram('etcd-3.7.4');
+const program = goProgram('etcd-3.7.5');
 const FLAGS = ['--bcrypt-cost=4'];
 const ROOT = { name: 'root', password: 'secret' };
 const key = base64('k');

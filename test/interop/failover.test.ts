@@ -8,7 +8,7 @@ import { putKey } from '../support/etcd-json.ts';
 import { goProgram } from '../support/go.ts';
 import { type MusterMember, startMuster } from '../support/muster.ts';
 
-const etcdctl = goProgram('etcdctl-3.7.4');
+const etcdctl = goProgram('etcdctl-3.7.5');
 const WATCHES = 12;
 const SIGNALS: readonly NodeJS.Signals[] = [...Array(10).fill('SIGKILL'), 'SIGTERM', 'SIGTERM'];
 
