@@ -1,68 +1,18 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
-import { runSeed } from './run.ts';
-import { runSeeds, type SeedTally } from './seeds.ts';
+import { type SeedTally, tallyOf } from './seeds.ts';
 
-const kept = readFileSync(new URL('./seeds.txt', import.meta.url), 'utf8')
-  .split('\n')
-  .map((line) => /^\d+/.exec(line)?.[0])
-  .filter((seed) => seed !== undefined)
-  .map(Number);
+const seeds =
+  readFileSync(new URL('./seeds.txt', import.meta.url), 'utf8').match(/^\d+/gm) ?? assert.fail('no seeds');
 
-async function passes(seed: number): Promise<void> {
-  const { violation, story } = await runSeed(seed, true);
-  if (violation === undefined) return;
-  const lines = [`seed ${seed}: ${violation.oracle}: ${violation.message}`, ...story];
-  assert.fail(`${lines.join('\n')}\nreplay with: npm run sim -- --seed ${seed} --shrink`);
-}
+// The seeds run before the first test, because node:test tracks every promise from then on, which doubles their time.
+const results: SeedTally[] = [];
+for (const seed of seeds) results.push(await tallyOf(Number(seed)));
 
-test('seeds that once failed pass', async () => {
-  assert.ok(kept.length > 0);
-  for (const seed of kept) await passes(seed);
-});
-
-test('ten fixed seeds pass', async () => {
-  for (let seed = 100; seed < 110; seed++) await passes(seed);
-});
-
-test('a seed is one world: it goes the same way again, whether somebody looks on or not', async () => {
-  const [once, again, unseen] = [await runSeed(3, true), await runSeed(3, true), await runSeed(3)];
-  assert.deepEqual(again, once);
-  assert.deepEqual([unseen.counts, unseen.virtualMs], [once.counts, once.virtualMs]);
-  assert.ok((once.counts.operations ?? 0) > 0 && once.timeline.length > 0);
-});
-
-test('several threads find what one finds', async () => {
-  const all = async (jobs: number) => {
-    const tallies: SeedTally[] = [];
-    for await (const tally of runSeeds(5, 4, jobs)) tallies.push(tally);
-    return tallies;
-  };
-  assert.deepEqual(await all(2), await all(1));
-});
-
-test('a seed that fails is shrunk to a short story, and the command beside it replays that', async () => {
-  const script = (name: string) => fileURLToPath(new URL(name, import.meta.url));
-  const simulate = async (args: readonly string[]) => {
-    const flags = ['--no-warnings', '--import', script('../planted/hooks.ts'), script('./main.ts'), ...args];
-    const env = { ...process.env, MUSTER_PLANTED: 'vote-without-log-check' };
-    const failed: { readonly stdout: string } = await promisify(execFile)(process.execPath, flags, {
-      env,
-    }).then(
-      () => assert.fail('a vote without a look at the log was not noticed'),
-      (error) => error,
-    );
-    return failed.stdout.trimEnd().split('\n');
-  };
-  const lines = await simulate(['--seeds', '60', '--stop-at-first']);
-  const story = lines.slice(lines.findIndex((line) => line.endsWith('seeds failed')) + 1, -1);
-  const verdict = story.at(-1) ?? '';
-  assert.match(verdict, /VIOLATION of raft/);
-  assert.ok(story.length <= 40);
-  const command = /^replay with: npm run sim -- (.* --injections .*)$/.exec(lines.at(-1) ?? '')?.[1] ?? '';
-  assert.ok((await simulate(command.split(' '))).includes(verdict));
+test('seeds that once failed pass', () => {
+  const failures = results.flatMap(({ seed, failed }) =>
+    failed ? [`${failed.text}; replay with: npm run sim -- --seed ${seed} --shrink`] : [],
+  );
+  assert.deepEqual(failures, []);
 });

@@ -28,6 +28,9 @@ export type TestOptions = {
   readonly wrap?: (api: StoreApi) => EtcdApi;
 };
 
+/** All tests of a file share it, because compiling its schemas takes longer than most of them. */
+let answers: AnswerCheck | undefined;
+
 export function testV1(options: TestOptions = {}): TestV1 {
   const clock = options.clock ?? new RealClock();
   const api = new StoreApi(clock, options.watchLimits);
@@ -40,10 +43,10 @@ export function testV1(options: TestOptions = {}): TestV1 {
     memberHealth: () => true,
     ...options.deps,
   });
-  const check = new AnswerCheck(v1.document);
   const ask = async (path: string, init?: RequestInit): Promise<Response> => {
     const response = await v1.app.request(`http://test${path}`, init);
-    await check.check(init?.method ?? 'GET', path, response);
+    answers ??= new AnswerCheck(v1.document);
+    await answers.check(init?.method ?? 'GET', path, response);
     return response;
   };
   return { v1, api, ask };

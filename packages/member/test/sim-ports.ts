@@ -97,8 +97,11 @@ export class SimWal implements Wal {
       if (this.#disk.full) {
         const failed = [...round, ...this.#waiting];
         this.#waiting = [];
-        for (const { done } of failed)
-          done(new WalError('no space left on device', { retryable: true, cause: systemError('ENOSPC') }));
+        const error = new WalError('no space left on device', {
+          retryable: true,
+          cause: systemError('ENOSPC'),
+        });
+        for (const { done } of failed) done(error);
         return;
       }
       for (const { batch } of round) this.#write(batch);

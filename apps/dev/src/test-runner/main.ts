@@ -7,6 +7,7 @@ import { run } from 'node:test';
 import { spec, type TestEvent } from 'node:test/reporters';
 import { parseArgs } from 'node:util';
 import { files, ROOT } from '../repository.ts';
+import { groupByPackage } from './groups.ts';
 import { bundlePrograms } from './programs.ts';
 import { Summary } from './summary.ts';
 import { type Tier, testFiles } from './tiers.ts';
@@ -38,7 +39,10 @@ if (named.length > 0) await runTests(named.flatMap(testFilesAt));
 else {
   if (tier === 'unit') runChecks();
   process.env.PROGRAMS_UNDER_TEST = await bundlePrograms();
-  await runTests(testFiles(tier));
+  const paths = testFiles(tier);
+  // A group waits for each of its suites, and a pattern can keep one from running.
+  const isGrouped = tier === 'unit' && values['test-name-pattern'] === undefined;
+  await runTests(isGrouped ? groupByPackage(paths) : paths);
 }
 console.log(`\n${summary} It took ${Math.round(process.uptime())} s.`);
 if (process.env.SEED !== undefined) console.log(`SEED=${process.env.SEED} repeats this run.`);

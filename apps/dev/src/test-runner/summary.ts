@@ -2,7 +2,7 @@ import { relative } from 'node:path';
 import type { TestEvent } from 'node:test/reporters';
 import { ROOT } from '../repository.ts';
 
-const SLOWEST_SHOWN = 5;
+const SLOWEST_SHOWN = 10;
 
 /** Collects what a reader needs at the end of a long run: what was slow, what was skipped, and what failed. */
 export class Summary {
@@ -16,8 +16,10 @@ export class Summary {
     const file = relative(ROOT, data.file ?? ROOT);
     if (type === 'test:summary') {
       if (file !== '') this.#durations.push({ file, ms: data.duration_ms });
-    } else if (type === 'test:fail') this.failures.push(`${file}: ${data.name}`);
-    else if (data.skip)
+    } else if (type === 'test:fail') {
+      const { failureType } = data.details.error as { failureType?: string };
+      if (failureType !== 'subtestsFailed') this.failures.push(`${file}: ${data.name}`);
+    } else if (data.skip)
       this.#skipped.push(`${file}: ${data.name}${data.skip === true ? '' : ` (${data.skip})`}`);
     else if (data.details.type !== 'suite') this.#passed++;
   }

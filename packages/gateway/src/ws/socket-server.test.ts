@@ -55,4 +55,5 @@ test('a bad frame on a socket that its route has turned away does not end the pr
   const { socket } = refused([{ path: '/nothing', protocols: [], accept: (ws) => ws.close(1013) }]);
   socket.push(Buffer.of(0xff, 0xff));
   await once(socket, 'finish');
+  socket.destroy();
 });

@@ -1,77 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock, Prng } from '@muster/base';
 import type { ServiceEvent, Instance as WireInstance } from '@muster/contract';
-import { stressTimeLimit } from '../../../../test/support/stress.ts';
-import { FakeTransport } from '../../test/fake-transport.ts';
-import { Connection } from './connection.ts';
-import { Endpoints } from './endpoints.ts';
+import { instance, setup } from '../../test/view-harness.ts';
 import { MusterError } from './errors.ts';
 import type { Tokens } from './login.ts';
-import { type Diff, LiveServiceView, type Stale } from './service-view.ts';
-import { SILENT_LOGGER } from './status.ts';
-
-function setup(login?: Tokens) {
-  const clock = new ManualClock();
-  const prng = new Prng(1);
-  const transport = new FakeTransport();
-  const endpoints = new Endpoints(['a:1'], clock, prng);
-  const logger = SILENT_LOGGER;
-  const connection = new Connection({
-    endpoints,
-    transport,
-    clock,
-    prng,
-    logger,
-    headers: {},
-    clientName: 't',
-    login,
-  });
-  const view = new LiveServiceView('orders', {}, { connection, clock, logger, namespace: undefined });
-  const diffs: Diff[] = [];
-  view.on('change', (diff) => diffs.push(diff));
-  let rev = 10;
-  const id = () => transport.socket.subs.at(-1)?.id ?? '';
-  const snapshot = (ids: readonly string[]) => {
-    const items = ids.map((each) => instance(each, rev));
-    transport.socket.say({ t: 'subd', id: id(), mode: 'snapshot', rev });
-    transport.socket.say({ t: 'snap', id: id(), rev, items, more: false });
-  };
-  return {
-    clock,
-    transport,
-    view,
-    diffs,
-    /** Sends the first snapshot, with these instances. */
-    begin(ids: readonly string[]) {
-      transport.socket.welcome();
-      snapshot(ids);
-    },
-    snapshot,
-    event(...events: ((rev: number) => ServiceEvent | ServiceEvent[])[]) {
-      rev++;
-      transport.socket.say({ t: 'ev', id: id(), rev, events: events.flatMap((make) => make(rev)) });
-      clock.advance(0);
-    },
-    get ids() {
-      return view.instances.map((each) => (each.suspect ? `${each.id}?` : each.id));
-    },
-  };
-}
-
-function instance(id: string, modRevision: number, status: WireInstance['status'] = 'up'): WireInstance {
-  return {
-    service: 'orders',
-    id,
-    status,
-    health: 'passing',
-    weight: 1,
-    tags: [],
-    metadata: {},
-    createRevision: 1,
-    modRevision,
-  };
-}
+import type { Stale } from './service-view.ts';
 
 const put =
   (id: string, status: WireInstance['status'] = 'up') =>
@@ -328,27 +261,3 @@ test('those to call are up, and all are there to be seen', () => {
     ['a draining', 'b up'],
   );
 });
-
-for (const [what, serviceOf, together] of [
-  ['many services at once', (i: number) => `s${i}`, true],
-  ['one large service at once', () => 'orders', true],
-  ['one large service, an instance at a time', () => 'orders', false],
-] as const) {
-  test(`the expiry of ${what} costs a view about as much as their arrival`, () => {
-    const { view, begin, event } = setup();
-    begin([]);
-    const all = Array.from({ length: together && serviceOf(0) === 'orders' ? 100_000 : 10_000 }, (_, i) => ({
-      ...instance(`${i}`, 1),
-      service: serviceOf(i),
-    }));
-    const cost = (events: ServiceEvent[]) => {
-      const before = process.cpuUsage();
-      for (const batch of together ? [events] : events.map((one) => [one])) event(() => batch);
-      return process.cpuUsage(before).user / 1000;
-    };
-    const arrival = cost(all.map((instance) => ({ type: 'put', instance })));
-    const expiry = cost(all.map(({ service, id }) => ({ type: 'delete', service, id, modRevision: 1e6 })));
-    assert.equal(view.all.length, serviceOf(0) === 'orders' ? all.length : 0);
-    stressTimeLimit(expiry, 5 * arrival + 100);
-  });
-}

@@ -14,7 +14,7 @@ import { type TestContext, test } from 'node:test';
 import { expectMarks, Prng, utf8, utf8Text } from '@muster/base';
 import { type Command, type EngineView, etcdBuckets, StateMachine } from '@muster/kv';
 import { encodeRaftMeta, RAFT_META_KEY } from '@muster/member';
-import { called, type Fs, type FsFile } from '../fs.ts';
+import { called, type Fs, type FsFile } from '../../../packages/disk/src/fs.ts';
 import {
   Backups,
   type LmdbEngine,
@@ -25,8 +25,8 @@ import {
   restoreSnapshot,
   snapshotStatus,
   verifySnapshot,
-} from '../index.ts';
-import { nodeFs } from '../node-fs.ts';
+} from '../../../packages/disk/src/index.ts';
+import { nodeFs } from '../../../packages/disk/src/node-fs.ts';
 
 type Site = { readonly root: string; readonly engine: LmdbEngine; readonly machine: StateMachine };
 

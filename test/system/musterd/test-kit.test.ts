@@ -5,7 +5,7 @@ import { connect as connectHttp2 } from 'node:http2';
 import { describe, type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import type { Diff, ServiceView } from '@muster/sdk';
-import { type Muster, startMuster } from './index.ts';
+import { type Muster, startMuster } from '../../../apps/musterd/src/test-kit/index.ts';
 
 const O1 = { url: 'http://127.0.0.1:9001/' };
 
@@ -190,7 +190,7 @@ describe('a registry for tests', () => {
   });
 
   test('keeps no process alive that forgot to close it', async () => {
-    const kit = new URL('./index.ts', import.meta.url).href;
+    const kit = new URL('../../../apps/musterd/src/test-kit/index.ts', import.meta.url).href;
     const program = `import { startMuster } from '${kit}'; await (await startMuster()).client.kv.put('a', '1');`;
     await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], { timeout: 30_000 });
   });

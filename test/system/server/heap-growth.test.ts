@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 /** Keeps 32 MiB alive while it replaces all of it eight times, and prints the largest size of the heap. */
 const LOAD = `
   import { getHeapStatistics } from 'node:v8';
-  import { limitHeapGrowth } from '${new URL('./heap-growth.ts', import.meta.url)}';
+  import { limitHeapGrowth } from '${new URL('../../../packages/daemon/src/heap-growth.ts', import.meta.url)}';
   limitHeapGrowth(16 * 2 ** 20);
   const kept = [];
   let largest = 0;

@@ -2,9 +2,9 @@
  * Child process of crash.test.ts: writes to a log and an engine until it is killed, and prints what is acknowledged: `w
  * <index>` for the log, `e <tag>` for the engine.
  */
-import { openEngine } from '../lmdb/engine.ts';
-import { openWal } from '../wal/open.ts';
-import { unitOf } from './units.ts';
+import { openEngine } from '../../../packages/disk/src/lmdb/engine.ts';
+import { unitOf } from '../../../packages/disk/src/testing/units.ts';
+import { openWal } from '../../../packages/disk/src/wal/open.ts';
 
 const root = process.argv[2] as string;
 const { wal, contents } = await openWal(`${root}/wal`, { segmentBytes: 64 * 1024 });

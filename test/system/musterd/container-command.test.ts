@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
-import { MUSTERD } from '../../../test/support/programs.ts';
+import { MUSTERD } from '../../support/programs.ts';
 
 const run = (...args: readonly string[]) =>
   spawnSync(process.execPath, [MUSTERD, 'container', ...args], { encoding: 'utf8' });

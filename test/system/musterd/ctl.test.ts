@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
-const MAIN = fileURLToPath(new URL('./main.ts', import.meta.url));
+const MAIN = fileURLToPath(new URL('../../../apps/musterd/src/main.ts', import.meta.url));
 
 it('says what is wrong with the file of a password', () => {
   for (const [file, expected] of [

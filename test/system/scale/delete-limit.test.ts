@@ -2,12 +2,18 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, utf8 } from '@muster/base';
 import { ERRORS } from '@muster/contract';
-import { fc } from '../../../test/support/fast-check.ts';
-import { deleteRequest, Harness, op, putRequest, txnRequest } from '../test/store-harness.ts';
-import type { Command } from './commands.ts';
-import { DELETE_BYTES_MAX } from './delete-limit.ts';
-import type { StateMachineOptions } from './state-machine.ts';
-import type { RequestOp } from './types.ts';
+import type { Command } from '../../../packages/kv/src/commands.ts';
+import { DELETE_BYTES_MAX } from '../../../packages/kv/src/delete-limit.ts';
+import type { StateMachineOptions } from '../../../packages/kv/src/state-machine.ts';
+import type { RequestOp } from '../../../packages/kv/src/types.ts';
+import {
+  deleteRequest,
+  Harness,
+  op,
+  putRequest,
+  txnRequest,
+} from '../../../packages/kv/test/store-harness.ts';
+import { fc } from '../../support/fast-check.ts';
 
 /** What a short key counts as. */
 const KEY = 160;

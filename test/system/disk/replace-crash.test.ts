@@ -4,10 +4,10 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { openEngine, openImageStore } from './index.ts';
-import { unitOf } from './testing/units.ts';
+import { openEngine, openImageStore } from '../../../packages/disk/src/index.ts';
+import { unitOf } from '../../../packages/disk/src/testing/units.ts';
 
-const CHILD = fileURLToPath(new URL('./testing/replace.child.ts', import.meta.url));
+const CHILD = fileURLToPath(new URL('./replace.child.ts', import.meta.url));
 /** More than there are. */
 const STEPS_MAX = 30;
 

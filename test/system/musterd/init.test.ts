@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
-import { temporaryDirectory } from '../../../test/support/at-exit.ts';
-import { readEnvFile } from '../../../test/support/env-file.ts';
-import { startOf } from '../../../test/support/member-config.ts';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import { readEnvFile } from '../../support/env-file.ts';
+import { startOf } from '../../support/member-config.ts';
 
-const MAIN = fileURLToPath(new URL('./main.ts', import.meta.url));
+const MAIN = fileURLToPath(new URL('../../../apps/musterd/src/main.ts', import.meta.url));
 
 function written(target: string): string {
   const cwd = temporaryDirectory('init');
@@ -73,7 +73,9 @@ it('writes manifests, or the chart that they are made of, beside the image that 
   const cwd = written('helm');
   assert.deepEqual(readdirSync(cwd).sort(), ['Dockerfile', 'muster']);
   const chart = parse(readFileSync(join(cwd, 'muster/Chart.yaml'), 'utf8')) as Record<string, string>;
-  const { version } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8'));
+  const { version } = JSON.parse(
+    readFileSync(new URL('../../../apps/musterd/package.json', import.meta.url), 'utf8'),
+  );
   assert.deepEqual([chart.name, chart.version, chart.appVersion], ['muster', version, version]);
   assert.ok(readdirSync(join(cwd, 'muster/templates')).includes('statefulset.yaml'));
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runSeed } from './run.ts';
-import { settingsOf } from './settings.ts';
+import { runSeed } from '../../sim/run.ts';
+import { settingsOf } from '../../sim/settings.ts';
 
 /** Far more than it takes. */
 const SEEDS_MAX = 80;

@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
  */
 const LOAD = `
   import { getHeapSpaceStatistics } from 'node:v8';
-  import { limitYoungGeneration } from '${new URL('./young-generation.ts', import.meta.url)}';
+  import { limitYoungGeneration } from '${new URL('../../../apps/server/src/young-generation.ts', import.meta.url)}';
   limitYoungGeneration();
   const kept = [];
   let largest = 0;

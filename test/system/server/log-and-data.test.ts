@@ -16,8 +16,8 @@ import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createLogger } from '@muster/daemon/logger';
 import { type Done, nodeFs, placeOf } from '@muster/disk';
-import { setAside } from '../container/set-aside.ts';
-import { openStorage } from './storage.ts';
+import { openStorage } from '../../../apps/server/src/compose/storage.ts';
+import { setAside } from '../../../apps/server/src/container/set-aside.ts';
 
 type Places = { readonly dataDir: string; readonly walDir: string | undefined };
 

@@ -18,11 +18,11 @@ import { fileURLToPath } from 'node:url';
 import { deferred } from '@muster/base';
 import { connect } from '@muster/sdk';
 import { holderFile, registryOf } from '@muster/sdk/project';
-import { temporaryDirectory } from '../../../test/support/at-exit.ts';
-import { Child } from '../../../test/support/child.ts';
-import { type MusterCluster, startMuster } from '../../../test/support/muster.ts';
-import { freePorts } from '../../../test/support/ports.ts';
-import { endpoints, Project } from './project.ts';
+import { endpoints, Project } from '../../../apps/musterd/src/project.ts';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import { Child } from '../../support/child.ts';
+import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { freePorts } from '../../support/ports.ts';
 
 const USUAL = 'http://127.0.0.1:2379';
 const OURS = 'http://127.0.0.1:2399';
@@ -223,7 +223,7 @@ it('is found by programs that are started along with it, before it serves', asyn
     `--initial-cluster=m1=${own},m2=http://127.0.0.1:${other}`,
   ];
   const musterd = new Child(process.execPath, [
-    fileURLToPath(new URL('./main.ts', import.meta.url)),
+    fileURLToPath(new URL('../../../apps/musterd/src/main.ts', import.meta.url)),
     ...flags,
   ]);
   await musterd.ready(async () => assert.equal(await asked(), url));

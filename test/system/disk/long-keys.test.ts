@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { type TestContext, test } from 'node:test';
 import { binaryString, concatBytes, expectMarks, fromBinaryString, Prng, utf8 } from '@muster/base';
 import { type Bounds, type Command, checkLease, StateMachine } from '@muster/kv';
-import { DATA_FILE, type LmdbEngine, openEngine } from './engine.ts';
-import { CHUNK_BYTES } from './long-keys.ts';
-import { encodeNumber, openEnvironment, tableNumber } from './schema.ts';
-import { Store } from './store.ts';
+import { DATA_FILE, type LmdbEngine, openEngine } from '../../../packages/disk/src/lmdb/engine.ts';
+import { CHUNK_BYTES } from '../../../packages/disk/src/lmdb/long-keys.ts';
+import { encodeNumber, openEnvironment, tableNumber } from '../../../packages/disk/src/lmdb/schema.ts';
+import { Store } from '../../../packages/disk/src/lmdb/store.ts';
 
 const flush = (engine: LmdbEngine): Promise<void> =>
   new Promise((resolve, reject) => engine.flush((error) => (error ? reject(error) : resolve())));

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { serveV1 } from '../../../gateway/test/v1-harness.ts';
-import { Competition } from '../locks/competition.ts';
-import { LockRegistry } from '../locks/lock-registry.ts';
-import { type Client, connect, type Lock, type LockOptions } from './index.ts';
+import { serveV1 } from '../../../packages/gateway/test/v1-harness.ts';
+import { Competition } from '../../../packages/sdk/src/locks/competition.ts';
+import { LockRegistry } from '../../../packages/sdk/src/locks/lock-registry.ts';
+import { type Client, connect, type Lock, type LockOptions } from '../../../packages/sdk/src/node/index.ts';
 
 test('a call that waits for a lock of its own client says so', async (t) => {
   const registry = await serveV1();

@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { parseAllDocuments, stringify } from 'yaml';
-import { temporaryDirectory } from '../support/at-exit.ts';
-import { goProgram } from '../support/go.ts';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import { goProgram } from '../../support/go.ts';
 
 const helm = goProgram('helm-chart');
-const CHART = fileURLToPath(new URL('../../apps/musterd/deploy/chart', import.meta.url));
+const CHART = fileURLToPath(new URL('../../../apps/musterd/deploy/chart', import.meta.url));
 const PARENT = {
   apiVersion: 'v2',
   name: 'shop',

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterEach, test } from 'node:test';
 import { ByteBudget, Refusals } from '@muster/base';
-import { RealClock } from '../../../../test/support/real-clock.ts';
-import { until } from '../../../../test/support/until.ts';
-import { ask, startServer, type TestServer } from '../../test/gateway-harness.ts';
+import { ask, startServer, type TestServer } from '../../../packages/gateway/test/gateway-harness.ts';
+import { RealClock } from '../../support/real-clock.ts';
+import { until } from '../../support/until.ts';
 
 let server: TestServer;
 const sockets: Socket[] = [];

@@ -6,10 +6,16 @@ import os from 'node:os';
 import { after, before, test } from 'node:test';
 import { deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { collectGarbage } from '../../../../test/support/garbage.ts';
-import { serveV1, type TestServer } from '../../../gateway/test/v1-harness.ts';
-import { RestCaller } from '../core/caller.ts';
-import { type Client, connect, MusterError, type ServiceView, textCodec } from './index.ts';
+import { serveV1, type TestServer } from '../../../packages/gateway/test/v1-harness.ts';
+import { RestCaller } from '../../../packages/sdk/src/core/caller.ts';
+import {
+  type Client,
+  connect,
+  MusterError,
+  type ServiceView,
+  textCodec,
+} from '../../../packages/sdk/src/node/index.ts';
+import { collectGarbage } from '../../support/garbage.ts';
 
 let registry: TestServer;
 let muster: Client;
@@ -38,14 +44,12 @@ test('a server says where it is reached, also when it listens later', async (t) 
   assert.equal(late.instances[0]?.url, `http://127.0.0.1:${portOf(server)}`);
   assert.equal(await (await late.fetch('/')).text(), 'hello');
 
-  // Only Linux has more than one loopback address.
-  const host = process.platform === 'linux' ? '127.0.0.2' : '127.0.0.1';
-  const local = createServer(hello).listen(0, host);
+  const local = createServer(hello).listen(0, '127.0.0.2');
   t.after(() => local.close());
   const named = { name: 'named', server: local, shutdown: false } as const;
   await using here = await muster.services.register(named);
   const view = await muster.services.discover('named');
-  assert.equal(view.instances[0]?.url, `http://${host}:${portOf(local)}`);
+  assert.equal(view.instances[0]?.url, `http://127.0.0.2:${portOf(local)}`);
   await here.close();
   await using there = await muster.services.register({ ...named, address: 'orders.internal' });
   await until(view, () => view.instances[0]?.id === there.id);

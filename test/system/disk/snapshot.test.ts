@@ -4,10 +4,17 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { expectMarks, Prng, utf8 } from '@muster/base';
 import { type Entry, TABLES } from '@muster/kv';
-import { called } from './fs.ts';
-import { type Fs, type LmdbEngine, nodeFs, openEngine, openImageStore, SnapshotDamaged } from './index.ts';
-import type { DiskImageStore } from './snapshot.ts';
-import { canLimitFiles, limitFiles } from './testing/limit-files.ts';
+import { called } from '../../../packages/disk/src/fs.ts';
+import {
+  type Fs,
+  type LmdbEngine,
+  nodeFs,
+  openEngine,
+  openImageStore,
+  SnapshotDamaged,
+} from '../../../packages/disk/src/index.ts';
+import type { DiskImageStore } from '../../../packages/disk/src/snapshot.ts';
+import { canLimitFiles, limitFiles } from '../../../packages/disk/src/testing/limit-files.ts';
 
 type Site = { readonly root: string; readonly engine: LmdbEngine; readonly store: DiskImageStore };
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, utf8 } from '@muster/base';
 import type { RequestOp, TxnRequest, WatchResponse } from '@muster/kv';
-import type { Member } from '../src/index.ts';
-import { put, SimCluster, type SimMember } from './sim-cluster.ts';
+import type { Member } from '../../../packages/member/src/index.ts';
+import { put, SimCluster, type SimMember } from '../../../packages/member/test/sim-cluster.ts';
 
 const KEYS = 600;
 const ALL = { key: utf8('k'), rangeEnd: utf8('l') };

@@ -4,14 +4,19 @@ import { afterEach, test } from 'node:test';
 import { ByteBudget } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Event, WatchBatch } from '@muster/kv';
-import { RealClock } from '../../../../test/support/real-clock.ts';
-import { until } from '../../../../test/support/until.ts';
-import { watchBatchLine, watchFragmentLines } from '../../../etcd/src/json/responses.ts';
-import { ask, RawStream, startServer, type TestServer } from '../../test/gateway-harness.ts';
-import { StoreApi } from '../../test/store-api.ts';
-import { gatewayLimits } from '../limits.ts';
-import { callOptions } from './etcd-json.ts';
-import { JsonStream } from './streams.ts';
+import { watchBatchLine, watchFragmentLines } from '../../../packages/etcd/src/json/responses.ts';
+import { callOptions } from '../../../packages/gateway/src/etcd-json/etcd-json.ts';
+import { JsonStream } from '../../../packages/gateway/src/etcd-json/streams.ts';
+import { gatewayLimits } from '../../../packages/gateway/src/limits.ts';
+import {
+  ask,
+  RawStream,
+  startServer,
+  type TestServer,
+} from '../../../packages/gateway/test/gateway-harness.ts';
+import { StoreApi } from '../../../packages/gateway/test/store-api.ts';
+import { RealClock } from '../../support/real-clock.ts';
+import { until } from '../../support/until.ts';
 
 let server: TestServer | undefined;
 const streams: RawStream[] = [];

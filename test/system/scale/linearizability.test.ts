@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '@muster/base';
-import { stressTimeLimit } from '../support/stress.ts';
-import { isLinearizable } from './exhaustive.ts';
-import { describe } from './explain.ts';
-import { judgeHistory } from './judge.ts';
-import { changed, randomHistory, type Shape } from './random-histories.ts';
+import { isLinearizable } from '../../linearizability/exhaustive.ts';
+import { describe } from '../../linearizability/explain.ts';
+import { judgeHistory } from '../../linearizability/judge.ts';
+import { changed, randomHistory, type Shape } from '../../linearizability/random-histories.ts';
+import { stressTimeLimit } from '../../support/stress.ts';
 
 const RUNS = Number(process.env.JUDGE_RUNS ?? 400);
 const only = process.env.JUDGE_SEED;

@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { openEngine, openWal } from './index.ts';
-import { unitOf } from './testing/units.ts';
+import { openEngine, openWal } from '../../../packages/disk/src/index.ts';
+import { unitOf } from '../../../packages/disk/src/testing/units.ts';
 
-const WRITER = fileURLToPath(new URL('./testing/write.child.ts', import.meta.url));
+const WRITER = fileURLToPath(new URL('./write.child.ts', import.meta.url));
 const KILLS = 6;
 /** The writer is killed after so many acknowledged appends, a different number each time. */
 const ACKS_STEP = 150;
