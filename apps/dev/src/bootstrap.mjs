@@ -94,6 +94,8 @@ async function install() {
   const wanted = hashOf(['pnpm-lock.yaml', 'pnpm-workspace.yaml']);
   if (existsSync(NODE) && stampOf(INSTALL_STAMP) === wanted) return;
   console.log('Installing dependencies (the first time takes a minute)...');
+  // pnpm 10.34 notes the optional packages that it skipped, and goes on skipping one that has become required.
+  rmSync(join(ROOT, 'node_modules/.modules.yaml'), { force: true });
   const code = await command('npx', ['-y', PNPM, 'install', '--frozen-lockfile']);
   if (code !== 0)
     throw new Error(`The installation failed (${code}): see above. Is the npm registry reachable?`);

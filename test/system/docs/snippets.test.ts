@@ -1,19 +1,18 @@
 /** What the READMEs show as TypeScript runs as it stands, with the registry that it expects at 127.0.0.1:2379. */
 import assert from 'node:assert/strict';
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, beforeEach, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { files } from '../../../apps/dev/src/repository.ts';
 import { assertPrints, exampleCertificates, examplesOf } from '../../support/examples.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
-const documents = execFileSync('git', ['ls-files', '*.md'], { cwd: root, encoding: 'utf8' })
-  .split('\n')
-  .filter((path) => path !== '');
+const documents = files.filter((path) => path.endsWith('.md'));
 const snippets = documents.flatMap((path) => {
   const text = readFileSync(join(root, path), 'utf8');
   return examplesOf(text).map((code, i) => ({ name: `${path}, snippet ${i + 1}`, code }));
