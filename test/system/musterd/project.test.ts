@@ -209,7 +209,7 @@ it('a note that cannot be read leads nowhere', async () => {
   }
 });
 
-it('is found by programs that are started along with it, before it serves', async () => {
+it('is found by programs that are started along with it, before it serves', async (t) => {
   const [client, peer, other] = await freePorts(3);
   const url = `http://127.0.0.1:${client}`;
   const own = `http://127.0.0.1:${peer}`;
@@ -226,6 +226,7 @@ it('is found by programs that are started along with it, before it serves', asyn
     fileURLToPath(new URL('../../../apps/musterd/src/main.ts', import.meta.url)),
     ...flags,
   ]);
+  t.after(() => musterd.stop('SIGKILL'));
   await musterd.ready(async () => assert.equal(await asked(), url));
   new Project().leave();
   assert.equal(await asked(), url, 'what another process wrote stays');
@@ -233,10 +234,12 @@ it('is found by programs that are started along with it, before it serves', asyn
   await musterd.ready(() => fetch(`${url}/version`));
   const warned = deferred<string>();
   const muster = connect({ logger: { info() {}, warn: warned.resolve } });
+  t.after(() => muster.close());
   muster.services.discover('orders').catch(() => {});
+  // The member holds the request at first, and refuses it after three election timeouts. The warning can tell of either.
   assert.match(
     await warned.promise,
-    /is reachable, but its cluster has no leader\. A majority of the members/,
+    /(its cluster has no leader|no leader \(NO_LEADER\))\. A majority of the members/,
   );
   await muster.close();
   await musterd.stop('SIGINT');
