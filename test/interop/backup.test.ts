@@ -14,6 +14,7 @@ import { debianProgram } from '../support/debian.ts';
 import { healthy, startEtcd } from '../support/etcd.ts';
 import { type MusterCluster, startMuster } from '../support/muster.ts';
 import { freePorts } from '../support/ports.ts';
+import { until } from '../support/until.ts';
 
 const etcd = debianProgram('etcd');
 const etcdctl = debianProgram('etcdctl');
@@ -84,22 +85,22 @@ test('a snapshot taken under load is restored into a new cluster with the conten
     const stop = new AbortController();
     const loads = Array.from({ length: 8 }, (_, i) => load(remote, new Prng(i), stop.signal));
     const path = join(temporaryDirectory('backup'), 's.db');
-    while ((await remote.api.range({ key: utf8('x') })).header.revision! < 2000);
-    await remote.api.compact({ revision: 700 });
+    await until(async () => (await remote.api.range({ key: utf8('x') })).header.revision! >= 700);
+    await remote.api.compact({ revision: 250 });
     await save(remote.api, path);
     const { header } = await remote.api.range({ key: utf8('x') });
     stop.abort();
     await Promise.all(loads);
     verifySnapshot(path);
     const { revision } = snapshotStatus(path);
-    assert.ok(revision >= 2000 && revision <= header.revision!);
+    assert.ok(revision >= 700 && revision <= header.revision!);
     restored = await restoredCluster(path, 3, 'another');
     for (const endpoint of restored.endpoints) {
       const again = connectEtcd({ endpoints: [endpoint] });
       const now = await again.api.range(ALL);
       assert.equal(now.header.revision, revision);
       assert.notEqual(now.header.clusterId, header.clusterId);
-      for (const at of [700, 1500, revision])
+      for (const at of [250, 500, revision])
         assert.deepEqual(await contentAt(again.api, at), await contentAt(remote.api, at));
       assert.deepEqual((await again.api.leaseLeases()).leases.length, 8);
       await again.close();

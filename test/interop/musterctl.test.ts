@@ -163,12 +163,12 @@ for (const kind of KINDS) {
 
     test('keys and values may be any bytes, as arguments and in lines of a transaction', async () => {
       const script = String.raw`
-        ctl="$0 --endpoints=$1"; key=$(printf 'raw/\377')
-        $ctl put "$key" "$(printf 'é\303(')"
-        printf '\nput "raw/\\xfe" "\\xc3("\nput raw/\375 \200\n\n\n' | $ctl txn
-        $ctl get --prefix raw/ --hex
-        $ctl del "$key" "$(printf 'raw/\377\377')"
-        $ctl del --prefix raw/`;
+        at=$1; ctl() { "$0" --endpoints="$at" "$@"; }; key=$(printf 'raw/\377')
+        ctl put "$key" "$(printf 'é\303(')"
+        printf '\nput "raw/\\xfe" "\\xc3("\nput raw/\375 \200\n\n\n' | ctl txn
+        ctl get --prefix raw/ --hex
+        ctl del "$key" "$(printf 'raw/\377\377')"
+        ctl del --prefix raw/`;
       const printed: string[] = [];
       for (const program of [etcdctl as string, MUSTERCTL])
         printed.push((await runProgram('sh', ['-c', script, program, endpoint])).out);

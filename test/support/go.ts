@@ -8,6 +8,9 @@ import { missing } from './missing.ts';
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const CACHE = join(ROOT, 'node_modules/.cache/muster-test');
 
+/** Go builds sooner without C, without data for debuggers, and with fewer garbage collections in the compiler. */
+const QUICK_BUILD = { CGO_ENABLED: '0', GOFLAGS: '-gcflags=all=-dwarf=false -ldflags=-w', GOGC: '400' };
+
 /** Shell commands that leave the program at `$1`. */
 const PROGRAMS = {
   'etcd-3.7.5': 'test/foreign/etcd-newest.sh 3.7.5 "$1"',
@@ -35,7 +38,11 @@ export function buildGoPrograms(): void {
       throw new Error(`${name} is built with Go: install Go, and try again.`);
     console.log(`Building ${name} with Go...`);
     // An interrupted build must not leave a partial program.
-    execFileSync('sh', ['-c', build, 'sh', `${path}.new`], { cwd: ROOT, stdio: 'pipe' });
+    execFileSync('sh', ['-c', build, 'sh', `${path}.new`], {
+      cwd: ROOT,
+      stdio: 'pipe',
+      env: { ...process.env, ...QUICK_BUILD },
+    });
     renameSync(`${path}.new`, path);
   }
 }

@@ -1,10 +1,11 @@
 /** Packages from npm's registry, for tests of what others install. */
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { temporaryDirectory } from './at-exit.ts';
+import { plainEnv } from './packed.ts';
 
 const run = promisify(execFile);
 /** Caches downloaded Node binaries, which are more than 100 MB each. */
@@ -39,7 +40,11 @@ export async function nodeOf(version: string): Promise<string> {
 export async function install(directory: string, packages: readonly string[]): Promise<void> {
   const options = ['--no-audit', '--no-fund', '--prefer-offline', '--fetch-retries=1'];
   // Drop the options that the npm running this test has passed down in the environment.
-  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_/i.test(name)));
+  const env = Object.fromEntries(
+    Object.entries(plainEnv({ version: process.version, directory: dirname(process.execPath) })).filter(
+      ([name]) => !/^npm_/i.test(name),
+    ),
+  );
   await run('npm', ['install', ...options, ...packages], { cwd: directory, env }).catch((error) => {
     const said = `${error.stdout}${error.stderr}`;
     const why = UNREACHABLE.test(said)

@@ -116,8 +116,14 @@ const FOREIGN = /^(npm_(?!config_)|NODE_(OPTIONS|COMPILE_CACHE|TEST_CONTEXT|V8_C
 export function plainEnv(node?: NodeVersion): NodeJS.ProcessEnv {
   const foreign = Object.keys(process.env).filter((name) => FOREIGN.test(name));
   const path = [...(node ? [node.directory] : []), ...machinePath()].join(delimiter);
+  const NODE_EXTRA_CA_CERTS = process.env.DOWNLOAD_CA_CERTS || process.env.NODE_EXTRA_CA_CERTS;
   // What is undefined is not given on.
-  return { ...process.env, ...Object.fromEntries(foreign.map((name) => [name, undefined])), PATH: path };
+  return {
+    ...process.env,
+    ...Object.fromEntries(foreign.map((name) => [name, undefined])),
+    NODE_EXTRA_CA_CERTS,
+    PATH: path,
+  };
 }
 
 function machinePath(): readonly string[] {

@@ -4,12 +4,15 @@
  */
 import assert from 'node:assert/strict';
 
+/** Tests that repeat a fault do so more often in the stress tier. */
+export const IS_STRESS: boolean = process.env.TEST_TIER === 'stress';
+
 /** The seed of a randomized test. `SEED=7 npm test -- FILE` replays another one. */
 export const SEED: number = Number(process.env.SEED ?? 1);
 assert.ok(Number.isSafeInteger(SEED), `SEED: expected a whole number, got ${process.env.SEED}`);
 
 /** Fails if `tookMs` reaches `limitMs`, but only in the stress tier, which has an idle machine. */
 export function stressTimeLimit(tookMs: number, limitMs: number): void {
-  if (process.env.TEST_TIER !== 'stress') return;
+  if (!IS_STRESS) return;
   assert.ok(tookMs < limitMs, `it took ${Math.round(tookMs)} ms, and the limit is ${Math.round(limitMs)} ms`);
 }

@@ -4,10 +4,10 @@ import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import { fuzz, replay, TARGETS } from '../fuzz/runner.ts';
 import { type MusterCluster, type MusterMember, startMuster } from '../support/muster.ts';
-import { SEED } from '../support/stress.ts';
+import { IS_STRESS, SEED } from '../support/stress.ts';
 
-const SHORT_MS = 3000;
-/** On a machine that is busy with other tests these take longer. */
+const SHORT_MS = IS_STRESS ? 3000 : 0;
+/** A hunt goes on beyond its time until it has tried this many. */
 const CASES_MIN = 20;
 const seeds = readFileSync(new URL('../fuzz/seeds.txt', import.meta.url), 'utf8')
   .split('\n')

@@ -5,7 +5,7 @@ version=$1 output=$(realpath -m "$2")
 here=$(cd "$(dirname "$0")" && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-export GOFLAGS=-mod=mod GOWORK=off
+export GOFLAGS="${GOFLAGS:-} -mod=mod" GOWORK=off
 cd "$work"
 cp "$here/${3:-client.go}" client.go
 go mod init client 2>/dev/null

@@ -8,4 +8,5 @@ trap 'rm -rf "$work"' EXIT
 cd "$work"
 cp "$here/main.go" .
 printf 'module program\n\ngo 1.24.0\n\nrequire helm.sh/helm/v3 v%s\n' "$version" >go.mod
-GOWORK=off go build -mod=mod -o "$output" .
+# Optimizing Kubernetes' generated code would take most of the time.
+GOWORK=off go build -mod=mod -gcflags='k8s.io/...=-N -l -dwarf=false' -o "$output" .

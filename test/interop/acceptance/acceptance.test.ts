@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { symlinkSync, writeFileSync } from 'node:fs';
+import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { temporaryDirectory } from '../../support/at-exit.ts';
@@ -12,6 +13,11 @@ import { portsInARow } from '../../support/ports.ts';
 import { MUSTERCTL, SERVER } from '../../support/programs.ts';
 
 const HERE = import.meta.dirname;
+
+// etcdctl and the scripts have short timeouts, so they go before the test files that run beside them, where that is allowed.
+try {
+  setPriority(-5);
+} catch {}
 
 describe('acceptance checks', { timeout: 600_000 }, () => {
   let one: MusterCluster;

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { type Client, connect } from '@muster/sdk';
 import { type Browser, chromium, type Page } from 'playwright-core';
-import { buildDashboard } from '../../support/dashboard.ts';
+import { DASHBOARD } from '../../support/dashboard.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 
@@ -37,7 +37,7 @@ describe('a browser loses the response to a write', { skip: CHROMIUM === undefin
   });
 
   before(async () => {
-    cluster = await startMuster(1, { flags: [`--dashboard-dir=${buildDashboard()}`] });
+    cluster = await startMuster(1, { flags: [`--dashboard-dir=${DASHBOARD}`] });
     direct = connect({ endpoints: cluster.endpoints });
     await once(relay.listen(0, '127.0.0.1'), 'listening');
     browser = await chromium.launch({ executablePath: CHROMIUM ?? '', args: FLAGS });

@@ -8,7 +8,7 @@ import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { servicesPrefix } from '@muster/contract';
 import { type Browser, chromium, type Page } from 'playwright-core';
-import { buildDashboard } from '../../support/dashboard.ts';
+import { DASHBOARD } from '../../support/dashboard.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
@@ -58,8 +58,7 @@ async function startSample(id: string, ...args: string[]) {
 
 describe('the dashboard', { skip: CHROMIUM === undefined }, () => {
   before(async () => {
-    const dist = buildDashboard();
-    cluster = await startMuster(3, { flags: [`--dashboard-dir=${dist}`, `--host-whitelist=${ALIAS}`] });
+    cluster = await startMuster(3, { flags: [`--dashboard-dir=${DASHBOARD}`, `--host-whitelist=${ALIAS}`] });
     browser = await chromium.launch({ executablePath: CHROMIUM ?? '', args: FLAGS });
     page = await browser.newPage();
     page.on('websocket', (socket) => sockets.push(socket.url()));
@@ -87,7 +86,7 @@ describe('the dashboard', { skip: CHROMIUM === undefined }, () => {
   });
 
   test('a registration, a draining and a death are shown as they happen', async () => {
-    const child = await startSample('o1', '--ttl', '2s', '--linger', '600ms');
+    const child = await startSample('o1', '--linger', '3s');
     await row('o1', 'up').waitFor();
     await line('registered at 127.0.0.1').waitFor();
     const exit = once(child, 'exit');
@@ -102,9 +101,9 @@ describe('the dashboard', { skip: CHROMIUM === undefined }, () => {
     await put('/v1/services/orders/instances/o2', { weight: 7 }, 'PATCH');
     await page.locator('[data-instance="o2"][title^="weight set by an operator"]').waitFor();
     killed.kill('SIGKILL');
-    await row('o2', 'expired').waitFor({ timeout: 5_000 });
+    await row('o2', 'expired').waitFor();
     await line('is gone').waitFor();
-    await row('o2').waitFor({ state: 'detached', timeout: 8_000 });
+    await row('o2').waitFor({ state: 'detached' });
   });
 
   test('a registration is on the page within 100 ms at the median', async () => {

@@ -5,7 +5,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { type Browser, chromium } from 'playwright-core';
-import { buildDashboard } from '../../support/dashboard.ts';
+import { DASHBOARD } from '../../support/dashboard.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 
@@ -22,7 +22,7 @@ describe('a plain page', { skip: CHROMIUM === undefined }, () => {
   let member: string;
 
   before(async () => {
-    cluster = await startMuster(1, { flags: [`--dashboard-dir=${buildDashboard()}`] });
+    cluster = await startMuster(1, { flags: [`--dashboard-dir=${DASHBOARD}`] });
     member = cluster.endpoints[0] as string;
     site = createServer((_, res) =>
       res.setHeader('content-type', 'text/html').end(example.replace('http://127.0.0.1:2379', member)),

@@ -7,7 +7,7 @@ import { connect } from '@muster/sdk';
 import { createWatchClient, eventStreams, get } from '@muster/sdk/modular';
 import { type Browser, chromium } from 'playwright-core';
 import { KV, Watch, WatchRequestSchema } from '../../../packages/etcd/src/gen/rpc_pb.js';
-import { buildDashboard } from '../../support/dashboard.ts';
+import { DASHBOARD } from '../../support/dashboard.ts';
 import { debianProgram } from '../../support/debian.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { grpcAnswer, type ProxyServer, startHaproxy, startNginx } from '../../support/proxies.ts';
@@ -25,8 +25,7 @@ describe('behind a proxy', { skip: isMissing }, () => {
   let bare: string;
   let browser: Browser;
   before(async () => {
-    const page = buildDashboard();
-    cluster = await startMuster(3, { flags: [`--dashboard-dir=${page}`, '--shutdown-delay=2s'] });
+    cluster = await startMuster(3, { flags: [`--dashboard-dir=${DASHBOARD}`, '--shutdown-delay=2s'] });
     const nginx = await startNginx(NGINX as string, cluster.endpoints);
     bare = nginx.bare;
     proxies = [nginx, await startHaproxy(HAPROXY as string, cluster.endpoints)];

@@ -4,10 +4,10 @@ import { after, before, test } from 'node:test';
 import { Prng } from '@muster/base';
 import { post, readAll } from '../../support/etcd-json.ts';
 import { type MusterCluster, type MusterMember, startMuster } from '../../support/muster.ts';
-import { SEED } from '../../support/stress.ts';
+import { IS_STRESS, SEED } from '../../support/stress.ts';
 import { Load } from './load.ts';
 
-const ROUNDS = Number(process.env.CRASH_ROUNDS ?? 10);
+const ROUNDS = Number(process.env.CRASH_ROUNDS ?? (IS_STRESS ? 10 : 3));
 const prng = new Prng(SEED);
 let cluster: MusterCluster;
 

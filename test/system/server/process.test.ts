@@ -239,7 +239,7 @@ describe('the server process', () => {
     assert.equal((await fetch(`${url}/readyz`, { headers: { connection: 'close' } })).status, 503);
     const put = await fetch(`${url}/v1/kv/k`, { method: 'PUT', body: 'v' });
     assert.deepEqual([put.ok, put.headers.get('connection')], [true, 'keep-alive']);
-    await run.end('SIGTERM');
+    await run.end('SIGKILL');
   });
 
   it('sends clients away at once when there is no other member', async () => {

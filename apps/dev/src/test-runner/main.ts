@@ -33,6 +33,9 @@ const summary = new Summary();
 process.env.TEST_TIER = tier;
 // Without the cache, most tests spend half their time loading code.
 process.env.NODE_COMPILE_CACHE ??= join(ROOT, 'node_modules/.muster-compiled');
+// Each of thousands of processes would parse these certificates. `plainEnv` gives them to those that download.
+process.env.DOWNLOAD_CA_CERTS = process.env.NODE_EXTRA_CA_CERTS ?? '';
+delete process.env.NODE_EXTRA_CA_CERTS;
 if (tier === 'stress') process.env.SEED ??= String(randomInt(2 ** 31));
 
 if (named.length > 0) await runTests(named.flatMap(testFilesAt));

@@ -3,15 +3,7 @@ import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { runSeed } from '../../sim/run.ts';
-import { runSeeds, type SeedTally } from '../../sim/seeds.ts';
-
-test('a seed is one world: it goes the same way again, whether somebody looks on or not', async () => {
-  const [once, again, unseen] = [await runSeed(3, true), await runSeed(3, true), await runSeed(3)];
-  assert.deepEqual(again, once);
-  assert.deepEqual([unseen.counts, unseen.virtualMs], [once.counts, once.virtualMs]);
-  assert.ok((once.counts.operations ?? 0) > 0 && once.timeline.length > 0);
-});
+import { runSeeds, type SeedTally } from '../sim/seeds.ts';
 
 test('several threads find what one finds', async () => {
   const all = async (jobs: number) => {
@@ -28,8 +20,8 @@ test('a seed that fails is shrunk to a short story, and the command beside it re
     const flags = [
       '--no-warnings',
       '--import',
-      script('../../planted/hooks.ts'),
-      script('../../sim/main.ts'),
+      script('../planted/hooks.ts'),
+      script('../sim/main.ts'),
       ...args,
     ];
     const env = { ...process.env, MUSTER_PLANTED: 'vote-without-log-check' };

@@ -25,3 +25,10 @@ test('members come and go, and lost ones are replaced, in worlds that stay well'
   }
   assert.deepEqual([...missing], []);
 });
+
+test('a seed is one world: it goes the same way again, whether somebody looks on or not', async () => {
+  const [once, again, unseen] = [await runSeed(3, true), await runSeed(3, true), await runSeed(3)];
+  assert.deepEqual(again, once);
+  assert.deepEqual([unseen.counts, unseen.virtualMs], [once.counts, once.virtualMs]);
+  assert.ok((once.counts.operations ?? 0) > 0 && once.timeline.length > 0);
+});
