@@ -970,8 +970,8 @@ paths:
       tags: [services]
       summary: Pick one instance, for shell scripts
       description: |
-        Picks at random, by weight, among the instances that are `up`, are not `critical`, have a URL or an address,
-        and match the filters. If there is none, the response is 503 `NO_INSTANCE`.
+        Picks at random, by weight, among the instances that are `up`, are not `critical`, have a URL or an address
+        with a port, and match the filters. If there is none, the response is 503 `NO_INSTANCE`.
       parameters:
         - $ref: "#/components/parameters/ns"
         - $ref: "#/components/parameters/filterZone"

@@ -2,7 +2,7 @@
 
 import { parseArgs } from 'node:util';
 import { pickByWeight } from '@muster/base';
-import { isInstanceUrl } from '@muster/contract';
+import { isInstanceUrl, isServing } from '@muster/contract';
 import { MusterError } from '@muster/sdk';
 import { Failure } from './failure.ts';
 import {
@@ -40,8 +40,7 @@ export async function url(args: readonly string[]): Promise<void> {
     const view = await muster.services.discover(name, { signal: AbortSignal.timeout(TIMEOUT_MS) });
     // The URL is untrusted and will end up in a command line.
     const healthy = view.instances.filter(
-      ({ url, health, suspect, weight }) =>
-        url && isInstanceUrl(url) && health !== 'critical' && !suspect && weight > 0,
+      (one) => isServing(one) && !one.suspect && isInstanceUrl(one.url ?? ''),
     );
     const chosen = pickByWeight(healthy, Math.random());
     if (chosen === undefined) {

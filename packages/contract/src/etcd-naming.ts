@@ -1,6 +1,7 @@
 import { applying, type StoredInstance } from './instance-document.ts';
 import { parseUrl } from './parse-url.ts';
 import { DEFAULT_NAMESPACE } from './service-keys.ts';
+import { isServing } from './serving.ts';
 
 /**
  * Returns the target under which Go's etcd resolver finds an instance, or `undefined` if `etcdNaming` asks for none.
@@ -27,8 +28,7 @@ export function etcdEndpoint(
   // A registration refuses such a target. A hand-written one could name the key of another instance.
   if (!etcdNaming || etcdNaming.startsWith('/')) return undefined;
   const key = `${etcdNaming}/${id}`;
-  const { status, weight = 1 } = { ...own, ...applying(own, override) };
-  const address = status === 'up' && own.health !== 'critical' && weight > 0 ? addressOf(own) : undefined;
+  const address = isServing({ ...own, ...applying(own, override) }) ? addressOf(own) : undefined;
   // Metadata stays null: an object makes those versions of grpc-go panic that compare addresses.
   return address === undefined
     ? { key }

@@ -96,6 +96,7 @@ export {
   OVERRIDE_SUFFIX,
   servicesPrefix,
 } from './service-keys.ts';
+export { isServing } from './serving.ts';
 export { isVersionFilter, VERSION_FILTER_EXPECTED } from './version-filter.ts';
 export {
   CALLER_RETURN_MS,

@@ -1,5 +1,13 @@
 import { pickByWeight } from '@muster/base';
-import { decodeStored, etcdEndpoint, ifLease, ifModRevision, servicesPrefix } from '@muster/contract';
+import {
+  decodeStored,
+  etcdEndpoint,
+  ifLease,
+  ifModRevision,
+  isServing,
+  servicesPrefix,
+  shownInstance,
+} from '@muster/contract';
 import { chained } from '@muster/etcd';
 import type { RequestOp } from '@muster/kv';
 import { watchMessages } from '../events.ts';
@@ -67,16 +75,17 @@ export const serviceShow: Run<typeof SERVICE_FLAGS> = async (call) => {
 
 const COLUMNS = ['INSTANCE', 'ADDRESS', 'STATUS', 'HEALTH', 'ZONE', 'VERSION', 'LEASE'];
 
-/** Picks as the REST API does: by weight, among instances that are up, not critical and have an address. */
+/** Picks as the REST API does: by weight, among the instances that get calls. */
 export const servicePick: Run<typeof SERVICE_FLAGS> = async (call) => {
   const service = onlyService(call.args, 'pick');
-  const candidates = (await read(call, service)).instances.filter(
-    ({ status, health, address, weight }) =>
-      status === 'up' && health !== 'critical' && address !== '' && weight > 0,
+  const candidates = (await read(call, service)).instances.filter((one) =>
+    isServing(shownInstance(one, one.kv)),
   );
   const picked = pickByWeight(candidates, Math.random());
   if (!picked) {
-    throw new Failure(`no instance of ${service} is up, not critical and has an address`);
+    throw new Failure(
+      `no instance of ${service} is up, not critical and has a URL or an address with a port`,
+    );
   }
   await call.printer.print({ simple: () => [rowText([picked.address])], json: () => jsonOf(picked) });
 };

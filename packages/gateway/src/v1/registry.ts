@@ -13,6 +13,7 @@ import {
   ifModRevision,
   isInstanceHost,
   isInstanceUrl,
+  isServing,
   KvError,
   leaseIdFromHex,
   MASS_LOSS_MIN,
@@ -491,8 +492,7 @@ function withOverride(
 }
 
 function wantsCalls(stored: StoredInstance): boolean {
-  const { status, health, weight } = { ...stored, ...applying(stored, stored.override) };
-  return status === 'up' && health !== 'critical' && weight !== 0;
+  return isServing({ ...stored, ...applying(stored, stored.override) });
 }
 
 export function noSuchInstance(name: InstanceId): KvError {

@@ -635,6 +635,7 @@ test('pick takes only what is up, not critical and can be called, by weight', as
   await put('d', { health: 'critical', url });
   await put('e', { weight: 0, url });
   await put('f', {});
+  await put('g', { address: '10.0.0.1' });
   const seen: Record<string, number> = {};
   for (let i = 0; i < 400; i++) {
     const { id } = await json<Instance>(ask('/v1/services/orders/pick'));

@@ -1,5 +1,5 @@
 /** Decides which instances may be called now, and in which order to fall back. */
-import { parseUrl } from '@muster/contract';
+import { isServing, parseUrl } from '@muster/contract';
 import type { Instance } from '../core/service-view.ts';
 import { Draw } from './draw.ts';
 import type { Target } from './target.ts';
@@ -48,10 +48,10 @@ export function planOf(targets: readonly Target[], zone: string | undefined, now
   };
 }
 
-function groupOf({ status, suspect, health }: Instance): Group {
-  if (status === 'draining') return 'draining';
-  if (suspect) return 'suspect';
-  return health === 'critical' ? 'critical' : 'serving';
+function groupOf(instance: Instance): Group {
+  if (instance.status === 'draining') return 'draining';
+  if (instance.suspect) return 'suspect';
+  return isServing(instance) ? 'serving' : 'critical';
 }
 
 /**

@@ -8,6 +8,7 @@ import {
   type InstanceList,
   type InstanceOverride,
   idToHex,
+  isServing,
   isVersionFilter,
   KvError,
   leaseIdFromHex,
@@ -341,10 +342,6 @@ export async function deleteOverride(
   return new Response(null, { status: 204, headers: storeHeaders(context, header) });
 }
 
-function isToCall({ health, weight, url, address }: Instance): boolean {
-  return health !== 'critical' && weight > 0 && (url ?? address) !== undefined;
-}
-
 /** Picks at random by weight, for clients such as shell scripts that keep no state to balance with. */
 export function pickInstance(context: V1Context, request: V1Request<'pickInstance'>): Promise<Response> {
   // The shared scan starts over by itself. This is for the second read of a choice that was not kept.
@@ -356,7 +353,7 @@ async function pick(context: V1Context, request: V1Request<'pickInstance'>): Pro
   const service = request.path('name');
   const serializable = request.query.consistency === 'serializable';
   const span = serviceSpan(ns, service);
-  const filter: InstanceFilter = { ...filterOf(request.query), status: ['up'] };
+  const filter = filterOf(request.query);
   const subject = ['pick', ns, service, filter, serializable];
   const readChoices = async (call: CallOptions, sample: Sample) => {
     // Each choice has the sum of the weights up to its own. Documents may be large, so only the first ones are kept.
@@ -364,7 +361,7 @@ async function pick(context: V1Context, request: V1Request<'pickInstance'>): Pro
     let bytes = 0;
     const seen = await scanEach(context, { span, serializable, sample }, call, (kv) => {
       const instance = instanceOf(kv, ns);
-      if (!instance || !matchesFilter(instance, filter) || !isToCall(instance)) return false;
+      if (!instance || !matchesFilter(instance, filter) || !isServing(instance)) return false;
       const upTo = (choices.at(-1)?.upTo ?? 0) + instance.weight;
       const keeps = (bytes += kv.value.length) <= PICK_KEPT_BYTES;
       choices.push({ id: instance.id, upTo, kv: keeps ? kv : undefined });
@@ -381,7 +378,7 @@ async function pick(context: V1Context, request: V1Request<'pickInstance'>): Pro
   headers.set('cache-control', 'no-store');
   if (!picked) {
     throw new KvError('NO_INSTANCE', {
-      detail: `no instance of ${service} is up, not critical, has an address and passes the filters`,
+      detail: `no instance of ${service} is up, not critical, has a URL or an address with a port, and passes the filters`,
     });
   }
   const key = instanceKey({ ns, service, id: picked.id });

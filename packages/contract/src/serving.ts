@@ -1,0 +1,12 @@
+import type { Instance } from './resources.ts';
+
+type Deciding = Partial<Pick<Instance, 'status' | 'health' | 'weight' | 'url' | 'address' | 'port'>>;
+
+/**
+ * Decides whether an instance gets calls: it is up, not critical, has a weight above 0, and has a URL or both an address
+ * and a port. Pass it with its override applied, as in an `Instance`. The SDK calls others only if none is serving.
+ */
+export function isServing({ status, health, weight = 1, url, address, port }: Deciding): boolean {
+  const isReachable = url !== undefined || (address !== undefined && port !== undefined);
+  return status === 'up' && health !== 'critical' && weight > 0 && isReachable;
+}
