@@ -44,6 +44,12 @@ importers:
       '@muster/kv':
         specifier: workspace:*
         version: link:../../packages/kv
+      '@muster/port':
+        specifier: workspace:*
+        version: link:../../packages/port
+      '@muster/registry':
+        specifier: workspace:*
+        version: link:../../packages/registry
       '@muster/sdk':
         specifier: workspace:*
         version: link:../../packages/sdk
@@ -298,6 +304,9 @@ importers:
       '@muster/kv':
         specifier: workspace:*
         version: link:../kv
+      '@muster/registry':
+        specifier: workspace:*
+        version: link:../registry
       ajv:
         specifier: ^8.20.0
         version: 8.20.0
@@ -369,6 +378,18 @@ importers:
       '@muster/base':
         specifier: workspace:*
         version: link:../base
+
+  packages/registry:
+    dependencies:
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
+      '@muster/contract':
+        specifier: workspace:*
+        version: link:../contract
+      '@muster/kv':
+        specifier: workspace:*
+        version: link:../kv
 
   packages/sdk:
     dependencies:

@@ -53,7 +53,8 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'packages/port': { values: ['base'], types: [] },
   'packages/daemon': { values: ['base', 'port', 'gateway'], types: [] },
   'packages/wire': { values: ['port', 'base', 'contract', 'etcd'], types: ['raft', 'kv', 'member'] },
-  'packages/gateway': { values: ['base', 'contract', 'etcd'], types: ['kv'] },
+  'packages/registry': { values: ['base', 'contract'], types: ['kv'] },
+  'packages/gateway': { values: ['base', 'contract', 'etcd', 'registry'], types: ['kv'] },
   'packages/sdk': { values: ['base', 'contract'], types: [] },
   'packages/grpc': { values: [], types: ['sdk'] },
   'apps/server': {
@@ -65,7 +66,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'apps/demo': { values: ['base', 'contract', 'sdk'], types: [] },
   'apps/dev': { values: [], types: [] },
   // Of disk: what a snapshot file says, and a data directory made of one; both work without a server.
-  'apps/cli': { values: ['base', 'contract', 'etcd', 'wire', 'disk'], types: ['kv'] },
+  'apps/cli': { values: ['base', 'contract', 'etcd', 'wire', 'disk', 'registry'], types: ['kv'] },
   'apps/dashboard': { values: ['sdk', 'contract'], types: [] },
 };
 
@@ -80,6 +81,7 @@ const EXCEPTIONS = new Set([
   'packages/disk member:RAFT_META_KEY',
   'packages/disk member:decodeRaftMeta',
   'packages/disk member:encodeRaftMeta',
+  'apps/cli port:NodeClock', // the registry's writer needs a clock
   'apps/cli sdk:Balancer', // says which instances the SDK would call, and why
 ]);
 

@@ -2,8 +2,9 @@
 
 import { readFileSync } from 'node:fs';
 import type { Clock, Timer } from '@muster/base';
+import { asksForRights } from '@muster/contract';
 import type { Logger } from '@muster/daemon/logger';
-import { asksForRights, turnsAtMember, type VersionInfo } from '@muster/gateway';
+import { turnsAtMember, type VersionInfo } from '@muster/gateway';
 import { tlsReason } from '@muster/port';
 import { fitHeap, fitHeapSteeply, heapMib } from '@muster/port/heap';
 import { StartRefused } from '@muster/port/start-refused';

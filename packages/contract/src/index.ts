@@ -47,6 +47,7 @@ export {
   toBase64Url,
 } from './json-codec.ts';
 export { parseUrl } from './parse-url.ts';
+export { asksForRights, NO_SPACE_REMEDY, permitted } from './refusals.ts';
 export type {
   BatchRequestResource,
   BatchResultResource,

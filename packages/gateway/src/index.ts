@@ -10,7 +10,6 @@ export {
 export { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from './limits.ts';
 export type { RequestHead, Responder } from './middleware/exchange.ts';
 export { listensOnLoopback, normalOrigin, PageGuard } from './middleware/page-guard.ts';
-export { asksForRights } from './ops/health.ts';
 export type { HistogramName, SampledName } from './ops/metric-names.ts';
 export {
   createMetrics,

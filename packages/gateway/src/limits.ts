@@ -59,8 +59,6 @@ export type GatewayLimits = {
   readonly instanceTtlSeconds: number;
   readonly instanceTtlMinSeconds: number;
   readonly instanceTtlMaxSeconds: number;
-  /** Attempts of a compare-and-set before a conflict is reported. */
-  readonly casAttempts: number;
   /** A `coalesce: key` subscription that is further behind than this gets a snapshot instead of history. */
   readonly replayRevisions: number;
   /** Attempts at a listing or at a watch's snapshot, which starts over when a compaction overtakes it. */
@@ -106,7 +104,6 @@ export const DEFAULT_LIMITS: GatewayLimits = {
   instanceTtlSeconds: 15,
   instanceTtlMinSeconds: 2,
   instanceTtlMaxSeconds: 86_400,
-  casAttempts: 8,
   replayRevisions: 10_000,
   snapshotAttempts: 5,
   clusterPollMs: 1000,

@@ -1,14 +1,5 @@
-import {
-  applying,
-  decodeStored,
-  instanceOfKey,
-  OVERRIDE_SUFFIX,
-  parseExactJson,
-  type StoredInstance,
-  servicesPrefix,
-} from '@muster/contract';
+import { applying, decodeStored, instanceOfKey, type StoredInstance } from '@muster/contract';
 import type { Event, KeyValue, ResponseHeader } from '@muster/kv';
-import { bytesOf } from '../range.ts';
 
 /** A stored instance, with the operator's overrides applied. */
 export type InstanceDocument = {
@@ -22,19 +13,8 @@ export type InstanceDocument = {
   readonly weight: number;
   /** What an operator has set. */
   readonly override: StoredInstance['override'];
-  /** The raw document, or `undefined` if the value is not a JSON object. */
-  readonly stored: Readonly<Record<string, unknown>> | undefined;
   readonly kv: KeyValue;
 };
-
-export function instanceKey(namespace: string, service: string, id: string): Uint8Array {
-  return bytesOf(`${servicesPrefix(namespace, service)}${id}`);
-}
-
-/** The key that keeps an operator's override even while the instance is not registered. */
-export function overrideKey(instance: Uint8Array): Uint8Array {
-  return Buffer.concat([instance, bytesOf(OVERRIDE_SUFFIX)]);
-}
 
 /** Returns `undefined` if the key is not that of an instance in this namespace. */
 export function instanceOf(kv: KeyValue, namespace: string): InstanceDocument | undefined {
@@ -62,24 +42,8 @@ export function instanceOf(kv: KeyValue, namespace: string): InstanceDocument | 
     version,
     weight: shown.weight ?? 1,
     override,
-    stored: documentIn(kv.value),
     kv,
   };
-}
-
-/** A document as it is stored; numbers that a double would change are written back as they were. */
-export function documentIn(value: Uint8Array): Readonly<Record<string, unknown>> | undefined {
-  try {
-    return objectOf(parseExactJson(Buffer.from(value).toString()));
-  } catch {
-    return undefined;
-  }
-}
-
-export function objectOf(value: unknown): Readonly<Record<string, unknown>> | undefined {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-    ? (value as Readonly<Record<string, unknown>>)
-    : undefined;
 }
 
 /** One line of `service watch`. */

@@ -1,32 +1,20 @@
 import { pickByWeight } from '@muster/base';
-import {
-  decodeStored,
-  etcdEndpoint,
-  ifLease,
-  ifModRevision,
-  isServing,
-  servicesPrefix,
-  shownInstance,
-} from '@muster/contract';
+import { isServing, servicesPrefix, shownInstance } from '@muster/contract';
 import { chained } from '@muster/etcd';
-import type { RequestOp } from '@muster/kv';
 import { watchMessages } from '../events.ts';
 import { badArgs, Failure } from '../failure.ts';
 import type { Call, Run } from '../line/command.ts';
 import type { GoValue } from '../print/go-text.ts';
 import { leaseText } from '../print/lease-views.ts';
 import { rowText } from '../print/printer.ts';
-import { bytesOf, prefixRange } from '../range.ts';
-import type { DRAIN_FLAGS, SERVICE_FLAGS } from '../tree/service.ts';
+import { prefixRange } from '../range.ts';
+import type { SERVICE_FLAGS } from '../tree/service.ts';
 import {
   changeOf,
   differences,
-  documentIn,
   type InstanceChange,
   type InstanceDocument,
-  instanceKey,
   instanceOf,
-  overrideKey,
   type Snapshot,
 } from './service-documents.ts';
 
@@ -162,116 +150,6 @@ async function print(call: ServiceCall, { change, instance }: InstanceChange): P
     json: () => ({ change, instance: jsonOf(instance) }),
   });
 }
-
-/** Tries again when the instance changed between reading and writing; heartbeats do that all the time. */
-const DRAIN_TRIES = 10;
-
-/** Sets an override that survives the instance's own writes. Clients then stop calling the instance. */
-export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
-  const [service, id] = call.args;
-  if (!service || !id || call.args.length !== 2) {
-    throw badArgs('service drain command needs a service and an instance as its arguments');
-  }
-  const { namespace, undo } = call.flags;
-  const { api, options } = await call.connect();
-  const key = instanceKey(namespace, service, id);
-  for (let attempt = 0; attempt < DRAIN_TRIES; attempt++) {
-    const { kvs } = await api.range({ key }, options(call.signal));
-    const [kv] = kvs;
-    if (!kv && undo && (await undrainAbsent(call, key))) {
-      return call.io.out(`Instance ${id} of ${service} is no longer drained\n`);
-    }
-    const before = kv && instanceOf(kv, namespace);
-    if (!kv || !before)
-      throw new Failure(`no instance ${id} of service ${service} in namespace ${namespace}`);
-    if (!before.stored)
-      throw new Failure(`the value of instance ${id} of service ${service} is not a JSON object`);
-    const [kept] = (await api.range({ key: overrideKey(key) }, options(call.signal))).kvs;
-    const { own, override } = drained(before.stored, kept && documentIn(kept.value), undo);
-    const value = bytesOf(documentOf(own, override));
-    const { succeeded } = await api.txn(
-      {
-        compare: [ifModRevision(key, kv.modRevision), ifModRevision(overrideKey(key), kept?.modRevision)],
-        success: [
-          { type: 'put', put: { key, value, ignoreLease: true } },
-          ...forGo(id, value, kv.lease),
-          // A second copy without a lease lets the override apply again when the instance registers anew.
-          keptOverride(key, override),
-        ],
-        failure: [],
-      },
-      options(call.signal),
-    );
-    if (!succeeded) continue;
-    call.io.out(
-      undo
-        ? `Instance ${id} of ${service} is no longer drained\n`
-        : `Instance ${id} of ${service} is draining\n`,
-    );
-    return;
-  }
-  throw new Failure(`instance ${id} of service ${service} changes too often: tried ${DRAIN_TRIES} times`);
-};
-
-/**
- * Updates the instance's key for Go's etcd resolver, if it has one. The document's author could name any key, to abuse
- * the operator's permissions. So only a key under the instance's lease is changed, and none is created.
- */
-export function forGo(id: string, document: Uint8Array, lease: bigint): readonly RequestOp[] {
-  const stored = decodeStored(document);
-  const endpoint = stored && etcdEndpoint(id, stored);
-  if (!endpoint || lease === 0n) return [];
-  const key = bytesOf(endpoint.key);
-  const change: RequestOp =
-    endpoint.value === undefined
-      ? { type: 'deleteRange', deleteRange: { key } }
-      : { type: 'put', put: { key, value: bytesOf(endpoint.value), lease } };
-  return [{ type: 'txn', txn: { compare: [ifLease(key, lease)], success: [change], failure: [] } }];
-}
-
-/** Removes the status override of an instance that is not registered. Returns whether it did. */
-async function undrainAbsent(call: Call<typeof DRAIN_FLAGS>, instance: Uint8Array): Promise<boolean> {
-  const { api, options } = await call.connect();
-  const key = overrideKey(instance);
-  const [kv] = (await api.range({ key }, options(call.signal))).kvs;
-  const override = kv && documentIn(kv.value);
-  if (override?.status === undefined) return false;
-  const { status: _, ...others } = override;
-  const { succeeded } = await api.txn(
-    {
-      compare: [ifModRevision(key, kv?.modRevision)],
-      success: [keptOverride(instance, others)],
-      failure: [],
-    },
-    options(call.signal),
-  );
-  return succeeded;
-}
-
-type Document = Readonly<Record<string, unknown>>;
-
-/** `kept` comes from the override's own key. It wins over the copy in the document, which the owner may have rewritten. */
-function drained(
-  stored: Document,
-  kept: Document | undefined,
-  undo: boolean,
-): { readonly own: Document; readonly override: Document } {
-  const { override: _copy, ...own } = stored;
-  const { status: _, ...others } = kept ?? {};
-  return { own, override: undo ? others : { ...others, status: 'draining' } };
-}
-
-function documentOf(own: Document, override: Document): string {
-  return JSON.stringify(isEmpty(override) ? own : { ...own, override });
-}
-
-function keptOverride(instance: Uint8Array, override: Document): RequestOp {
-  const key = overrideKey(instance);
-  if (isEmpty(override)) return { type: 'deleteRange', deleteRange: { key } };
-  return { type: 'put', put: { key, value: bytesOf(JSON.stringify(override)) } };
-}
-
-const isEmpty = (document: Document): boolean => Object.keys(document).length === 0;
 
 export function onlyService(args: readonly string[], action: string): string {
   if (args.length !== 1 || !args[0])

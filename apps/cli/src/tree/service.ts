@@ -41,7 +41,7 @@ export const SERVICE: Group = {
       usage: '<service> <instance>',
       flags: DRAIN_FLAGS,
       formats: FORMATS,
-      load: async () => (await import('../commands/service.ts')).serviceDrain,
+      load: async () => (await import('../commands/register.ts')).serviceDrain,
     }),
     verb({
       name: 'explain',

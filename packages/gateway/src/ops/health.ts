@@ -1,5 +1,5 @@
 /** etcd's health endpoints: `/health`, `/livez` and `/readyz`. */
-import { GrpcCode, KvError } from '@muster/contract';
+import { GrpcCode, KvError, permitted } from '@muster/contract';
 import type { CallOptions, EtcdApi, StatusResult } from '@muster/kv';
 
 /** `reason` is empty when the member is healthy. */
@@ -20,22 +20,6 @@ export const ALARMS = ['NOSPACE', 'CORRUPT'] as const;
 /** The key need not exist. */
 export const PROBE_KEY = 'health';
 const PROBE = { key: new TextEncoder().encode(PROBE_KEY), keysOnly: true, limit: 1 } as const;
-
-/** Whether the error asks for a login or a permission, which shows that the cluster itself is serving. */
-export function asksForRights(thrown: unknown): boolean {
-  const { code } = KvError.from(thrown);
-  return code === 'USER_EMPTY' || code === 'PERMISSION_DENIED';
-}
-
-/** Resolves to `undefined` if the gateway lacks the login or the permission for the call. */
-export async function permitted<T>(asked: Promise<T>): Promise<T | undefined> {
-  try {
-    return await asked;
-  } catch (thrown) {
-    if (asksForRights(thrown)) return undefined;
-    throw thrown;
-  }
-}
 
 const enablingAuth = () =>
   new KvError('UNAVAILABLE', {

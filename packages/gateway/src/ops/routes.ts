@@ -1,5 +1,6 @@
 /** Serves health, version and metrics at etcd's paths and in its formats. */
 import { type Clock, utf8 } from '@muster/base';
+import { permitted } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
 import { type Context, Hono } from 'hono';
 import {
@@ -8,7 +9,6 @@ import {
   checkHealth,
   LIVEZ_CHECKS,
   type ProbeOptions,
-  permitted,
   READYZ_CHECKS,
   runChecks,
 } from './health.ts';

@@ -1,7 +1,6 @@
 import { deferred, slicesOf, type Timer } from '@muster/base';
-import { type ClusterState, idToHex, KvError, type MemberResource } from '@muster/contract';
+import { asksForRights, type ClusterState, idToHex, KvError, type MemberResource } from '@muster/contract';
 import type { CallOptions, MemberInfo } from '@muster/kv';
-import { asksForRights } from '../ops/health.ts';
 import { revisionOf, type V1Context, type V1Deps } from './context.ts';
 
 type ClusterListener = {

@@ -9,10 +9,9 @@ import {
   slicesOf,
   whileWanted,
 } from '@muster/base';
-import { epochOf, KvError } from '@muster/contract';
+import { epochOf, KvError, permitted } from '@muster/contract';
 import type { CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
 import type { GatewayLimits } from '../limits.ts';
-import { permitted } from '../ops/health.ts';
 import { turnsByName } from '../upstream-turns.ts';
 import type { AskOthers } from './other-observers.ts';
 import { Pace } from './pace.ts';

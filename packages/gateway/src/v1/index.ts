@@ -2,6 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import { slicesOf } from '@muster/base';
 import { type GoawayReason, WATCH_PROTOCOL } from '@muster/contract';
+import { RegistryWriter } from '@muster/registry';
 import { Hono } from 'hono';
 import type { WebSocket } from 'ws';
 import { ClusterWatch } from './cluster-state.ts';
@@ -10,7 +11,6 @@ import { loadDocument, type OpenApiDocument } from './document.ts';
 import { requireQueryKey } from './keys.ts';
 import { Observers } from './observers.ts';
 import { memberAnswers, OtherObservers } from './other-observers.ts';
-import { Registry } from './registry.ts';
 import { V1Router } from './router.ts';
 import { login } from './routes/auth.ts';
 import { getStatus, listMembers } from './routes/cluster.ts';
@@ -91,7 +91,7 @@ export function createV1(deps: V1Deps): V1 {
   const router = new V1Router(app, context, document, validators);
   addKv(router, context);
   addLeases(router, context);
-  addServices(router, context, new Registry(context));
+  addServices(router, context, new RegistryWriter(context));
   router
     .on('listObservers', (request) => observersRoute.list(request))
     .on('watch', (request) => watch.stream(request))
@@ -144,7 +144,7 @@ function addLeases(router: V1Router, context: V1Context): void {
     .on('keepAliveLease', (request) => keepAliveLease(context, request));
 }
 
-function addServices(router: V1Router, context: V1Context, registry: Registry): void {
+function addServices(router: V1Router, context: V1Context, registry: RegistryWriter): void {
   router
     .on('listServices', (request) => listServices(context, request))
     .on('listInstances', (request) => listInstances(context, request))

@@ -10,7 +10,7 @@ const ZERO = new Uint8Array([0]);
 
 export const ALL_KEYS: Required<KeySpan> = { key: ZERO, rangeEnd: ZERO };
 
-export function prefixSpan(prefix: Uint8Array): Required<KeySpan> {
+function prefixSpan(prefix: Uint8Array): Required<KeySpan> {
   return prefix.length === 0 ? ALL_KEYS : { key: prefix, rangeEnd: prefixEnd(prefix) };
 }
 

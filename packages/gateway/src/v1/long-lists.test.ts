@@ -5,12 +5,12 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { deferred, ManualClock, Prng, slicesOf, utf8 } from '@muster/base';
 import { idToHex, type KeyPage } from '@muster/contract';
 import type { Caller, EtcdApi } from '@muster/kv';
+import { instanceKey, overrideKey } from '@muster/registry';
 import { json, serveV1, type TestV1, testV1 } from '../../test/v1-harness.ts';
 import { gatewayLimits } from '../limits.ts';
 import { V1Context } from './context.ts';
-import { instanceKey, overrideKey } from './instances.ts';
 import { jsonParts } from './long-json.ts';
-import { pruneOverrides } from './overrides.ts';
+import { pruneOverrides } from './prune-overrides.ts';
 
 const header = { clusterId: 1n, memberId: 2n, revision: 7, raftTerm: 3 };
 

@@ -1,6 +1,6 @@
 /** Conditional GET, optionally as a long poll that waits for a change. */
 import { deferred, slicesOf, type Timer } from '@muster/base';
-import { KvError } from '@muster/contract';
+import { KvError, NO_SPACE_REMEDY } from '@muster/contract';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
 import { revisionOf, type V1Context } from './context.ts';
 import { type Cursor, foreignCursor, formatCursor, isOfStore } from './cursors.ts';
@@ -245,8 +245,6 @@ class NextChange {
 const LOST_LEADER = 'this member is cut off from the cluster';
 const DENIED =
   'the roles of this user do not cover all keys of the request: ask root to grant the permission';
-export const FULL =
-  'the store has reached --quota-backend-bytes (alarm NOSPACE): compact it, delete what is not needed, and run `musterctl alarm disarm`';
 const REMEDY = 'try another member, or read local state with consistency=serializable';
 
 /** Converts the cancellation of a watch that began in `epoch` into an error. */
@@ -271,7 +269,7 @@ export function withRemedy(error: KvError): KvError {
   if (error.code === 'PERMISSION_DENIED' && error.detail === undefined)
     return new KvError('PERMISSION_DENIED', { detail: DENIED });
   if (error.code === 'NO_SPACE' && error.detail === undefined)
-    return new KvError('NO_SPACE', { detail: `${error.message}: ${FULL}` });
+    return new KvError('NO_SPACE', { detail: `${error.message}: ${NO_SPACE_REMEDY}` });
   if (error.code !== 'NO_LEADER' || error.detail?.endsWith(REMEDY)) return error;
   return new KvError('NO_LEADER', { detail: `${error.detail ?? LOST_LEADER}: ${REMEDY}` });
 }

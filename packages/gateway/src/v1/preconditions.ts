@@ -7,7 +7,7 @@ const HEADERS: readonly string[] = ['If-Match', 'If-None-Match', 'If-Unmodified-
 
 type HasHeaders = { header(name: string): string | undefined };
 
-export type Preconditions = { readonly match: EtagList | undefined; readonly none: EtagList | undefined };
+type Preconditions = { readonly match: EtagList | undefined; readonly none: EtagList | undefined };
 
 /** Returns the headers that an operation must refuse. Reads refuse none, because caches and browsers add them. */
 export function unsupportedPreconditions({ method, parameters }: Operation): readonly string[] {

@@ -11,8 +11,8 @@ import {
   type ServiceList,
 } from '@muster/contract';
 import type { EtcdApi, RangeRequest } from '@muster/kv';
+import { matchesVersion, overrideKey } from '@muster/registry';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
-import { matchesVersion, overrideKey } from './instances.ts';
 
 function registry() {
   const clock = new ManualClock();

@@ -9,6 +9,7 @@ import type {
   ResponseHeader,
   ResponseOp,
 } from '@muster/kv';
+import { leaseNear, revokeFormer, underOwnLease } from '@muster/registry';
 import { revisionOf, type V1Context } from '../context.ts';
 import { contentTypeOf, type Encoding, entryOf, keyName } from '../entries.ts';
 import { badRequest, problemResponse } from '../errors.ts';
@@ -18,7 +19,6 @@ import { jsonFaultSteps } from '../json-check.ts';
 import { namedLease, requireKeySize } from '../keys.ts';
 import { jsonOfParts, jsonParts, SHORT_BYTES } from '../long-json.ts';
 import { answerConditional, type Look } from '../long-poll.ts';
-import { leaseNear, revokeFormer, underOwnLease } from '../own-leases.ts';
 import { preconditionsOf } from '../preconditions.ts';
 import { json, preconditionFailed, storeHeaders } from '../responses.ts';
 import { about, type V1Request } from '../router.ts';

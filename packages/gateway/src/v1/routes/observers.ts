@@ -2,10 +2,10 @@
 import { deferred, networkOf, type Owner, Shares, slicesOf } from '@muster/base';
 import { KvError, type ObserverList } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
+import { serviceSpan } from '@muster/registry';
 import { holderIn } from '../../middleware/request-body.ts';
 import { revisionOf, type V1Context, type V1Deps } from '../context.ts';
 import { readShared } from '../for-many.ts';
-import { serviceSpan } from '../instances.ts';
 import type { ObserverQuestion, Observers } from '../observers.ts';
 import type { OtherObservers } from '../other-observers.ts';
 import { json, storeHeaders } from '../responses.ts';

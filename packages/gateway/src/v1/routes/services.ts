@@ -7,23 +7,22 @@ import {
   type Instance,
   type InstanceList,
   type InstanceOverride,
+  type InstancePut,
   idToHex,
+  isInstanceHost,
+  isInstanceUrl,
   isServing,
   isVersionFilter,
   KvError,
   leaseIdFromHex,
   type OverrideList,
+  parseSeconds,
   type RegistrationResult,
   type ServiceList,
   type ServiceSummary,
   VERSION_FILTER_EXPECTED,
 } from '@muster/contract';
 import type { CallOptions, KeyValue, ResponseHeader } from '@muster/kv';
-import { revisionOf, type V1Context } from '../context.ts';
-import { formatCursor } from '../cursors.ts';
-import { badRequest } from '../errors.ts';
-import { keyEtag, matchesNone, parseEtags, SelectionEtag } from '../etags.ts';
-import { readShared } from '../for-many.ts';
 import {
   type InstanceFilter,
   type InstanceId,
@@ -32,14 +31,25 @@ import {
   instanceOf,
   isSameOverride,
   matchesFilter,
+  noSuchInstance,
   overrideName,
+  type Precondition,
+  type Registered,
+  type Registration,
+  type RegistryWriter,
   serviceSpan,
-} from '../instances.ts';
+} from '@muster/registry';
+import { revisionOf, type V1Context } from '../context.ts';
+import { formatCursor } from '../cursors.ts';
+import { badRequest } from '../errors.ts';
+import { keyEtag, matchesNone, parseEtags, SelectionEtag } from '../etags.ts';
+import { readShared } from '../for-many.ts';
+import { namedLease } from '../keys.ts';
 import { jsonOfParts, jsonParts, later, laterEach, SharedParts } from '../long-json.ts';
 import { answerConditional, type Look } from '../long-poll.ts';
-import { preconditionsOf } from '../preconditions.ts';
-import { noSuchInstance, type Registered, type Registry } from '../registry.ts';
-import { json, storeHeaders } from '../responses.ts';
+import { preconditionsHold, preconditionsOf } from '../preconditions.ts';
+import { pruneAfterAdding } from '../prune-overrides.ts';
+import { json, preconditionFailed, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
 import { decodedBytes, type Sample, scanEach, startingOver } from '../scan.ts';
 import { longPollOf } from './waits.ts';
@@ -224,20 +234,58 @@ export async function getInstance(context: V1Context, request: V1Request<'getIns
   return json(instance, 200, headers);
 }
 
+function preconditionOf(context: V1Context, request: Namespaced): Precondition | undefined {
+  const conditions = preconditionsOf(request);
+  if (conditions === undefined) return undefined;
+  return ({ kv, header }) => {
+    if (!preconditionsHold(conditions, context.epochOf(header), kv?.modRevision))
+      throw preconditionFailed(context, kv, header);
+  };
+}
+
+/** Checks what the schema cannot. Throws BAD_REQUEST. */
+function registrationOf(context: V1Context, put: InstancePut): Registration {
+  const ttlSeconds = ttlOf(context, put.ttl);
+  const lease = put.leaseId === undefined ? undefined : namedLease(put.leaseId, 'body /leaseId');
+  if (put.url !== undefined && !isInstanceUrl(put.url))
+    throw badRequest('body /url: a URL such as http://10.0.0.7:8080 expected');
+  if (put.address !== undefined && !isInstanceHost(put.address)) {
+    const detail = 'body /address: the name or the IP address of a host expected, such as 10.0.0.7';
+    throw badRequest(detail);
+  }
+  return { put, ttlSeconds, lease };
+}
+
+function ttlOf({ limits }: V1Context, ttl: string | number | undefined): number {
+  const { instanceTtlSeconds, instanceTtlMinSeconds: least, instanceTtlMaxSeconds: most } = limits;
+  const seconds = ttl === undefined ? instanceTtlSeconds : (parseSeconds(ttl) as number);
+  if (seconds < least || seconds > most) {
+    throw badRequest(`body /ttl: ${seconds} s given, ${least} to ${most} s expected`, [
+      { in: 'body', pointer: '/ttl', expected: `${least} to ${most} seconds` },
+    ]);
+  }
+  return seconds;
+}
+
 export async function putInstance(
   context: V1Context,
-  registry: Registry,
+  registry: RegistryWriter,
   request: V1Request<'putInstance'> | V1Request<'putInstanceByPost'>,
 ): Promise<Response> {
   const name = instanceId(request);
-  const put = await request.json();
-  const registered = await registry.register(name, put, preconditionsOf(request), request.call);
+  const registration = registrationOf(context, await request.json());
+  const registered = await registry.register(
+    name,
+    registration,
+    preconditionOf(context, request),
+    request.call,
+  );
   return registrationResponse(context, name, registered);
 }
 
 export async function heartbeatInstance(
   context: V1Context,
-  registry: Registry,
+  registry: RegistryWriter,
   request: V1Request<'heartbeatInstance'>,
 ): Promise<Response> {
   const name = instanceId(request);
@@ -265,12 +313,13 @@ function registrationResponse(context: V1Context, name: InstanceId, registered: 
 
 export async function patchInstance(
   context: V1Context,
-  registry: Registry,
+  registry: RegistryWriter,
   request: V1Request<'patchInstance'>,
 ): Promise<Response> {
   const name = instanceId(request);
-  const conditions = preconditionsOf(request);
-  const { header, kv } = await registry.patch(name, await request.json(), conditions, request.call);
+  const conditions = preconditionOf(context, request);
+  const { header, kv, isFirst } = await registry.patch(name, await request.json(), conditions, request.call);
+  if (isFirst) await pruneAfterAdding(context, name, request.call);
   const headers = storeHeaders(context, header);
   headers.set('etag', keyEtag(context.epochOf(header), kv.modRevision));
   await context.turnToParse(kv, request.call);
@@ -279,7 +328,7 @@ export async function patchInstance(
 
 export async function deleteInstance(
   context: V1Context,
-  registry: Registry,
+  registry: RegistryWriter,
   request: V1Request<'deleteInstance'>,
 ): Promise<Response> {
   const { leaseId } = request.query;
@@ -287,7 +336,7 @@ export async function deleteInstance(
   const header = await registry.deregister(
     instanceId(request),
     lease,
-    preconditionsOf(request),
+    preconditionOf(context, request),
     request.call,
   );
   return new Response(null, { status: 204, headers: storeHeaders(context, header) });
@@ -335,7 +384,7 @@ async function readOverrides(
 
 export async function deleteOverride(
   context: V1Context,
-  registry: Registry,
+  registry: RegistryWriter,
   request: V1Request<'deleteOverride'>,
 ): Promise<Response> {
   const header = await registry.restore(instanceId(request), request.call);

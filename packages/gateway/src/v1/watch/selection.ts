@@ -1,8 +1,8 @@
 /** Defines which keys a subscription covers, and how its items and events are serialized. */
 import { DEFAULT_NAMESPACE, type Instance, type KvSelection, type ServiceSelection } from '@muster/contract';
 import type { Event, KeyValue, WatchFilter } from '@muster/kv';
+import { type InstanceFilter, instanceName, instanceOf, matchesFilter, serviceSpan } from '@muster/registry';
 import { entryOf, keyName } from '../entries.ts';
-import { type InstanceFilter, instanceName, instanceOf, matchesFilter, serviceSpan } from '../instances.ts';
 import { type KeySpan, spanOf } from '../keys.ts';
 
 /** Selections with equal `span`, `filters` and `prevKv` share the store's event batches. */

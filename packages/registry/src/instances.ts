@@ -1,5 +1,5 @@
 /** The keys and stored documents of instances, and filters over them. */
-import { utf8, utf8TextOrUndefined } from '@muster/base';
+import { prefixEnd, utf8, utf8TextOrUndefined } from '@muster/base';
 import {
   type Instance,
   type InstanceOverride,
@@ -12,21 +12,24 @@ import {
   shownInstance,
 } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
-import { type KeySpan, prefixSpan } from './keys.ts';
 
+/** Names an instance by its namespace, service and id. */
 export type InstanceId = { readonly ns: string; readonly service: string; readonly id: string };
 
+/** The key of an instance's document. */
 export function instanceKey({ ns, service, id }: InstanceId): Uint8Array {
   return utf8(`${servicesPrefix(ns, service)}${id}`);
 }
 
+/** The key that keeps an operator's override, even while the instance is not registered. */
 export function overrideKey({ ns, service, id }: InstanceId): Uint8Array {
   return instanceKey({ ns, service, id: `${id}${OVERRIDE_SUFFIX}` });
 }
 
 /** The key range of one service, or of the whole namespace if `service` is `*`. */
-export function serviceSpan(ns: string, service: string): Required<KeySpan> {
-  return prefixSpan(utf8(servicesPrefix(ns, service === '*' ? undefined : service)));
+export function serviceSpan(ns: string, service: string): { key: Uint8Array; rangeEnd: Uint8Array } {
+  const key = utf8(servicesPrefix(ns, service === '*' ? undefined : service));
+  return { key, rangeEnd: prefixEnd(key) };
 }
 
 /** Builds the document to store. It keeps the override and the registration time of `before`. */
@@ -77,6 +80,7 @@ export function overrideName(key: Uint8Array, ns: string): Omit<InstanceId, 'ns'
     : undefined;
 }
 
+/** Parses an instance as clients see it. Returns `undefined` unless the key is that of an instance in `ns`. */
 export function instanceOf(kv: KeyValue, ns: string): Instance | undefined {
   const name = instanceName(kv.key, ns);
   return name && shownInstance(name, kv);
@@ -91,6 +95,7 @@ export type InstanceFilter = {
   readonly metadata?: Readonly<Record<string, string>>;
 };
 
+/** Whether the instance meets every condition that the filter has. */
 export function matchesFilter(instance: Instance, filter: InstanceFilter): boolean {
   if (filter.status && !filter.status.includes(instance.status)) return false;
   if (filter.health && !filter.health.includes(instance.health)) return false;

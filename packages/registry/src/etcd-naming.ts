@@ -1,9 +1,15 @@
 /** Mirrors instances to the keys that etcd's resolver for Go reads. A mirror key shares its instance's lease. */
 import { equalBytes, utf8, utf8Text } from '@muster/base';
-import { decodeStored, etcdEndpoint, ifModRevision, KvError, type StoredInstance } from '@muster/contract';
+import {
+  decodeStored,
+  etcdEndpoint,
+  ifModRevision,
+  KvError,
+  permitted,
+  type StoredInstance,
+} from '@muster/contract';
 import type { CallOptions, Compare, KeyValue, RequestOp } from '@muster/kv';
-import { permitted } from '../ops/health.ts';
-import type { V1Context } from './context.ts';
+import type { RegistryContext } from './context.ts';
 import type { InstanceId } from './instances.ts';
 
 /** etcd's clients write `Addr` before any metadata, so it is within this many bytes. */
@@ -18,7 +24,7 @@ type Mirrored = { readonly also: readonly Compare[]; readonly with: readonly Req
  * Throws CONFLICT if the owner would replace unrelated data, which would then end with the instance.
  */
 export async function mirrored(
-  { api }: V1Context,
+  { api }: RegistryContext,
   name: InstanceId,
   isOwner: boolean,
   before: { readonly kv: KeyValue | undefined; readonly stored: StoredInstance | undefined },
@@ -61,14 +67,14 @@ function keyInUse(key: string): KvError {
  * any key, so the caller's rights apply. Without them the key stays until its lease ends.
  */
 export async function withoutMirror<T extends object | string>(
-  context: V1Context,
+  context: RegistryContext,
   name: InstanceId,
   kv: KeyValue,
   call: CallOptions,
   write: (mirror: Mirrored) => Promise<T>,
 ): Promise<T> {
   const alone = () => write({ also: [], with: [] });
-  await context.turnToParse(kv, call);
+  await context.turnToParse?.(kv, call);
   const stored = decodeStored(kv.value);
   if (!stored?.etcdNaming) return alone();
   const after = { lease: kv.lease, stored: { ...stored, etcdNaming: '' } };
@@ -82,7 +88,7 @@ export async function withoutMirror<T extends object | string>(
  * and clients answer this code with one.
  */
 export async function requireMirror(
-  { api }: V1Context,
+  { api }: RegistryContext,
   { service, id }: InstanceId,
   stored: StoredInstance,
   call: CallOptions,

@@ -9,24 +9,21 @@ import {
   type InstancePatch,
   type InstancePut,
   idToHex,
+  ifAbsent,
   ifLease,
   ifModRevision,
-  isInstanceHost,
-  isInstanceUrl,
   isServing,
   KvError,
   leaseIdFromHex,
   MASS_LOSS_MIN,
-  parseSeconds,
+  NO_SPACE_REMEDY,
+  permitted,
   type StoredInstance,
   withMembers,
 } from '@muster/contract';
 import type { CallOptions, Compare, KeyValue, PutRequest, RequestOp, ResponseHeader } from '@muster/kv';
-import { permitted } from '../ops/health.ts';
-import { revisionOf, type V1Context } from './context.ts';
-import { badRequest } from './errors.ts';
+import type { RegistryContext } from './context.ts';
 import { mirrored, requireMirror, withoutMirror } from './etcd-naming.ts';
-import { readShared } from './for-many.ts';
 import {
   encodeStored,
   type InstanceId,
@@ -36,19 +33,21 @@ import {
   serviceSpan,
   storedFromPut,
 } from './instances.ts';
-import { namedLease } from './keys.ts';
-import { FULL } from './long-poll.ts';
-import {
-  forgetOverride,
-  keepOverride,
-  type LastingOverride,
-  pruneOverrides,
-  readOverride,
-} from './overrides.ts';
+import { forgetOverride, keepOverride, type LastingOverride, readOverride } from './overrides.ts';
 import { isOwnLease, ownLeaseId, renewingIfLate, revokeFormer, revokeUnused } from './own-leases.ts';
-import { type Preconditions, preconditionsHold } from './preconditions.ts';
-import { preconditionFailed } from './responses.ts';
 
+/** What an instance says about itself. `ttlSeconds` and `lease` count instead of the `ttl` and `leaseId` in `put`. */
+export type Registration = {
+  readonly put: InstancePut;
+  readonly ttlSeconds: number;
+  /** The lease is granted unless it exists. By default the writer chooses its id. */
+  readonly lease?: bigint | undefined;
+};
+
+/** Throws to refuse a write. The write takes effect only if the key is still as this function has seen it. */
+export type Precondition = (current: Current) => void;
+
+/** The state of a registration after a call. */
 export type Registered = {
   readonly header: ResponseHeader;
   readonly created: boolean;
@@ -65,33 +64,32 @@ type Current = { readonly header: ResponseHeader; readonly kv: KeyValue | undefi
 const REVOKE_PAUSE_MS = 25;
 const REVOKE_PAUSE_MS_MAX = 400;
 
-export class Registry {
-  readonly #context: V1Context;
+/** A compare-and-set is tried this often before the call fails with CONFLICT. */
+const CAS_ATTEMPTS = 8;
 
-  constructor(context: V1Context) {
+/**
+ * Makes every change to the registry, with the credentials in `call`. Names and fields must be valid already. Methods
+ * reject with a `KvError`: the store's, NOT_FOUND for an unknown instance, or CONFLICT.
+ */
+export class RegistryWriter {
+  readonly #context: RegistryContext;
+
+  constructor(context: RegistryContext) {
     this.#context = context;
   }
 
   /** Creates, renews or takes over a registration. It is idempotent. */
   async register(
     name: InstanceId,
-    put: InstancePut,
-    conditions: Preconditions | undefined,
+    { put, ttlSeconds, lease: wanted }: Registration,
+    precondition: Precondition | undefined,
     call: CallOptions,
-  ): Promise<Registered> {
-    const ttlSeconds = this.#ttl(put.ttl);
-    const wanted = put.leaseId === undefined ? undefined : namedLease(put.leaseId, 'body /leaseId');
-    if (put.url !== undefined && !isInstanceUrl(put.url))
-      throw badRequest('body /url: a URL such as http://10.0.0.7:8080 expected');
-    if (put.address !== undefined && !isInstanceHost(put.address)) {
-      const detail = 'body /address: the name or the IP address of a host expected, such as 10.0.0.7';
-      throw badRequest(detail);
-    }
+  ): Promise<Registered & Pick<KeyValue, 'createRevision'>> {
     let granted: Held | undefined;
     let used: Held | undefined;
     try {
-      for (let attempt = 0; attempt < this.#context.limits.casAttempts; attempt++) {
-        const { current, lasting, listed } = await this.#readForOwner(name, wanted, conditions, call);
+      for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
+        const { current, lasting, listed } = await this.#readForOwner(name, wanted, precondition, call);
         const before = withOverride(listed, lasting);
         const own = isOwner(put, wanted, current.kv, before) ? current.kv : undefined;
         const health = put.health ?? (own && before?.health) ?? 'unknown';
@@ -107,7 +105,13 @@ export class Registry {
         const former = { kv: current.kv, stored: before };
         const mirror = await mirrored(this.#context, name, true, former, { lease: held.lease, stored }, call);
         if (kept && own && equalBytes(own.value, value) && mirror.with.length === 0)
-          return { header: current.header, created: false, ...kept, modRevision: own.modRevision };
+          return {
+            header: current.header,
+            created: false,
+            ...kept,
+            modRevision: own.modRevision,
+            createRevision: own.createRevision,
+          };
         const write = { value, lease: held.lease };
         const more = { ...mirror, also: [...mirror.also, ...lasting.unchanged] };
         const header = await this.#putIf(name, current.kv, write, call, more).catch(refused);
@@ -121,7 +125,9 @@ export class Registry {
         if (current.kv?.lease !== held.lease) {
           await revokeFormer(this.#context, instanceKey(name), current.kv, call);
         }
-        return { header, created: !current.kv, ...held, modRevision: revisionOf(header) };
+        const modRevision = header.revision ?? 0;
+        const createRevision = current.kv?.createRevision ?? modRevision;
+        return { header, created: !current.kv, ...held, modRevision, createRevision };
       }
       throw conflict();
     } finally {
@@ -134,7 +140,7 @@ export class Registry {
   /** Renews the lease and stores changes to `health` and `load`. Throws CONFLICT if `leaseId` does not match. */
   async heartbeat(name: InstanceId, { leaseId, ...beat }: Heartbeat, call: CallOptions): Promise<Registered> {
     const own = leaseId === undefined ? undefined : leaseIdFromHex(leaseId);
-    for (let attempt = 0; attempt < this.#context.limits.casAttempts; attempt++) {
+    for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
       // Only the current document shows whether the heartbeat changes anything.
       const current = await renewingIfLate(
         this.#context,
@@ -149,7 +155,7 @@ export class Registry {
       const kept = await this.#context.api.leaseKeepAlive({ id: kv.lease }, call);
       if (kept.ttlSeconds <= 0) throw expired(name);
       const registered = { created: false, lease: kv.lease, ttlSeconds: kept.ttlSeconds };
-      await this.#context.turnToParse(kv, call);
+      await this.#context.turnToParse?.(kv, call);
       const before = decodeStored(kv.value);
       if (before === undefined || equalBytes(encodeStored(before), encodeStored({ ...before, ...beat }))) {
         if (before) await requireMirror(this.#context, name, before, call);
@@ -167,7 +173,7 @@ export class Registry {
       );
       if (typeof header === 'string') continue;
       await requireMirror(this.#context, name, after.stored, call);
-      return { ...registered, header, modRevision: revisionOf(header) };
+      return { ...registered, header, modRevision: header.revision ?? 0 };
     }
     throw conflict();
   }
@@ -184,12 +190,12 @@ export class Registry {
     call: CallOptions,
   ): Promise<never> {
     if (!kv || KvError.from(error).code !== 'NO_SPACE') throw error;
-    await this.#context.turnToParse(kv, call);
+    await this.#context.turnToParse?.(kv, call);
     const listed = decodeStored(kv.value);
     if (!listed || !wantsCalls(listed) || wantsCalls(wanted)) throw error;
     // A write that crosses the quota is applied although it is refused, and then the revision differs.
     if ((await this.#deleteIf(name, kv, undefined, kv.modRevision, call)) === 'conflict') throw error;
-    const detail = `${name.service}/${name.id} asks for no more calls and was removed, since that cannot be stored. It can register again when there is room, but ${FULL}`;
+    const detail = `${name.service}/${name.id} asks for no more calls and was removed, since that cannot be stored. It can register again when there is room, but ${NO_SPACE_REMEDY}`;
     this.#context.log.warn(
       { ...name },
       'removed an instance that asks for no more calls, because of NOSPACE',
@@ -197,19 +203,19 @@ export class Registry {
     throw new KvError('NO_SPACE', { detail, extra: { removed: true } });
   }
 
-  /** Sets or clears fields of the override, and returns the updated key. */
+  /** Sets or clears fields of the override, and returns the updated key. `isFirst` says that it had no override. */
   async patch(
     name: InstanceId,
     patch: InstancePatch,
-    conditions: Preconditions | undefined,
+    precondition: Precondition | undefined,
     call: CallOptions,
-  ): Promise<Current & { readonly kv: KeyValue }> {
-    for (let attempt = 0; attempt < this.#context.limits.casAttempts; attempt++) {
+  ): Promise<Current & { readonly kv: KeyValue; readonly isFirst?: boolean }> {
+    for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
       const current = await this.#read(name, call);
       const { kv } = current;
       if (!kv) throw noSuchInstance(name);
-      this.#require(conditions, current);
-      await this.#context.turnToParse(kv, call);
+      precondition?.(current);
+      await this.#context.turnToParse?.(kv, call);
       const before = decodeStored(kv.value);
       if (!before) throw malformed(name);
       const lasting = await readOverride(this.#context, name, call);
@@ -219,7 +225,7 @@ export class Registry {
       if (isSameOverride(override, before.override) && isSameOverride(override, lasting.override))
         return { ...current, kv };
       const isEmpty = Object.keys(override).length === 0;
-      await this.#context.turnToParse(kv, call);
+      await this.#context.turnToParse?.(kv, call);
       const value = withMembers(kv.value, { override: isEmpty ? undefined : override });
       const after = { lease: kv.lease, stored: { ...before, override } };
       const mirror = await mirrored(this.#context, name, false, { kv, stored: before }, after, call);
@@ -228,10 +234,24 @@ export class Registry {
         with: [keepOverride(name, override), ...mirror.with],
       });
       if (typeof header === 'string') continue;
-      if (!before.override) await this.#prune(name, call);
-      return { header, kv: { ...kv, value, version: kv.version + 1, modRevision: revisionOf(header) } };
+      return {
+        header,
+        isFirst: !before.override,
+        kv: { ...kv, value, version: kv.version + 1, modRevision: header.revision ?? 0 },
+      };
     }
     throw conflict();
+  }
+
+  /** Clears the status of the override, whether or not the instance is registered. */
+  async undrain(name: InstanceId, call: CallOptions): Promise<void> {
+    const { override: { status, ...others } = {}, unchanged } = await readOverride(this.#context, name, call);
+    if (status !== undefined) {
+      const compare = [ifAbsent(instanceKey(name)), ...unchanged];
+      const success = [keepOverride(name, others)];
+      if ((await this.#context.api.txn({ compare, success, failure: [] }, call)).succeeded) return;
+    }
+    await this.patch(name, { status: null }, undefined, call);
   }
 
   /** Clears the whole override, whether or not the instance is registered. */
@@ -240,7 +260,7 @@ export class Registry {
     if (forgotten) return forgotten;
     const { kv } = await this.#read(name, call);
     const lasting = await readOverride(this.#context, name, call);
-    await this.#context.turnToParse(kv, call);
+    await this.#context.turnToParse?.(kv, call);
     if (!kv || !withOverride(decodeStored(kv.value), lasting)?.override) {
       throw new KvError('NOT_FOUND', { detail: `there is no override for ${name.service}/${name.id}` });
     }
@@ -251,31 +271,21 @@ export class Registry {
     return (await this.patch(name, nothing, undefined, call)).header;
   }
 
-  async #prune(name: InstanceId, call: CallOptions): Promise<void> {
-    try {
-      const prune = (shared: CallOptions) => pruneOverrides(this.#context, name, shared);
-      await readShared(this.#context, ['prune', name.ns, name.service], call, prune);
-    } catch (error) {
-      // The request has succeeded, and the next new override prunes again.
-      this.#context.log.debug({ err: error, service: name.service }, 'could not delete old overrides');
-    }
-  }
-
   /** Deletes the registration, and revokes its lease unless other keys are attached. */
   async deregister(
     name: InstanceId,
     lease: bigint | undefined,
-    conditions: Preconditions | undefined,
+    precondition: Precondition | undefined,
     call: CallOptions,
   ): Promise<ResponseHeader> {
-    for (let left = this.#context.limits.casAttempts; left > 0; left--) {
+    for (let left = CAS_ATTEMPTS; left > 0; left--) {
       const current = await this.#read(name, call);
       const { kv } = current;
       if (!kv) throw noSuchInstance(name);
-      this.#require(conditions, current);
+      precondition?.(current);
       const marked = (lease ?? kv.lease) === kv.lease ? await this.#markLeaving(name, kv, call) : undefined;
       // A newer document may have another mirror key. But one that changes all the time must not prevent its deletion.
-      const modRevision = conditions || left > 1 ? (marked ?? kv.modRevision) : undefined;
+      const modRevision = precondition || left > 1 ? (marked ?? kv.modRevision) : undefined;
       const header = await this.#deleteIf(name, kv, lease, modRevision, call);
       if (header !== 'conflict') return header;
     }
@@ -287,30 +297,23 @@ export class Registry {
    * while they are `up`. Such an instance is therefore set to `draining` first. Returns its new revision, if it was.
    */
   async #markLeaving(name: InstanceId, kv: KeyValue, call: CallOptions): Promise<number | undefined> {
-    await this.#context.turnToParse(kv, call);
+    await this.#context.turnToParse?.(kv, call);
     const stored = decodeStored(kv.value);
     if (!stored || { ...stored, ...applying(stored, stored.override) }.status !== 'up') return undefined;
     try {
       const span = serviceSpan(name.ns, name.service);
       const size = await permitted(this.#context.api.range({ ...span, countOnly: true }, call));
       if (size !== undefined && size.count < MASS_LOSS_MIN) return undefined;
-      await this.#context.turnToParse(kv, call);
+      await this.#context.turnToParse?.(kv, call);
       const value = withMembers(kv.value, { status: 'draining' });
       const header = await withoutMirror(this.#context, name, kv, call, (mirror) =>
         this.#putIf(name, kv, { value, ignoreLease: true }, call, mirror),
       );
-      return typeof header === 'string' ? undefined : revisionOf(header);
+      return typeof header === 'string' ? undefined : (header.revision ?? 0);
     } catch (error) {
       // A full store or an oversized document must not keep the instance from being deleted.
       this.#context.log.debug({ err: error, service: name.service }, 'could not mark an instance as leaving');
       return undefined;
-    }
-  }
-
-  /** Throws PRECONDITION_FAILED. The write that follows must compare the revision that was checked here. */
-  #require(conditions: Preconditions | undefined, { kv, header }: Current): void {
-    if (conditions && !preconditionsHold(conditions, this.#context.epochOf(header), kv?.modRevision)) {
-      throw preconditionFailed(this.#context, kv, header);
     }
   }
 
@@ -349,25 +352,10 @@ export class Registry {
     return result.header;
   }
 
-  #ttl(ttl: string | number | undefined): number {
-    const {
-      instanceTtlSeconds,
-      instanceTtlMinSeconds: least,
-      instanceTtlMaxSeconds: most,
-    } = this.#context.limits;
-    const seconds = ttl === undefined ? instanceTtlSeconds : (parseSeconds(ttl) as number);
-    if (seconds < least || seconds > most) {
-      throw badRequest(`body /ttl: ${seconds} s given, ${least} to ${most} s expected`, [
-        { in: 'body', pointer: '/ttl', expected: `${least} to ${most} seconds` },
-      ]);
-    }
-    return seconds;
-  }
-
   async #read(name: InstanceId, call: CallOptions): Promise<Current> {
     const key = instanceKey(name);
     const { header, kvs } = await this.#context.api.range({ key }, call);
-    await this.#context.turnFor(kvs[0], call);
+    await this.#context.turnFor?.(kvs[0], call);
     return { header, kv: kvs[0] };
   }
 
@@ -375,7 +363,7 @@ export class Registry {
   #readForOwner(
     name: InstanceId,
     wanted: bigint | undefined,
-    conditions: Preconditions | undefined,
+    precondition: Precondition | undefined,
     call: CallOptions,
   ): Promise<{
     readonly current: Current;
@@ -383,9 +371,9 @@ export class Registry {
     readonly listed: StoredInstance | undefined;
   }> {
     const read = this.#read(name, call).then(async (current) => {
-      this.#require(conditions, current);
+      precondition?.(current);
       const lasting = await readOverride(this.#context, name, call);
-      await this.#context.turnToParse(current.kv, call);
+      await this.#context.turnToParse?.(current.kv, call);
       return { current, lasting, listed: current.kv && decodeStored(current.kv.value) };
     });
     return wanted === undefined ? read : renewingIfLate(this.#context, instanceKey(name), wanted, call, read);
@@ -428,7 +416,7 @@ export class Registry {
         renewed.ttlSeconds > (await this.#grantedTtl(name, ttlSeconds, call))
       ) {
         const detail =
-          `body /leaseId: lease ${idToHex(wanted)} already exists with a TTL of ${renewed.ttlSeconds} s, not ${ttlSeconds} s: ` +
+          `leaseId: lease ${idToHex(wanted)} already exists with a TTL of ${renewed.ttlSeconds} s, not ${ttlSeconds} s: ` +
           `choose another id, omit it, or, if the lease is yours, send "ttl": ${renewed.ttlSeconds}`;
         throw new KvError('LEASE_EXISTS', { detail });
       }
@@ -495,6 +483,7 @@ function wantsCalls(stored: StoredInstance): boolean {
   return isServing({ ...stored, ...applying(stored, stored.override) });
 }
 
+/** Returns the NOT_FOUND error for an instance. */
 export function noSuchInstance(name: InstanceId): KvError {
   return new KvError('NOT_FOUND', { detail: `service ${name.service} has no instance ${name.id}` });
 }
@@ -506,7 +495,7 @@ function expired(name: InstanceId): KvError {
 }
 
 function notRevokedYet(lease: bigint): KvError {
-  const detail = `body /leaseId: lease ${idToHex(lease)} has expired, and the cluster has not revoked it yet: try again, or choose another id`;
+  const detail = `leaseId: lease ${idToHex(lease)} has expired, and the cluster has not revoked it yet: try again, or choose another id`;
   return new KvError('UNAVAILABLE', { detail });
 }
 
@@ -515,7 +504,7 @@ function takenOver(name: InstanceId, lease: bigint): KvError {
 }
 
 function malformed({ service, id }: InstanceId): KvError {
-  const detail = `the value of ${service}/${id} is not an instance document: replace it with PUT, or DELETE it`;
+  const detail = `the value of ${service}/${id} is not an instance document: register the instance again, or deregister it`;
   return new KvError('CONFLICT', { detail });
 }
 

@@ -6,7 +6,7 @@
 import { crc32c, deferred, type Prng, utf8 } from '@muster/base';
 import { GrpcCode, idToHex, KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
-import type { V1Context } from './context.ts';
+import type { RegistryContext } from './context.ts';
 
 const CHECK_BITS = 32n;
 
@@ -32,7 +32,7 @@ type OwnLeaseOptions = {
 
 /** Writes a key under its own lease. It renews the current lease if the TTL matches, and grants one otherwise. */
 export async function underOwnLease<T>(
-  context: V1Context,
+  context: RegistryContext,
   key: Uint8Array,
   write: (lease: bigint) => Promise<T>,
   options: OwnLeaseOptions,
@@ -70,7 +70,7 @@ const MAY_BE_DONE: ReadonlySet<number> = new Set([
 ]);
 
 async function keptLease(
-  context: V1Context,
+  context: RegistryContext,
   key: Uint8Array,
   { ttlSeconds, call }: OwnLeaseOptions,
 ): Promise<bigint | undefined> {
@@ -92,7 +92,7 @@ async function keptLease(
  * A stale result is harmless, because the store checks each renewal and revocation.
  */
 export async function leaseNear(
-  context: V1Context,
+  context: RegistryContext,
   key: Uint8Array,
   call: CallOptions,
   internal = true,
@@ -115,7 +115,7 @@ const RENEW_AFTER_MS = 250;
  * behind other requests from the caller's address. Then `lease` is renewed unchecked, as the caller could do itself.
  */
 export async function renewingIfLate<T>(
-  context: V1Context,
+  context: RegistryContext,
   key: Uint8Array,
   lease: bigint | undefined,
   call: CallOptions,
@@ -141,7 +141,7 @@ export async function renewingIfLate<T>(
 }
 
 /** Revokes a lease unless keys are attached. etcd cannot do that atomically, so there the lease is left to expire. */
-export async function revokeUnused(context: V1Context, id: bigint, call: CallOptions): Promise<void> {
+export async function revokeUnused(context: RegistryContext, id: bigint, call: CallOptions): Promise<void> {
   try {
     await context.api.leaseRevokeUnused({ id }, { ...call, internal: true });
   } catch (error) {
@@ -153,7 +153,7 @@ export async function revokeUnused(context: V1Context, id: bigint, call: CallOpt
 
 /** Revokes a key's previous lease if the gateway granted it. */
 export async function revokeFormer(
-  context: V1Context,
+  context: RegistryContext,
   key: Uint8Array,
   former: { readonly lease: bigint } | undefined,
   call: CallOptions,

@@ -1,0 +1,74 @@
+/** The REST API and `musterctl` leave the same keys behind. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { after, before, describe, type TestContext, test } from 'node:test';
+import { promisify } from 'node:util';
+import { Child } from '../../support/child.ts';
+import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { MUSTERCTL } from '../../support/programs.ts';
+
+let cluster: MusterCluster;
+before(async () => {
+  cluster = await startMuster(1);
+});
+after(() => cluster?.close());
+
+const get = (path: string) => fetch(`${cluster.endpoints[0]}/v1/${path}`);
+async function send(method: string, path: string, body: object): Promise<void> {
+  const init = { method, body: JSON.stringify(body), headers: { 'content-type': 'application/json' } };
+  const response = await fetch(`${cluster.endpoints[0]}/v1/${path}`, init);
+  assert.ok(response.ok, await response.text());
+}
+const instance = (service: string) => `services/${service}/instances/a`;
+const key = (service: string) => `kv//muster/default/services/${service}/a`;
+const line = (...args: string[]) => [`--endpoints=${cluster.endpoints[0]}`, 'service', ...args];
+const ctl = (...args: string[]) => promisify(execFile)(MUSTERCTL, line(...args));
+const AT = { address: '10.0.0.2', port: 80, ttl: '1h' };
+
+const REGISTER = {
+  rest: (service: string) => send('PUT', instance(service), AT),
+  async musterctl(service: string, t: TestContext) {
+    const child = new Child(
+      MUSTERCTL,
+      line('register', service, '--id=a', '--address=10.0.0.2', '--port=80'),
+    );
+    t.after(() => child.stop('SIGKILL'));
+    await child.ready(async () => assert.match(child.output, /is registered/));
+  },
+};
+
+for (const [way, register] of Object.entries(REGISTER)) {
+  describe(`a registration through ${way}`, () => {
+    test('stays drained after a raw write has replaced its document', async (t) => {
+      const service = `drained-${way}`;
+      await send('PUT', instance(service), AT);
+      await send('PATCH', instance(service), { status: 'draining' });
+      await send('PUT', key(service), { url: 'http://raw/' });
+      await register(service, t);
+      assert.equal((await (await get(instance(service))).json()).status, 'draining');
+    });
+
+    test("removes the former owner's key for Go's resolver", async (t) => {
+      const service = `named-${way}`;
+      await send('PUT', instance(service), { ...AT, address: '10.0.0.1', etcdNaming: true });
+      assert.equal((await get(`kv/${service}/a`)).status, 200);
+      await register(service, t);
+      assert.equal((await get(`kv/${service}/a`)).status, 404);
+    });
+  });
+}
+
+test('neither picks an instance without a port', async () => {
+  await send('PUT', instance('portless'), { address: '10.0.0.1', ttl: '1h' });
+  assert.equal((await get('services/portless/pick')).status, 503);
+  await assert.rejects(ctl('pick', 'portless'), /an address with a port/);
+});
+
+test('undoing the drain of an absent instance keeps the rest of its override', async () => {
+  await send('PUT', instance('absent'), AT);
+  await send('PATCH', instance('absent'), { status: 'draining', weight: 3 });
+  await ctl('deregister', 'absent', 'a');
+  await assert.rejects(ctl('deregister', 'absent', 'a/override'), /no instance a\/override/);
+  await ctl('drain', '--undo', 'absent', 'a');
+  assert.deepEqual(await (await get(`${key('absent')}/override`)).json(), { weight: 3 });
+});
