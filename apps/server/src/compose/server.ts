@@ -6,6 +6,7 @@ import { logLoweredLimits } from '@muster/daemon/lowered-limits';
 import { createMetrics, type V1 } from '@muster/gateway';
 import { NodeClock } from '@muster/port/clock';
 import { addMemberMetrics } from '../monitoring/member-metrics.ts';
+import { warnBeforeQuota } from '../monitoring/quota-warning.ts';
 import { slowCallLog } from '../monitoring/slow-calls.ts';
 import { StallMonitor } from '../monitoring/stall-monitor.ts';
 import { MUSTER_VERSION } from '../version.ts';
@@ -71,6 +72,7 @@ export class Server {
     if (config.shutdownDelayMs > 0) await delay(config.shutdownDelayMs);
     corruption.stop();
     compactor.stop();
+    this.#parts.stopQuotaWarning();
     const isAlone = member.machine.members().length === 1;
     // A removed member learns of no more changes, so its watches must move at once.
     const drained = gateway.drain(isAlone || member.removed ? 0 : undefined);
@@ -125,6 +127,8 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
     },
     (error) => logger.warn({ error: error.message }, 'auto compaction failed'),
   );
+  const stopQuotaWarning = warnBeforeQuota(config, clock, logger, () => member.machine);
+  undo.push(async () => stopQuotaWarning());
   if (!config.initialCorruptCheck) member.start();
   corruption.start();
   if (!data.isFounding) {
@@ -143,5 +147,5 @@ async function open(options: ServerOptions, undo: Startup['undo']) {
     { name: config.name, ...ids, dataDir: config.dataDir, version: MUSTER_VERSION },
     'member started',
   );
-  return { ...opened, ...clients, storage: data.storage, compactor, stalls };
+  return { ...opened, ...clients, storage: data.storage, compactor, stalls, stopQuotaWarning };
 }
