@@ -141,6 +141,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../../packages/contract
+      '@muster/gateway-app':
+        specifier: workspace:*
+        version: link:../gateway
       '@muster/sdk':
         specifier: workspace:*
         version: link:../../packages/sdk

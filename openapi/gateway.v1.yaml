@@ -939,7 +939,7 @@ paths:
         service.
 
         Clients that poll for instances or use etcd's API acknowledge nothing and are not counted. A member does not
-        count the clients of a `muster-gateway` either, and does not list them in `unknown`.
+        count the clients of a stand-alone gateway either, and does not list them in `unknown`.
       parameters:
         - $ref: "#/components/parameters/ns"
         - name: revision
@@ -1799,13 +1799,13 @@ components:
         revision:
           type: integer
           description: |
-            The requested revision. It defaults to the store's current one, or on a `muster-gateway` to the latest change
+            The requested revision. It defaults to the store's current one, or on a stand-alone gateway to the latest change
             of a registered instance.
         allSeen:
           type: boolean
           description: |
-            True if `waiting` is 0 and `unknown` is empty. A member does not know the callers behind a `muster-gateway`,
-            so it can report true while they still call the instance. A `muster-gateway` always reports false.
+            True if `waiting` is 0 and `unknown` is empty. A member does not know the callers behind a stand-alone gateway,
+            so it can report true while they still call the instance. A stand-alone gateway always reports false.
         seen: { type: integer, description: How many observers have seen the change }
         waiting: { type: integer, description: How many have not }
         unknown:

@@ -13,6 +13,5 @@ export const SERVER = program('muster-server.js', 'server/src/main.ts');
 export const SERVER_SOURCES: string = join(APPS, 'server/src/main.ts');
 export const MUSTERD = program('musterd.js', 'musterd/src/main.ts');
 export const GATEWAY = program('muster-gateway.js', 'gateway/src/main.ts');
-/** Executables to run from a shell. */
+/** An executable to run from a shell. */
 export const MUSTERCTL = program('musterctl', 'cli/bin/musterctl');
-export const MUSTER_GATEWAY = program('muster-gateway', 'gateway/bin/muster-gateway');

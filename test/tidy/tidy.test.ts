@@ -62,7 +62,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     types: [],
   },
   'apps/gateway': { values: ['base', 'contract', 'kv', 'wire', 'gateway', 'port', 'daemon'], types: [] },
-  'apps/musterd': { values: ['base', 'cli', 'contract', 'sdk', 'server'], types: [] },
+  'apps/musterd': { values: ['base', 'cli', 'contract', 'gateway-app', 'sdk', 'server'], types: [] },
   'apps/demo': { values: ['base', 'contract', 'sdk'], types: [] },
   'apps/dev': { values: [], types: [] },
   // Of disk: what a snapshot file says, and a data directory made of one; both work without a server.

@@ -129,7 +129,7 @@ function parsed(args: readonly string[]): { readonly [name: string]: string | bo
   try {
     return parseArgs({ args: whole, options, strict: true, allowPositionals: false }).values;
   } catch (error) {
-    throw misused(`${(error as Error).message}\nSee 'muster-gateway --help'.`);
+    throw misused(`${(error as Error).message}\nSee 'musterd gateway --help'.`);
   }
 }
 
@@ -137,7 +137,7 @@ export function helpText(): string {
   const lines = Object.entries<Flag<unknown>>(FLAGS).map(
     ([name, { fallback, help }]) => `  --${name} '${fallback}'\n    ${help}\n`,
   );
-  return `Usage: muster-gateway [flags]
+  return `Usage: musterd gateway [flags]
 
 Serves Muster's REST, WebSocket and JSON interfaces in front of any etcd v3 cluster.
 Every flag is also read from the environment, such as ${variableOf('listen-urls')}.

@@ -12,6 +12,7 @@ export function helpText(): string {
   musterd url NAME                   Print the URL of a healthy instance.
   musterd ctl VERB ...               etcdctl's verbs and more: get, put, watch, service list. musterd ctl --help
   musterd server [FLAGS]             Run a single member, for production.
+  musterd gateway [FLAGS]            Serve the registry in front of any etcd v3 cluster.
   musterd init compose|systemd|kubernetes|helm
                                      Write the files that production needs.
   musterd help COMMAND               Explain one of these.

@@ -12,6 +12,7 @@ const COMMANDS: Readonly<Record<string, (args: readonly string[]) => Promise<voi
     const { runMember } = await import('@muster/server/run');
     await runMember(args, { program: 'musterd server' });
   },
+  gateway: async (args) => (await import('@muster/gateway-app/run')).runGateway(args),
   container: async (args) => (await import('./container.ts')).container(args),
   init: async (args) => (await import('./init.ts')).init(args),
 };

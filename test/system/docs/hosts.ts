@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { readEnvFile } from '../../support/env-file.ts';
 import { freePorts } from '../../support/ports.ts';
-import { MUSTER_GATEWAY, MUSTERCTL, MUSTERD } from '../../support/programs.ts';
+import { MUSTERCTL, MUSTERD } from '../../support/programs.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url)).replace(/\/$/, '');
 /** In the guide, where npm has put it. */
@@ -21,7 +21,6 @@ type Name = (typeof NAMES)[number];
 
 const COMMAND_TIMEOUT_MS = 120_000;
 const JOURNAL_SHOWN = 4000;
-const PROGRAMS = { musterctl: MUSTERCTL, 'muster-gateway': MUSTER_GATEWAY };
 
 type Ran = { readonly output: string; readonly status: number };
 
@@ -38,9 +37,7 @@ export class Hosts {
     const directory = temporaryDirectory('guide');
     const ports = await freePorts(4);
     mkdirSync(join(directory, 'bin'));
-    for (const [name, path] of Object.entries(PROGRAMS)) {
-      symlinkSync(path, join(directory, 'bin', name));
-    }
+    symlinkSync(MUSTERCTL, join(directory, 'bin/musterctl'));
     symlinkSync(process.execPath, join(directory, 'bin/node'));
     const musterd = `#!/bin/sh\nexec '${process.execPath}' '${MUSTERD}' "$@"\n`;
     writeFileSync(join(directory, 'bin/musterd'), musterd, { mode: 0o755 });

@@ -413,7 +413,7 @@ export interface paths {
          *     service.
          *
          *     Clients that poll for instances or use etcd's API acknowledge nothing and are not counted. A member does not
-         *     count the clients of a `muster-gateway` either, and does not list them in `unknown`.
+         *     count the clients of a stand-alone gateway either, and does not list them in `unknown`.
          */
         get: operations["listObservers"];
         put?: never;
@@ -435,8 +435,8 @@ export interface paths {
         };
         /**
          * Pick one instance, for shell scripts
-         * @description Picks at random, by weight, among the instances that are `up`, are not `critical`, have a URL or an address,
-         *     and match the filters. If there is none, the response is 503 `NO_INSTANCE`.
+         * @description Picks at random, by weight, among the instances that are `up`, are not `critical`, have a URL or an address
+         *     with a port, and match the filters. If there is none, the response is 503 `NO_INSTANCE`.
          */
         get: operations["pickInstance"];
         put?: never;
@@ -878,13 +878,13 @@ export interface components {
         ObserverList: {
             service: string;
             /**
-             * @description The requested revision. It defaults to the store's current one, or on a `muster-gateway` to the latest change
+             * @description The requested revision. It defaults to the store's current one, or on a stand-alone gateway to the latest change
              *     of a registered instance.
              */
             revision: number;
             /**
-             * @description True if `waiting` is 0 and `unknown` is empty. A member does not know the callers behind a `muster-gateway`,
-             *     so it can report true while they still call the instance. A `muster-gateway` always reports false.
+             * @description True if `waiting` is 0 and `unknown` is empty. A member does not know the callers behind a stand-alone gateway,
+             *     so it can report true while they still call the instance. A stand-alone gateway always reports false.
              */
             allSeen: boolean;
             /** @description How many observers have seen the change */

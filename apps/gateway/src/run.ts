@@ -1,0 +1,26 @@
+import { limitBufferPool } from '@muster/daemon/buffer-pool';
+import { limitHeapGrowth } from '@muster/daemon/heap-growth';
+import { failStart, Lifecycle } from '@muster/daemon/lifecycle';
+import { createLogger } from '@muster/daemon/logger';
+import manifest from '../package.json' with { type: 'json' };
+import { startGateway } from './compose.ts';
+import { helpText, readCommandLine } from './flags.ts';
+
+/** Runs the stand-alone gateway until a signal stops it. A failed start prints its reason and ends the process. */
+export function runGateway(args: readonly string[]): Promise<void> {
+  return start(args).catch(failStart);
+}
+
+async function start(args: readonly string[]): Promise<void> {
+  const line = readCommandLine(args, process.env);
+  if (line.action === 'help') return void process.stdout.write(helpText());
+  if (line.action === 'version') return void process.stdout.write(`Muster Version: ${manifest.version}\n`);
+  const { values } = line;
+  const log = createLogger({ level: values['log-level'], format: 'json', outputs: ['stderr'] });
+  const lifecycle = new Lifecycle(log, 'gateway');
+  const server = await startGateway(values, log);
+  lifecycle.server = server;
+  limitHeapGrowth();
+  limitBufferPool();
+  log.info({ addresses: server.addresses, endpoints: values.endpoints }, 'ready to serve client requests');
+}
