@@ -52,3 +52,19 @@ test('no watch of etcdctl ends or skips an event when leaders are killed or stop
   assert.equal(ended.length, 0, `${ended.length} of ${WATCHES} watches ended:\n${ended[0]?.output}`);
   for (const watch of watches) assert.deepEqual(valuesOf(watch), written);
 });
+
+test('etcdctl hears why its watch ends at a member that is cut off', {
+  skip: etcdctl === undefined,
+}, async (t) => {
+  const cluster = await startMuster(2);
+  t.after(() => cluster.close());
+  const [survivor, other] = cluster.members as [MusterMember, MusterMember];
+  const watch = new Child(etcdctl as string, [`--endpoints=${survivor.clientUrl}`, 'watch', 'k', '--rev=1']);
+  t.after(() => watch.stop('SIGKILL'));
+  const closed = once(watch.process, 'close');
+  await putKey(survivor.clientUrl, 'k', 'value 0');
+  await reached(watch, 'value 0');
+  await other.stop('SIGKILL');
+  await closed;
+  assert.match(watch.output, /watch was canceled \(etcdserver: no leader\)/);
+});

@@ -398,6 +398,9 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     const { compactRevision, reason, header } = response;
     const elsewhere = TRY_ELSEWHERE.find((code) => reason === ERRORS[code].text);
     if (elsewhere !== undefined) return this.#stream.end(statusOf(new KvError(elsewhere)));
+    // As in etcd, the whole stream ends. The Go client drops the reason for which a running watch is canceled.
+    if (this.#options.requireLeader && reason === ERRORS.NO_LEADER.text)
+      return this.#stream.end(statusOf(new KvError('NO_LEADER')));
     if (!watcher.created) {
       this.#forgetRefused(watcher);
       const cancelReason = reason || ERRORS.COMPACTED.text;
