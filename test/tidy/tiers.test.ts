@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { importersOf, testFiles } from '../../apps/dev/src/test-runner/tiers.ts';
+import { temporaryDirectory } from '../support/at-exit.ts';
 
 test('npm test uses no program that has to be installed or downloaded', () => {
   for (const module of ['missing', 'npm', 'packed']) {
@@ -34,4 +37,14 @@ test('a missing program is a warning that names the remedy, and a failure in CI'
     assert.match(ran.stderr, /wrk is missing: npm run setup:interop/);
     assert.equal(ran.status, status);
   }
+});
+
+test('a file that ends the process of its package fails the run, even with status 0', () => {
+  const file = join(temporaryDirectory('group'), 'exits.mjs');
+  writeFileSync(file, 'process.exit(0);');
+  const suites = new URL('../../apps/dev/src/test-runner/suites.ts', import.meta.url);
+  const script = `await (await import("${suites}")).runSuites([process.argv[1]])`;
+  const { status, stderr } = spawnSync(process.execPath, ['-e', script, file], { env: {}, encoding: 'utf8' });
+  assert.match(stderr, /ended during .*exits\.mjs/);
+  assert.equal(status, 1);
 });

@@ -3,7 +3,7 @@
  * code takes a third of the time.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 
 const ENTRIES = 'node_modules/.cache/muster-test-groups';
 
@@ -22,4 +22,9 @@ export function groupByPackage(files: readonly string[]): string[] {
       );
       return entry;
     });
+}
+
+/** Returns the package that a program of `groupByPackage` tests. Any other path is returned as it is. */
+export function packageOrFile(path: string): string {
+  return dirname(path) === ENTRIES ? basename(path, '.mjs').replace('-', '/') : path;
 }

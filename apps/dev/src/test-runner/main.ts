@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
-import { join, relative } from 'node:path';
+import { join, resolve } from 'node:path';
 import { run } from 'node:test';
 import { spec, type TestEvent } from 'node:test/reporters';
 import { parseArgs } from 'node:util';
@@ -23,10 +23,7 @@ const CHECKS = {
   lint: ['node_modules/@biomejs/biome/bin/biome', 'check', '.'],
 };
 
-const { values, positionals } = parseArgs({
-  options: { 'test-name-pattern': { type: 'string', multiple: true } },
-  allowPositionals: true,
-});
+const { values, positionals } = readArguments();
 const [tier, ...named] = positionals as [Tier, ...string[]];
 const summary = new Summary();
 
@@ -51,9 +48,21 @@ console.log(`\n${summary} It took ${Math.round(process.uptime())} s.`);
 if (process.env.SEED !== undefined) console.log(`SEED=${process.env.SEED} repeats this run.`);
 process.exitCode = summary.failures.length > 0 ? 1 : 0;
 
+function readArguments() {
+  try {
+    return parseArgs({
+      options: { 'test-name-pattern': { type: 'string', multiple: true } },
+      allowPositionals: true,
+    });
+  } catch {
+    console.error('Usage: npm test -- [--test-name-pattern=REGEX] [FILE or FOLDER ...]');
+    process.exit(2);
+  }
+}
+
 function testFilesAt(path: string): string[] {
-  const prefix = `${relative(ROOT, path)}/`;
-  const found = files.filter((file) => file.endsWith('.test.ts') && `${file}/`.startsWith(prefix));
+  const prefix = `${resolve(path)}/`;
+  const found = files.filter((file) => file.endsWith('.test.ts') && `${resolve(file)}/`.startsWith(prefix));
   if (found.length > 0) return found;
   console.error(
     `${path} has no tests: name a .test.ts file or a folder, by its path from the repository's root.`,

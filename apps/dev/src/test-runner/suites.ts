@@ -4,6 +4,11 @@ import { pathToFileURL } from 'node:url';
 /** Loads and runs test files one after another. Each is a suite, so that its hooks apply to its own tests only. */
 export async function runSuites(files: readonly string[]): Promise<void> {
   for (const file of files) {
+    const endedEarly = () => {
+      console.error(`The process ended during ${file}, so the files after it did not run.`);
+      process.exitCode ||= 1;
+    };
+    process.once('exit', endedEarly);
     await new Promise((resolve) => {
       describe(file, async () => {
         after(resolve);
@@ -13,5 +18,6 @@ export async function runSuites(files: readonly string[]): Promise<void> {
         );
       });
     });
+    process.off('exit', endedEarly);
   }
 }

@@ -1,6 +1,7 @@
 import { relative } from 'node:path';
 import type { TestEvent } from 'node:test/reporters';
 import { ROOT } from '../repository.ts';
+import { packageOrFile } from './groups.ts';
 
 const SLOWEST_SHOWN = 10;
 
@@ -13,7 +14,7 @@ export class Summary {
 
   add({ type, data }: TestEvent): void {
     if (type !== 'test:summary' && type !== 'test:pass' && type !== 'test:fail') return;
-    const file = relative(ROOT, data.file ?? ROOT);
+    const file = packageOrFile(relative(ROOT, data.file ?? ROOT));
     if (type === 'test:summary') {
       if (file !== '') this.#durations.push({ file, ms: data.duration_ms });
     } else if (type === 'test:fail') {
@@ -21,7 +22,7 @@ export class Summary {
       if (failureType !== 'subtestsFailed') this.failures.push(`${file}: ${data.name}`);
     } else if (data.skip)
       this.#skipped.push(`${file}: ${data.name}${data.skip === true ? '' : ` (${data.skip})`}`);
-    else if (data.details.type !== 'suite') this.#passed++;
+    else if (data.details.type !== 'suite' && data.name !== file) this.#passed++;
   }
 
   toString(): string {
@@ -30,7 +31,7 @@ export class Summary {
       .slice(0, SLOWEST_SHOWN)
       .map(({ file, ms }) => `${file}: ${Math.round(ms / 1000)} s`);
     const lists = {
-      'The slowest files': slowest,
+      'The slowest': slowest,
       'Skipped tests and suites': this.#skipped,
       'Failures, which are explained above': this.failures,
     };
