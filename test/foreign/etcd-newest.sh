@@ -18,5 +18,7 @@ $import
 
 func main() { $call }
 GO
-printf 'module program\n\nrequire go.etcd.io/etcd/%s/v3 v%s\n' "$module" "$version" >go.mod
+# Without the `go` line that this writes, Go would fetch the manifests of thousands of modules that it does not need.
+go mod init program 2>/dev/null
+go mod edit -require="go.etcd.io/etcd/$module/v3@v$version"
 go build -mod=mod -o "$output" .
