@@ -69,7 +69,8 @@ const CAS_ATTEMPTS = 8;
 
 /**
  * Makes every change to the registry, with the credentials in `call`. Names and fields must be valid already. Methods
- * reject with a `KvError`: the store's, NOT_FOUND for an unknown instance, or CONFLICT.
+ * reject with a `KvError`: the store's, CONFLICT, or NOT_FOUND for an unknown instance. `heartbeat` rejects with
+ * INSTANCE_EXPIRED if the instance has to register again.
  */
 export class RegistryWriter {
   readonly #context: RegistryContext;
