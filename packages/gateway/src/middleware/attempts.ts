@@ -7,6 +7,7 @@ import { KvError } from '@muster/contract';
 import type { MiddlewareHandler } from 'hono';
 import { problemResponse } from '../v1/errors.ts';
 import { about } from '../v1/router.ts';
+import { toResponse } from './reply.ts';
 import { sourceOf } from './source.ts';
 
 /** An id is remembered until at least this many later ones have come. */
@@ -57,6 +58,8 @@ export function withoutCopies(inner: MiddlewareHandler): MiddlewareHandler {
     if (!id || id.length > ID_CHARS_MAX || attempts.add(id, sourceOf(c))) return inner(c, next);
     const detail =
       'a request with this X-Attempt-Id has arrived before and may have been applied: give each attempt a new id';
-    return Promise.resolve(problemResponse(new KvError('DUPLICATE_ATTEMPT', { detail }), about(c)));
+    return Promise.resolve(
+      toResponse(problemResponse(new KvError('DUPLICATE_ATTEMPT', { detail }), about(c))),
+    );
   };
 }

@@ -5,6 +5,7 @@ import type { MiddlewareHandler } from 'hono';
 import { callOptions } from '../etcd-json/etcd-json.ts';
 import type { RawHeaders } from '../middleware/cors.ts';
 import type { RequestHead, Responder } from '../middleware/exchange.ts';
+import { toResponse } from '../middleware/reply.ts';
 import { firstValue, nodeEnv, sourceOf } from '../middleware/source.ts';
 import { bearerToken } from '../v1/credentials.ts';
 import { problemResponse } from '../v1/errors.ts';
@@ -37,10 +38,12 @@ export function rateLimited(rate: RateLimit | undefined): MiddlewareHandler {
     }
     const detail = `more than ${verdict.max} requests in ${seconds(rate.windowMs)} s from this ${verdict.by}`;
     const about = { instance: c.req.path };
-    return problemResponse(new KvError('RATE_LIMITED', { detail }), about, {
-      ...headers,
-      'retry-after': seconds(verdict.resetMs),
-    });
+    return toResponse(
+      problemResponse(new KvError('RATE_LIMITED', { detail }), about, {
+        ...headers,
+        'retry-after': seconds(verdict.resetMs),
+      }),
+    );
   };
 }
 

@@ -1,6 +1,7 @@
 /** Turns errors into the problem documents of `/v1` (RFC 9457). */
 import { abridged } from '@muster/base';
 import { KvError, type Problem } from '@muster/contract';
+import { headerMap, type Reply } from '../middleware/reply.ts';
 
 const RETRY_AFTER_SECONDS = '1';
 /** A request can have several violations, so each gets less room than the `detail`. */
@@ -35,19 +36,20 @@ export function problemResponse(
   thrown: unknown,
   about: { readonly instance?: string; readonly requestId?: string },
   headers: Readonly<Record<string, string>> = {},
-): Response {
+): Reply {
   const problem = problemOf(thrown, about);
   const retry = problem.status === 429 || problem.status === 503;
-  return new Response(JSON.stringify(problem), {
+  return {
+    body: [JSON.stringify(problem)],
     status: problem.status,
-    headers: {
+    headers: headerMap({
       'content-type': 'application/problem+json',
       'cache-control': 'no-store',
       ...(retry ? { 'retry-after': RETRY_AFTER_SECONDS } : {}),
       ...(problem.status === 401 ? { 'www-authenticate': 'Bearer' } : {}),
       ...headers,
-    },
-  });
+    }),
+  };
 }
 
 /** `pointer` is a JSON pointer into the part of the request that `in` names: path, query, header or body. */

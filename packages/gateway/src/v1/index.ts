@@ -5,6 +5,7 @@ import { type GoawayReason, WATCH_PROTOCOL } from '@muster/contract';
 import { RegistryWriter } from '@muster/registry';
 import { Hono } from 'hono';
 import type { WebSocket } from 'ws';
+import { headerMap, type Reply } from '../middleware/reply.ts';
 import { ClusterWatch } from './cluster-state.ts';
 import { V1Context, type V1Deps } from './context.ts';
 import { loadDocument, type OpenApiDocument } from './document.ts';
@@ -159,6 +160,10 @@ function addServices(router: V1Router, context: V1Context, registry: RegistryWri
     .on('pickInstance', (request) => pickInstance(context, request));
 }
 
-function jsonText(text: string): Response {
-  return new Response(text, { headers: { 'content-type': 'application/json', 'cache-control': 'no-cache' } });
+function jsonText(text: string): Reply {
+  return {
+    status: 200,
+    headers: headerMap({ 'content-type': 'application/json', 'cache-control': 'no-cache' }),
+    body: [text],
+  };
 }

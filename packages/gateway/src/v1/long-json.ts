@@ -3,12 +3,15 @@ import { slicesOf, utf8 } from '@muster/base';
 import type { Context } from 'hono';
 import { streamCaller } from '../middleware/http-caller.ts';
 import { cutAnswerIn } from '../middleware/open-requests.ts';
+import type { Chunk, Reply, ReplyHeaders } from '../middleware/reply.ts';
 import { holderIn } from '../middleware/request-body.ts';
 import type { V1Context } from './context.ts';
 import { writeJson } from './json-text.ts';
 
 /** A response with at most this much data is serialized at once. */
 export const SHORT_BYTES = 64 * 1024;
+/** Sending this much takes well below a millisecond, even with TLS. */
+const ONE_WRITE_BYTES = 256 * 1024;
 const PART_CHARS = 64 * 1024;
 /** A part also ends after this many texts, because very many short ones take longer than a few long ones. */
 const PART_TEXTS = 2048;
@@ -130,21 +133,48 @@ export function jsonOfParts(
   hono: Context,
   parts: Iterable<string>,
   heldBytes: number,
-  headers: Headers,
+  headers: ReplyHeaders,
   decodedBytes = 0,
-): Response {
+): Reply {
   headers.set('content-type', 'application/json');
   const body =
-    heldBytes <= SHORT_BYTES ? [...parts].join('') : streamOf(context, hono, parts, heldBytes + decodedBytes);
-  return new Response(body, { headers });
+    heldBytes <= SHORT_BYTES
+      ? [[...parts].join('')]
+      : streamOf(context, hono, parts, heldBytes + decodedBytes);
+  return { status: 200, headers, body };
 }
+
+/**
+ * Responds with 200 and JSON that is encoded already. Its bytes are not copied, so many responses can share them. A long
+ * body leaves as fast as the client reads it, and is charged to the client meanwhile.
+ */
+export function jsonOfChunks(
+  context: V1Context,
+  hono: Context,
+  chunks: readonly Chunk[],
+  headers: ReplyHeaders,
+): Reply {
+  headers.set('content-type', 'application/json');
+  const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+  const body = length <= ONE_WRITE_BYTES ? chunks : streamOf(context, hono, shortChunks(chunks), length);
+  return { status: 200, headers, body };
+}
+
+function* shortChunks(chunks: readonly Chunk[]): Generator<Chunk, void> {
+  for (const chunk of chunks) {
+    const bytes = bytesOf(chunk);
+    for (let at = 0; at < bytes.length; at += ONE_WRITE_BYTES) yield bytes.subarray(at, at + ONE_WRITE_BYTES);
+  }
+}
+
+const bytesOf = (chunk: Chunk): Uint8Array => (typeof chunk === 'string' ? utf8(chunk) : chunk);
 
 function streamOf(
   context: V1Context,
   hono: Context,
-  parts: Iterable<string>,
+  parts: Iterable<Chunk>,
   heldBytes: number,
-): ReadableStream<Uint8Array<ArrayBuffer>> {
+): ReadableStream<Uint8Array> {
   const holder = holderIn(hono);
   const share = context.budget.share(holder, () => cutAnswerIn(hono));
   let isCanceled = false;
@@ -159,7 +189,7 @@ function streamOf(
         await slices.turn(caller);
         if (isCanceled) return;
         const next = texts.next();
-        if (!next.done) return controller.enqueue(utf8(next.value) as Uint8Array<ArrayBuffer>);
+        if (!next.done) return controller.enqueue(bytesOf(next.value));
         share.hold(0);
         controller.close();
       },

@@ -2,6 +2,7 @@
 import { deferred, slicesOf, type Timer } from '@muster/base';
 import { KvError, NO_SPACE_REMEDY } from '@muster/contract';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
+import { emptyReply, headerMap, type Reply } from '../middleware/reply.ts';
 import { revisionOf, type V1Context } from './context.ts';
 import { type Cursor, foreignCursor, formatCursor, isOfStore } from './cursors.ts';
 import { type EtagList, matchesNone } from './etags.ts';
@@ -12,7 +13,7 @@ export type Look = {
   readonly header: ResponseHeader;
   /** Absent if the key does not exist. */
   readonly etag?: string;
-  respond(): Response | Promise<Response>;
+  respond(): Reply | Promise<Reply>;
 };
 
 type Conditional = {
@@ -30,7 +31,7 @@ type Conditional = {
 };
 
 /** Responds at once or when the selection changes, or with 304 if it does not change in time. */
-export async function answerConditional(context: V1Context, request: Conditional): Promise<Response> {
+export async function answerConditional(context: V1Context, request: Conditional): Promise<Reply> {
   const first = await request.look();
   const { since, ifNoneMatch, span, call } = request;
   if (since) {
@@ -62,7 +63,7 @@ async function holdFrom(
   revision: number,
   first: Seen,
   changed: (look: Look) => boolean,
-): Promise<Response> {
+): Promise<Reply> {
   const release = context.takeStream(request.call);
   const waitMs = Math.min(request.waitMs ?? 0, context.limits.longPollSeconds * 1000);
   // Jitter keeps long polls that started together from ending together.
@@ -75,7 +76,7 @@ async function holdFrom(
   );
   let last = first;
   /** Returns the response if the selection has changed. It has its own function so that nothing else outlives it. */
-  const lookAgain = async (isSure: boolean): Promise<Response | undefined> => {
+  const lookAgain = async (isSure: boolean): Promise<Reply | undefined> => {
     const look = await lookInTurn(context, request);
     const mayDiffer = isSure || look.etag !== last.etag;
     last = withoutBody(look);
@@ -119,8 +120,8 @@ async function lookInTurn(context: V1Context, request: Conditional): Promise<Loo
   return request.look();
 }
 
-function notModified(context: V1Context, look: Seen, waitedSeconds?: number): Response {
-  const headers = new Headers({
+function notModified(context: V1Context, look: Seen, waitedSeconds?: number): Reply {
+  const headers = headerMap({
     'x-store-revision': String(revisionOf(look.header)),
     'x-store-epoch': context.epochOf(look.header),
     'x-store-cursor': formatCursor(context.epochOf(look.header), revisionOf(look.header)),
@@ -128,7 +129,7 @@ function notModified(context: V1Context, look: Seen, waitedSeconds?: number): Re
   });
   if (look.etag !== undefined) headers.set('etag', look.etag);
   if (waitedSeconds !== undefined) headers.set('preference-applied', `wait=${waitedSeconds}`);
-  return new Response(null, { status: 304, headers });
+  return emptyReply(304, headers);
 }
 
 /**

@@ -5,6 +5,7 @@ import type { CallOptions } from '@muster/kv';
 import type { Context, Hono } from 'hono';
 import { HttpCaller } from '../middleware/http-caller.ts';
 import { cutAnswerIn } from '../middleware/open-requests.ts';
+import { type Reply, toResponse, varyBy } from '../middleware/reply.ts';
 import { holderIn } from '../middleware/request-body.ts';
 import { nodeEnv, sourceOf } from '../middleware/source.ts';
 import { readBody } from './body.ts';
@@ -165,7 +166,7 @@ export class V1Request<Op extends OperationId> {
   }
 }
 
-type Handler<Op extends OperationId> = (request: V1Request<Op>) => Response | Promise<Response>;
+type Handler<Op extends OperationId> = (request: V1Request<Op>) => Reply | Promise<Reply>;
 
 export class V1Router {
   readonly #app: Hono;
@@ -200,13 +201,13 @@ export class V1Router {
         if (request.call.epoch !== undefined) await this.#requireEpoch(request.call.epoch, request.call);
         try {
           const response = await handler(request);
-          if (variesByNamespace) response.headers.append('vary', 'X-Namespace');
-          return response;
+          if (variesByNamespace) varyBy(response.headers, 'X-Namespace');
+          return toResponse(response);
         } finally {
           request.over();
         }
       } catch (error) {
-        return this.#failed(c, error);
+        return toResponse(this.#failed(c, error));
       }
     });
     return this;
@@ -217,21 +218,25 @@ export class V1Router {
     for (const path of this.#paths) {
       const allow = this.#document.methodsOf(path);
       this.#app.all(honoPath(path), (c) =>
-        problemResponse(
-          new KvError('METHOD_NOT_ALLOWED', {
-            detail: `${c.req.method} is not allowed on ${path}: use ${allow.join(', ')}`,
-          }),
-          about(c),
-          { allow: [...allow, ...(allow.includes('GET') ? ['HEAD'] : [])].join(', ') },
+        toResponse(
+          problemResponse(
+            new KvError('METHOD_NOT_ALLOWED', {
+              detail: `${c.req.method} is not allowed on ${path}: use ${allow.join(', ')}`,
+            }),
+            about(c),
+            { allow: [...allow, ...(allow.includes('GET') ? ['HEAD'] : [])].join(', ') },
+          ),
         ),
       );
     }
     this.#app.all(`${prefix}/*`, (c) =>
-      problemResponse(
-        new KvError('NOT_FOUND', {
-          detail: `there is nothing at ${splitUrl(c.req.raw.url).path}; see /openapi.json`,
-        }),
-        about(c),
+      toResponse(
+        problemResponse(
+          new KvError('NOT_FOUND', {
+            detail: `there is nothing at ${splitUrl(c.req.raw.url).path}; see /openapi.json`,
+          }),
+          about(c),
+        ),
       ),
     );
   }
@@ -243,7 +248,7 @@ export class V1Router {
     throw new KvError('FOREIGN_EPOCH', { detail: `X-Store-Epoch: ${asked} given, this store is ${epoch}` });
   }
 
-  #failed(c: Context, thrown: unknown): Response {
+  #failed(c: Context, thrown: unknown): Reply {
     const error = withSchemeRemedy(withRemedy(KvError.from(thrown)), c.req.header('authorization'));
     // The cached epoch may be stale, so the next request fetches it.
     if (error.code === 'FOREIGN_EPOCH') this.#context.forgetEpoch();

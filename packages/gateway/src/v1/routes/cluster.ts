@@ -1,5 +1,6 @@
 /** `/v1/members` and `/v1/status`. */
 import { idToHex, type StatusResource } from '@muster/contract';
+import { headerMap, type Reply } from '../../middleware/reply.ts';
 import type { ClusterWatch } from '../cluster-state.ts';
 import { revisionOf, type V1Context } from '../context.ts';
 import { json, storeHeaders } from '../responses.ts';
@@ -9,13 +10,13 @@ export async function listMembers(
   context: V1Context,
   cluster: ClusterWatch,
   request: V1Request<'listMembers'>,
-): Promise<Response> {
+): Promise<Reply> {
   // The state is cached for all callers, so this call checks the login. Listing members may not require one.
   await context.api.status(context.aloneCall(request.call));
-  return json(await cluster.state(request.call), 200, new Headers({ 'cache-control': 'no-store' }));
+  return json(await cluster.state(request.call), 200, headerMap({ 'cache-control': 'no-store' }));
 }
 
-export async function getStatus(context: V1Context, request: V1Request<'getStatus'>): Promise<Response> {
+export async function getStatus(context: V1Context, request: V1Request<'getStatus'>): Promise<Reply> {
   const status = await context.api.status(context.aloneCall(request.call));
   const { header } = status;
   const body: StatusResource = {

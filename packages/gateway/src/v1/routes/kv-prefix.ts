@@ -11,6 +11,7 @@ import {
 import { type EntryResource, type KeyPage, KvError } from '@muster/contract';
 import { bytesOf } from '@muster/etcd';
 import type { CallOptions, KeyValue, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
+import { emptyReply, type Reply } from '../../middleware/reply.ts';
 import { revisionOf, type V1Context } from '../context.ts';
 import {
   type Cursor,
@@ -49,7 +50,7 @@ import { longPollOf } from './waits.ts';
 
 type ListRequest = V1Request<'listKeys'>;
 
-export async function listKeys(context: V1Context, request: ListRequest): Promise<Response> {
+export async function listKeys(context: V1Context, request: ListRequest): Promise<Reply> {
   const { query } = request;
   const span = spanOfQuery(query) ?? ALL_KEYS;
   const key = keyOfQuery(query);
@@ -62,7 +63,7 @@ export async function listKeys(context: V1Context, request: ListRequest): Promis
   return answerConditional(context, { span, look: read, ...longPollOf(request) });
 }
 
-export async function deleteKeys(context: V1Context, request: V1Request<'deleteKeys'>): Promise<Response> {
+export async function deleteKeys(context: V1Context, request: V1Request<'deleteKeys'>): Promise<Reply> {
   const { query } = request;
   const span = spanOfQuery(query);
   const key = keyOfQuery(query);
@@ -89,7 +90,7 @@ export async function deleteKeys(context: V1Context, request: V1Request<'deleteK
   }
   const result = await context.api.deleteRange({ ...target, prevKv: query.prev === true }, request.call);
   const headers = storeHeaders(context, result.header);
-  if (parsePrefer(request.header('prefer')).minimal) return new Response(null, { status: 204, headers });
+  if (parsePrefer(request.header('prefer')).minimal) return emptyReply(204, headers);
   const { deleted, prevKvs } = result;
   const prev = { prev: laterEach(prevKvs, (kv) => entryOf(kv, query.encoding ?? 'auto')) };
   const body = { deleted, revision: revisionOf(result.header), ...(query.prev && prev) };
@@ -185,7 +186,7 @@ function pageResponse(
   page: Page,
   next: PagePosition | undefined,
   etag: string,
-): Response {
+): Reply {
   const { query } = request;
   const epoch = context.epochOf(page.header);
   const headers = storeHeaders(context, page.header, page.revision);

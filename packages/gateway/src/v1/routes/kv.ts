@@ -10,6 +10,7 @@ import type {
   ResponseOp,
 } from '@muster/kv';
 import { leaseNear, revokeFormer, underOwnLease } from '@muster/registry';
+import { emptyReply, type Reply, type ReplyHeaders } from '../../middleware/reply.ts';
 import { revisionOf, type V1Context } from '../context.ts';
 import { contentTypeOf, type Encoding, entryOf, keyName } from '../entries.ts';
 import { badRequest, problemResponse } from '../errors.ts';
@@ -33,7 +34,7 @@ type DeleteKeyRequest = V1Request<'deleteKey'> | V1Request<'deleteKeys'> | V1Req
 export const PREV = 'prev=true';
 const KEY_PARAMETERS = ['key', 'keyB64', 'at', 'consistency', 'encoding', 'wait', 'since'];
 
-export async function getKey(context: V1Context, request: KeyRequest, key: Uint8Array): Promise<Response> {
+export async function getKey(context: V1Context, request: KeyRequest, key: Uint8Array): Promise<Reply> {
   const { query } = request;
   requireKeySize(key, context.limits.keyBytes);
   requireFitting(query, 'one key', KEY_PARAMETERS);
@@ -58,7 +59,7 @@ export async function getKey(context: V1Context, request: KeyRequest, key: Uint8
   return answerConditional(context, { span: { key }, look, ...longPollOf(request) });
 }
 
-export async function putKey(context: V1Context, request: PutKeyRequest, key: Uint8Array): Promise<Response> {
+export async function putKey(context: V1Context, request: PutKeyRequest, key: Uint8Array): Promise<Reply> {
   requireKeySize(key, context.limits.keyBytes);
   const { query } = request;
   requireValues(query.encoding, query.prev === true, PREV);
@@ -120,7 +121,7 @@ export async function deleteKey(
   context: V1Context,
   request: DeleteKeyRequest,
   key: Uint8Array,
-): Promise<Response> {
+): Promise<Reply> {
   requireKeySize(key, context.limits.keyBytes);
   requireFitting(request.query, 'the deletion of one key', ['key', 'keyB64', 'prev', 'encoding', 'dryRun']);
   requireValues(request.query.encoding, request.query.prev === true, PREV);
@@ -132,7 +133,7 @@ export async function deleteKey(
   const result = response.type === 'deleteRange' ? response.deleteRange : { deleted: 0, prevKvs: [] };
   if (result.deleted === 0) throw notFound(revisionOf(header));
   const headers = storeHeaders(context, header);
-  if (parsePrefer(request.header('prefer')).minimal) return new Response(null, { status: 204, headers });
+  if (parsePrefer(request.header('prefer')).minimal) return emptyReply(204, headers);
   await context.turnAfterWrite(result.prevKvs[0], request.call);
   const encoding = request.query.encoding ?? 'auto';
   return json(
@@ -153,7 +154,7 @@ async function keyResponse(
   asJson: boolean,
   encoding: Encoding,
   { call, hono }: KeyRequest,
-): Promise<Response> {
+): Promise<Reply> {
   const headers = keyHeaders(context, header, kv);
   if (asJson) {
     headers.set('etag', jsonEtag(headers.get('etag') as string));
@@ -164,13 +165,13 @@ async function keyResponse(
   }
   headers.set('content-type', await slicesOf(context.clock).run(contentTypeOf(kv.value), call.caller));
   headers.set('content-length', String(kv.value.length));
-  return new Response(kv.value as Uint8Array<ArrayBuffer>, { headers });
+  return { status: 200, headers, body: [kv.value] };
 }
 
 /** A caller without read permission does not learn `createRevision` and `version`. */
 type State = Pick<KeyValue, 'modRevision' | 'lease'> & Partial<Pick<KeyValue, 'createRevision' | 'version'>>;
 
-function keyHeaders(context: V1Context, header: ResponseHeader, kv: State): Headers {
+function keyHeaders(context: V1Context, header: ResponseHeader, kv: State): ReplyHeaders {
   const headers = storeHeaders(context, header);
   headers.set('etag', keyEtag(context.epochOf(header), kv.modRevision));
   headers.set('x-mod-revision', String(kv.modRevision));
@@ -186,7 +187,7 @@ function putResponse(
   key: Uint8Array,
   lease: bigint,
   written: PutDone,
-): Response {
+): Reply {
   const { header } = written;
   const revision = revisionOf(header);
   const prev = written.hidden ? undefined : written.prev;
@@ -194,7 +195,7 @@ function putResponse(
     ? {}
     : { createRevision: prev?.createRevision ?? revision, version: (prev?.version ?? 0) + 1 };
   const headers = keyHeaders(context, header, { ...since, modRevision: revision, lease });
-  if (parsePrefer(request.header('prefer')).minimal) return new Response(null, { status: 204, headers });
+  if (parsePrefer(request.header('prefer')).minimal) return emptyReply(204, headers);
   const isNew = !written.hidden && prev === undefined;
   const body: PutResource = {
     ...keyName(key),
@@ -291,7 +292,7 @@ function notFound(revision: number): KvError {
   return new KvError('KEY_NOT_FOUND', { detail: 'there is no such key', extra: { revision } });
 }
 
-function missing(context: V1Context, request: KeyRequest, header: ResponseHeader): Response {
+function missing(context: V1Context, request: KeyRequest, header: ResponseHeader): Reply {
   const headers = Object.fromEntries(storeHeaders(context, header));
   return problemResponse(notFound(revisionOf(header)), about(request.hono), headers);
 }

@@ -3,6 +3,7 @@ import { sortInSteps } from '@muster/base';
 import { idToHex, KvError, leaseIdFromHex, parseSeconds } from '@muster/contract';
 import { ITEM_BYTES, LEASE_ID_BYTES } from '@muster/etcd';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
+import { emptyReply, headerMap, type Reply, type ReplyHeaders } from '../../middleware/reply.ts';
 import { networkIn } from '../../upstream-turns.ts';
 import type { V1Context } from '../context.ts';
 import { keyName } from '../entries.ts';
@@ -20,7 +21,7 @@ const SMALL_BATCH = 16;
 type Problem = ReturnType<typeof problemOf>;
 type Renewal = { readonly id: bigint; readonly ttl: number; readonly problem?: Problem | undefined };
 
-export async function grantLease(context: V1Context, request: V1Request<'grantLease'>): Promise<Response> {
+export async function grantLease(context: V1Context, request: V1Request<'grantLease'>): Promise<Reply> {
   const body = await request.json();
   const ttlSeconds = parseSeconds(body.ttl) as number;
   if (ttlSeconds === 0) throw badRequest('body /ttl: at least one second expected');
@@ -32,7 +33,7 @@ export async function grantLease(context: V1Context, request: V1Request<'grantLe
   return json({ id: hex, ttl: granted.ttlSeconds, grantedTtl: granted.ttlSeconds }, 201, headers);
 }
 
-export async function listLeases(context: V1Context, request: V1Request<'listLeases'>): Promise<Response> {
+export async function listLeases(context: V1Context, request: V1Request<'listLeases'>): Promise<Reply> {
   const { header, leases } = await context.api.leaseLeases(request.call);
   const sorted = await context.inSlices(request.call, sortInSteps(leases, inHexOrder));
   const body = { leases: laterEach(sorted, idToHex) };
@@ -46,7 +47,7 @@ function inHexOrder(a: bigint, b: bigint): number {
   return a < b === haveSameSign ? -1 : 1;
 }
 
-export async function getLease(context: V1Context, request: V1Request<'getLease'>): Promise<Response> {
+export async function getLease(context: V1Context, request: V1Request<'getLease'>): Promise<Reply> {
   const id = leaseId(request.path('id'));
   const lease = await context.api.leaseTimeToLive({ id, keys: request.query.keys === true }, request.call);
   if (lease.ttlSeconds < 0) throw gone(id);
@@ -60,15 +61,15 @@ export async function getLease(context: V1Context, request: V1Request<'getLease'
   return jsonOfParts(context, request.hono, jsonParts(body), heldBytes, leaseHeaders(context, lease.header));
 }
 
-export async function revokeLease(context: V1Context, request: V1Request<'revokeLease'>): Promise<Response> {
+export async function revokeLease(context: V1Context, request: V1Request<'revokeLease'>): Promise<Reply> {
   const { header } = await context.api.leaseRevoke({ id: leaseId(request.path('id')) }, request.call);
-  return new Response(null, { status: 204, headers: leaseHeaders(context, header) });
+  return emptyReply(204, leaseHeaders(context, header));
 }
 
 export async function keepAliveLease(
   context: V1Context,
   request: V1Request<'keepAliveLease'>,
-): Promise<Response> {
+): Promise<Reply> {
   const id = leaseId(request.path('id'));
   const { header, ttlSeconds } = await context.api.leaseKeepAlive({ id }, request.call);
   if (ttlSeconds <= 0) throw gone(id);
@@ -78,7 +79,7 @@ export async function keepAliveLease(
 export async function keepAliveLeases(
   context: V1Context,
   request: V1Request<'keepAliveLeases'>,
-): Promise<Response> {
+): Promise<Reply> {
   const { ids } = await request.json();
   if (ids.length > context.limits.keepaliveIds) {
     throw badRequest(`body /ids: at most ${context.limits.keepaliveIds} expected`);
@@ -122,7 +123,7 @@ export async function keepAliveLeases(
   const late = results.length < ids.length ? problemOf(new KvError('TIMEOUT')) : undefined;
   for (const text of ids.slice(results.length)) results.push({ id: leaseId(text), ttl: 0, problem: late });
   const body = { results: laterEach(results, (each) => ({ ...each, id: idToHex(each.id) })) };
-  const headers = new Headers({ 'cache-control': 'no-store' });
+  const headers = headerMap({ 'cache-control': 'no-store' });
   return jsonOfParts(context, request.hono, jsonParts(body), results.length * ITEM_BYTES, headers);
 }
 
@@ -146,7 +147,7 @@ function leaseId(text: string): bigint {
   return leaseIdFromHex(text) as bigint;
 }
 
-function leaseHeaders(context: V1Context, header: ResponseHeader): Headers {
+function leaseHeaders(context: V1Context, header: ResponseHeader): ReplyHeaders {
   const headers = storeHeaders(context, header);
   headers.set('cache-control', 'no-store');
   return headers;

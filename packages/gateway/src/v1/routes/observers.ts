@@ -3,6 +3,7 @@ import { deferred, networkOf, type Owner, Shares, slicesOf } from '@muster/base'
 import { KvError, type ObserverList } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
 import { serviceSpan } from '@muster/registry';
+import type { Reply } from '../../middleware/reply.ts';
 import { holderIn } from '../../middleware/request-body.ts';
 import { revisionOf, type V1Context, type V1Deps } from '../context.ts';
 import { readShared } from '../for-many.ts';
@@ -46,7 +47,7 @@ export class ObserversRoute {
     this.#others = others;
   }
 
-  async list(request: ObserversRequest): Promise<Response> {
+  async list(request: ObserversRequest): Promise<Reply> {
     const { waitMs = 0 } = waitOf(request);
     const ns = namespaceOf(request);
     const service = request.path('name');

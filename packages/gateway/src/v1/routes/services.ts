@@ -39,6 +39,7 @@ import {
   type RegistryWriter,
   serviceSpan,
 } from '@muster/registry';
+import { emptyReply, type Reply } from '../../middleware/reply.ts';
 import { revisionOf, type V1Context } from '../context.ts';
 import { formatCursor } from '../cursors.ts';
 import { badRequest } from '../errors.ts';
@@ -88,7 +89,7 @@ async function answerListing(
   request: V1Request<'listServices'> | V1Request<'listInstances'>,
   service: string,
   lister: () => Lister,
-): Promise<Response> {
+): Promise<Reply> {
   const { ns: _, since: __, wait: ___, ...asked } = request.query as Readonly<Record<string, unknown>>;
   const ns = namespaceOf(request);
   const span = serviceSpan(ns, service);
@@ -162,7 +163,7 @@ async function readListing(
   };
 }
 
-export function listServices(context: V1Context, request: V1Request<'listServices'>): Promise<Response> {
+export function listServices(context: V1Context, request: V1Request<'listServices'>): Promise<Reply> {
   const ns = namespaceOf(request);
   return answerListing(context, request, '*', () => {
     const services = new Map<string, ServiceSummary>();
@@ -192,7 +193,7 @@ function count(services: Map<string, ServiceSummary>, instance: Instance): void 
   services.set(name, summary);
 }
 
-export function listInstances(context: V1Context, request: V1Request<'listInstances'>): Promise<Response> {
+export function listInstances(context: V1Context, request: V1Request<'listInstances'>): Promise<Reply> {
   const ns = namespaceOf(request);
   const service = request.path('name');
   const filter = filterOf(request.query);
@@ -217,7 +218,7 @@ export function listInstances(context: V1Context, request: V1Request<'listInstan
   });
 }
 
-export async function getInstance(context: V1Context, request: V1Request<'getInstance'>): Promise<Response> {
+export async function getInstance(context: V1Context, request: V1Request<'getInstance'>): Promise<Reply> {
   const name = instanceId(request);
   const key = instanceKey(name);
   const serializable = request.query.consistency === 'serializable';
@@ -230,7 +231,7 @@ export async function getInstance(context: V1Context, request: V1Request<'getIns
   const etag = keyEtag(context.epochOf(header), kv.modRevision);
   headers.set('etag', etag);
   const none = parseEtags(request.header('if-none-match'), 'If-None-Match');
-  if (none && !matchesNone(none, etag)) return new Response(null, { status: 304, headers });
+  if (none && !matchesNone(none, etag)) return emptyReply(304, headers);
   return json(instance, 200, headers);
 }
 
@@ -271,7 +272,7 @@ export async function putInstance(
   context: V1Context,
   registry: RegistryWriter,
   request: V1Request<'putInstance'> | V1Request<'putInstanceByPost'>,
-): Promise<Response> {
+): Promise<Reply> {
   const name = instanceId(request);
   const registration = registrationOf(context, await request.json());
   const registered = await registry.register(
@@ -287,14 +288,14 @@ export async function heartbeatInstance(
   context: V1Context,
   registry: RegistryWriter,
   request: V1Request<'heartbeatInstance'>,
-): Promise<Response> {
+): Promise<Reply> {
   const name = instanceId(request);
   const beat = (await request.optionalJson()) ?? {};
   const registered = await registry.heartbeat(name, beat, request.call);
   return registrationResponse(context, name, registered);
 }
 
-function registrationResponse(context: V1Context, name: InstanceId, registered: Registered): Response {
+function registrationResponse(context: V1Context, name: InstanceId, registered: Registered): Reply {
   const { header, lease, ttlSeconds, modRevision, created } = registered;
   const body: RegistrationResult = {
     service: name.service,
@@ -315,7 +316,7 @@ export async function patchInstance(
   context: V1Context,
   registry: RegistryWriter,
   request: V1Request<'patchInstance'>,
-): Promise<Response> {
+): Promise<Reply> {
   const name = instanceId(request);
   const conditions = preconditionOf(context, request);
   const { header, kv, isFirst } = await registry.patch(name, await request.json(), conditions, request.call);
@@ -330,7 +331,7 @@ export async function deleteInstance(
   context: V1Context,
   registry: RegistryWriter,
   request: V1Request<'deleteInstance'>,
-): Promise<Response> {
+): Promise<Reply> {
   const { leaseId } = request.query;
   const lease = leaseId === undefined ? undefined : leaseIdFromHex(leaseId);
   const header = await registry.deregister(
@@ -339,10 +340,10 @@ export async function deleteInstance(
     preconditionOf(context, request),
     request.call,
   );
-  return new Response(null, { status: 204, headers: storeHeaders(context, header) });
+  return emptyReply(204, storeHeaders(context, header));
 }
 
-export function listOverrides(context: V1Context, request: V1Request<'listOverrides'>): Promise<Response> {
+export function listOverrides(context: V1Context, request: V1Request<'listOverrides'>): Promise<Reply> {
   return startingOver(context.limits, (sample) => readOverrides(context, request, sample));
 }
 
@@ -350,7 +351,7 @@ async function readOverrides(
   context: V1Context,
   request: V1Request<'listOverrides'>,
   sample: Sample,
-): Promise<Response> {
+): Promise<Reply> {
   const ns = namespaceOf(request);
   const serializable = request.query.consistency === 'serializable';
   const span = serviceSpan(ns, request.query.service ?? '*');
@@ -386,18 +387,18 @@ export async function deleteOverride(
   context: V1Context,
   registry: RegistryWriter,
   request: V1Request<'deleteOverride'>,
-): Promise<Response> {
+): Promise<Reply> {
   const header = await registry.restore(instanceId(request), request.call);
-  return new Response(null, { status: 204, headers: storeHeaders(context, header) });
+  return emptyReply(204, storeHeaders(context, header));
 }
 
 /** Picks at random by weight, for clients such as shell scripts that keep no state to balance with. */
-export function pickInstance(context: V1Context, request: V1Request<'pickInstance'>): Promise<Response> {
+export function pickInstance(context: V1Context, request: V1Request<'pickInstance'>): Promise<Reply> {
   // The shared scan starts over by itself. This is for the second read of a choice that was not kept.
   return startingOver(context.limits, () => pick(context, request));
 }
 
-async function pick(context: V1Context, request: V1Request<'pickInstance'>): Promise<Response> {
+async function pick(context: V1Context, request: V1Request<'pickInstance'>): Promise<Reply> {
   const ns = namespaceOf(request);
   const service = request.path('name');
   const serializable = request.query.consistency === 'serializable';

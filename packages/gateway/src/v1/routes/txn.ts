@@ -11,6 +11,7 @@ import {
 } from '@muster/contract';
 import { ITEM_BYTES, txnBytes } from '@muster/etcd';
 import type { Compare, KeyValue, RequestOp, ResponseOp, TxnRequest, TxnResult } from '@muster/kv';
+import type { Reply } from '../../middleware/reply.ts';
 import { revisionOf, type V1Context } from '../context.ts';
 import { type Encoding, entryOf } from '../entries.ts';
 import { badRequest } from '../errors.ts';
@@ -22,7 +23,7 @@ import type { V1Request } from '../router.ts';
 
 const TXN_DEPTH_MAX = 16;
 
-export async function txn(context: V1Context, request: V1Request<'txn'>): Promise<Response> {
+export async function txn(context: V1Context, request: V1Request<'txn'>): Promise<Reply> {
   const { body, asked } = await request.convertedJson(function* (body, texts) {
     return { body, asked: yield* txnOf(body, { pointer: '', depth: 1, texts }) };
   });
@@ -32,7 +33,7 @@ export async function txn(context: V1Context, request: V1Request<'txn'>): Promis
   return jsonOfParts(context, request.hono, jsonParts(resource), txnBytes(result), headers);
 }
 
-export async function batch(context: V1Context, request: V1Request<'batch'>): Promise<Response> {
+export async function batch(context: V1Context, request: V1Request<'batch'>): Promise<Reply> {
   const { ops, success } = await request.convertedJson(function* ({ ops }, texts) {
     return { ops, success: yield* opsOf(ops, { pointer: '/ops', depth: 1, texts }) };
   });

@@ -1,6 +1,7 @@
 /** One subscription as an HTTP response: Server-Sent Events or newline-delimited JSON. */
 import { type BudgetShare, FairTurns, type Holder, type Timer } from '@muster/base';
 import type { GapReason, KvError, StreamFrame } from '@muster/contract';
+import { headerMap, type Reply, type ReplyHeaders } from '../../middleware/reply.ts';
 import type { ClusterWatch } from '../cluster-state.ts';
 import type { V1Context } from '../context.ts';
 import { formatCursor } from '../cursors.ts';
@@ -36,15 +37,15 @@ const EVENT_NAMES: Readonly<Record<StreamFrame['t'], string>> = {
   end: 'end',
 };
 
-export function streamHeaders(format: StreamFormat, epoch: string): Record<string, string> {
-  return {
+export function streamHeaders(format: StreamFormat, epoch: string): ReplyHeaders {
+  return headerMap({
     'content-type': format === 'sse' ? 'text/event-stream' : 'application/x-ndjson',
     'cache-control': 'no-store',
     'x-accel-buffering': 'no',
     'x-content-type-options': 'nosniff',
     'x-store-epoch': epoch,
     vary: 'Accept',
-  };
+  });
 }
 
 type Sink = { write(bytes: Uint8Array): void; waiting(): number; close(): void };
@@ -95,7 +96,7 @@ export class HttpWatch implements Outlet {
     if (selection !== 'cluster') this.#feed = new Feed(context, selection, this, request);
   }
 
-  response(): Response {
+  response(): Reply {
     const body = new ReadableStream<Uint8Array>(
       {
         start: (controller) => this.#start(controller),
@@ -108,7 +109,7 @@ export class HttpWatch implements Outlet {
       },
       new ByteLengthQueuingStrategy({ highWaterMark: this.#context.limits.bufferedBytes }),
     );
-    return new Response(body, { headers: streamHeaders(this.#request.format, this.#epoch) });
+    return { status: 200, headers: streamHeaders(this.#request.format, this.#epoch), body };
   }
 
   /** Sends an `end` frame with the reason and closes the stream. */

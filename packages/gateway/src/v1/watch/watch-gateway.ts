@@ -11,6 +11,7 @@ import {
 } from '@muster/contract';
 import type { WebSocket } from 'ws';
 import { cutAnswerIn } from '../../middleware/open-requests.ts';
+import { emptyReply, type Reply } from '../../middleware/reply.ts';
 import { holderIn } from '../../middleware/request-body.ts';
 import { Outboxes } from '../../outbox/outbox.ts';
 import type { ClusterWatch } from '../cluster-state.ts';
@@ -80,7 +81,7 @@ export class WatchGateway implements StreamOwner {
   }
 
   /** `GET /v1/watch` without an upgrade. */
-  async stream(request: WatchRequest): Promise<Response> {
+  async stream(request: WatchRequest): Promise<Reply> {
     if (this.#draining) throw new KvError('STOPPED');
     const { query } = request;
     const format = formatOf(request.header('accept'));
@@ -95,8 +96,7 @@ export class WatchGateway implements StreamOwner {
     );
     const epoch = this.#context.epochOf(header);
     // A stream starts when it is created, and that of a HEAD response would never be read or cancelled.
-    if (request.hono.req.raw.method === 'HEAD')
-      return new Response(null, { headers: streamHeaders(format, epoch) });
+    if (request.hono.req.raw.method === 'HEAD') return emptyReply(200, streamHeaders(format, epoch));
     const holder = holderIn(request.hono);
     const stream = new HttpWatch(this.#context, this.#cluster, this, epoch, {
       format,
