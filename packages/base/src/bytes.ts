@@ -15,6 +15,11 @@ export function utf8(text: string): Uint8Array {
 /** Up to this length a loop is three times as fast as calling `TextEncoder`. */
 const SHORT_CHARS = 32;
 
+function isAscii(bytes: Uint8Array): boolean {
+  for (let i = 0; i < bytes.length; i++) if ((bytes[i] as number) > 0x7f) return false;
+  return true;
+}
+
 function asciiBytes(text: string): Uint8Array | undefined {
   const bytes = new Uint8Array(text.length);
   for (let i = 0; i < text.length; i++) {
@@ -32,6 +37,7 @@ export function utf8Text(bytes: Uint8Array): string {
 
 /** The text when `bytes` are valid UTF-8, else `undefined`. A byte order mark is kept. */
 export function utf8TextOrUndefined(bytes: Uint8Array): string | undefined {
+  if (bytes.length <= SHORT_CHARS && isAscii(bytes)) return charsOf(bytes);
   try {
     return strictDecoder.decode(bytes);
   } catch {

@@ -60,13 +60,13 @@ export class LoopTurns {
     };
   }
 
-  #hasTime(): boolean {
+  #hasTime(busyMs?: number): boolean {
     this.#schedule();
     const nowMs = this.#clock.nowMs();
-    this.#since ??= { nowMs, busyMs: this.#busyMs() };
+    this.#since ??= { nowMs, busyMs: busyMs ?? this.#busyMs() };
     if (nowMs - this.#since.nowMs < this.#shareMs) return true;
     // On a busy machine other processes may have used most of that time, so CPU time decides.
-    return this.#busyMs() - this.#since.busyMs < this.#shareMs;
+    return (busyMs ?? this.#busyMs()) - this.#since.busyMs < this.#shareMs;
   }
 
   #busyMs(): number {
@@ -84,36 +84,38 @@ export class LoopTurns {
       this.#clock.defer(() => this.#beginNext());
     }
     this.#clock.defer(() => {
-      this.#charge();
+      const busyMs = this.#busyMs();
+      this.#charge(busyMs);
       this.#scheduled = false;
       this.#since = undefined;
-      this.#measure();
+      this.#measure(busyMs);
       if (this.#waiting.size > 0) this.#schedule();
     });
   }
 
-  #measure(): void {
-    const busyMs = this.#busyMs();
+  #measure(busyMs: number): void {
     const turnMs = busyMs - (this.#endedMs ?? busyMs);
     this.#shareMs = Math.min(LONG_TURN_MS, Math.max(TURN_MS, turnMs * SHARE));
     this.#endedMs = this.#waiting.size > 0 ? busyMs : undefined;
   }
 
   #beginNext(): void {
-    this.#charge();
-    if (!this.#hasTime()) return;
+    // Reading the CPU time is a system call, so one reading ends the last task and begins this one.
+    const busyMs = this.#busyMs();
+    this.#charge(busyMs);
+    if (!this.#hasTime(busyMs)) return;
     const next = this.#waiting.shift();
     if (next === undefined) return;
     next.isWaiting = false;
     this.#begun = next;
-    this.#begunMs = this.#busyMs();
+    this.#begunMs = busyMs;
     next.work();
   }
 
   /** Charges the last task with all CPU time used since it started. */
-  #charge(): void {
+  #charge(busyMs: number): void {
     if (this.#begun === undefined) return;
-    this.#waiting.charge(this.#begun.owner, this.#busyMs() - this.#begunMs);
+    this.#waiting.charge(this.#begun.owner, busyMs - this.#begunMs);
     this.#begun = undefined;
   }
 }

@@ -11,25 +11,26 @@ import { etcdTarget, isEtcdPath } from './etcd-json/paths.ts';
 import { UnaryExchange } from './etcd-json/unary-exchange.ts';
 import type { GatewayLimits } from './limits.ts';
 import { hasOddHost, isHostReplaced, replaceHost } from './middleware/any-host.ts';
-import { withoutCopies } from './middleware/attempts.ts';
 import { BodyDeadline } from './middleware/body-deadline.ts';
 import { type CommonNameCheck, commonNameCheck } from './middleware/common-name.ts';
 import { contained, cutFailed } from './middleware/contained.ts';
-import { etcdCors, NOT_EMBEDDED, preflightHeaders, type RawHeaders, restCors } from './middleware/cors.ts';
-import type { RequestHead, Responder } from './middleware/exchange.ts';
+import { etcdCors, NOT_EMBEDDED, preflightHeaders, type RawHeaders } from './middleware/cors.ts';
+import type { RequestHead, ShortResponder } from './middleware/exchange.ts';
 import { OpenRequests } from './middleware/open-requests.ts';
-import { PageGuard, type PageRefusal } from './middleware/page-guard.ts';
+import { PageGuard, refusalReply } from './middleware/page-guard.ts';
 import { oneAtATime } from './middleware/pipeline.ts';
+import { setHeaders, toResponse } from './middleware/reply.ts';
 import { holderOf } from './middleware/request-body.ts';
-import { requestId } from './middleware/request-id.ts';
-import { plainTarget, targetFault } from './middleware/request-target.ts';
-import { headersOf, socketOf } from './middleware/source.ts';
+import { getPath, plainTarget, targetFault } from './middleware/request-target.ts';
+import { headersOf, nodeEnv, socketOf } from './middleware/source.ts';
 import type { Metrics } from './ops/metrics.ts';
 import { opsRoutes, pageNotFound, type VersionInfo } from './ops/routes.ts';
-import { rateLimited, refusedByRate } from './rate/http.ts';
+import { refusedByRate } from './rate/http.ts';
 import type { RateLimit } from './rate/rate-limit.ts';
 import { badRequest, problemOf } from './v1/errors.ts';
+import { type V1Handler, v1Handler } from './v1/http-handler.ts';
 import type { V1 } from './v1/index.ts';
+import { shortAdapter } from './v1/short-adapter.ts';
 import { asksForSocket, SocketServer } from './ws/socket-server.ts';
 
 /** Where the gateway writes its log: pino's shape, fields first. */
@@ -82,8 +83,8 @@ export type Gateway = {
   readonly app: Hono;
   /** Handles Node's `request` event. It serves etcd's JSON API itself and passes the rest to `app`. */
   readonly listener: (req: IncomingMessage, res: ServerResponse) => void;
-  /** Serves a POST whose body is at hand, if it is an ordinary call of etcd's JSON API. Otherwise it returns false. */
-  readonly short: (req: RequestHead, body: Buffer, res: Responder) => boolean;
+  /** Serves a request whose body is at hand, if it is an ordinary call under `/v1` or `/v3`. Otherwise it returns false. */
+  readonly short: (req: RequestHead, body: Buffer, res: ShortResponder) => boolean;
   /** Handles Node's `upgrade` event. */
   readonly upgrade: (req: IncomingMessage, socket: Duplex, head: Buffer) => void;
   /** The options that make `http.createServer` enforce the gateway's limits. */
@@ -119,7 +120,8 @@ export function createGateway(given: GatewayOptions): Gateway {
   const pages = options.pages ?? new PageGuard();
   const cors = etcdCors(pages.everyone);
   const checkName = commonNameCheck(options.authEnabled ?? (() => false));
-  const app = composeApp(options, cors, pages);
+  const serveV1 = v1Handler(v1.app, pages, options);
+  const app = composeApp(serveV1, otherRoutes(options, cors, pages), log);
   const sockets = new SocketServer({
     clock: options.clock,
     json,
@@ -135,7 +137,7 @@ export function createGateway(given: GatewayOptions): Gateway {
   return {
     app,
     listener: makeListener(options, json, app, cors, pages, checkName, bodyDeadline),
-    short: contained(log, makeShort(options, json, cors, pages, checkName), true),
+    short: contained(log, makeShort(options, serveV1, json, cors, pages, checkName), true),
     upgrade: contained(
       log,
       (req, socket, head) => {
@@ -166,48 +168,36 @@ export function createGateway(given: GatewayOptions): Gateway {
 
 type Cors = (origin: string | undefined) => RawHeaders;
 
-function composeApp(options: GatewayOptions, cors: Cors, pages: PageGuard): Hono {
-  const { staticFiles, log } = options;
+/** The other routes are not mounted, because hono would then match their middleware for `/v1` too. */
+function composeApp(serveV1: V1Handler, others: Hono, log: GatewayLog): Hono {
+  return new Hono({ getPath })
+    .all('/v1/*', (c) => serveV1(c.req.raw, nodeEnv(c), toResponse))
+    .notFound((c) => others.fetch(c.req.raw, c.env))
+    .onError((error) => internalError(log, error));
+}
+
+/** Serves health, metrics, the OpenAPI document and the dashboard. */
+function otherRoutes(options: GatewayOptions, cors: Cors, pages: PageGuard): Hono {
+  const { staticFiles, log, v1 } = options;
   const app = new Hono({ getPath });
   app.use(async (c, next) => {
     const headers = headersOf(c);
-    const { path } = c.req;
-    const waits = () => path === '/v1/watch' || c.req.query('wait') !== undefined;
-    const refusal =
-      (isHostReplaced(headers) ? undefined : pages.judge(headers, socketOf(c))) ??
-      (path.startsWith('/v1/') ? pages.judgeRead(headers, socketOf(c), waits) : undefined);
+    const refusal = isHostReplaced(headers) ? undefined : pages.judge(headers, socketOf(c));
     if (refusal !== undefined) {
       pages.report(refusal, headers, socketOf(c));
-      return turnedAway(refusal);
+      return toResponse(refusalReply(refusal));
     }
-    await next();
+    const isPreflight = c.req.method === 'OPTIONS';
+    if (isPreflight) c.res = new Response(null, { status: 200 });
+    else await next();
+    setHeaders(c.res.headers, cors(c.req.header('origin')));
+    if (isPreflight) setHeaders(c.res.headers, preflightHeaders(c.req.raw.headers));
     // etcd's paths serve nothing that a page could embed.
-    const isShown = !isEtcdPath(path) && !pages.isEmbedderKnown(headers, socketOf(c));
-    if (isShown) withHeaders(c.res, NOT_EMBEDDED);
-    if (path.startsWith('/v1/') && pages.mayBeForeign(headers, socketOf(c))) neverDownloaded(c.res);
+    const isShown = !isEtcdPath(c.req.path) && !pages.isEmbedderKnown(headers, socketOf(c));
+    if (isShown) setHeaders(c.res.headers, NOT_EMBEDDED);
     return undefined;
   });
-  app.use(
-    '/v1/*',
-    requestId(options.prng),
-    restCors(pages.everyone),
-    withoutCopies(rateLimited(options.rate)),
-  );
-  app.use(async (c, next) => {
-    const { method, path } = c.req;
-    if (path.startsWith('/v1/')) return next();
-    const headers = cors(c.req.header('origin'));
-    if (method === 'OPTIONS') {
-      return withHeaders(new Response(null, { status: 200 }), [
-        ...headers,
-        ...preflightHeaders(c.req.raw.headers),
-      ]);
-    }
-    await next();
-    withHeaders(c.res, headers);
-    return undefined;
-  });
-  app.route('/', options.v1.app);
+  app.all('/openapi.json', (c) => v1.app.fetch(c.req.raw, c.env));
   app.route('/', opsRoutes(options));
   if (staticFiles !== undefined) {
     app.get('*', (c, next) => {
@@ -216,19 +206,12 @@ function composeApp(options: GatewayOptions, cors: Cors, pages: PageGuard): Hono
     });
   }
   app.notFound((c) => singleSlashes(c.req.raw) ?? pageNotFound());
-  app.onError((error) => {
-    log.error({ err: error }, 'a request failed with an internal error');
-    return new Response('internal error\n', { status: 500, headers: { 'Content-Type': 'text/plain' } });
-  });
-  return app;
+  return app.onError((error) => internalError(log, error));
 }
 
-/** Returns the path undecoded, because the handlers decode the keys in it themselves. */
-function getPath(request: Request): string {
-  const { url } = request;
-  const start = url.indexOf('/', url.indexOf('//') + 2);
-  const query = url.indexOf('?', start);
-  return start < 0 ? '/' : url.slice(start, query < 0 ? undefined : query);
+function internalError(log: GatewayLog, error: Error): Response {
+  log.error({ err: error }, 'a request failed with an internal error');
+  return new Response('internal error\n', { status: 500, headers: { 'Content-Type': 'text/plain' } });
 }
 
 /** Redirects a path with doubled slashes, as Go's servers do. Clients whose base URL ends in a slash rely on that. */
@@ -251,23 +234,6 @@ function fileResponse(file: StaticFile, ifNoneMatch: string | undefined): Respon
   });
 }
 
-function withHeaders(response: Response, headers: RawHeaders): Response {
-  for (let i = 0; i < headers.length; i += 2)
-    response.headers.set(headers[i] as string, headers[i + 1] as string);
-  return response;
-}
-
-/** A page can tell whether its link or frame led to a download, so the browser must show whatever it gets. */
-function neverDownloaded({ headers }: Response): void {
-  if (!/^(text\/(plain|html)|application\/json)(;|$)/.test(headers.get('content-type') ?? ''))
-    headers.set('Content-Type', 'text/plain; charset=utf-8');
-}
-
-function turnedAway({ status, text }: PageRefusal): Response {
-  const headers = { 'Content-Type': 'text/plain; charset=utf-8', 'X-Content-Type-Options': 'nosniff' };
-  return new Response(text, { status, headers });
-}
-
 function refuse(res: ServerResponse, status: number, text: string, type = 'text/plain; charset=utf-8'): void {
   res.writeHead(status, {
     'Content-Type': type,
@@ -276,16 +242,19 @@ function refuse(res: ServerResponse, status: number, text: string, type = 'text/
   res.end(text);
 }
 
-/** Leaves every refusal but that of the rate limit to `makeListener`. */
+/** Under `/v3`, this leaves every refusal but that of the rate limit to `makeListener`. */
 function makeShort(
-  { rate, etcdJson = true }: GatewayOptions,
+  { rate, log, etcdJson = true }: GatewayOptions,
+  serveV1: V1Handler,
   json: EtcdJson,
   cors: Cors,
   pages: PageGuard,
   checkName: CommonNameCheck,
 ): Gateway['short'] {
+  const shortV1 = shortAdapter(serveV1, log);
   return (req, body, res) => {
-    const route = etcdJson ? json.routes.get(req.url as string) : undefined;
+    if (req.url?.startsWith('/v1/')) return shortV1(req, body, res);
+    const route = etcdJson && req.method === 'POST' ? json.routes.get(req.url as string) : undefined;
     if (route?.type !== 'unary' || route.method.duration === 'blocking') return false;
     if (body.length > json.bodies.maxBytes) return false;
     if ((pages.judge(req.headers, req.socket) ?? checkName(req.socket)) !== undefined) return false;

@@ -29,7 +29,7 @@ import type { TlsIdentity } from './tls/identity.ts';
 export type HttpHandler = {
   /** The port looks this up for every request, so its owner can replace it. */
   request(req: IncomingMessage, res: ServerResponse): void;
-  /** Is offered small, plain HTTP/1.1 POSTs before `node:http` has parsed them. */
+  /** Is offered small, plain HTTP/1.1 requests before `node:http` has parsed them. */
   readonly short?: ShortHandler | undefined;
   upgrade(req: IncomingMessage, socket: Duplex, head: Buffer): void;
   /** Chooses the upgrade offers that go to `upgrade`. Other offers are ignored and the request is served as usual. */

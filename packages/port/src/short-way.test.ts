@@ -6,7 +6,7 @@ import { ByteBudget, deferred, Prng } from '@muster/base';
 import { until } from '../../../test/support/until.ts';
 import { ClientPort } from './client-port.ts';
 import { Places } from './places.ts';
-import { parseShortHead } from './short-head.ts';
+import { ShortHeadParser } from './short-head.ts';
 import type { ShortHandler, ShortResponse } from './short-way.ts';
 
 const post = (body: string, headers = ''): string =>
@@ -28,7 +28,12 @@ async function open(t: TestContext, short: ShortHandler | undefined, budget?: By
       short,
       async request(req, res) {
         const body = Buffer.concat(await req.toArray().catch(() => []));
-        parsed.push({ url: req.url, headers: { ...req.headers }, bodyBytes: body.length });
+        parsed.push({
+          method: req.method,
+          url: req.url,
+          headers: { ...req.headers },
+          bodyBytes: body.length,
+        });
         res.end(`<node ${body.subarray(0, 20)}>`);
       },
       shouldUpgrade: () => false,
@@ -70,7 +75,7 @@ test('plain requests take the short way until one does not, and their responses 
   const { dial } = await open(t, (req, body, res) => String(body) !== 'no' && echo(req, body, res));
   const unusual: Record<string, readonly [string, ...string[]]> = {
     declined: [post('no'), '<node no>'],
-    get: ['GET / HTTP/1.1\r\nHost: x\r\n\r\n', '<node >'],
+    options: ['OPTIONS / HTTP/1.1\r\nHost: x\r\n\r\n', '<node >'],
     pipelined: [post('b') + post('c'), '<node b>', '<node c>'],
     large: [post('b'.repeat(70_000)), `<node ${'b'.repeat(20)}>`],
     chunked: [
@@ -87,6 +92,28 @@ test('plain requests take the short way until one does not, and their responses 
     const heads = client.text.split(/<.*?>/).map((head) => head.replace(/\d+/g, '0').split('\r\n').sort());
     assert.deepEqual(heads[0], heads.at(-2));
     client.socket.destroy();
+  }
+});
+
+test('a whole response may mix texts and bytes, and its connection serves the next request', async (t) => {
+  const long = 'ü'.repeat(5000);
+  const bodies = [
+    ['<é>'],
+    [Buffer.from('<é>')],
+    ['<', 'é', Buffer.from(long), Buffer.alloc(0), '>'],
+    ['<a', '>'],
+  ];
+  const { dial } = await open(t, (_, body, res) => {
+    res.send(200, [], bodies[Number(body)] ?? []);
+    return true;
+  });
+  const client = dial();
+  client.socket.setEncoding('utf8');
+  for (const [i, chunks] of bodies.entries()) {
+    const text = chunks.join('');
+    client.text = '';
+    assert.deepEqual(await client.ask(post(String(i))), [text]);
+    assert.ok(client.text.includes(`Content-Length: ${Buffer.byteLength(text)}\r\n`));
   }
 });
 
@@ -144,14 +171,18 @@ test('whatever head the short way accepts, Node reads in the same way', async (t
     'Cookie: a',
     'TE: a',
   );
+  const parser = new ShortHeadParser();
+  const starts = ['POST /v3/kv', 'GET /v1/kv/a%20b?c=d,e', 'PUT /v1/kv/A.b', 'PATCH /', 'DELETE /a:b'];
   const seen = new Set<string>();
   for (let i = 0; i < 20_000 && seen.size < 300; i++) {
-    let head = post('abc', `${prng.pick(lines)}\r\n`).slice(0, -7);
+    let head = post('abc', `${prng.pick(lines)}\r\n`)
+      .slice(0, -7)
+      .replace('POST /v3/kv', prng.pick(starts));
     for (let edits = prng.int(0, 2); edits > 0; edits--) {
       const at = prng.int(0, head.length);
       head = head.slice(0, at) + prng.pick(bits) + head.slice(at + prng.int(0, 1));
     }
-    const short = parseShortHead(head);
+    const short = parser.parse(head);
     if (short === undefined || seen.has(head)) continue;
     seen.add(head);
     client.text = '';

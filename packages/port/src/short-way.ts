@@ -1,6 +1,6 @@
 /**
  * Serves the most common kind of HTTP/1.1 request without `node:http`, which costs several times as much as a read of
- * the store. A request qualifies if it is a small POST with a length that arrives whole and alone. The first input of
+ * the store. A request qualifies if it is small, is not chunked, and arrives whole and alone. The first input of
  * any other kind passes the connection to `node:http` for good, so two parsers never disagree on where a request ends.
  */
 import { EventEmitter } from 'node:events';
@@ -8,10 +8,12 @@ import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { BudgetShare, ByteBudget } from '@muster/base';
 import type { Place } from './places.ts';
-import { parseShortHead, type ShortHead } from './short-head.ts';
+import { type ShortHead, ShortHeadParser } from './short-head.ts';
 
-/** A POST without its body. The names of its headers are in lower case. */
-type ShortRequest = ShortHead & { readonly socket: Socket };
+/** A request without its body. The names of its headers are in lower case. */
+type ShortRequest = Omit<ShortHead, 'bodyBytes'> & { readonly socket: Socket };
+
+type Chunk = string | Uint8Array;
 
 /** Returns false, without any effect, if `node:http` should serve the request instead. */
 export type ShortHandler = (req: ShortRequest, body: Buffer, res: ShortResponse) => boolean;
@@ -36,6 +38,8 @@ const REQUEST_BYTES_MAX = 4096;
 const FREE_BYTES = 1024;
 /** A client counts the idle time from later than we do, so the connection outlasts the announced time by this much. */
 const KEEP_ALIVE_MARGIN_MS = 1000;
+/** Up to this size, copying a body behind its head is cheaper than a write of several parts. */
+const COPIED_BYTES = 2048;
 const HEAD_END = Buffer.from('\r\n\r\n');
 
 /** One connection, for as long as all its requests take the short way. It serves them one at a time. */
@@ -47,8 +51,7 @@ export class ShortConnection {
   /** Input that arrived before the last response was sent. The socket is paused meanwhile. */
   #early: Buffer | undefined;
   #share: BudgetShare | undefined;
-  /** The last request and the text of its head, which the next request often repeats. */
-  #last: { readonly text: string; readonly req: ShortRequest } | undefined;
+  readonly #heads = new ShortHeadParser();
   readonly #listeners = {
     data: (piece: Buffer) => this.#take(piece),
     // As in `node:http`, a client that has stopped sending counts as gone.
@@ -113,28 +116,21 @@ export class ShortConnection {
     const headEnd = piece.length > REQUEST_BYTES_MAX ? -1 : piece.indexOf(HEAD_END);
     const bodyAt = headEnd + HEAD_END.length;
     if (headEnd < 0 || bodyAt > this.options.headerBytes) return false;
-    const req = this.#requestOf(piece.toString('latin1', 0, headEnd));
-    if (req?.bodyBytes !== piece.length - bodyAt) return false;
+    const head = this.#heads.parse(piece.toString('latin1', 0, headEnd));
+    if (head?.bodyBytes !== piece.length - bodyAt) return false;
+    const req = { method: head.method, url: head.url, headers: head.headers, socket: this.socket };
     this.#response = new ShortResponse(this);
     if (!this.options.serve(req, piece.subarray(bodyAt), this.#response)) return false;
+    if (this.#bytesRead === 0) this.socket.setTimeout(this.options.keepAliveMs + KEEP_ALIVE_MARGIN_MS);
     this.#bytesRead += piece.length;
     this.#place?.begin();
     return true;
   }
 
-  #requestOf(text: string): ShortRequest | undefined {
-    if (text === this.#last?.text) return this.#last.req;
-    const head = parseShortHead(text);
-    if (head === undefined) return undefined;
-    if (this.#last === undefined) this.socket.setTimeout(this.options.keepAliveMs + KEEP_ALIVE_MARGIN_MS);
-    this.#last = { text, req: { ...head, socket: this.socket } };
-    return this.#last.req;
-  }
-
   /** Timers run before I/O, so this runs after the next read, in case a request was waiting. */
   #onSilence(): void {
     if (this.#isOver) return;
-    if (this.#last === undefined) this.#passOn();
+    if (this.#bytesRead === 0) this.#passOn();
     else this.closeIfIdle();
   }
 
@@ -194,22 +190,62 @@ export class ShortResponse extends EventEmitter {
   }
 
   /** Returns false if the caller should wait for `drain`. */
-  write(text: string): boolean {
-    const hasRoom = this.#connection.socket.write(this.#framed(text));
+  write(chunk: Chunk): boolean {
+    const { socket } = this.#connection;
+    if (typeof chunk === 'string') socket.write(this.#framed(chunk));
+    else if (!this.#isChunked) this.#writeAll([chunk]);
+    else if (chunk.length > 0) this.#writeAll([`${chunk.length.toString(16)}\r\n`, chunk, '\r\n']);
     this.#connection.account();
-    return hasRoom;
+    return socket.writable && !socket.writableNeedDrain;
   }
 
   end(text = '', encoding: 'utf8' | 'latin1' = 'utf8'): void {
-    const connection = this.#connection;
-    const { socket } = connection;
-    socket.write(this.#framed(text) + (this.#isChunked ? '0\r\n\r\n' : ''), encoding, connection.sent);
-    if (this.#isLast) socket.destroySoon();
-    connection.account();
+    const { socket, sent } = this.#connection;
+    socket.write(this.#framed(text) + (this.#isChunked ? '0\r\n\r\n' : ''), encoding, sent);
+    this.#ended();
+  }
+
+  /**
+   * Sends a whole response in one system call, unless the client has left. It adds `Content-Length` to `headers`. Texts
+   * are sent as UTF-8. Bytes must not change afterwards, because long ones are not copied.
+   */
+  send(status: number, headers: string[], body: readonly Chunk[]): void {
+    if (this.destroyed) return;
+    let length = 0;
+    for (const chunk of body) length += Buffer.byteLength(chunk);
+    if (status !== 204 && status !== 304) headers.push('Content-Length', String(length));
+    this.#isChunked = false;
+    this.writeHead(status, headers);
+    const only = body.length > 1 ? undefined : (body[0] ?? '');
+    if (typeof only === 'string') return this.end(only, length === only.length ? 'latin1' : 'utf8');
+    if (only !== undefined && length <= COPIED_BYTES)
+      return this.end(Buffer.from(only.buffer, only.byteOffset, length).toString('latin1'), 'latin1');
+    this.#writeAll(body, this.#connection.sent);
+    this.#ended();
   }
 
   destroy(): void {
     this.#connection.socket.destroy();
+  }
+
+  #writeAll(chunks: readonly Chunk[], done?: () => void): void {
+    const { socket } = this.#connection;
+    let next: Chunk = this.#framed('');
+    socket.cork();
+    for (const chunk of chunks) {
+      if (typeof next === 'string' && typeof chunk === 'string') next += chunk;
+      else {
+        socket.write(next);
+        next = chunk;
+      }
+    }
+    socket.write(next, done);
+    socket.uncork();
+  }
+
+  #ended(): void {
+    if (this.#isLast) this.#connection.socket.destroySoon();
+    this.#connection.account();
   }
 
   #framed(text: string): string {

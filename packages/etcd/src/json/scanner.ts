@@ -153,6 +153,8 @@ const IN_OBJECT = addObjects();
 const OUTSIDE = between('looking for beginning of value');
 addValues([OUTSIDE], state('', END));
 
+const ONE_SPACE = Uint8Array.of(SPACE);
+
 export class JsonScanner {
   readonly #depthMax: number;
   /** For each open array or object, the state that follows it. */
@@ -196,7 +198,10 @@ export class JsonScanner {
   /** Like `scan` from the start of `bytes`, in steps. */
   *scanInSteps(bytes: Uint8Array): Steps<ScanResult> {
     for (let at = 0; ; yield) {
-      const found = this.scan(bytes.subarray(0, at + STEP_BYTES), at);
+      const found = this.scan(
+        at + STEP_BYTES < bytes.length ? bytes.subarray(0, at + STEP_BYTES) : bytes,
+        at,
+      );
       at += STEP_BYTES;
       if (found !== MORE || at >= bytes.length) return found;
     }
@@ -205,7 +210,7 @@ export class JsonScanner {
   /** Signals the end of the input. Only then is a trailing number known to be complete. */
   finish(): 'value' | 'nothing' | 'truncated' {
     if (!this.inside) return 'nothing';
-    return this.scan(Uint8Array.of(SPACE), 0).type === 'value' ? 'value' : 'truncated';
+    return this.scan(ONE_SPACE, 0).type === 'value' ? 'value' : 'truncated';
   }
 
   #ended(end: number): ScanResult {

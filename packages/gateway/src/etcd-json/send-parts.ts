@@ -1,6 +1,6 @@
 import type { ByteBudget, Slices, Steps } from '@muster/base';
 import type { TextParts } from '@muster/etcd';
-import type { RequestHead, Responder } from '../middleware/exchange.ts';
+import { type RequestHead, type Responder, roomOrEnd } from '../middleware/exchange.ts';
 import { streamCaller } from '../middleware/http-caller.ts';
 import { cutAnswer } from '../middleware/open-requests.ts';
 import { holderOf } from '../middleware/request-body.ts';
@@ -40,16 +40,4 @@ function* writeUntilFull(res: Responder, texts: TextParts['texts']): Steps<boole
     yield;
   }
   return false;
-}
-
-function roomOrEnd(res: Responder): Promise<void> {
-  return new Promise((resolve) => {
-    const settle = (): void => {
-      res.off('drain', settle);
-      res.off('close', settle);
-      resolve();
-    };
-    res.on('drain', settle);
-    res.on('close', settle);
-  });
 }

@@ -4,11 +4,8 @@
  */
 import { networkOf } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { MiddlewareHandler } from 'hono';
 import { problemResponse } from '../v1/errors.ts';
-import { about } from '../v1/router.ts';
-import { toResponse } from './reply.ts';
-import { sourceOf } from './source.ts';
+import type { Reply } from './reply.ts';
 
 /** An id is remembered until at least this many later ones have come. */
 export const GENERATION_IDS = 16_384;
@@ -48,18 +45,18 @@ export class RecentAttempts {
 }
 
 /**
- * Refuses copies, and passes other requests to `inner`. No refusal that promises "no effect", such as that of the rate
+ * Returns the refusal if the request is a copy. No refusal that promises "no effect", such as that of the rate
  * limit, may come first, because the SDK would then repeat a write that the original has made.
  */
-export function withoutCopies(inner: MiddlewareHandler): MiddlewareHandler {
-  const attempts = new RecentAttempts();
-  return (c, next) => {
-    const id = c.req.method === 'POST' ? c.req.header('x-attempt-id') : undefined;
-    if (!id || id.length > ID_CHARS_MAX || attempts.add(id, sourceOf(c))) return inner(c, next);
-    const detail =
-      'a request with this X-Attempt-Id has arrived before and may have been applied: give each attempt a new id';
-    return Promise.resolve(
-      toResponse(problemResponse(new KvError('DUPLICATE_ATTEMPT', { detail }), about(c))),
-    );
-  };
+export function refuseCopy(
+  attempts: RecentAttempts,
+  request: Request,
+  address: string | undefined,
+  about: Parameters<typeof problemResponse>[1],
+): Reply | undefined {
+  const id = request.method === 'POST' ? request.headers.get('x-attempt-id') : undefined;
+  if (!id || id.length > ID_CHARS_MAX || attempts.add(id, address)) return undefined;
+  const detail =
+    'a request with this X-Attempt-Id has arrived before and may have been applied: give each attempt a new id';
+  return problemResponse(new KvError('DUPLICATE_ATTEMPT', { detail }), about);
 }

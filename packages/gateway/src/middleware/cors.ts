@@ -2,7 +2,7 @@
  * CORS headers for the pages that `PageGuard` has admitted. etcd's paths get etcd's three headers; other paths also
  * list the response headers that scripts may read.
  */
-import type { MiddlewareHandler } from 'hono';
+import { type ReplyHeaders, setHeaders, varyBy } from './reply.ts';
 
 /** Alternating names and values, as Node's `writeHead` takes them. */
 export type RawHeaders = readonly string[];
@@ -28,14 +28,14 @@ export function etcdCors(everyone: boolean): (origin: string | undefined) => Raw
 
 /** Keeps pages of other origins from embedding the response as an image or in a frame. */
 export const NOT_EMBEDDED: RawHeaders = [
-  'Cross-Origin-Resource-Policy',
+  'cross-origin-resource-policy',
   'same-origin',
-  'X-Frame-Options',
+  'x-frame-options',
   'SAMEORIGIN',
 ];
 
 /** Response headers of `/v1` that scripts in a browser may read. */
-const EXPOSED_HEADERS: readonly string[] = [
+const EXPOSED_HEADERS = [
   'ETag',
   'Link',
   'Location',
@@ -52,7 +52,7 @@ const EXPOSED_HEADERS: readonly string[] = [
   'X-Lease-Id',
   'X-Request-Id',
   'traceparent',
-];
+].join(', ');
 
 const REST_METHODS = 'GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS';
 const PREFLIGHT_SECONDS = 600;
@@ -61,32 +61,25 @@ const PREFLIGHT_SECONDS = 600;
 export function preflightHeaders(asked: Headers): RawHeaders {
   const headers = asked.get('access-control-request-headers');
   return [
-    ...(headers === null ? [] : ['Access-Control-Allow-Headers', headers]),
+    ...(headers === null ? [] : ['access-control-allow-headers', headers]),
     // Chromium before 142 asks for this when a public page calls localhost or the local network.
     ...(asked.has('access-control-request-private-network')
-      ? ['Access-Control-Allow-Private-Network', 'true']
+      ? ['access-control-allow-private-network', 'true']
       : []),
   ];
 }
 
-/** CORS for Muster's own paths. */
-export function restCors(everyone: boolean): MiddlewareHandler {
-  return async function restCors(c, next) {
-    const origin = everyone ? '*' : c.req.header('origin');
-    const isPreflight = c.req.method === 'OPTIONS';
-    if (isPreflight) c.res = new Response(null, { status: 204 });
-    else await next();
-    const { headers } = c.res;
-    if (!everyone) headers.append('Vary', 'Origin');
-    if (origin === undefined) return;
-    headers.set('Access-Control-Allow-Origin', origin);
-    if (isPreflight) {
-      const asked = preflightHeaders(c.req.raw.headers);
-      for (let i = 0; i < asked.length; i += 2) headers.set(asked[i] as string, asked[i + 1] as string);
-      headers.set('Access-Control-Allow-Methods', REST_METHODS);
-      headers.set('Access-Control-Max-Age', String(PREFLIGHT_SECONDS));
-    } else {
-      headers.set('Access-Control-Expose-Headers', EXPOSED_HEADERS.join(', '));
-    }
-  };
+/** Adds CORS headers to the reply to a request for one of Muster's own paths. */
+export function addRestCors(headers: ReplyHeaders, request: Request, everyone: boolean): void {
+  const origin = everyone ? '*' : request.headers.get('origin');
+  if (!everyone) varyBy(headers, 'Origin');
+  if (origin === null) return;
+  headers.set('access-control-allow-origin', origin);
+  if (request.method === 'OPTIONS') {
+    setHeaders(headers, preflightHeaders(request.headers));
+    headers.set('access-control-allow-methods', REST_METHODS);
+    headers.set('access-control-max-age', String(PREFLIGHT_SECONDS));
+  } else {
+    headers.set('access-control-expose-headers', EXPOSED_HEADERS);
+  }
 }

@@ -1,7 +1,8 @@
 /** The parts of Node's request and response that a unary call uses. The client port's short way has no others. */
 import type { IncomingMessage } from 'node:http';
+import type { Chunk } from './reply.ts';
 
-export type RequestHead = Pick<IncomingMessage, 'url' | 'headers' | 'socket'>;
+export type RequestHead = Pick<IncomingMessage, 'method' | 'url' | 'headers' | 'socket'>;
 
 export type Responder = {
   readonly destroyed: boolean;
@@ -15,3 +16,22 @@ export type Responder = {
   on(event: 'drain' | 'close', listener: () => void): unknown;
   off(event: 'drain' | 'close', listener: () => void): unknown;
 };
+
+export type ShortResponder = Responder & {
+  write(bytes: Uint8Array): boolean;
+  /** Sends a whole response with its `Content-Length`, unless the client has left. */
+  send(status: number, headers: string[], body: readonly Chunk[]): void;
+};
+
+/** Resolves when the response takes more output, or its client has left. */
+export function roomOrEnd(res: Responder): Promise<void> {
+  return new Promise((resolve) => {
+    const settle = (): void => {
+      res.off('drain', settle);
+      res.off('close', settle);
+      resolve();
+    };
+    res.on('drain', settle);
+    res.on('close', settle);
+  });
+}

@@ -7,6 +7,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { isIP, type Socket } from 'node:net';
 import type { RefusalReason, Refusals } from '@muster/base';
 import { parseUrl } from '@muster/contract';
+import { headerMap, type Reply } from './reply.ts';
 import { firstValue, isEncrypted } from './source.ts';
 
 export type PageRules = {
@@ -20,7 +21,7 @@ export type PageRules = {
   readonly memberUrls: () => readonly string[];
 };
 
-export type PageRefusal = {
+type PageRefusal = {
   readonly status: 403 | 421;
   readonly reason: Extract<RefusalReason, 'origin' | 'host'>;
   /** A one-line explanation that names the flag to change. */
@@ -172,6 +173,11 @@ export class PageGuard {
   #members(): readonly URL[] {
     return this.#rules.memberUrls().flatMap((url) => originUrl(url) ?? []);
   }
+}
+
+export function refusalReply({ status, text }: PageRefusal): Reply {
+  const headers = { 'content-type': 'text/plain; charset=utf-8', 'x-content-type-options': 'nosniff' };
+  return { status, headers: headerMap(headers), body: [text] };
 }
 
 export function listensOnLoopback(urls: readonly string[]): boolean {

@@ -1,24 +1,53 @@
 /** Responses as plain data. The platform's `Response` and `Headers` cost more than a read of the store. */
 
-/** Names are in lower case. */
-export type ReplyHeaders = Map<string, string>;
+/** Header names are in lower case. For the few headers of a response, a list is faster than a `Map`. */
+export class ReplyHeaders {
+  /** Alternating names and values. */
+  readonly fields: string[];
+
+  constructor(fields: string[] = []) {
+    this.fields = fields;
+  }
+
+  get(name: string): string | undefined {
+    return this.fields[this.#indexOf(name) + 1];
+  }
+
+  set(name: string, value: string): this {
+    const at = this.#indexOf(name);
+    if (at < this.fields.length) this.fields[at + 1] = value;
+    else this.fields.push(name, value);
+    return this;
+  }
+
+  #indexOf(name: string): number {
+    let at = 0;
+    while (at < this.fields.length && this.fields[at] !== name) at += 2;
+    return at;
+  }
+}
 
 /** A text is sent as UTF-8. Bytes are not copied, so they must not change afterwards. */
 export type Chunk = string | Uint8Array;
 
 export type Reply = {
   readonly status: number;
-  /** Later layers add to them, so replies cannot share them. */
+  /** Later layers add to them, so replies cannot share them. The transport adds the length. */
   readonly headers: ReplyHeaders;
   readonly body: readonly Chunk[] | ReadableStream<Uint8Array> | null;
 };
 
 export function headerMap(headers: Readonly<Record<string, string>>): ReplyHeaders {
-  return new Map(Object.entries(headers));
+  return new ReplyHeaders(Object.entries(headers).flat());
 }
 
 export function emptyReply(status: number, headers: ReplyHeaders): Reply {
   return { status, headers, body: null };
+}
+
+/** `fields` alternates names and values. */
+export function setHeaders(headers: ReplyHeaders | Headers, fields: readonly string[]): void {
+  for (let i = 0; i < fields.length; i += 2) headers.set(fields[i] as string, fields[i + 1] as string);
 }
 
 /** Adds a request header to those that the response depends on. */
@@ -29,7 +58,13 @@ export function varyBy(headers: ReplyHeaders, name: string): void {
 
 export function toResponse({ status, headers, body }: Reply): Response {
   const content = body === null || 'getReader' in body ? body : joined(body);
-  return new Response(content, { status, headers: Object.fromEntries(headers) });
+  // hono's adapter gives a plain object to Node as it is.
+  const plain: Record<string, string> = {};
+  const { fields } = headers;
+  for (let i = 0; i < fields.length; i += 2) plain[fields[i] as string] = fields[i + 1] as string;
+  // The adapter would leave the length of a value out of the response to HEAD.
+  if (content instanceof Uint8Array) plain['content-length'] = String(content.length);
+  return new Response(content, { status, headers: plain });
 }
 
 function joined(chunks: readonly Chunk[]): string | Uint8Array<ArrayBuffer> {

@@ -22,3 +22,11 @@ export function targetFault(target: string): string | undefined {
     : 'name such a key with /v1/kv?key=';
   return `the path has a segment . or ..: ${remedy}`;
 }
+
+/** Returns the path undecoded, because the handlers decode the keys in it themselves. */
+export function getPath(request: Request): string {
+  const { url } = request;
+  const start = url.indexOf('/', url.indexOf('//') + 2);
+  const query = url.indexOf('?', start);
+  return start < 0 ? '/' : url.slice(start, query < 0 ? undefined : query);
+}

@@ -1,10 +1,14 @@
-import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Context } from 'hono';
+import type { RequestHead } from './exchange.ts';
 
-type NodeEnv = {
-  readonly incoming?: IncomingMessage & { rawBody?: Buffer };
-  readonly outgoing?: ServerResponse;
+export type NodeEnv = {
+  /** It is an `IncomingMessage` unless `body` is given. */
+  readonly incoming?: RequestHead | undefined;
+  readonly outgoing?: Pick<ServerResponse, 'destroyed'> | undefined;
+  /** The whole body of a request that took the client port's short way. */
+  readonly body?: Buffer | undefined;
 };
 
 /** Also works on the stand-in that HTTP/2 puts in place of the socket. */

@@ -1,12 +1,11 @@
 /** Applies the rate limit to HTTP requests. */
 import { KvError } from '@muster/contract';
 import { errorBody, tooManyRequests } from '@muster/etcd';
-import type { MiddlewareHandler } from 'hono';
 import { callOptions } from '../etcd-json/etcd-json.ts';
 import type { RawHeaders } from '../middleware/cors.ts';
 import type { RequestHead, Responder } from '../middleware/exchange.ts';
-import { toResponse } from '../middleware/reply.ts';
-import { firstValue, nodeEnv, sourceOf } from '../middleware/source.ts';
+import type { Reply } from '../middleware/reply.ts';
+import { firstValue } from '../middleware/source.ts';
 import { bearerToken } from '../v1/credentials.ts';
 import { problemResponse } from '../v1/errors.ts';
 import type { RateLimit, RateVerdict } from './rate-limit.ts';
@@ -14,36 +13,31 @@ import type { RateLimit, RateVerdict } from './rate-limit.ts';
 const seconds = (ms: number): string => String(Math.max(1, Math.ceil(ms / 1000)));
 
 /** Follows the IETF httpapi draft on `RateLimit` headers. The policy is named `address`, `token` or `user`. */
-function headersOf(
-  { by, max, left, resetMs }: RateVerdict,
-  windowMs: number,
-): Readonly<Record<string, string>> {
-  return {
-    'ratelimit-policy': `"${by}";q=${max};w=${seconds(windowMs)}`,
-    ratelimit: `"${by}";r=${left};t=${seconds(resetMs)}`,
-  };
+function headersOf({ by, max, left, resetMs }: RateVerdict, windowMs: number): RawHeaders {
+  return [
+    'ratelimit-policy',
+    `"${by}";q=${max};w=${seconds(windowMs)}`,
+    'ratelimit',
+    `"${by}";r=${left};t=${seconds(resetMs)}`,
+  ];
 }
 
 /** Limits `/v1`. Every response reports the remaining budget; a refusal is a problem with `Retry-After`. */
-export function rateLimited(rate: RateLimit | undefined): MiddlewareHandler {
-  return async (c, next) => {
-    if (rate === undefined) return next();
-    const token = bearerToken(c.req.header('authorization'));
-    const verdict = rate.take({ address: sourceOf(c), token }, c.req.path);
-    const headers = headersOf(verdict, rate.windowMs);
-    if (verdict.ok) {
-      const { outgoing } = nodeEnv(c);
-      for (const [name, value] of Object.entries(headers)) outgoing?.setHeader(name, value);
-      return next();
-    }
-    const detail = `more than ${verdict.max} requests in ${seconds(rate.windowMs)} s from this ${verdict.by}`;
-    const about = { instance: c.req.path };
-    return toResponse(
-      problemResponse(new KvError('RATE_LIMITED', { detail }), about, {
-        ...headers,
-        'retry-after': seconds(verdict.resetMs),
-      }),
-    );
+export function takeRestRate(
+  rate: RateLimit,
+  request: Request,
+  address: string | undefined,
+  path: string,
+): { readonly headers: RawHeaders; readonly refusal?: Reply } {
+  const token = bearerToken(request.headers.get('authorization') ?? undefined);
+  const verdict = rate.take({ address, token }, path);
+  const headers = headersOf(verdict, rate.windowMs);
+  if (verdict.ok) return { headers };
+  const detail = `more than ${verdict.max} requests in ${seconds(rate.windowMs)} s from this ${verdict.by}`;
+  const retry = { 'retry-after': seconds(verdict.resetMs) };
+  return {
+    headers,
+    refusal: problemResponse(new KvError('RATE_LIMITED', { detail }), { instance: path }, retry),
   };
 }
 

@@ -10,7 +10,7 @@ import {
   whileWanted,
 } from '@muster/base';
 import { epochOf, KvError, permitted } from '@muster/contract';
-import type { CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
+import type { Caller, CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
 import type { GatewayLimits } from '../limits.ts';
 import { turnsByName } from '../upstream-turns.ts';
 import type { AskOthers } from './other-observers.ts';
@@ -223,15 +223,23 @@ export class V1Context {
   }
 
   /** A member that is cut off from the cluster refuses calls with these options at once, instead of timing out. */
-  callOptions(timeoutMs: number | undefined, token?: string, epoch?: string, source?: string): CallOptions {
+  callOptions(
+    timeoutMs: number | undefined,
+    token?: string,
+    epoch?: string,
+    source?: string,
+    caller?: Caller,
+  ): CallOptions {
     const bound = Math.min(timeoutMs ?? this.limits.deadlineMs, this.limits.deadlineMaxMs);
-    return {
+    const call: { -readonly [Name in keyof CallOptions]: CallOptions[Name] } = {
       timeoutMs: bound,
       requireLeader: 'lasting',
-      ...(token === undefined ? {} : { token }),
-      ...(epoch === undefined ? {} : { epoch }),
-      ...(source === undefined ? {} : { source }),
     };
+    if (token !== undefined) call.token = token;
+    if (epoch !== undefined) call.epoch = epoch;
+    if (source !== undefined) call.source = source;
+    if (caller !== undefined) call.caller = caller;
+    return call;
   }
 
   /** Options for a call that a member can answer even when it is cut off. */

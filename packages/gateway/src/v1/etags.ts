@@ -98,9 +98,10 @@ export function parsePrefer(header: string | undefined): {
   readonly waitSeconds?: number;
   readonly minimal: boolean;
 } {
+  if (header === undefined) return { minimal: false };
   let waitSeconds: number | undefined;
   let minimal = false;
-  for (const part of (header ?? '').split(/[,;]/)) {
+  for (const part of header.split(/[,;]/)) {
     const [name, value] = part.split('=', 2).map((s) => s.trim().toLowerCase());
     if (name === 'wait' && value !== undefined && /^"?[0-9]{1,9}"?$/.test(value)) {
       waitSeconds = Number(value.replaceAll('"', ''));

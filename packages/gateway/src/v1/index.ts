@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { slicesOf } from '@muster/base';
 import { type GoawayReason, WATCH_PROTOCOL } from '@muster/contract';
 import { RegistryWriter } from '@muster/registry';
-import { Hono } from 'hono';
+import type { Hono } from 'hono';
 import type { WebSocket } from 'ws';
 import { headerMap, type Reply } from '../middleware/reply.ts';
 import { ClusterWatch } from './cluster-state.ts';
@@ -52,7 +52,7 @@ export type SocketRoute = {
 };
 
 export type V1 = {
-  /** The routes have full paths (`/v1/…`, `/openapi.json`), so mount this at the root. */
+  /** The routes have full paths (`/v1/…`, `/openapi.json`). `v1Handler` checks origin and rate before it calls them. */
   readonly app: Hono;
   readonly sockets: readonly SocketRoute[];
   readonly document: OpenApiDocument;
@@ -88,8 +88,7 @@ export function createV1(deps: V1Deps): V1 {
   const watch = new WatchGateway(context, cluster, observers);
   const others = deps.askOthers && new OtherObservers(deps.askOthers);
   const observersRoute = new ObserversRoute(context, observers, others, deps.userOf);
-  const app = new Hono();
-  const router = new V1Router(app, context, document, validators);
+  const router = new V1Router(context, document, validators);
   addKv(router, context);
   addLeases(router, context);
   addServices(router, context, new RegistryWriter(context));
@@ -100,9 +99,8 @@ export function createV1(deps: V1Deps): V1 {
     .on('login', (request) => login(context, request))
     .on('getStatus', (request) => getStatus(context, request))
     .on('getDocument', () => jsonText(document.json));
-  router.closeWith('/v1');
   return {
-    app,
+    app: router.app,
     sockets: [
       {
         path: '/v1/watch',

@@ -21,11 +21,11 @@ type Conditional = {
   readonly look: () => Promise<Look>;
   readonly ifNoneMatch: EtagList | undefined;
   /** How long to wait for a change. If absent, the request is answered at once. */
-  readonly waitMs?: number;
+  readonly waitMs?: number | undefined;
   /** Waits for the next change, whatever the current state is. */
-  readonly fromNow?: boolean;
+  readonly fromNow?: boolean | undefined;
   /** Waits for a change after this cursor. */
-  readonly since?: Cursor;
+  readonly since?: Cursor | undefined;
   readonly signal: () => AbortSignal | undefined;
   readonly call: CallOptions;
 };

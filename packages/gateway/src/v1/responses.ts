@@ -1,6 +1,6 @@
 import { KvError } from '@muster/contract';
 import type { KeyValue, ResponseHeader } from '@muster/kv';
-import type { Reply, ReplyHeaders } from '../middleware/reply.ts';
+import { type Reply, ReplyHeaders } from '../middleware/reply.ts';
 import { revisionOf, type V1Context } from './context.ts';
 import { formatCursor } from './cursors.ts';
 import { keyEtag } from './etags.ts';
@@ -13,13 +13,20 @@ export function storeHeaders(
   revision = revisionOf(header),
 ): ReplyHeaders {
   const epoch = context.epochOf(header);
-  return new Map<string, string>()
-    .set('x-store-revision', String(revision))
-    .set('x-store-epoch', epoch)
-    .set('x-store-cursor', formatCursor(epoch, revision))
-    .set('cache-control', 'no-cache')
-    .set('x-content-type-options', 'nosniff')
-    .set('vary', 'Accept');
+  return new ReplyHeaders([
+    'x-store-revision',
+    String(revision),
+    'x-store-epoch',
+    epoch,
+    'x-store-cursor',
+    formatCursor(epoch, revision),
+    'cache-control',
+    'no-cache',
+    'x-content-type-options',
+    'nosniff',
+    'vary',
+    'Accept',
+  ]);
 }
 
 export function json(body: unknown, status: number, headers: ReplyHeaders): Reply {

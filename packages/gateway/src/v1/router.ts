@@ -2,12 +2,13 @@ import { runSteps, type Steps, slicesOf, utf8 } from '@muster/base';
 import { countParts, KvError, type OpenApiOperations, parseDurationMs } from '@muster/contract';
 import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
-import type { Context, Hono } from 'hono';
+import { type Context, Hono } from 'hono';
 import { HttpCaller } from '../middleware/http-caller.ts';
 import { cutAnswerIn } from '../middleware/open-requests.ts';
 import { type Reply, toResponse, varyBy } from '../middleware/reply.ts';
 import { holderIn } from '../middleware/request-body.ts';
-import { nodeEnv, sourceOf } from '../middleware/source.ts';
+import { getPath } from '../middleware/request-target.ts';
+import { type NodeEnv, nodeEnv, sourceOf } from '../middleware/source.ts';
 import { readBody } from './body.ts';
 import type { V1Context } from './context.ts';
 import { bearerToken, withSchemeRemedy } from './credentials.ts';
@@ -15,9 +16,13 @@ import type { OpenApiDocument } from './document.ts';
 import { problemResponse } from './errors.ts';
 import { JsonMembers } from './json-text.ts';
 import { withRemedy } from './long-poll.ts';
+import { PathRouter } from './path-router.ts';
 import { refusePreconditions, unsupportedPreconditions } from './preconditions.ts';
 import { percentDecode, splitUrl } from './query-string.ts';
 import type { OperationValidator } from './validate.ts';
+
+/** What `v1Handler` gives to the routes as hono's `env`. `respond` adds the common headers to a reply. */
+export type V1Env = NodeEnv & { readonly requestId: string; respond(reply: Reply): Response };
 
 type OperationId = keyof OpenApiOperations;
 
@@ -57,21 +62,21 @@ export class V1Request<Op extends OperationId> {
     validator.parameters('header', (name) => hono.req.header(name));
     validator.parameters('path', (name) => (name === 'key' ? undefined : hono.req.param(name)));
     const timeout = hono.req.header('x-timeout');
+    this.#caller = callerIn(hono, context);
     const call = context.callOptions(
       timeout === undefined ? undefined : parseDurationMs(timeout),
       bearerToken(hono.req.header('authorization')),
       hono.req.header('x-store-epoch'),
       sourceOf(hono),
+      this.#caller,
     );
     const { consistency } = this.query as { readonly consistency?: string };
-    const asked = consistency === 'serializable' ? context.aloneCall(call) : call;
-    this.#caller = callerIn(hono, context);
-    this.call = this.#caller === undefined ? asked : { ...asked, caller: this.#caller };
+    this.call = consistency === 'serializable' ? context.aloneCall(call) : call;
   }
 
-  /** Releases the budget held for the request's body and reads. Called when the handler is done. */
+  /** Releases the budget held for the request's body and reads. Call it once, when the handler is done. */
   over(): void {
-    for (const release of this.#releases.splice(0)) release();
+    for (const release of this.#releases) release();
     this.#caller?.hold(0);
   }
 
@@ -157,7 +162,7 @@ export class V1Request<Op extends OperationId> {
     );
   }
 
-  async optionalJson(): Promise<BodyOf<Op> | undefined> {
+  optionalJson(): Promise<BodyOf<Op> | undefined> {
     return this.json();
   }
 
@@ -169,76 +174,65 @@ export class V1Request<Op extends OperationId> {
 type Handler<Op extends OperationId> = (request: V1Request<Op>) => Reply | Promise<Reply>;
 
 export class V1Router {
-  readonly #app: Hono;
+  /** A request matches at most one handler, which spares it hono's chain of middleware. */
+  readonly app = new Hono({ getPath, router: new PathRouter() });
   readonly #context: V1Context;
   readonly #document: OpenApiDocument;
   readonly #validators: ReadonlyMap<string, OperationValidator>;
-  readonly #paths = new Set<string>();
+  readonly #paths = new PathRouter<string>();
 
   constructor(
-    app: Hono,
     context: V1Context,
     document: OpenApiDocument,
     validators: ReadonlyMap<string, OperationValidator>,
   ) {
-    this.#app = app;
     this.#context = context;
     this.#document = document;
     this.#validators = validators;
+    this.app.notFound((c) => respond(c, this.#unmatched(c)));
+    // The gateway logs internal errors, whereas hono would print them.
+    this.app.onError((error) => Promise.reject(error));
   }
 
   on<Op extends OperationId>(operationId: Op, handler: Handler<Op>): this {
     const validator = this.#validators.get(operationId) as OperationValidator;
     const { method, path, parameters } = validator.operation;
-    this.#paths.add(path);
+    this.#paths.add('ALL', honoPath(path), path);
     const route = `${method.toUpperCase()} ${path}`;
     const unsupported = unsupportedPreconditions(validator.operation);
     const variesByNamespace = method === 'get' && parameters.some(({ name }) => name === 'X-Namespace');
-    this.#app.on(method.toUpperCase(), honoPath(path), async (c) => {
+    this.app.on(method.toUpperCase(), honoPath(path), async (c) => {
+      let request: V1Request<Op> | undefined;
+      let reply: Reply;
       try {
         refusePreconditions(c.req, route, unsupported);
-        const request = new V1Request<Op>(c, this.#context, validator);
+        request = new V1Request<Op>(c, this.#context, validator);
         if (request.call.epoch !== undefined) await this.#requireEpoch(request.call.epoch, request.call);
-        try {
-          const response = await handler(request);
-          if (variesByNamespace) varyBy(response.headers, 'X-Namespace');
-          return toResponse(response);
-        } finally {
-          request.over();
-        }
+        reply = await handler(request);
+        if (variesByNamespace) varyBy(reply.headers, 'X-Namespace');
       } catch (error) {
-        return toResponse(this.#failed(c, error));
+        reply = this.#failed(c, error);
+      } finally {
+        request?.over();
       }
+      return respond(c, reply);
     });
     return this;
   }
 
-  /** Adds the fallbacks: 405 with `Allow` on the document's paths, and 404 elsewhere. Call it last. */
-  closeWith(prefix: string): void {
-    for (const path of this.#paths) {
-      const allow = this.#document.methodsOf(path);
-      this.#app.all(honoPath(path), (c) =>
-        toResponse(
-          problemResponse(
-            new KvError('METHOD_NOT_ALLOWED', {
-              detail: `${c.req.method} is not allowed on ${path}: use ${allow.join(', ')}`,
-            }),
-            about(c),
-            { allow: [...allow, ...(allow.includes('GET') ? ['HEAD'] : [])].join(', ') },
-          ),
-        ),
-      );
+  /** Answers 405 with `Allow` on the document's paths, and 404 elsewhere. */
+  #unmatched(c: Context): Reply {
+    const [matches] = this.#paths.match('ALL', c.req.path);
+    const path = matches[0]?.[0];
+    if (path === undefined) {
+      const detail = `there is nothing at ${c.req.path}; see /openapi.json`;
+      return problemResponse(new KvError('NOT_FOUND', { detail }), about(c));
     }
-    this.#app.all(`${prefix}/*`, (c) =>
-      toResponse(
-        problemResponse(
-          new KvError('NOT_FOUND', {
-            detail: `there is nothing at ${splitUrl(c.req.raw.url).path}; see /openapi.json`,
-          }),
-          about(c),
-        ),
-      ),
-    );
+    const allow = this.#document.methodsOf(path);
+    const detail = `${c.req.method} is not allowed on ${path}: use ${allow.join(', ')}`;
+    return problemResponse(new KvError('METHOD_NOT_ALLOWED', { detail }), about(c), {
+      allow: [...allow, ...(allow.includes('GET') ? ['HEAD'] : [])].join(', '),
+    });
   }
 
   /** etcd knows no epochs, so the gateway checks. A Muster store checks again, in case it is replaced meanwhile. */
@@ -263,6 +257,10 @@ export class V1Router {
   }
 }
 
+const envOf = (c: Context): Partial<V1Env> => c.env ?? {};
+
+const respond = (c: Context, reply: Reply): Response => (envOf(c).respond ?? toResponse)(reply);
+
 function callerIn(c: Context, { budget }: V1Context): HttpCaller | undefined {
   const { outgoing } = nodeEnv(c);
   if (outgoing === undefined) return undefined;
@@ -282,7 +280,7 @@ export function honoPath(path: string): string {
 
 /** Identifies the request in a problem document. */
 export function about(c: Context): { instance: string; requestId?: string } {
-  const requestId = c.get('requestId') as string | undefined;
+  const { requestId } = envOf(c);
   const instance = splitUrl(c.req.raw.url).path;
   return requestId === undefined ? { instance } : { instance, requestId };
 }

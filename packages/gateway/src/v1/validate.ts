@@ -20,9 +20,17 @@ import { parseQuery } from './query-string.ts';
 type Check = (value: unknown) => readonly ErrorObject[];
 /** `array` is a list of fixed words, and `texts` a list whose items may contain escaped commas. */
 type Coerce = 'integer' | 'number' | 'boolean' | 'array' | 'texts' | 'string';
-type CheckedParameter = { readonly name: string; readonly coerce: Coerce; readonly check: Check };
+type CheckedParameter = {
+  readonly name: string;
+  /** The name to look up. A header's is in lower case. */
+  readonly key: string;
+  readonly coerce: Coerce;
+  readonly check: Check;
+};
 
 type QueryValues = Readonly<Record<string, unknown>>;
+
+const NO_VALUES: QueryValues = Object.freeze({});
 
 /** An error names this many violations, so that a short request cannot ask for a long response. */
 const VIOLATIONS_MAX = 10;
@@ -43,6 +51,7 @@ export class OperationValidator {
         .filter((p) => p.in === where)
         .map((p) => ({
           name: p.name,
+          key: where === 'header' ? p.name.toLowerCase() : p.name,
           coerce: coercion(document.resolve(p.schema)),
           check: checkOf(p.schema),
         }));
@@ -58,8 +67,8 @@ export class OperationValidator {
 
   /** Returns the typed values, or throws BAD_REQUEST with the violations. */
   query(raw: string): QueryValues {
+    if (raw === '') return NO_VALUES;
     const values: Record<string, unknown> = Object.create(null);
-    if (raw === '') return values;
     const wrong: Violation[] = [];
     for (const [name, parts] of parseQuery(raw)) {
       const text = parts.join(',');
@@ -86,8 +95,8 @@ export class OperationValidator {
 
   parameters(where: 'header' | 'path', get: (name: string) => string | undefined): void {
     const wrong: Violation[] = [];
-    for (const { name, check } of where === 'header' ? this.#headers : this.#path) {
-      const value = get(name);
+    for (const { name, key, check } of where === 'header' ? this.#headers : this.#path) {
+      const value = get(key);
       if (value !== undefined) collect(wrong, where, `/${name}`, check, value);
     }
     refuse(wrong);
@@ -165,8 +174,9 @@ function parseJson(text: string, bytes: Uint8Array): unknown {
   }
 }
 
-export function mediaType(contentType: string | undefined): string {
-  return (contentType ?? '').split(';', 1)[0]?.trim().toLowerCase() ?? '';
+export function mediaType(contentType = ''): string {
+  const end = contentType.indexOf(';');
+  return (end < 0 ? contentType : contentType.slice(0, end)).trim().toLowerCase();
 }
 
 function coercion(schema: { readonly [name: string]: unknown }): Coerce {

@@ -10,7 +10,7 @@ import type {
   ResponseOp,
 } from '@muster/kv';
 import { leaseNear, revokeFormer, underOwnLease } from '@muster/registry';
-import { emptyReply, type Reply, type ReplyHeaders } from '../../middleware/reply.ts';
+import { emptyReply, type Reply, type ReplyHeaders, setHeaders } from '../../middleware/reply.ts';
 import { revisionOf, type V1Context } from '../context.ts';
 import { contentTypeOf, type Encoding, entryOf, keyName } from '../entries.ts';
 import { badRequest, problemResponse } from '../errors.ts';
@@ -34,7 +34,7 @@ type DeleteKeyRequest = V1Request<'deleteKey'> | V1Request<'deleteKeys'> | V1Req
 export const PREV = 'prev=true';
 const KEY_PARAMETERS = ['key', 'keyB64', 'at', 'consistency', 'encoding', 'wait', 'since'];
 
-export async function getKey(context: V1Context, request: KeyRequest, key: Uint8Array): Promise<Reply> {
+export function getKey(context: V1Context, request: KeyRequest, key: Uint8Array): Promise<Reply> {
   const { query } = request;
   requireKeySize(key, context.limits.keyBytes);
   requireFitting(query, 'one key', KEY_PARAMETERS);
@@ -68,22 +68,25 @@ export async function putKey(context: V1Context, request: PutKeyRequest, key: Ui
     throw badRequest('header Content-Range: a value cannot be written in parts, so send all of it');
   const value = await request.bytes(context.limits.valueBytes);
   const isJson = mediaType(request.header('content-type')) === 'application/json';
-  const fault = isJson && (await request.decode(jsonFaultSteps(value), value.length));
+  const checked = isJson && request.decode(jsonFaultSteps(value), value.length);
+  const fault = checked instanceof Promise ? await checked : checked;
   if (fault) throw badRequest(`the body ${fault}; to store it as it is, send another content type`);
-  const { compare, call } = await conditionsOf(context, request, key);
+  const conditions = preconditionsOf(request) && (await conditionsOf(context, request, key));
+  const { compare = [], call = request.call } = conditions ?? {};
   const isSure = compare.length === 0;
-  const write = async (lease: bigint): Promise<PutDone> => {
-    const put: PutRequest = { key, value, lease };
+  const write = (lease: bigint): Promise<PutDone> => {
+    const put: PutRequest = { key, value, lease, prevKv: true };
     if (isSure) return putOver(context, put, query.prev === true, call);
-    const op: RequestOp = { type: 'put', put: { ...put, prevKv: true } };
-    const { header, response } = await writeIf(context, key, op, compare, call);
-    return { header, prev: response.type === 'put' ? response.put.prevKv : undefined };
+    return writeIf(context, key, { type: 'put', put }, compare, call).then(({ header, response }) => ({
+      header,
+      prev: response.type === 'put' ? response.put.prevKv : undefined,
+    }));
   };
   const wanted = leaseOf(query);
   const { lease, written } =
     'ttlSeconds' in wanted
       ? await underOwnLease(context, key, write, { ...wanted, isSure, call: request.call })
-      : { ...wanted, written: await write(wanted.lease) };
+      : { lease: wanted.lease, written: await write(wanted.lease) };
   const former = written.hidden ? written.former : written.prev;
   if (former?.lease !== lease) await revokeFormer(context, key, former, request.call);
   if (query.prev && !written.hidden) await context.turnAfterWrite(written.prev, request.call);
@@ -107,13 +110,13 @@ async function putOver(
   call: CallOptions,
 ): Promise<PutDone> {
   try {
-    const { header, prevKv } = await context.api.put({ ...put, prevKv: true }, call);
+    const { header, prevKv } = await context.api.put(put, call);
     return { header, prev: prevKv };
   } catch (error) {
     if (isAsked || KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
   }
   const former = await leaseNear(context, put.key, call);
-  const { header } = await context.api.put(put, call);
+  const { header } = await context.api.put({ ...put, prevKv: false }, call);
   return { header, former, hidden: true };
 }
 
@@ -147,15 +150,15 @@ export async function deleteKey(
   );
 }
 
-async function keyResponse(
+function keyResponse(
   context: V1Context,
   header: ResponseHeader,
   kv: KeyValue,
   asJson: boolean,
   encoding: Encoding,
   { call, hono }: KeyRequest,
-): Promise<Reply> {
-  const headers = keyHeaders(context, header, kv);
+): Reply | Promise<Reply> {
+  const headers = keyHeaders(context, header, kv, kv.lease);
   if (asJson) {
     headers.set('etag', jsonEtag(headers.get('etag') as string));
     const entry = entryOf(kv, encoding);
@@ -163,21 +166,25 @@ async function keyResponse(
     // As a string, the value takes up to two bytes for each of its own.
     return jsonOfParts(context, hono, jsonParts(entry), 2 * kv.value.length, headers);
   }
-  headers.set('content-type', await slicesOf(context.clock).run(contentTypeOf(kv.value), call.caller));
-  headers.set('content-length', String(kv.value.length));
-  return { status: 200, headers, body: [kv.value] };
+  const raw = (type: string): Reply => ({
+    status: 200,
+    headers: headers.set('content-type', type),
+    body: [kv.value],
+  });
+  const type = slicesOf(context.clock).run(contentTypeOf(kv.value), call.caller);
+  return type instanceof Promise ? type.then(raw) : raw(type);
 }
 
 /** A caller without read permission does not learn `createRevision` and `version`. */
-type State = Pick<KeyValue, 'modRevision' | 'lease'> & Partial<Pick<KeyValue, 'createRevision' | 'version'>>;
+type State = Pick<PutResource, 'modRevision' | 'createRevision' | 'version'>;
 
-function keyHeaders(context: V1Context, header: ResponseHeader, kv: State): ReplyHeaders {
+function keyHeaders(context: V1Context, header: ResponseHeader, kv: State, lease: bigint): ReplyHeaders {
   const headers = storeHeaders(context, header);
   headers.set('etag', keyEtag(context.epochOf(header), kv.modRevision));
   headers.set('x-mod-revision', String(kv.modRevision));
   if (kv.createRevision !== undefined) headers.set('x-create-revision', String(kv.createRevision));
   if (kv.version !== undefined) headers.set('x-key-version', String(kv.version));
-  if (kv.lease !== 0n) headers.set('x-lease-id', idToHex(kv.lease));
+  if (lease !== 0n) headers.set('x-lease-id', idToHex(lease));
   return headers;
 }
 
@@ -191,22 +198,20 @@ function putResponse(
   const { header } = written;
   const revision = revisionOf(header);
   const prev = written.hidden ? undefined : written.prev;
-  const since = written.hidden
-    ? {}
-    : { createRevision: prev?.createRevision ?? revision, version: (prev?.version ?? 0) + 1 };
-  const headers = keyHeaders(context, header, { ...since, modRevision: revision, lease });
+  // The members are assigned, because spreading optional ones costs as much as serializing them all.
+  const body = keyName(key) as PutResource;
+  if (!written.hidden) {
+    body.createRevision = prev?.createRevision ?? revision;
+    body.version = (prev?.version ?? 0) + 1;
+  }
+  body.modRevision = revision;
+  const headers = keyHeaders(context, header, body, lease);
   if (parsePrefer(request.header('prefer')).minimal) return emptyReply(204, headers);
-  const isNew = !written.hidden && prev === undefined;
-  const body: PutResource = {
-    ...keyName(key),
-    ...since,
-    modRevision: revision,
-    ...(lease === 0n ? {} : { lease: idToHex(lease) }),
-    ...(written.hidden ? {} : { created: isNew }),
-    revision,
-    ...(request.query.prev && prev ? { prev: entryOf(prev, request.query.encoding ?? 'auto') } : {}),
-  };
-  return json(body, isNew ? 201 : 200, headers);
+  if (lease !== 0n) body.lease = idToHex(lease);
+  if (!written.hidden) body.created = prev === undefined;
+  body.revision = revision;
+  if (request.query.prev && prev) body.prev = entryOf(prev, request.query.encoding ?? 'auto');
+  return json(body, body.created ? 201 : 200, headers);
 }
 
 /** Only the first media type counts, so a browser's `text/html, …` gets the raw value. */
@@ -293,8 +298,9 @@ function notFound(revision: number): KvError {
 }
 
 function missing(context: V1Context, request: KeyRequest, header: ResponseHeader): Reply {
-  const headers = Object.fromEntries(storeHeaders(context, header));
-  return problemResponse(notFound(revisionOf(header)), about(request.hono), headers);
+  const reply = problemResponse(notFound(revisionOf(header)), about(request.hono));
+  setHeaders(reply.headers, storeHeaders(context, header).fields);
+  return reply;
 }
 
 /** A put names an existing lease, a TTL for a lease of its own, or no lease (0). */

@@ -32,10 +32,13 @@ export function waitOf(request: Waiting): { readonly waitMs?: number; readonly f
 /** Reads the conditions and the duration of a conditional GET. */
 export function longPollOf(request: Waiting & Pick<V1Request<'getKey'>, 'call' | 'signal'>) {
   const { since } = request.query;
+  const ifNoneMatch = parseEtags(request.header('if-none-match'), 'If-None-Match');
+  const { waitMs, fromNow } = waitOf(request);
   return {
-    ifNoneMatch: parseEtags(request.header('if-none-match'), 'If-None-Match'),
-    ...waitOf(request),
-    ...(since === undefined ? {} : { since: parseCursor(since) }),
+    ifNoneMatch,
+    waitMs,
+    fromNow,
+    since: since === undefined ? undefined : parseCursor(since),
     signal: () => request.signal(),
     call: request.call,
   };

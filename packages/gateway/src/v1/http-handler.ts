@@ -1,0 +1,66 @@
+/**
+ * What happens around every route under `/v1`. It is one function instead of a chain of middleware, whose promises and
+ * `Headers` cost more than most routes do.
+ */
+import type { Prng } from '@muster/base';
+import type { Hono } from 'hono';
+import { isHostReplaced } from '../middleware/any-host.ts';
+import { RecentAttempts, refuseCopy } from '../middleware/attempts.ts';
+import { addRestCors, NOT_EMBEDDED } from '../middleware/cors.ts';
+import { type PageGuard, refusalReply } from '../middleware/page-guard.ts';
+import { emptyReply, type Reply, ReplyHeaders, setHeaders } from '../middleware/reply.ts';
+import { requestIdOf } from '../middleware/request-id.ts';
+import type { NodeEnv } from '../middleware/source.ts';
+import { takeRestRate } from '../rate/http.ts';
+import type { RateLimit } from '../rate/rate-limit.ts';
+import { splitUrl } from './query-string.ts';
+import type { V1Env } from './router.ts';
+
+/** Serves one request. It passes the reply to `send` and returns the result. It fails only for an internal error. */
+export type V1Handler = (
+  request: Request,
+  env: NodeEnv,
+  send: (reply: Reply) => Response,
+) => Response | Promise<Response>;
+
+type Options = { readonly prng: Prng; readonly rate?: RateLimit | undefined };
+
+export function v1Handler(app: Hono, pages: PageGuard, { prng, rate }: Options): V1Handler {
+  const attempts = new RecentAttempts();
+  return (request, { incoming, outgoing, body }, send) => {
+    const headers = incoming?.headers ?? Object.fromEntries(request.headers);
+    const socket = incoming?.socket;
+    const { path, query } = splitUrl(request.url);
+    const waits = () => path === '/v1/watch' || new URLSearchParams(query).has('wait');
+    const refusal =
+      (isHostReplaced(headers) ? undefined : pages.judge(headers, socket)) ??
+      pages.judgeRead(headers, socket, waits);
+    if (refusal !== undefined) {
+      pages.report(refusal, headers, socket);
+      return send(refusalReply(refusal));
+    }
+    const requestId = requestIdOf(headers, prng);
+    let quota: ReturnType<typeof takeRestRate> | undefined;
+    const respond = (reply: Reply): Response => {
+      reply.headers.set('x-request-id', requestId);
+      if (quota !== undefined) setHeaders(reply.headers, quota.headers);
+      addRestCors(reply.headers, request, pages.everyone);
+      if (!pages.isEmbedderKnown(headers, socket)) setHeaders(reply.headers, NOT_EMBEDDED);
+      if (pages.mayBeForeign(headers, socket)) neverDownloaded(reply.headers);
+      return send(reply);
+    };
+    if (request.method === 'OPTIONS') return respond(emptyReply(204, new ReplyHeaders()));
+    const address = socket?.remoteAddress;
+    const copy = refuseCopy(attempts, request, address, { instance: path, requestId });
+    if (copy !== undefined) return respond(copy);
+    quota = rate && takeRestRate(rate, request, address, path);
+    if (quota?.refusal !== undefined) return respond(quota.refusal);
+    return app.fetch(request, { incoming, outgoing, body, requestId, respond } satisfies V1Env);
+  };
+}
+
+/** A page can tell whether its link or frame led to a download, so the browser must show whatever it gets. */
+function neverDownloaded(headers: ReplyHeaders): void {
+  if (!/^(text\/(plain|html)|application\/json)(;|$)/.test(headers.get('content-type') ?? ''))
+    headers.set('content-type', 'text/plain; charset=utf-8');
+}
