@@ -6,6 +6,8 @@ import { fanOut } from './fan-out.ts';
 import { grpcLoad } from './h2load.ts';
 import { hugeStore } from './huge-store.ts';
 import { leaderGaps } from './leader-gap.ts';
+import { FLEET_ROWS, fleet } from './registry/fleet.ts';
+import { SUBSCRIBER_ROWS, subscribers } from './registry/subscribers.ts';
 import { type Cluster, leaderOf, type Node, post, residentBytes, restartSeconds } from './servers.ts';
 import type { WatchKind } from './watchers.ts';
 import { load, type WrkOptions } from './wrk.ts';
@@ -26,6 +28,9 @@ export type Size = {
   /** The huge store is read in pages of this many keys. */
   readonly pageKeys: number;
   readonly leaderKills: number;
+  /** `clients` is a multiple of 20, the instances of one service. */
+  readonly fleet: { readonly clients: number; readonly idleSeconds: number };
+  readonly subscribers: { readonly count: number; readonly changes: number };
 };
 
 export const FULL: Size = {
@@ -40,6 +45,8 @@ export const FULL: Size = {
   hugeKeys: 10_000_000,
   pageKeys: 10_000,
   leaderKills: 10,
+  fleet: { clients: 2000, idleSeconds: 20 },
+  subscribers: { count: 5000, changes: 10 },
 };
 
 export const QUICK: Size = {
@@ -54,6 +61,8 @@ export const QUICK: Size = {
   hugeKeys: 2000,
   pageKeys: 300,
   leaderKills: 1,
+  fleet: { clients: 100, idleSeconds: 2 },
+  subscribers: { count: 20, changes: 1 },
 };
 
 const VALUE_BYTES = 256;
@@ -85,6 +94,8 @@ const rate = (id: string, title: string, least?: number): Row => ({
 });
 
 export const ROWS: readonly Row[] = [
+  ...FLEET_ROWS,
+  ...SUBSCRIBER_ROWS,
   rate('put1', 'JSON put, one node, durable', 2.5),
   { id: 'put1.p99', title: '- p99', unit: 'ms', target: { most: 1 } },
   rate('range1', 'JSON linearizable range, one node', 6),
@@ -132,6 +143,8 @@ type Stage = {
 };
 
 export const STAGES: readonly Stage[] = [
+  { name: 'fleet', nodes: 3, run: fleet },
+  { name: 'subscribers', nodes: 1, run: subscribers },
   { name: 'put and range', nodes: 1, run: putAndRange },
   { name: 'gRPC', nodes: 1, run: grpc },
   { name: 'watch', nodes: 1, run: watch },

@@ -64,7 +64,7 @@ const PROTOCOLS: Record<WatchKind, Protocol> = {
   },
 };
 
-function upgrade(host: string, path: string, protocol?: string): string {
+export function upgrade(host: string, path: string, protocol?: string): string {
   const lines = [
     `GET ${path} HTTP/1.1`,
     `host: ${host}`,
@@ -78,7 +78,7 @@ function upgrade(host: string, path: string, protocol?: string): string {
 }
 
 /** A client's text frame, masked with zeros. */
-function textFrame(text: string): Buffer {
+export function textFrame(text: string): Buffer {
   const body = Buffer.from(text);
   const head =
     body.length < 126 ? [0x81, 0x80 | body.length] : [0x81, 0xfe, body.length >> 8, body.length & 255];
