@@ -15,6 +15,7 @@ const FRAMES: readonly Json[] = [
   { t: 'sub', id: 'd', sel: { kv: { start: 'a', end: 'z', prevKv: true, only: ['put'] } } },
   { t: 'unsub', id: 'a' },
   { t: 'ack', id: 'a', rev: 3, credit: 5 },
+  { t: 'renew', ids: ['4d'], lingerMs: 5 },
   { t: 'auth', token: 'x.1' },
   { t: 'call', id: 'k', op: 'put', args: { key: 'f', value: 'x' } },
   { t: 'ping', n: 1 },

@@ -67,6 +67,18 @@ subscribe('undici:request:headers', (message) => {
   const sent = sentAtMs.get((message as RequestMessage).request);
   if (sent !== undefined) keepalive.record(performance.now() - sent);
 });
+subscribe('undici:websocket:open', (message) => {
+  const { websocket } = message as { readonly websocket: WebSocket };
+  const send = websocket.send.bind(websocket);
+  let sent = 0;
+  websocket.send = (text) => {
+    if (String(text).startsWith('{"t":"renew"')) sent = performance.now();
+    send(text);
+  };
+  websocket.addEventListener('message', ({ data }) => {
+    if (data.startsWith('{"t":"renewed"')) keepalive.record(performance.now() - sent);
+  });
+});
 
 const calls = {
   /** Resolves when all are registered. */

@@ -34,7 +34,7 @@ test('every stage runs on Muster and gives every figure', { skip: !wrk || !h2loa
 
 test('etcd runs under the same harness', { skip: !wrk || !h2load || !etcd }, async () => {
   const program = etcdProgram(etcd as string);
-  const only = STAGES.slice(0, 3).map((stage) => stage.name);
+  const only = ['put and range', 'gRPC', 'watch', 'fleet', 'subscribers'];
   const options = { size: QUICK, programs: [program], only, firstPort, wrk: wrk as string };
   const results = (await bench({ ...options, log: () => {} })).get(program);
   for (const id of ['put1', 'range1', 'grpc.put', 'grpc.range', 'http', 'socket'])

@@ -113,6 +113,7 @@ export {
   type KvItem,
   type KvSelection,
   MASS_LOSS_MIN,
+  RENEW_IDS_MAX,
   type ServerFrame,
   type ServiceEvent,
   type ServiceItem,

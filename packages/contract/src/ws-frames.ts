@@ -2,7 +2,14 @@
  * Frames of the watch protocol (`openapi/ws-frames.v1.schema.json`): one JSON object in a text frame. The same frames
  * without `id` are the lines of an ndjson stream.
  */
-import type { ClusterState, EntryResource, Instance, InstanceStatus, Problem } from './resources.ts';
+import type {
+  ClusterState,
+  EntryResource,
+  Instance,
+  InstanceStatus,
+  KeptAlive,
+  Problem,
+} from './resources.ts';
 
 export const WATCH_PROTOCOL = 'watch.v1+json';
 export const WATCH_VERSION = 1;
@@ -15,6 +22,9 @@ export const CALLER_RETURN_MS = 8_000;
 
 /** Callers keep expired instances as suspects only if at least this many of a service went together. */
 export const MASS_LOSS_MIN = 3;
+
+/** A `renew` frame names at most this many leases. */
+export const RENEW_IDS_MAX = 64;
 
 /** The two close codes that clients send. They stand alone so that browser bundles can omit `CloseCode`. */
 export const CLOSE_BAD_FRAME = 4400;
@@ -84,6 +94,11 @@ export type ClientFrame =
   | { readonly t: 'ping'; readonly n: number }
   /** Requests a bookmark (`bm`) once everything up to now is delivered, for one subscription or for all. */
   | { readonly t: 'progress'; readonly id?: string }
+  /**
+   * Renews leases, named in hexadecimal. The server may hold it for `lingerMs` (default 0, capped at 250), to pass it on
+   * with those of other clients. The next one must wait for `renewed`.
+   */
+  | { readonly t: 'renew'; readonly ids: readonly string[]; readonly lingerMs?: number }
   /** Replaces the connection's token. It is allowed before `hello`. */
   | { readonly t: 'auth'; readonly token: string };
 
@@ -158,11 +173,19 @@ export type ServerFrame =
       readonly epoch: string;
       readonly rev: number;
       readonly heartbeatMs: number;
-      readonly limits: { readonly subs: number; readonly frameBytes: number; readonly credit: number };
+      readonly limits: {
+        readonly subs: number;
+        readonly frameBytes: number;
+        readonly credit: number;
+        /** The most ids in a `renew` frame. A server that omits this does not know that frame. */
+        readonly leases?: number;
+      };
     }
   | WithId<StreamFrame>
   | { readonly t: 'err'; readonly problem: Problem }
   | { readonly t: 'goaway'; readonly afterMs: number; readonly reason: GoawayReason }
+  /** Answers `renew` as `POST /v1/leases/keepalive` would. With a `problem`, such as a refused token, `results` is empty. */
+  | { readonly t: 'renewed'; readonly results: readonly KeptAlive[]; readonly problem?: Problem }
   | { readonly t: 'pong'; readonly n: number };
 
 export function encodeFrame(frame: ClientFrame | ServerFrame | StreamFrame): string {

@@ -15,6 +15,7 @@ const EXAMPLES: Readonly<Record<ServerFrame['t'], Readonly<Record<string, unknow
   end: {},
   err: { problem: {} },
   goaway: { afterMs: 1 },
+  renewed: { results: [] },
   pong: {},
 };
 

@@ -15,6 +15,7 @@ const good = [
   { t: 'ack', id: 'a', rev: 12, credit: 100 },
   { t: 'ping', n: 0 },
   { t: 'progress' },
+  { t: 'renew', ids: ['4d', 'ffffffffffffffff'], lingerMs: 100 },
   { t: 'auth', token: 'abc.7' },
 ] as const;
 
@@ -54,6 +55,8 @@ test('a frame that is not in the protocol is refused, saying where and what was 
     ['{"t":"sub","id":"a","sel":{"kv":{"prefix":"a"}},"from":"a b"}', '/from', /cursor/],
     ['{"t":"sub","id":"a","sel":{"kv":{"prefix":"a"}},"credit":0}', '/credit', /whole number/],
     ['{"t":"sub","id":"a","sel":{"cluster":{}},"snapshot":true}', '/snapshot', /with cluster/],
+    ['{"t":"renew","ids":["x"]}', '/ids/0', /lease id/],
+    [JSON.stringify({ t: 'renew', ids: Array(65).fill('1') }), '/ids', /1 to 64/],
     ['{"t":"__proto__"}', '/t', /one of/],
     ['{"t":"ping","n":1,"__proto__":{}}', '/__proto__', /one of the members/],
   ];

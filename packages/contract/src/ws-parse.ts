@@ -1,6 +1,6 @@
 /** Parses clients' watch frames strictly. Anything outside the protocol is refused, saying what was expected. */
 import { isVersionFilter, VERSION_FILTER_EXPECTED } from './version-filter.ts';
-import type { ClientFrame, SubFrame, WatchSelection } from './ws-frames.ts';
+import { type ClientFrame, RENEW_IDS_MAX, type SubFrame, type WatchSelection } from './ws-frames.ts';
 
 export type FrameResult<T> =
   | { readonly ok: true; readonly frame: T }
@@ -54,6 +54,7 @@ const listOf =
   };
 
 function object(fields: Fields): Check {
+  const needed = Object.keys(fields).filter((name) => fields[name]?.required);
   return (value, pointer) => {
     if (typeof value !== 'object' || value === null || Array.isArray(value)) {
       throw new FrameError(pointer, 'an object');
@@ -64,9 +65,8 @@ function object(fields: Fields): Check {
         throw new FrameError(`${pointer}/${name}`, `one of the members ${Object.keys(fields).join(', ')}`);
       field.check(member, `${pointer}/${name}`);
     }
-    for (const [name, field] of Object.entries(fields)) {
-      if (field.required && !Object.hasOwn(value, name))
-        throw new FrameError(`${pointer}/${name}`, 'this member');
+    for (const name of needed) {
+      if (!Object.hasOwn(value, name)) throw new FrameError(`${pointer}/${name}`, 'this member');
     }
   };
 }
@@ -157,6 +157,11 @@ const CLIENT_FRAMES: Readonly<Record<ClientFrame['t'], Check>> = {
   }),
   ping: object({ t: tag, n: required(whole(0, Number.MAX_SAFE_INTEGER)) }),
   progress: object({ t: tag, id: optional(subId) }),
+  renew: object({
+    t: tag,
+    ids: required(listOf(matching(/^[0-9a-f]{1,16}$/, 'a lease id in hexadecimal'), RENEW_IDS_MAX)),
+    lingerMs: optional(whole(0, Number.MAX_SAFE_INTEGER)),
+  }),
   auth: object({ t: tag, token: required(token(TOKEN_CHARS_MAX)) }),
 };
 

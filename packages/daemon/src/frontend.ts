@@ -44,7 +44,6 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
   const { policy, clock, log, refusals } = runtime;
   const { role, memberUrls, userOf, authEnabled, limits } = options;
   const pages = new PageGuard({ ...policy.pages, memberUrls }, refusals);
-  const v1 = createV1({ ...runtime, ...options });
   const rate = await openRateLimit({
     ...policy.rate,
     ...(userOf && { userOf }),
@@ -54,6 +53,7 @@ export async function openFrontend(runtime: Runtime, options: FrontendOptions) {
     refusals,
     log,
   });
+  const v1 = createV1({ ...runtime, ...options, rate });
   const gateway = createGateway({ ...runtime, ...options, pages, rate, v1 });
   const connections = connectionsThatFit(limits.connections, descriptorLimit(), log.warn.bind(log));
   const http = {

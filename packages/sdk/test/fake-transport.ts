@@ -42,9 +42,9 @@ export class FakeSocket implements Socket {
   }
 
   /** Opens the socket and sends `welcome`, as a healthy member does. */
-  welcome(epoch = 'e1', rev = 1): void {
+  welcome(epoch = 'e1', rev = 1, more: { readonly leases?: number } = {}): void {
     this.open();
-    const limits = { subs: 10, frameBytes: 1000, credit: 1000 };
+    const limits = { subs: 10, frameBytes: 1000, credit: 1000, ...more };
     this.say({ t: 'welcome', v: 1, session: 's', epoch, rev, heartbeatMs: 15_000, limits });
   }
 

@@ -31,7 +31,10 @@ async function joinEtcd(i: number): Promise<View[]> {
   const grpcOptions = { 'grpc.own_connection': i };
   const client = new Etcd3({ hosts: endpoints[i % endpoints.length] as string, grpcOptions });
   const document = JSON.stringify({ url: urlOf(i), rest: 'x'.repeat(150) });
-  await client.lease(TTL_SECONDS).put(`${serviceOf(i)}/${i}`).value(document);
+  await client
+    .lease(TTL_SECONDS)
+    .put(`${serviceOf(i)}/${i}`)
+    .value(document);
   const follow = async (name: string): Promise<View> => {
     const { kvs, header } = await client.getAll().prefix(`${name}/`).exec();
     const from = String(Number(header.revision) + 1);

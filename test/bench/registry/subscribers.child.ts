@@ -51,7 +51,9 @@ const { greeting, request, ready } = {
   },
   json: {
     greeting: upgrade(host, '/v3/watch'),
-    request: textFrame(JSON.stringify({ create_request: { key: btoa(PREFIX), range_end: btoa(PREFIX_END) } })),
+    request: textFrame(
+      JSON.stringify({ create_request: { key: btoa(PREFIX), range_end: btoa(PREFIX_END) } }),
+    ),
     ready: '"created":true',
   },
   grpc: {
@@ -97,7 +99,11 @@ async function register(id: string): Promise<string | null> {
     protocol === 'v1'
       ? [`/v1/services/orders/instances/${id}`, { url, ttl: 600 }]
       : ['/v3/kv/put', { key: btoa(PREFIX + id), value }];
-  const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
+  const init = {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(body),
+  };
   const response = await fetch(`http://${host}${path}`, init);
   const text = await response.text();
   if (!response.ok) throw new Error(`${path}: HTTP ${response.status}: ${text}`);

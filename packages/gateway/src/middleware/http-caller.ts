@@ -2,15 +2,26 @@ import type { ServerResponse } from 'node:http';
 import type { BudgetShare, Holder } from '@muster/base';
 import type { Caller } from '@muster/kv';
 
+/** This is a class because V8 makes an object literal with a getter slow and several times as large. */
+class StreamCaller implements Caller {
+  readonly connection: object;
+  readonly address: string;
+  readonly #isOver: () => boolean;
+
+  constructor({ connection, address }: Holder, isOver: () => boolean) {
+    this.connection = connection;
+    this.address = address;
+    this.#isOver = isOver;
+  }
+
+  get over(): boolean {
+    return this.#isOver();
+  }
+}
+
 /** Returns the caller of a stream, which charges its client's budget itself. */
-export function streamCaller({ connection, address }: Holder, isOver: () => boolean): Caller {
-  return {
-    connection,
-    address,
-    get over() {
-      return isOver();
-    },
-  };
+export function streamCaller(holder: Holder, isOver: () => boolean): Caller {
+  return new StreamCaller(holder, isOver);
 }
 
 /** A client that awaits an HTTP response. Its reads are charged to its budget and stop when it disconnects. */

@@ -35,7 +35,7 @@ function gathered(buffers: Iterable<Buffer>): readonly Buffer[] {
 
 /** Adds no framing. */
 export function joined(pieces: readonly Piece[]): readonly Buffer[] {
-  return gathered(pieces.flatMap(partsOf));
+  return gathered(pieces.every(Buffer.isBuffer) ? pieces : pieces.flatMap(partsOf));
 }
 
 /** Writes each piece separately, so that Node makes it one chunk (HTTP/1.1) or frame (HTTP/2). */

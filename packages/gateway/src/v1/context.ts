@@ -12,6 +12,7 @@ import {
 import { epochOf, KvError, permitted } from '@muster/contract';
 import type { Caller, CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
 import type { GatewayLimits } from '../limits.ts';
+import type { RateLimit } from '../rate/rate-limit.ts';
 import { turnsByName } from '../upstream-turns.ts';
 import type { AskOthers } from './other-observers.ts';
 import { Pace } from './pace.ts';
@@ -30,6 +31,8 @@ export type V1Deps = {
   readonly askOthers?: AskOthers;
   /** Lets limits count all tokens of a user together. A standalone gateway cannot tell whose a token is. */
   readonly userOf?: (token: string) => string | undefined;
+  /** Counts the renewals on sockets, which pass no middleware. */
+  readonly rate?: Pick<RateLimit, 'take'> | undefined;
   /** Reports whether a member is up. If it returns `undefined`, `probe` decides. */
   readonly memberHealth?: (memberId: bigint) => boolean | undefined;
   /** Whether anything answers at a member's client URL. Without a result, a GET of `/livez` decides. */
@@ -43,7 +46,7 @@ const COSTLY_DOCUMENT_BYTES = 1024;
 
 const RENEWING_MAX = 100;
 /** The turns of a flood end late and together, so neither one address nor two may have them all. */
-const RENEWING_OF_ADDRESS = 48;
+export const RENEWING_OF_ADDRESS = 48;
 
 const UNKNOWN: ResponseHeader = { clusterId: -1n, memberId: 0n, raftTerm: 0 };
 

@@ -74,7 +74,7 @@ test('all renewals of a batch share one deadline', async () => {
         leaseKeepAlive: ({ id }: { id: bigint }, { timeoutMs = 0 }: CallOptions = {}) =>
           new Promise((resolve, reject) => {
             if (timeoutMs < 400) clock.schedule(timeoutMs, () => reject(new KvError('TIMEOUT')));
-            else clock.schedule(400, () => resolve({ id, ttlSeconds: 5 }));
+            else clock.schedule(400, () => resolve({ header: {}, id, ttlSeconds: 5 }));
           }),
       }),
   });

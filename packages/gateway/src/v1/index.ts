@@ -40,6 +40,7 @@ import {
 } from './routes/services.ts';
 import { batch, txn } from './routes/txn.ts';
 import { makeValidators, type Validators } from './validate.ts';
+import { RenewalBatcher } from './watch/renewal-batcher.ts';
 import { WatchGateway } from './watch/watch-gateway.ts';
 
 export type { V1Deps } from './context.ts';
@@ -85,7 +86,7 @@ export function createV1(deps: V1Deps): V1 {
   const { document, validators } = checkedDocument();
   const cluster = new ClusterWatch(context, deps);
   const observers = new Observers(deps.clock, deps.limits.observers);
-  const watch = new WatchGateway(context, cluster, observers);
+  const watch = new WatchGateway(context, cluster, observers, new RenewalBatcher(context, deps.rate));
   const others = deps.askOthers && new OtherObservers(deps.askOthers);
   const observersRoute = new ObserversRoute(context, observers, others, deps.userOf);
   const router = new V1Router(context, document, validators);

@@ -84,38 +84,47 @@ function start(
   const holder: Origin = isNamed ? { username: certificateName, authRevision: ANY_USER_OF_THE_NAME } : origin;
   const client = { address: source, connection: options.caller?.connection ?? member };
   const watch = (into: WatchSink) => member.hub.watch(request, into, holder, client);
-  return options.requireLeader ? untilLeaderIsLost(member, watch, sink) : watch(sink);
+  return options.requireLeader ? new LeaderBoundWatch(member, watch, sink) : watch(sink);
 }
 
-/** Starts a watch that `LeaderWatchdog` cancels when the member is cut off from the cluster. */
-function untilLeaderIsLost(
-  member: Member,
-  watch: (into: WatchSink) => WatchHandle,
-  sink: WatchSink,
-): WatchHandle {
-  const { watches } = member.watchdog;
-  const handle = watch((response) => {
-    if (response.type === 'canceled') watches.delete(end);
-    return sink(response);
-  });
-  const end = (): void => {
-    handle.cancel();
-    const header = member.header(member.machine.currentRevision);
-    sink({ type: 'canceled', header, compactRevision: 0, reason: ERRORS.NO_LEADER.text });
-  };
-  watches.add(end);
-  return {
-    cancel: () => {
-      watches.delete(end);
-      handle.cancel();
-    },
-    resume: () => handle.resume(),
-    requestProgress: () => handle.requestProgress(),
-    get synced() {
-      return handle.synced;
-    },
-    get nextRevision() {
-      return handle.nextRevision;
-    },
-  };
+/** A watch that `LeaderWatchdog` cancels when the member is cut off from the cluster. */
+class LeaderBoundWatch implements WatchHandle {
+  readonly #member: Member;
+  readonly #handle: WatchHandle;
+  readonly #end: () => void;
+
+  constructor(member: Member, watch: (into: WatchSink) => WatchHandle, sink: WatchSink) {
+    this.#member = member;
+    this.#end = () => {
+      this.#handle.cancel();
+      const header = member.header(member.machine.currentRevision);
+      sink({ type: 'canceled', header, compactRevision: 0, reason: ERRORS.NO_LEADER.text });
+    };
+    this.#handle = watch((response) => {
+      if (response.type === 'canceled') member.watchdog.watches.delete(this.#end);
+      return sink(response);
+    });
+    member.watchdog.watches.add(this.#end);
+  }
+
+  get synced(): boolean {
+    return this.#handle.synced;
+  }
+
+  get nextRevision(): number {
+    return this.#handle.nextRevision;
+  }
+
+  cancel(): void {
+    this.#member.watchdog.watches.delete(this.#end);
+    this.#handle.cancel();
+  }
+
+  resume(): void {
+    this.#handle.resume();
+  }
+
+  requestProgress(): void {
+    this.#handle.requestProgress();
+  }
 }

@@ -13,6 +13,7 @@ import { SOCKET_SHARE_MAX } from './limits.ts';
 import { type Auth, Login } from './login.ts';
 import { checkEvent, checkOptions, checkWatchable } from './options.ts';
 import { createServices, type OwnServices, type Services } from './services.ts';
+import { socketFirst } from './socket-renewal.ts';
 import { type ConnectionStatus, type Logger, type Off, SILENT_LOGGER } from './status.ts';
 import type { Transport } from './transport.ts';
 import { CONSOLE, Waits } from './waits.ts';
@@ -92,9 +93,9 @@ export function createClient(options: ConnectOptions, platform: Platform): OwnCl
   const { clock, prng, transport } = platform;
   const logger = options.logger ?? SILENT_LOGGER;
   const { namespace } = options;
-  const { caller, loginCaller, connection, roomy, waits } = createChannels(options, platform);
+  const { caller, loginCaller, connection, roomy, route, waits } = createChannels(options, platform);
   sayLosses(connection, waits);
-  const keeper = new LeaseKeeper({ caller, clock, prng, logger });
+  const keeper = new LeaseKeeper({ caller, route, clock, prng, logger });
   const closers = new Set<() => Promise<void>>();
   const unsupervise = platform.supervise?.(connection, caller);
   const shared = {
@@ -187,7 +188,7 @@ function createChannels(options: ConnectOptions, platform: Platform) {
     return all.find(({ size }) => size < SOCKET_SHARE_MAX) as Connection;
   };
   const waits = createWaits(connection, endpoints, sockets, warnings, platform);
-  return { caller, loginCaller, connection, roomy, waits };
+  return { caller, loginCaller, connection, roomy, route: socketFirst(connection, endpoints, clock), waits };
 }
 
 function createWaits(

@@ -137,14 +137,14 @@ export class Connection {
   attach(subscriber: Subscriber): Attachment {
     if (this.#state.kind === 'closed') throw closedError('the client');
     this.#slots.set(subscriber, { id: undefined, timer: undefined, attempts: 0 });
-    const link = this.#liveLink();
+    const link = this.link();
     if (link) this.#subscribe(subscriber, link);
     else if (this.#state.kind === 'idle') this.#dial();
     return {
-      send: (frame) => this.#slots.get(subscriber)?.id !== undefined && this.#liveLink()?.send(frame),
+      send: (frame) => this.#slots.get(subscriber)?.id !== undefined && this.link()?.send(frame),
       subscribe: () => {
         const slot = this.#slots.get(subscriber);
-        const live = this.#liveLink();
+        const live = this.link();
         if (live && slot?.id === undefined && !slot?.timer) this.#subscribe(subscriber, live);
       },
       close: () => this.#detach(subscriber),
@@ -172,7 +172,7 @@ export class Connection {
       this.#options.clock.cancel(state.timer);
       this.#dial();
     } else {
-      this.#liveLink()?.check();
+      this.link()?.check();
     }
   }
 
@@ -193,7 +193,7 @@ export class Connection {
     if (slot.timer) this.#options.clock.cancel(slot.timer);
     if (slot.id !== undefined) {
       this.#byId.delete(slot.id);
-      this.#liveLink()?.send({ t: 'unsub', id: slot.id });
+      this.link()?.send({ t: 'unsub', id: slot.id });
     }
     if (this.#slots.size > 0 || this.#state.kind === 'closed' || this.#state.kind === 'paused') return;
     this.#letGo('idle');
@@ -223,7 +223,7 @@ export class Connection {
     const wanted =
       state.kind === 'connecting' ? state.link : state.kind === 'draining' ? state.next : undefined;
     if (wanted !== link) return;
-    const before = this.#liveLink();
+    const before = this.link();
     this.#options.endpoints.succeeded(link.endpoint);
     this.#revision = link.welcome?.rev ?? 0;
     this.#progressed = false;
@@ -250,7 +250,7 @@ export class Connection {
   }
 
   #onFrame(link: SocketLink, frame: ServerFrame): void {
-    if (link !== this.#liveLink()) return;
+    if (link !== this.link()) return;
     if (frame.t === 'goaway')
       this.#drain(this.#options.prng.float() * frame.afterMs, frame.reason === UPGRADE);
     else if (frame.t === 'err')
@@ -406,7 +406,8 @@ export class Connection {
     this.#unbind(cause);
   }
 
-  #liveLink(): SocketLink | undefined {
+  /** Returns the socket that delivers at present. */
+  link(): SocketLink | undefined {
     const state = this.#state;
     return state.kind === 'open' || state.kind === 'draining' ? state.link : undefined;
   }

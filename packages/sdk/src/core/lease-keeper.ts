@@ -1,8 +1,9 @@
 import { backoffDelayMs, type Chance, type Clock, type Timer } from '@muster/base';
-import type { KeepAliveResult } from '@muster/contract';
+import type { KeepAliveResult, KeptAlive } from '@muster/contract';
 import { JSON_BOTH_WAYS, jsonOf, type RestCaller } from './caller.ts';
 import type { LeaseSession, LossReason } from './lease-session.ts';
 import { KEEPALIVE_BACKOFF, KEEPALIVE_IDS_MAX, PATIENCE_MS, RENEW_AFTER } from './limits.ts';
+import type { RenewalRoute } from './socket-renewal.ts';
 import type { Logger } from './status.ts';
 
 export type KeptLease = {
@@ -15,6 +16,8 @@ export type KeptLease = {
 
 type LeaseKeeperOptions = {
   readonly caller: RestCaller;
+  /** Default: HTTP. */
+  readonly route?: RenewalRoute;
   readonly clock: Clock;
   readonly prng: Chance;
   readonly logger: Logger;
@@ -24,6 +27,8 @@ type LeaseKeeperOptions = {
 const TOGETHER = 1 / 6;
 /** After this fraction of the shortest ttl without a response, the renewal also goes to another member. */
 const PATIENCE_PART = 1 / 10;
+/** A member may hold a renewal for this fraction of the patience, to pass it on with those of other clients. */
+const LINGER_PART = 1 / 6;
 
 /**
  * Renews a client's leases in batches. It also detects pauses of the process, from a late timer or from a wall clock
@@ -115,27 +120,35 @@ export class LeaseKeeper {
   }
 
   async #renew(leases: readonly KeptLease[]): Promise<void> {
-    const { caller, clock, prng, logger } = this.#options;
+    const { caller, route, clock, prng, logger } = this.#options;
     const sentAtMs = clock.nowMs();
     const shortestMs = Math.min(...leases.map(({ session }) => session.ttlMs));
     for (const lease of leases) this.#sentAtMs.set(lease, sentAtMs);
-    try {
+    const ids = leases.map((lease) => lease.id);
+    const patienceMs = Math.min(PATIENCE_MS, shortestMs * PATIENCE_PART);
+    const lingerMs = route ? Math.floor(patienceMs * LINGER_PART) : 0;
+    const overHttp = async () => {
       const response = await caller.call(
         {
           method: 'POST',
           path: '/v1/leases/keepalive',
           lacksRevision: true,
           headers: JSON_BOTH_WAYS,
-          body: JSON.stringify({ ids: leases.map((lease) => lease.id) }),
+          body: JSON.stringify({ ids }),
           repeat: 'safe',
-          patienceMs: Math.min(PATIENCE_MS, shortestMs * PATIENCE_PART),
+          patienceMs,
         },
         // A later response would not prove that the lease is still alive.
         { timeout: shortestMs },
       );
+      return jsonOf<KeepAliveResult>(response).results;
+    };
+    try {
+      const results = await (route?.(ids, { patienceMs, lingerMs }, overHttp) ?? overHttp());
       this.#failures = 0;
       this.#notBeforeMs = 0;
-      this.#onRenewed(leases, jsonOf<KeepAliveResult>(response), sentAtMs);
+      // Clients that were answered together renew together, so that they wake their member only once.
+      this.#onRenewed(leases, results, sentAtMs, Math.max(0, sentAtMs + lingerMs - clock.nowMs()));
     } catch (error) {
       if (this.#closed) return;
       if (this.#failures === 0) logger.warn('renewing leases failed; retrying', { error: String(error) });
@@ -146,12 +159,17 @@ export class LeaseKeeper {
     }
   }
 
-  #onRenewed(leases: readonly KeptLease[], { results }: KeepAliveResult, sentAtMs: number): void {
+  #onRenewed(
+    leases: readonly KeptLease[],
+    results: readonly KeptAlive[],
+    sentAtMs: number,
+    earlyMs: number,
+  ): void {
     const byId = new Map(results.map((result) => [result.id, result]));
     for (const lease of leases) {
       const result = byId.get(lease.id);
       if (!result || result.problem?.retryable || this.#leases.get(lease.id) !== lease) continue;
-      if (result.ttl > 0) lease.session.confirmed(sentAtMs, result.ttl * 1000);
+      if (result.ttl > 0) lease.session.confirmed(sentAtMs, result.ttl * 1000, earlyMs);
       else if (lease.session.lose('expired')) this.#lose(lease, 'expired');
     }
     // Without a delay, a response that omits a lease would cause a busy loop of renewals.

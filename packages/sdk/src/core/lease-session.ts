@@ -18,6 +18,7 @@ export type LossReason =
 export class LeaseSession {
   #ttlMs: number;
   #confirmedSentAt: number;
+  #earlyMs = 0;
   #loss: LossReason | undefined;
 
   /** @param sentAtMs when the request that granted it was sent */
@@ -41,14 +42,18 @@ export class LeaseSession {
 
   /** When the next renewal is due. */
   get renewAtMs(): number {
-    return this.#confirmedSentAt + this.#ttlMs * RENEW_AFTER;
+    return this.#confirmedSentAt + this.#ttlMs * RENEW_AFTER - this.#earlyMs;
   }
 
-  /** Records that the renewal sent at `sentAtMs` was confirmed. A late response never moves the deadline back. */
-  confirmed(sentAtMs: number, ttlMs: number): void {
+  /**
+   * Records that the renewal sent at `sentAtMs` was confirmed, and brings the next one forward by `earlyMs`. A late
+   * response never moves the deadline back.
+   */
+  confirmed(sentAtMs: number, ttlMs: number, earlyMs = 0): void {
     if (this.#loss || sentAtMs < this.#confirmedSentAt) return;
     this.#confirmedSentAt = sentAtMs;
     this.#ttlMs = ttlMs;
+    this.#earlyMs = earlyMs;
   }
 
   /** Marks the lease as lost. Returns false if it was lost already. */

@@ -77,7 +77,7 @@ function setup() {
     { name: 'orders', id: 'o1', ttlSeconds: 15, document: { status: 'up' }, health: () => health },
     {
       caller,
-      connection,
+      roomy: () => connection,
       keeper,
       clock,
       prng,
@@ -382,7 +382,10 @@ test('the owner hears that a full store has removed its instance, even without a
 test('a key that is deleted while it may not be watched is restored once it may', async (t) => {
   const warn = t.mock.method(console, 'warn', () => {});
   const { registry, pass, watch, deny } = setup();
+  await pass(0);
+  registry.rev--;
   watch();
+  registry.rev++;
   await pass(1000);
   deny();
   await pass(300);

@@ -43,7 +43,8 @@ export type Health = 'passing' | 'warning' | 'critical' | 'unknown';
 
 export type RegistrarOptions = {
   readonly caller: RestCaller;
-  readonly connection: Connection;
+  /** Returns a connection that has room for another subscription. */
+  readonly roomy: () => Connection;
   readonly keeper: LeaseKeeper;
   readonly clock: Clock;
   readonly prng: Chance;
@@ -77,7 +78,7 @@ export class Reconciler {
   readonly #options: RegistrarOptions;
   readonly #session: RegistrationSession;
   readonly #listeners = new Listeners<RegistrationEvent>();
-  #watch: Subscription<KvItem, KvEvent>;
+  #watch: Subscription<KvItem, KvEvent> | undefined;
   readonly #actions: RegistrationAction[] = [];
   readonly #noMorePuts = new AbortController();
   #waiters: Waiter[] = [];
@@ -95,7 +96,6 @@ export class Reconciler {
     this.#options = options;
     const newLeaseId = () => idToHex(options.randomId());
     this.#session = new RegistrationSession({ ...desired, prng: options.prng, newLeaseId });
-    this.#watch = this.#watchOwnKey();
     const start = () => {
       if (this.#session.version === 0) this.#handle({ type: 'change', part: {} });
     };
@@ -137,7 +137,7 @@ export class Reconciler {
       this.#left = deferred();
       for (const timer of [this.#healthTimer, this.#firstTimer, this.#watchTimer])
         if (timer) this.#options.clock.cancel(timer);
-      this.#watch.close();
+      this.#watch?.close();
       this.watched.resolve();
       this.#handle({ type: 'leave', timeoutMs });
     }
@@ -205,6 +205,8 @@ export class Reconciler {
       }
       outcome = { type: 'put-failed', error };
     }
+    // The watch begins after the first put, so that its socket can take over that connection.
+    if (!this.#left) this.#watch ??= this.#watchOwnKey();
     this.#handle(outcome);
   }
 
@@ -257,11 +259,11 @@ export class Reconciler {
   }
 
   #watchOwnKey(): Subscription<KvItem, KvEvent> {
-    const { connection, clock, prng, warnings = CONSOLE, namespace = DEFAULT_NAMESPACE } = this.#options;
+    const { roomy, clock, prng, warnings = CONSOLE, namespace = DEFAULT_NAMESPACE } = this.#options;
     const key = servicesPrefix(namespace, this.name) + this.id;
     const selection = { kv: { key, keysOnly: true } };
     return new Subscription(
-      { connection, clock, selection, shape: KV_SHAPE, snapshot: true, keepItems: false },
+      { connection: roomy(), clock, selection, shape: KV_SHAPE, snapshot: true, keepItems: false },
       {
         onBatch: (batch) => {
           const { epoch, rev } = batch.at;
@@ -271,14 +273,14 @@ export class Reconciler {
           this.#handle({ type: 'epoch', epoch });
           if (change?.type === 'put') {
             this.#handle({ type: 'key-written', rev: change.item.modRevision, leaseId: change.item.lease });
-          } else if (change || (batch.synced && this.#watch.size === 0)) {
+          } else if (change || (batch.synced && this.#watch?.size === 0)) {
             this.#handle({ type: 'key-missing', rev });
           }
-          this.#watch.consumed(batch);
+          this.#watch?.consumed(batch);
         },
         // Meanwhile renewals still reveal a lost lease, but not a lost key.
         onFailed: (error) => {
-          this.#watch.close();
+          this.#watch?.close();
           this.watched.resolve();
           if (this.#left || error.code === 'CLOSED') return;
           if (this.#watchFailures === 0 && error.status === 403) {

@@ -99,8 +99,7 @@ type ServicesOptions = RegistrarOptions & {
   /** The functions to run when the client closes. */
   readonly closers: Set<() => Promise<void>>;
   readonly waits: Waits;
-  /** Returns a connection that has room for the watch of one more registration. */
-  readonly roomy: () => Connection;
+  readonly connection: Connection;
 };
 
 const DESCRIPTION = {
@@ -200,7 +199,7 @@ async function register(
       ...(health && { health }),
       ...(healthEvery && { healthEveryMs: durationMs(healthEvery, 'healthEvery') }),
     },
-    { ...options, connection: options.roomy() },
+    options,
   );
   const registration = new ReconciledRegistration(reconciler, options);
   begun?.(registration);

@@ -15,6 +15,7 @@ import type { Tokens } from './login.ts';
 import type { Socket, Transport } from './transport.ts';
 
 export type Welcome = Extract<ServerFrame, { readonly t: 'welcome' }>;
+type Renewed = Extract<ServerFrame, { readonly t: 'renewed' }>;
 
 export type LinkHandlers = {
   onWelcome(): void;
@@ -42,10 +43,14 @@ export class SocketLink {
   readonly #handlers: LinkHandlers;
   readonly #clientName: string;
   readonly #socket: Socket;
-  #welcome: Welcome | undefined;
+  welcome: Welcome | undefined;
   #gone = false;
-  #opened = false;
-  #problem: ProblemLike | undefined;
+  /** Whether the socket ever opened. */
+  opened = false;
+  /** The last problem that the server reported for this socket. */
+  problem: ProblemLike | undefined;
+  /** It is set while a renewal awaits its answer. */
+  declare onRenewed: ((frame: Renewed) => void) | undefined;
   #timer: Timer | undefined;
   #lastHeardMs: number;
   #lastSentMs: number;
@@ -66,7 +71,7 @@ export class SocketLink {
     const url = `${options.endpoint.replace(/^http/, 'ws')}/v1/watch`;
     this.#socket = options.transport.openSocket(url, [WATCH_PROTOCOL], options.headers, {
       onOpen: () => {
-        this.#opened = true;
+        this.opened = true;
         this.#hello();
       },
       onMessage: (text) => this.#onMessage(text),
@@ -75,30 +80,16 @@ export class SocketLink {
     this.#timer = this.#clock.schedule(SOCKET_OPEN_TIMEOUT_MS, () => this.fail('no welcome in time'));
   }
 
-  get welcome(): Welcome | undefined {
-    return this.#welcome;
-  }
-
-  /** Whether the socket ever opened. */
-  get opened(): boolean {
-    return this.#opened;
-  }
-
-  /** The last problem that the server reported for this socket. */
-  get problem(): ProblemLike | undefined {
-    return this.#problem;
-  }
-
   send(frame: ClientFrame): void {
     if (this.#gone) return;
     this.#lastSentMs = this.#clock.nowMs();
     this.#socket.send(encodeFrame(frame));
   }
 
-  /** Sends the client's token. Rejects if the login fails. */
+  /** Sends the client's token, unless the server has it. Rejects if the login fails. */
   async authorize(): Promise<undefined> {
     const token = await this.#login?.token();
-    if (token === undefined) return;
+    if (token === undefined || token === this.#token) return;
     this.#token = token;
     this.send({ t: 'auth', token });
   }
@@ -114,7 +105,7 @@ export class SocketLink {
     if (!this.#login) hello();
     else
       this.authorize().then(hello, (error: MusterError) => {
-        this.#problem = error.problem;
+        this.problem = error.problem;
         if (error.status === 401) this.#handlers.onRefused(error);
         this.fail(`login failed: ${error.message}`);
       });
@@ -130,7 +121,7 @@ export class SocketLink {
 
   /** Checks now whether the member has been silent for too long. Call it when a tab or a laptop wakes up. */
   check(): void {
-    if (this.#welcome && this.#silentFor() >= this.#quietMs() + PING_ANSWER_MS) this.#failSilent();
+    if (this.welcome && this.#silentFor() >= this.#quietMs() + PING_ANSWER_MS) this.#failSilent();
   }
 
   #onMessage(text: string): void {
@@ -142,20 +133,21 @@ export class SocketLink {
     const { frame } = parsed;
     if (!frame || frame.t === 'pong') return;
     if (frame.t === 'err') {
-      this.#problem = frame.problem;
+      this.problem = frame.problem;
       if (frame.problem.status === 401 && !this.tokenRefused(401))
         this.#handlers.onRefused(MusterError.fromProblem(frame.problem));
-    } else if ((frame.t === 'welcome') === (this.#welcome !== undefined)) {
+    } else if ((frame.t === 'welcome') === (this.welcome !== undefined)) {
       this.fail(`sent ${frame.t} out of turn`);
       return;
     }
     if (frame.t === 'welcome') this.#onWelcome(frame);
     else this.#handlers.onFrame(frame);
+    if (frame.t === 'renewed') this.onRenewed?.(frame);
     if (frame.t === 'bm') this.#maybePing();
   }
 
   #onWelcome(welcome: Welcome): void {
-    this.#welcome = welcome;
+    this.welcome = welcome;
     if (this.#timer) this.#clock.cancel(this.#timer);
     this.#watch(this.#quietMs());
     this.#handlers.onWelcome();
@@ -163,7 +155,7 @@ export class SocketLink {
 
   /** Bookmarks trigger the pings, because browsers throttle the timers of a hidden tab. */
   #maybePing(): void {
-    const heartbeatMs = this.#welcome?.heartbeatMs ?? 0;
+    const heartbeatMs = this.welcome?.heartbeatMs ?? 0;
     if (this.#clock.nowMs() - this.#lastSentMs >= heartbeatMs / 2) this.#ping();
   }
 
@@ -173,7 +165,7 @@ export class SocketLink {
 
   /** Returns how long a healthy member may be silent. */
   #quietMs(): number {
-    return (this.#welcome?.heartbeatMs ?? 0) + HEARTBEAT_GRACE_MS;
+    return (this.welcome?.heartbeatMs ?? 0) + HEARTBEAT_GRACE_MS;
   }
 
   #silentFor(): number {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { after, before, test } from 'node:test';
 import { KvError } from '@muster/contract';
 import { tokenApi } from '../../../gateway/test/token-api.ts';
@@ -131,4 +132,21 @@ test('a lease outlives the token that it was granted with', async () => {
   });
   expired = true;
   assert.equal(await Promise.race([renewed, lease.lost]), 'renewed');
+});
+
+test('a client logs in, registers, follows a service and renews over one connection', async (t) => {
+  let connections = 0;
+  const count = (message: unknown) => {
+    const { connectParams } = message as { connectParams: { port: string } };
+    if (Number(connectParams.port) === server.port) connections++;
+  };
+  subscribe('undici:client:connected', count);
+  t.after(() => unsubscribe('undici:client:connected', count));
+  await using client = open(root);
+  await client.services.register({ name: 'lone', url: 'http://127.0.0.1:1', ttl: '6s', shutdown: false });
+  await client.services.discover('lone');
+  await new Promise<void>((resolve) => {
+    onRenewal = resolve;
+  });
+  assert.equal(connections, 1);
 });

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { Agent, buildConnector, request, WebSocket } from 'undici';
 import { RESPONSE_BYTES_MAX, SOCKET_OPEN_TIMEOUT_MS } from '../core/limits.ts';
 import {
@@ -31,6 +32,8 @@ const NOT_TRUSTED = /^(CERT_|DEPTH_ZERO_|SELF_SIGNED_|UNABLE_TO_|ERR_TLS_CERT_)/
 
 /** The size of the connection pool for each member. */
 const CONNECTIONS_PER_ENDPOINT = 16;
+/** An idle connection is closed after this long. It outlasts the time between renewals over HTTP at the default ttl. */
+const IDLE_MS = 10_000;
 
 /** Called before each connection. It returns a reason if the port must not be used. */
 type Refusal = (port: string) => string | undefined;
@@ -46,6 +49,7 @@ export function createUndiciTransport(tls: Tls = {}, refusal: Refusal = () => un
   const pooled = {
     connect,
     connections: CONNECTIONS_PER_ENDPOINT,
+    keepAliveMaxTimeout: IDLE_MS,
     maxResponseSize: RESPONSE_BYTES_MAX,
     // `RestCaller` enforces the deadlines.
     headersTimeout: 0,
@@ -91,7 +95,10 @@ async function stream(agent: Agent, what: HttpRequest): Promise<HttpStream> {
 async function send(agent: Agent, what: HttpRequest): Promise<HttpResponse> {
   try {
     const { statusCode: status, headers, body } = await requested(agent, what);
-    return { status, body: await body.bytes(), header: (name) => headerOf(headers, name) };
+    const bytes = await body.bytes();
+    // undici frees the connection only then, and would open another for a request or socket that follows at once.
+    await setImmediate();
+    return { status, body: bytes, header: (name) => headerOf(headers, name) };
   } catch (error) {
     throw Object.assign(new TransportError(describe(error), !notSent(error), error), { code: codeOf(error) });
   }

@@ -5,7 +5,7 @@ import { ITEM_BYTES, LEASE_ID_BYTES } from '@muster/etcd';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
 import { emptyReply, headerMap, type Reply, type ReplyHeaders } from '../../middleware/reply.ts';
 import { networkIn } from '../../upstream-turns.ts';
-import type { V1Context } from '../context.ts';
+import { revisionOf, type V1Context } from '../context.ts';
 import { keyName } from '../entries.ts';
 import { badRequest, problemOf } from '../errors.ts';
 import { namedLease } from '../keys.ts';
@@ -84,15 +84,28 @@ export async function keepAliveLeases(
   if (ids.length > context.limits.keepaliveIds) {
     throw badRequest(`body /ids: at most ${context.limits.keepaliveIds} expected`);
   }
-  const deadlineMs = context.clock.nowMs() + (request.call.timeoutMs ?? context.limits.deadlineMs);
+  const { results } = await renewLeases(context, ids, request.call);
+  const body = { results: laterEach(results, (each) => ({ ...each, id: idToHex(each.id) })) };
+  const headers = headerMap({ 'cache-control': 'no-store' });
+  return jsonOfParts(context, request.hono, jsonParts(body), results.length * ITEM_BYTES, headers);
+}
+
+/**
+ * Renews leases, named in hexadecimal, each with a result of its own. `revision` is the store's, or 0 if it never answered.
+ * Throws if the token is refused or the client has left.
+ */
+export async function renewLeases(context: V1Context, ids: readonly string[], call: CallOptions) {
+  const deadlineMs = context.clock.nowMs() + (call.timeoutMs ?? context.limits.deadlineMs);
   const results: Renewal[] = [];
-  const { caller } = request.call;
+  const { caller } = call;
   const leftMs = () => Math.ceil(deadlineMs - context.clock.nowMs());
+  let revision = 0;
   let latest: Problem | undefined;
   const one = async (text: string, timeoutMs: number): Promise<Renewal> => {
     const id = leaseId(text);
     try {
-      const { ttlSeconds } = await context.api.leaseKeepAlive({ id }, { ...request.call, timeoutMs });
+      const { header, ttlSeconds } = await context.api.leaseKeepAlive({ id }, { ...call, timeoutMs });
+      revision = Math.max(revision, revisionOf(header));
       return { id, ttl: Math.max(0, ttlSeconds) };
     } catch (error) {
       const problem = problemOf(error);
@@ -106,7 +119,7 @@ export async function keepAliveLeases(
   let isPrompt = ids.length <= SMALL_BATCH;
   const renew = async () => {
     // A store that refuses at once never makes this wait, so all queued batches would run in one turn of the event loop.
-    if (!isPrompt) await context.turn(request.call);
+    if (!isPrompt) await context.turn(call);
     if (caller?.over || leftMs() <= 0) return [];
     const [some, timeoutMs] = [ids.slice(results.length, results.length + RENEWED_AT_ONCE), leftMs()];
     return Promise.all(some.map((text) => one(text, timeoutMs)));
@@ -118,13 +131,11 @@ export async function keepAliveLeases(
     results.push(...(await renewing));
   }
   // Batches that arrive together also run out of time together.
-  if (results.length < ids.length) await context.turn(request.call);
+  if (results.length < ids.length) await context.turn(call);
   if (caller?.over) throw new KvError('CANCELED');
   const late = results.length < ids.length ? problemOf(new KvError('TIMEOUT')) : undefined;
   for (const text of ids.slice(results.length)) results.push({ id: leaseId(text), ttl: 0, problem: late });
-  const body = { results: laterEach(results, (each) => ({ ...each, id: idToHex(each.id) })) };
-  const headers = headerMap({ 'cache-control': 'no-store' });
-  return jsonOfParts(context, request.hono, jsonParts(body), results.length * ITEM_BYTES, headers);
+  return { results, revision };
 }
 
 /** Renews nothing if the time is up or the client has left before its turn. */

@@ -23,9 +23,10 @@ import { keyOfQuery, SPAN_PARAMETERS, spanOfQuery } from '../keys.ts';
 import type { Observers } from '../observers.ts';
 import type { V1Request } from '../router.ts';
 import { namespaceOf } from '../routes/services.ts';
+import type { RenewalBatcher } from './renewal-batcher.ts';
 import { kvSelection, type Selection, serviceSelection } from './selection.ts';
 import { HttpWatch, type StreamFormat, type StreamOwner, streamHeaders } from './stream.ts';
-import { WsSession } from './ws-session.ts';
+import { type SessionDeps, WsSession } from './ws-session.ts';
 
 type WatchRequest = V1Request<'watch'>;
 
@@ -33,17 +34,22 @@ export class WatchGateway implements StreamOwner {
   readonly #context: V1Context;
   readonly #cluster: ClusterWatch;
   readonly #observers: Observers;
-  readonly #outboxes: Outboxes;
+  readonly #sessionDeps: SessionDeps;
   readonly #sessions = new Set<WsSession>();
   /** Maps each stream to the function that removes it from the observers. */
   readonly #streams = new Map<HttpWatch, (isLost: boolean) => void>();
   #draining: { readonly done: Promise<void>; readonly resolve: () => void } | undefined;
 
-  constructor(context: V1Context, cluster: ClusterWatch, observers: Observers) {
+  constructor(context: V1Context, cluster: ClusterWatch, observers: Observers, renewals: RenewalBatcher) {
     this.#context = context;
     this.#cluster = cluster;
     this.#observers = observers;
-    this.#outboxes = new Outboxes(context.clock);
+    const onClosed = (session: WsSession): void => {
+      this.#sessions.delete(session);
+      this.#settle();
+    };
+    const outboxes = new Outboxes(context.clock);
+    this.#sessionDeps = { context, cluster, observers, renewals, outboxes, onClosed };
   }
 
   get sockets(): number {
@@ -65,19 +71,7 @@ export class WatchGateway implements StreamOwner {
       ws.close(CloseCode.LIMITS, `${sockets} sockets are open`);
       return;
     }
-    const context = this.#context;
-    const onClosed = (session: WsSession): void => {
-      this.#sessions.delete(session);
-      this.#settle();
-    };
-    const deps = {
-      context,
-      cluster: this.#cluster,
-      observers: this.#observers,
-      outboxes: this.#outboxes,
-      onClosed,
-    };
-    this.#sessions.add(new WsSession(deps, ws, request));
+    this.#sessions.add(new WsSession(this.#sessionDeps, ws, request));
   }
 
   /** `GET /v1/watch` without an upgrade. */

@@ -7,9 +7,11 @@ import {
   DEFAULT_NAMESPACE,
   encodeFrame,
   type GoawayReason,
+  idToHex,
   KvError,
   parseClientFrame,
   passedBound,
+  RENEW_IDS_MAX,
   type ServerFrame,
   WATCH_VERSION,
 } from '@muster/contract';
@@ -24,6 +26,7 @@ import { revisionOf, type V1Context } from '../context.ts';
 import { socketToken } from '../credentials.ts';
 import { badRequest, problemOf } from '../errors.ts';
 import type { ObserverClient, Observers } from '../observers.ts';
+import type { RenewalBatcher } from './renewal-batcher.ts';
 import { makeSubscription, type SessionHooks, type SocketSubscription } from './ws-subscription.ts';
 
 /** A connection is closed after this many heartbeat intervals of silence. */
@@ -44,10 +47,11 @@ const FINISHED: ReadonlySet<number> = new Set([1000, 1001, 1005]);
 /** With these reasons, a normal closure comes from a client that keeps its views and will subscribe again. */
 const RETURNING: ReadonlySet<string> = new Set(['moved', 'paused']);
 
-type SessionDeps = {
+export type SessionDeps = {
   readonly context: V1Context;
   readonly cluster: ClusterWatch;
   readonly observers: Observers;
+  readonly renewals: RenewalBatcher;
   readonly outboxes: Outboxes;
   onClosed(session: WsSession): void;
 };
@@ -73,6 +77,10 @@ export class WsSession {
   #newest = 0;
   #heardAtMs: number;
   #heartbeat: Timer | undefined;
+  #heartbeatAtMs = 0;
+  /** Whether the client has sent a frame since the last heartbeat. */
+  #hasSpoken = false;
+  #isRenewing = false;
   /** The subscriptions that the pending bookmark, if any, still waits for. */
   #bookmarkAwaits: Set<string> | undefined;
   #bookmarkTimer: Timer | undefined;
@@ -129,6 +137,7 @@ export class WsSession {
 
   #onMessage(data: RawData, isBinary: boolean): void {
     this.#heard();
+    this.#hasSpoken = true;
     if (this.#state === 'closed') return;
     if (isBinary) {
       this.#refuse('', 'a text frame');
@@ -216,7 +225,7 @@ export class WsSession {
       epoch: this.#epoch,
       rev: this.#newest,
       heartbeatMs,
-      limits: { subs, frameBytes, credit },
+      limits: { subs, frameBytes, credit, leases: RENEW_IDS_MAX },
     });
     this.#state = 'open';
     const early = this.#early;
@@ -247,6 +256,10 @@ export class WsSession {
       case 'ack':
         this.#subscriptions.get(frame.id)?.ack(frame.rev, frame.credit);
         return;
+      case 'renew':
+        if (this.#isRenewing) this.#refuse('/t', 'one renew at a time');
+        else void this.#renew(frame);
+        return;
       case 'ping':
         this.#control({ t: 'pong', n: frame.n });
         return;
@@ -254,6 +267,30 @@ export class WsSession {
         if (frame.id === undefined) this.#askBookmark();
         else this.#askProgress(frame.id);
         return;
+    }
+  }
+
+  async #renew({ ids, lingerMs = 0 }: ClientFrame & { t: 'renew' }): Promise<void> {
+    const { clock, limits } = this.#context;
+    this.#isRenewing = true;
+    try {
+      const call = { caller: streamCaller(this.#hooks.holder, () => this.#ended()), ...this.#call() };
+      const { results, revision } = await this.#deps.renewals.renew(ids, lingerMs, call);
+      if (this.#ended()) return;
+      const named = results.map(({ id, ttl, problem }) => ({
+        id: idToHex(id),
+        ttl,
+        ...(problem && { problem }),
+      }));
+      this.#data({ t: 'renewed', results: named });
+      // An early bookmark leaves in the same write, which spares both sides the heartbeat.
+      if (revision === 0 || clock.nowMs() - this.#heartbeatAtMs < limits.heartbeatMs / 2) return;
+      this.#scheduleHeartbeat();
+      this.#askBookmark(revision);
+    } catch (error) {
+      this.#data({ t: 'renewed', results: [], problem: problemOf(error) });
+    } finally {
+      this.#isRenewing = false;
     }
   }
 
@@ -313,6 +350,9 @@ export class WsSession {
 
   #scheduleHeartbeat(): void {
     const { clock, limits } = this.#context;
+    if (this.#heartbeat) clock.cancel(this.#heartbeat);
+    this.#heartbeatAtMs = clock.nowMs();
+    this.#hasSpoken = false;
     this.#heartbeat = clock.schedule(limits.heartbeatMs, () => {
       if (clock.nowMs() - this.#heardAtMs > SILENT_HEARTBEATS * limits.heartbeatMs) {
         this.#close(CloseCode.SILENT, 'nothing heard');
@@ -322,10 +362,11 @@ export class WsSession {
         this.#close(CloseCode.SILENT, 'no hello');
         return;
       }
+      const isQuiet = !this.#hasSpoken;
       this.#scheduleHeartbeat();
       if (!this.#outbox.hasRoom) return;
       // Browsers answer pings automatically, which keeps an idle page connected.
-      this.#ws.ping();
+      if (isQuiet) this.#ws.ping();
       if (this.#state === 'open') this.#askBookmark();
     });
   }
@@ -337,10 +378,13 @@ export class WsSession {
     subscription.requestProgress();
   }
 
-  #askBookmark(): void {
+  /** Subscriptions that have reached `revision` need not ask the store for their progress. */
+  #askBookmark(revision = Number.POSITIVE_INFINITY): void {
     if (this.#bookmarkAwaits) return;
     this.#bookmarkAwaits = new Set();
-    const asked = [...this.#subscriptions.values()].filter((s) => s.delivered !== undefined && !s.lagging);
+    const asked = [...this.#subscriptions.values()].filter(
+      (s) => (s.delivered ?? revision) < revision && !s.lagging,
+    );
     for (const { id } of asked) this.#bookmarkAwaits.add(id);
     if (asked.length === 0) {
       this.#sendBookmarks();
