@@ -390,6 +390,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
+      '@muster/etcd':
+        specifier: workspace:*
+        version: link:../etcd
       '@muster/kv':
         specifier: workspace:*
         version: link:../kv

@@ -893,7 +893,8 @@ paths:
       tags: [services]
       summary: Renew a registration
       description: |
-        The body is optional. A changed `health` or `load` is stored. If the instance has expired, the response is 404
+        The body is optional. A changed `health` is stored. A changed `load` alone is stored at most once a minute, and only
+        if it differs by more than a tenth, because every write stays in the history. If the instance has expired, the response is 404
         `INSTANCE_EXPIRED`; register again with PUT. An instance with `etcdNaming` gets the same response while it may be
         called but lacks its key for Go's resolver, as it does after it was `critical` or drained. The lease is renewed and
         the body is stored then, but only PUT brings back the key.
@@ -1736,6 +1737,8 @@ components:
         status: { $ref: "#/components/schemas/InstanceStatus" }
         health: { $ref: "#/components/schemas/InstanceHealth" }
         load: { type: number }
+        loadReportedAt:
+          { type: string, format: date-time, description: When a heartbeat brought this `load`. }
         ttl: { type: integer, description: Seconds }
         leaseId: { $ref: "#/components/schemas/LeaseId" }
         etcdNaming:

@@ -53,7 +53,7 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'packages/port': { values: ['base'], types: [] },
   'packages/daemon': { values: ['base', 'port', 'gateway'], types: [] },
   'packages/wire': { values: ['port', 'base', 'contract', 'etcd'], types: ['raft', 'kv', 'member'] },
-  'packages/registry': { values: ['base', 'contract'], types: ['kv'] },
+  'packages/registry': { values: ['base', 'contract', 'etcd'], types: ['kv'] },
   'packages/gateway': { values: ['base', 'contract', 'etcd', 'registry'], types: ['kv'] },
   'packages/sdk': { values: ['base', 'contract'], types: [] },
   'packages/grpc': { values: [], types: ['sdk'] },

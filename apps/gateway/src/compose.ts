@@ -12,6 +12,7 @@ import {
 } from '@muster/gateway';
 import { createConcurrency } from '@muster/kv';
 import { ClientPort, TlsIdentity } from '@muster/port';
+import { fitHeapEvenly } from '@muster/port/heap';
 import { type FlagValues, misused } from './flags.ts';
 import { countsFor, Upstream } from './upstream.ts';
 
@@ -46,6 +47,7 @@ export async function startGateway(values: FlagValues, log: Logger): Promise<Run
     probe: (clientUrl) => upstream.probe(clientUrl),
     memberUrls: () => remote.endpoints.map((url) => (/^\w+:/.test(url) ? url : `http://${url}`)),
   });
+  upstream.onConnection = () => v1.catalog.reconnected();
   const tls = identityOf(values, log);
   const port = await ClientPort.open({ urls, http, http1Only: true, tls, limits, places, budget });
   metrics.addGauge('muster_gateway_connections', 'Open connections of callers.', () => port.connections);
@@ -74,6 +76,7 @@ function limitsOf(values: FlagValues): GatewayLimits {
   const bodyBytes = values['max-request-bytes'] * 2;
   const valueBytes = values['max-request-bytes'];
   return gatewayLimits({
+    catalogBytes: fitHeapEvenly(DEFAULT_LIMITS.catalogBytes),
     bodyBytes,
     valueBytes,
     keyBytes: Math.min(DEFAULT_LIMITS.keyBytes, valueBytes),

@@ -40,6 +40,8 @@ const COUNTS = countsFor(heapMib());
 
 export class Upstream {
   readonly remote: RemoteEtcd;
+  /** Called whenever a connection to a member has opened. */
+  onConnection = (): void => {};
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #values: FlagValues;
@@ -60,6 +62,7 @@ export class Upstream {
     try {
       this.remote = connectEtcd({
         ...options,
+        onConnection: () => this.onConnection(),
         counts: { watches: COUNTS.watches, streamGroups: COUNTS.tokensWithStreams },
         watchesOverlap: () => LOSES_DELETIONS.test(this.#version.server),
       });

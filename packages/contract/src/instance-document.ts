@@ -6,7 +6,6 @@ import { isHarmless, isInstanceHost, isInstanceUrl } from './instance-address.ts
 import { passedBound } from './json-bounds.ts';
 import { idToHex } from './json-codec.ts';
 import {
-  type Heartbeat,
   INSTANCE_HEALTHS,
   INSTANCE_STATUSES,
   type Instance,
@@ -34,6 +33,8 @@ export type StoredInstance = {
   status: InstanceStatus;
   health: InstanceHealth;
   load?: number;
+  /** When a heartbeat brought `load`, as an ISO 8601 timestamp. */
+  loadReportedAt?: string;
   /** Seconds. */
   ttl?: number;
   /** An ISO 8601 timestamp. */
@@ -97,7 +98,7 @@ function urlOf({ address, port }: Pick<StoredInstance, 'address' | 'port'>): { r
  */
 export function withMembers(
   value: Uint8Array,
-  members: Heartbeat | Pick<StoredInstance, 'status'> | { readonly override: InstanceOverride | undefined },
+  members: Partial<StoredInstance> | { readonly override: InstanceOverride | undefined },
 ): Uint8Array {
   const own = parseExactJson(documentText(value) as string) as object;
   const changed = utf8(JSON.stringify({ ...own, ...members }));
@@ -145,48 +146,43 @@ function isObject(value: unknown): value is Record<string, unknown> {
  * command lines.
  */
 function cleaned(from: Record<string, unknown>): StoredInstance {
-  const { override } = from;
-  const { port, ttl, load } = from;
-  const { url, address, registeredAt, ...said } = texts(from, [
-    'url',
-    'address',
-    'version',
-    'zone',
-    'registeredAt',
-    'etcdNaming',
-  ]);
+  const { override, url, address, port, ttl, load, version, zone, etcdNaming, registeredAt, loadReportedAt } =
+    from;
+  const hasUrl = url !== '' && isPlace(url);
+  const hasAddress = isPlace(address);
   // Nobody can call an instance whose URL is invalid. If the URL is dropped, address and port make one.
-  const isAddressBad = () =>
-    isPlace(address) ? Boolean(port) && !isInstanceHost(address) : Boolean(from.url);
-  const isUncallable = url && isPlace(url) ? !isInstanceUrl(url) : isAddressBad();
+  const isAddressBad = () => (hasAddress ? Boolean(port) && !isInstanceHost(address) : Boolean(url));
+  const isUncallable = hasUrl ? !isInstanceUrl(url) : isAddressBad();
   const isFutile = isUncallable && isObject(override) && override.status === 'up';
   const own = mutable(from);
   const health = INSTANCE_HEALTHS.find((h) => h === from.health);
   // Each of these can keep calls away, which a writer of `DOWN` or `"0"` has probably meant.
   const isMisstated =
     isLost(from.status, own.status) || isLost(from.weight, own.weight) || isLost(from.health, health);
-  return {
-    ...said,
-    ...(url && isPlace(url) ? { url } : {}),
-    ...(isPlace(address) ? { address } : {}),
-    ...(isWithin(port, 1, 65_535) && Number.isInteger(port) ? { port } : {}),
-    ...(Number.isInteger(ttl) && (ttl as number) > 0 ? { ttl: ttl as number } : {}),
-    ...(registeredAt !== undefined && DATE_TIME.test(registeredAt) ? { registeredAt } : {}),
-    ...(isWithin(load, 0, Number.MAX_VALUE) ? { load } : {}),
-    ...(isObject(from.metadata) ? { metadata: textMembers(from.metadata) } : {}),
-    ...own,
-    status: isUncallable || isMisstated ? 'down' : (own.status ?? 'up'),
-    health: health ?? 'unknown',
-    ...(isObject(override)
-      ? { override: mutable(isFutile ? { ...override, status: undefined } : override) }
-      : {}),
-  };
+  // Every heartbeat comes here, and assignments are several times as fast as conditional spreads.
+  const stored: Partial<StoredInstance> = {};
+  if (isLabel(version)) stored.version = version;
+  if (isLabel(zone)) stored.zone = zone;
+  if (isLabel(etcdNaming)) stored.etcdNaming = etcdNaming;
+  if (hasUrl) stored.url = url;
+  if (hasAddress) stored.address = address;
+  if (isWithin(port, 1, 65_535) && Number.isInteger(port)) stored.port = port;
+  if (Number.isInteger(ttl) && (ttl as number) > 0) stored.ttl = ttl as number;
+  if (isTime(registeredAt)) stored.registeredAt = registeredAt;
+  if (isWithin(load, 0, Number.MAX_VALUE)) stored.load = load;
+  if (isTime(loadReportedAt)) stored.loadReportedAt = loadReportedAt;
+  if (isObject(from.metadata)) stored.metadata = textMembers(from.metadata);
+  Object.assign(stored, own);
+  stored.status = isUncallable || isMisstated ? 'down' : (own.status ?? 'up');
+  stored.health = health ?? 'unknown';
+  if (isObject(override)) stored.override = mutable(isFutile ? { ...override, status: undefined } : override);
+  return stored as StoredInstance;
 }
 
 const isLost = (stored: unknown, understood: unknown): boolean => (stored ?? undefined) !== understood;
 
-function isPlace(text: string | undefined): text is string {
-  return text !== undefined && text.length <= PLACE_CHARS_MAX && isHarmless(text);
+function isPlace(text: unknown): text is string {
+  return typeof text === 'string' && text.length <= PLACE_CHARS_MAX && isHarmless(text);
 }
 
 /** The bounds also reject JSON numbers such as 1e999, which parse as Infinity. */
@@ -201,26 +197,21 @@ function statusOf(value: unknown): InstanceStatus | undefined {
 function mutable(from: Record<string, unknown>): InstanceOverride {
   const { weight, tags } = from;
   const status = statusOf(from.status);
-  return {
-    ...(status ? { status } : {}),
-    ...(isWithin(weight, 0, WEIGHT_MAX) ? { weight } : {}),
-    ...(Array.isArray(tags) ? { tags: tags.filter(isLabel) } : {}),
-  };
+  const fields: InstanceOverride = {};
+  if (status) fields.status = status;
+  if (isWithin(weight, 0, WEIGHT_MAX)) fields.weight = weight;
+  if (Array.isArray(tags)) fields.tags = tags.filter(isLabel);
+  return fields;
 }
 
 /** Readers group instances by such texts, and could not hash longer ones. */
 const isLabel = (value: unknown): value is string =>
   typeof value === 'string' && value.length <= HASHED_CHARS_MAX;
 
-type TextMember = 'url' | 'address' | 'version' | 'zone' | 'registeredAt' | 'etcdNaming';
-
-function texts(from: Record<string, unknown>, names: readonly TextMember[]) {
-  const out: Partial<Record<TextMember, string>> = {};
-  for (const name of names) if (isLabel(from[name])) out[name] = from[name];
-  return out;
-}
+const isTime = (value: unknown): value is string => isLabel(value) && DATE_TIME.test(value);
 
 function textMembers(from: Record<string, unknown>): Record<string, string> {
+  if (Object.values(from).every((value) => typeof value === 'string')) return from as Record<string, string>;
   return objectOf(
     Object.entries(from).filter((entry): entry is [string, string] => typeof entry[1] === 'string'),
   );

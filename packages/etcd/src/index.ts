@@ -17,6 +17,7 @@ export { ProtoError } from './protobuf/reader.ts';
 export type { WatchMessage, WatchStreamRequest } from './protobuf/watch.ts';
 export { FRAME_BYTES } from './protobuf/writer.ts';
 export { createRoutes, type Route, type StreamRoute, type UnaryRoute } from './routes.ts';
+export { type Sample, SCAN_LIMITS, type ScanLimits, type Slice, scan, startingOver } from './scan.ts';
 export { bytesOf, ITEM_BYTES, LEASE_ID_BYTES, txnBytes } from './sizes.ts';
 export {
   evicted,

@@ -1,7 +1,8 @@
 /** The gateway's configurable limits. Each is a maximum unless it says otherwise. */
 import { assert } from '@muster/base';
+import { CATALOG_LIMITS, type CatalogLimits } from '@muster/registry';
 
-export type GatewayLimits = {
+export type GatewayLimits = CatalogLimits & {
   /** One request body. The default fits etcd's request limit of 1.5 MiB, encoded as base64 in JSON. */
   readonly bodyBytes: number;
   /** One raw value under `/v1`. */
@@ -37,12 +38,6 @@ export type GatewayLimits = {
   readonly pageItemsDefault: number;
   /** A page ends once its keys and values reach this size. */
   readonly pageBytes: number;
-  /** The target size of one slice, that is, one range call of a scan for a page or a snapshot. */
-  readonly sliceBytes: number;
-  /** Keys in the first slice, which is read before the size of the values is known. */
-  readonly sliceItemsFirst: number;
-  /** Keys in any one slice. */
-  readonly scanItems: number;
   /** Keys that one listing may scan before it is refused. */
   readonly scanItemsTotal: number;
   /** Lease ids in one keepalive batch. */
@@ -61,8 +56,6 @@ export type GatewayLimits = {
   readonly instanceTtlMaxSeconds: number;
   /** A `coalesce: key` subscription that is further behind than this gets a snapshot instead of history. */
   readonly replayRevisions: number;
-  /** Attempts at a listing or at a watch's snapshot, which starts over when a compaction overtakes it. */
-  readonly snapshotAttempts: number;
   /** The interval at which the cluster's state is polled while a client watches it. */
   readonly clusterPollMs: number;
 };
@@ -71,6 +64,7 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 export const DEFAULT_LIMITS: GatewayLimits = {
+  ...CATALOG_LIMITS,
   bodyBytes: 3 * MIB,
   valueBytes: 1.5 * MIB,
   keyBytes: 64 * KIB,
@@ -90,10 +84,6 @@ export const DEFAULT_LIMITS: GatewayLimits = {
   pendingFrames: 256,
   pageItemsDefault: 1000,
   pageBytes: 8 * MIB,
-  sliceBytes: 1 * MIB,
-  // Eight values of the maximum size are already 12 MiB.
-  sliceItemsFirst: 8,
-  scanItems: 1000,
   scanItemsTotal: 100_000,
   keepaliveIds: 1000,
   longPollSeconds: 600,
@@ -105,7 +95,6 @@ export const DEFAULT_LIMITS: GatewayLimits = {
   instanceTtlMinSeconds: 2,
   instanceTtlMaxSeconds: 86_400,
   replayRevisions: 10_000,
-  snapshotAttempts: 5,
   clusterPollMs: 1000,
 };
 

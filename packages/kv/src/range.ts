@@ -38,9 +38,11 @@ export function readRange(
   revision: number,
   visibleRevision: number,
 ): RangeResult {
-  if (!isPlainGet(request)) return runSteps(rangeSteps(store, request, revision, visibleRevision));
+  const wantsNothing = request.countOnly && request.uncounted;
+  if (!wantsNothing && !isPlainGet(request))
+    return runSteps(rangeSteps(store, request, revision, visibleRevision));
   store.counters.ranges++;
-  const head = store.head(request.key);
+  const head = wantsNothing ? undefined : store.head(request.key);
   const kv = head === undefined ? undefined : store.stateAt(head, revision);
   const kvs = kv === undefined ? [] : [kv];
   return { revision: visibleRevision, kvs, more: false, count: kvs.length };

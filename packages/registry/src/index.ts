@@ -1,18 +1,19 @@
+export { CATALOG_LIMITS, Catalog, type CatalogLimits } from './catalog/catalog.ts';
+export type { Listing } from './catalog/listing.ts';
+export type { Snapshot } from './catalog/snapshot.ts';
 export type { RegistryContext } from './context.ts';
 export {
+  changedInstance,
   type InstanceFilter,
   type InstanceId,
   instanceKey,
   instanceName,
   instanceOf,
-  isSameOverride,
   matchesFilter,
   matchesVersion,
   overrideKey,
-  overrideName,
   serviceSpan,
 } from './instances.ts';
-export { forgetOverride } from './overrides.ts';
 export { leaseNear, revokeFormer, underOwnLease } from './own-leases.ts';
 export {
   noSuchInstance,

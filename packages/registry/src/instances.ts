@@ -1,6 +1,7 @@
 /** The keys and stored documents of instances, and filters over them. */
-import { prefixEnd, utf8, utf8TextOrUndefined } from '@muster/base';
+import { type Clock, prefixEnd, utf8, utf8TextOrUndefined } from '@muster/base';
 import {
+  type Heartbeat,
   type Instance,
   type InstanceOverride,
   type InstancePut,
@@ -53,6 +54,26 @@ export function storedFromPut(
   };
 }
 
+/** Every write stays in the history and wakes every subscriber, whereas a load differs at every heartbeat. */
+const LOAD_EVERY_MS = 60_000;
+const LOAD_TOLERANCE = 0.1;
+
+/** Returns the fields that a heartbeat changes, or `undefined` if it is not worth a write. */
+export function newsOf(
+  { health, load }: Heartbeat,
+  before: StoredInstance,
+  clock: Clock,
+): Partial<StoredInstance> | undefined {
+  const news = health === undefined || health === before.health ? undefined : { health };
+  if (load === undefined) return news;
+  const nowMs = clock.wallMs();
+  // The time may come from a server whose clock is ahead.
+  const isRecent = Math.abs(nowMs - Date.parse(before.loadReportedAt ?? '')) < LOAD_EVERY_MS;
+  const isSimilar = before.load !== undefined && Math.abs(load - before.load) <= LOAD_TOLERANCE * before.load;
+  if (news === undefined && (isRecent || isSimilar)) return undefined;
+  return { ...news, load, loadReportedAt: new Date(nowMs).toISOString() };
+}
+
 export function encodeOverride(override: InstanceOverride): Uint8Array {
   return utf8(JSON.stringify(override));
 }
@@ -84,6 +105,15 @@ export function overrideName(key: Uint8Array, ns: string): Omit<InstanceId, 'ns'
 export function instanceOf(kv: KeyValue, ns: string): Instance | undefined {
   const name = instanceName(kv.key, ns);
   return name && shownInstance(name, kv);
+}
+
+/** The store hands the same objects to all watches. */
+const changes = new WeakMap<KeyValue, Instance | undefined>();
+
+/** Like `instanceOf`, for the key of a watch's event. The catalog and all subscribers share the result. */
+export function changedInstance(kv: KeyValue, ns: string): Instance | undefined {
+  if (!changes.has(kv)) changes.set(kv, instanceOf(kv, ns));
+  return changes.get(kv);
 }
 
 export type InstanceFilter = {

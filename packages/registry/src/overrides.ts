@@ -1,9 +1,18 @@
 /** Overrides are an operator's settings for an instance. Their keys have no lease and outlive the registration. */
-import { utf8Text } from '@muster/base';
+import { slicesOf, sortInSteps, utf8Text } from '@muster/base';
 import { decodeOverride, type InstanceOverride, ifAbsent, ifModRevision, KvError } from '@muster/contract';
 import type { CallOptions, Compare, RequestOp, ResponseHeader } from '@muster/kv';
+import type { Catalog } from './catalog/catalog.ts';
 import type { RegistryContext } from './context.ts';
 import { encodeOverride, type InstanceId, instanceKey, overrideKey } from './instances.ts';
+
+/**
+ * Overrides kept per service for unregistered instances. A service with new ids at each start leaves one behind for
+ * every drained instance.
+ */
+const UNREGISTERED_MAX = 100;
+/** A request waits for these deletions, one after the other. It adds one override, so any surplus still shrinks. */
+const PRUNED_MAX = 16;
 
 export type LastingOverride = {
   readonly override: InstanceOverride | undefined;
@@ -61,4 +70,32 @@ export async function forgetOverride(
   const [response] = responses;
   const isDone = succeeded && response?.type === 'deleteRange' && response.deleteRange.deleted > 0;
   return isDone ? header : undefined;
+}
+
+/**
+ * Deletes the oldest overrides of a service's unregistered instances, beyond `UNREGISTERED_MAX`. It never rejects, because
+ * the next new override prunes again.
+ */
+export async function pruneOverrides(
+  context: RegistryContext,
+  catalog: Catalog,
+  { ns, service }: InstanceId,
+  call: CallOptions,
+): Promise<void> {
+  const slices = slicesOf(context.clock);
+  try {
+    const { snapshot } = await catalog.read({ ns, service }, call);
+    const { entries } = await slices.run(snapshot.overrides(), call.caller);
+    const left = entries.filter(({ value }) => !value.registered);
+    const newestFirst = await slices.run(
+      sortInSteps(left, (a, b) => b.modRevision - a.modRevision),
+      call.caller,
+    );
+    for (const { value } of newestFirst.slice(UNREGISTERED_MAX).slice(-PRUNED_MAX)) {
+      if (call.caller?.over) return;
+      await forgetOverride(context, { ns, service, id: value.id }, call);
+    }
+  } catch (error) {
+    context.log.debug({ err: error, service }, 'could not delete old overrides');
+  }
 }

@@ -22,6 +22,7 @@ import {
   withMembers,
 } from '@muster/contract';
 import type { CallOptions, Compare, KeyValue, PutRequest, RequestOp, ResponseHeader } from '@muster/kv';
+import type { Catalog } from './catalog/catalog.ts';
 import type { RegistryContext } from './context.ts';
 import { mirrored, requireMirror, withoutMirror } from './etcd-naming.ts';
 import {
@@ -29,11 +30,18 @@ import {
   type InstanceId,
   instanceKey,
   isSameOverride,
+  newsOf,
   overrideKey,
   serviceSpan,
   storedFromPut,
 } from './instances.ts';
-import { forgetOverride, keepOverride, type LastingOverride, readOverride } from './overrides.ts';
+import {
+  forgetOverride,
+  keepOverride,
+  type LastingOverride,
+  pruneOverrides,
+  readOverride,
+} from './overrides.ts';
 import { isOwnLease, ownLeaseId, renewingIfLate, revokeFormer, revokeUnused } from './own-leases.ts';
 
 /** What an instance says about itself. `ttlSeconds` and `lease` count instead of the `ttl` and `leaseId` in `put`. */
@@ -74,9 +82,11 @@ const CAS_ATTEMPTS = 8;
  */
 export class RegistryWriter {
   readonly #context: RegistryContext;
+  readonly #catalog: Catalog;
 
-  constructor(context: RegistryContext) {
+  constructor(context: RegistryContext, catalog: Catalog) {
     this.#context = context;
+    this.#catalog = catalog;
   }
 
   /** Creates, renews or takes over a registration. It is idempotent. */
@@ -138,7 +148,10 @@ export class RegistryWriter {
     }
   }
 
-  /** Renews the lease and stores changes to `health` and `load`. Throws CONFLICT if `leaseId` does not match. */
+  /**
+   * Renews the lease and stores a new `health`. A new `load` alone is stored at most once a minute, and only if it differs by
+   * more than a tenth. Throws CONFLICT if `leaseId` does not match.
+   */
   async heartbeat(name: InstanceId, { leaseId, ...beat }: Heartbeat, call: CallOptions): Promise<Registered> {
     const own = leaseId === undefined ? undefined : leaseIdFromHex(leaseId);
     for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
@@ -158,12 +171,13 @@ export class RegistryWriter {
       const registered = { created: false, lease: kv.lease, ttlSeconds: kept.ttlSeconds };
       await this.#context.turnToParse?.(kv, call);
       const before = decodeStored(kv.value);
-      if (before === undefined || equalBytes(encodeStored(before), encodeStored({ ...before, ...beat }))) {
+      const news = before && newsOf(beat, before, this.#context.clock);
+      if (before === undefined || news === undefined) {
         if (before) await requireMirror(this.#context, name, before, call);
         return { ...registered, header: current.header, modRevision: kv.modRevision };
       }
-      const value = withMembers(kv.value, beat);
-      const after = { lease: kv.lease, stored: { ...before, ...beat } };
+      const value = withMembers(kv.value, news);
+      const after = { lease: kv.lease, stored: { ...before, ...news } };
       const [wasNamed, isNamed] = [before, after.stored].map((one) => etcdEndpoint(name.id, one)?.value);
       const mirror =
         wasNamed && !isNamed
@@ -204,13 +218,13 @@ export class RegistryWriter {
     throw new KvError('NO_SPACE', { detail, extra: { removed: true } });
   }
 
-  /** Sets or clears fields of the override, and returns the updated key. `isFirst` says that it had no override. */
+  /** Sets or clears fields of the override, and returns the updated key. */
   async patch(
     name: InstanceId,
     patch: InstancePatch,
     precondition: Precondition | undefined,
     call: CallOptions,
-  ): Promise<Current & { readonly kv: KeyValue; readonly isFirst?: boolean }> {
+  ): Promise<Current & { readonly kv: KeyValue }> {
     for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
       const current = await this.#read(name, call);
       const { kv } = current;
@@ -235,11 +249,8 @@ export class RegistryWriter {
         with: [keepOverride(name, override), ...mirror.with],
       });
       if (typeof header === 'string') continue;
-      return {
-        header,
-        isFirst: !before.override,
-        kv: { ...kv, value, version: kv.version + 1, modRevision: header.revision ?? 0 },
-      };
+      if (!before.override) await pruneOverrides(this.#context, this.#catalog, name, call);
+      return { header, kv: { ...kv, value, version: kv.version + 1, modRevision: header.revision ?? 0 } };
     }
     throw conflict();
   }

@@ -3,7 +3,7 @@ import { Prng } from '@muster/base';
 import { isInstanceHost, KvError, parseSeconds } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { NodeClock } from '@muster/port/clock';
-import { type InstanceId, instanceKey, type Registration, RegistryWriter } from '@muster/registry';
+import { Catalog, type InstanceId, instanceKey, type Registration, RegistryWriter } from '@muster/registry';
 import type { EtcdClient } from '../client.ts';
 import { badArgs, errorText, Failure, onlyArg } from '../failure.ts';
 import type { Call, Run } from '../line/command.ts';
@@ -124,12 +124,15 @@ async function write<T>(
   change: (writer: RegistryWriter, options: CallOptions) => Promise<T>,
 ): Promise<T> {
   const log = { debug() {}, warn() {} };
-  const writer = new RegistryWriter({ api, clock: new NodeClock(), prng: new Prng(randomUUID()), log });
+  const context = { api, clock: new NodeClock(), prng: new Prng(randomUUID()), log };
+  const catalog = new Catalog(context);
   try {
-    return await change(writer, options(signal));
+    return await change(new RegistryWriter(context, catalog), options(signal));
   } catch (error) {
     const { code, detail } = KvError.from(error);
     if (code === 'NOT_FOUND') throw unknownInstance(name);
     throw code === 'CONFLICT' && detail !== undefined ? new Failure(detail) : error;
+  } finally {
+    catalog.clear();
   }
 }

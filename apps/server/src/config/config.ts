@@ -3,6 +3,7 @@ import { goDurationMs } from '@muster/base';
 import { BadValue, type ClientPolicy, clientPolicyOf, parseUnsigned } from '@muster/daemon/flags';
 import type { Level } from '@muster/daemon/logger';
 import { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from '@muster/gateway';
+import { fitHeapEvenly } from '@muster/port/heap';
 import { StartRefused } from '@muster/port/start-refused';
 import { type CommandLine, flagsRefused } from './command-line.ts';
 import { type TlsConfig, tlsConfigOf } from './config-tls.ts';
@@ -177,6 +178,7 @@ function gatewayOf({ values, given }: CommandLine): GatewayLimits {
     : Math.max(values['max-body-bytes'], 2 * values['max-request-bytes']);
   const valueBytes = Math.min(values['max-request-bytes'], bodyBytes);
   return gatewayLimits({
+    catalogBytes: fitHeapEvenly(DEFAULT_LIMITS.catalogBytes),
     connections: values['max-connections'],
     sockets: values['max-sockets'],
     streams: values['max-streams'],

@@ -380,7 +380,8 @@ export interface paths {
         put?: never;
         /**
          * Renew a registration
-         * @description The body is optional. A changed `health` or `load` is stored. If the instance has expired, the response is 404
+         * @description The body is optional. A changed `health` is stored. A changed `load` alone is stored at most once a minute, and only
+         *     if it differs by more than a tenth, because every write stays in the history. If the instance has expired, the response is 404
          *     `INSTANCE_EXPIRED`; register again with PUT. An instance with `etcdNaming` gets the same response while it may be
          *     called but lacks its key for Go's resolver, as it does after it was `critical` or drained. The lease is renewed and
          *     the body is stored then, but only PUT brings back the key.
@@ -822,6 +823,11 @@ export interface components {
             status: components["schemas"]["InstanceStatus"];
             health: components["schemas"]["InstanceHealth"];
             load?: number;
+            /**
+             * Format: date-time
+             * @description When a heartbeat brought this `load`.
+             */
+            loadReportedAt?: string;
             /** @description Seconds */
             ttl?: number;
             leaseId?: components["schemas"]["LeaseId"];

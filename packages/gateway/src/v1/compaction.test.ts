@@ -41,6 +41,13 @@ function overtake(api: Store, times: number, before = () => {}): RangeRequest[] 
   return reads;
 }
 
+/** Counts the reads of the keys that were asked for. The catalog also checks permissions, and loads the namespace. */
+const slicesOf = (reads: readonly RangeRequest[]): number =>
+  reads.filter(
+    ({ countOnly, rangeEnd, sortOrder }) =>
+      !countOnly && (sortOrder || `${rangeEnd}` === `${reads[0]?.rangeEnd}`),
+  ).length;
+
 const LISTINGS = [
   `/v1/kv?prefix=${SERVICE}`,
   `/v1/kv?prefix=${SERVICE}&order=desc`,
@@ -52,12 +59,14 @@ const LISTINGS = [
 
 for (const path of LISTINGS) {
   test(`${path} starts over when a compaction overtakes it, and keeps nothing of the first attempt`, async () => {
-    const { api, ask } = testV1({ limits: SMALL_SLICES });
+    const { api, ask, v1 } = testV1({ limits: SMALL_SLICES });
     await fill(api, numbered(SERVICE, 5));
     for (const id of [100, 101]) await ask(`/v1/services/s/instances/${id}`, putJson({ weight: 2 }, 'PATCH'));
+    v1.catalog.clear();
     overtake(api, 1, () => void api.deleteRange({ key: utf8(`${SERVICE}100`) }));
     const overtaken = await ask(path);
     assert.equal(overtaken.status, 200);
+    v1.catalog.clear();
     const calm = await ask(path);
     assert.deepEqual(await overtaken.json(), await calm.json());
     assert.equal(overtaken.headers.get('etag'), calm.headers.get('etag'));
@@ -70,7 +79,7 @@ for (const path of [...LISTINGS, '/v1/services/s/pick']) {
     await fill(api, numbered(SERVICE, 100));
     const reads = overtake(api, Number.POSITIVE_INFINITY);
     assert.equal((await ask(path)).status, 200);
-    assert.equal(reads.length, 3);
+    assert.equal(slicesOf(reads), 3);
   });
 
   test(`${path} fails as retryable, with the remedy, if every attempt is overtaken`, async () => {
@@ -78,7 +87,7 @@ for (const path of [...LISTINGS, '/v1/services/s/pick']) {
     await fill(api, numbered(SERVICE, 5));
     const reads = overtake(api, Number.POSITIVE_INFINITY);
     const { status, code, retryable, detail } = await json<Problem>(ask(path));
-    assert.deepEqual([status, code, retryable, reads.length], [503, 'READ_OVERTAKEN', true, 6]);
+    assert.deepEqual([status, code, retryable, slicesOf(reads)], [503, 'READ_OVERTAKEN', true, 6]);
     assert.match(detail ?? '', /--auto-compaction-retention/);
   });
 }
@@ -98,13 +107,6 @@ test('a compaction before the cursor of a very long key is computed does not fai
   overtake(api, 1);
   const { nextCursor } = await json<KeyPage>(ask('/v1/kv?prefix=k&limit=1'));
   assert.equal((await json<KeyPage>(ask(`/v1/kv?prefix=k&limit=1&cursor=${nextCursor}`))).items.length, 1);
-});
-
-test('a compaction before a pick reads its large choice again does not fail it', async () => {
-  const { api, ask } = testV1();
-  await fill(api, [`${SERVICE}a`], JSON.stringify({ url: 'http://a', metadata: { a: 'x'.repeat(300_000) } }));
-  overtake(api, 1);
-  assert.equal((await json(ask('/v1/services/s/pick'))).id, 'a');
 });
 
 test('a delimiter takes few calls for small groups, and reads little of large ones', async () => {

@@ -11,13 +11,12 @@ import {
 } from '@muster/base';
 import { epochOf, KvError, permitted } from '@muster/contract';
 import type { Caller, CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
+import { Catalog } from '@muster/registry';
 import type { GatewayLimits } from '../limits.ts';
 import type { RateLimit } from '../rate/rate-limit.ts';
 import { turnsByName } from '../upstream-turns.ts';
 import type { AskOthers } from './other-observers.ts';
 import { Pace } from './pace.ts';
-import { ScanTurns } from './scan-turns.ts';
-import { SharedReads } from './shared-reads.ts';
 
 export type V1Deps = {
   readonly api: EtcdApi;
@@ -58,8 +57,7 @@ export class V1Context {
   readonly limits: GatewayLimits;
   readonly budget: ByteBudget;
   readonly log: Log<'debug' | 'info' | 'warn'>;
-  readonly reads: SharedReads;
-  readonly scans: ScanTurns;
+  readonly catalog: Catalog;
   readonly pace: Pace;
   /** Batches of renewals take turns, because a few would fill the store's queue of reads for everybody. */
   readonly renewals = new FairTurns(RENEWING_MAX);
@@ -74,8 +72,7 @@ export class V1Context {
   constructor(deps: V1Deps) {
     this.api = deps.api;
     this.clock = deps.clock;
-    this.reads = new SharedReads(deps.clock);
-    this.scans = new ScanTurns(deps.clock, deps.limits.deadlineMs);
+    this.catalog = new Catalog(deps, deps.limits);
     this.pace = new Pace(deps.clock);
     this.prng = deps.prng;
     this.limits = deps.limits;

@@ -1,11 +1,11 @@
 /** A cursor is `<epoch>.<revision>`; a page's cursor adds `.<position>[.<skip>]`. Clients treat it as opaque. */
 import { compareBytes, concatBytes, crc32c, equalBytes, utf8 } from '@muster/base';
 import { fromBase64, KvError, toBase64Url } from '@muster/contract';
+import { scan } from '@muster/etcd';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
 import { revisionOf, type V1Context } from './context.ts';
 import { badRequest } from './errors.ts';
 import { type KeySpan, keyAfter } from './keys.ts';
-import { scan } from './scan.ts';
 
 /** The next page starts `skip` keys after `position`. */
 export type PagePosition = { readonly position: Uint8Array; readonly skip: number };

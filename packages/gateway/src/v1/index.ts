@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import { slicesOf } from '@muster/base';
 import { type GoawayReason, WATCH_PROTOCOL } from '@muster/contract';
-import { RegistryWriter } from '@muster/registry';
+import { type Catalog, RegistryWriter } from '@muster/registry';
 import type { Hono } from 'hono';
 import type { WebSocket } from 'ws';
 import { headerMap, type Reply } from '../middleware/reply.ts';
@@ -57,6 +57,7 @@ export type V1 = {
   readonly app: Hono;
   readonly sockets: readonly SocketRoute[];
   readonly document: OpenApiDocument;
+  readonly catalog: Catalog;
   /** Answers a question that another member's gateway sent with `V1Deps.askOthers`. */
   answerMember(question: Uint8Array): Promise<Uint8Array | undefined>;
   /** Call this when callers may have lost a member without this gateway seeing it. Drains then wait for their return. */
@@ -92,7 +93,7 @@ export function createV1(deps: V1Deps): V1 {
   const router = new V1Router(context, document, validators);
   addKv(router, context);
   addLeases(router, context);
-  addServices(router, context, new RegistryWriter(context));
+  addServices(router, context, new RegistryWriter(context, context.catalog));
   router
     .on('listObservers', (request) => observersRoute.list(request))
     .on('watch', (request) => watch.stream(request))
@@ -110,6 +111,7 @@ export function createV1(deps: V1Deps): V1 {
       },
     ],
     document,
+    catalog: context.catalog,
     answerMember: memberAnswers(observers, slicesOf(context.clock)),
     expectCallers: () => observers.expectCallers(),
     stats: () => ({ sockets: watch.sockets, streams: context.streams }),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
-import { jsonParts, later, SharedParts } from './long-json.ts';
+import { jsonParts, later } from './long-json.ts';
 
 test('a body in parts is the text that JSON.stringify gives', () => {
   const bodies = [
@@ -12,21 +12,6 @@ test('a body in parts is the text that JSON.stringify gives', () => {
   for (const body of bodies) assert.equal([...jsonParts(body)].join(''), JSON.stringify(body));
   const made = { items: [1, 2].map((i) => later(() => ({ i }))) };
   assert.equal([...jsonParts(made)].join(''), '{"items":[{"i":1},{"i":2}]}');
-});
-
-test('shared parts are made once, whoever reads them', () => {
-  let made = 0;
-  const source = function* () {
-    for (; made < 3; made++) yield String(made);
-  };
-  const parts = new SharedParts(source());
-  const [one, other] = [parts[Symbol.iterator](), parts[Symbol.iterator]()];
-  const read = [one.next(), other.next(), other.next(), one.next(), one.next(), one.next(), other.next()];
-  assert.deepEqual(
-    read.map(({ value }) => value),
-    ['0', '0', '1', '1', '2', undefined, '2'],
-  );
-  assert.equal(made, 3);
 });
 
 test('long answers come whole: pages, batches, deletes and instances', async () => {

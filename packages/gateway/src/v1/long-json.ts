@@ -1,5 +1,7 @@
 /** Serializes large responses in parts, as fast as the client reads them. */
 import { slicesOf, utf8 } from '@muster/base';
+import { KvError } from '@muster/contract';
+import type { Listing } from '@muster/registry';
 import type { Context } from 'hono';
 import { streamCaller } from '../middleware/http-caller.ts';
 import { cutAnswerIn } from '../middleware/open-requests.ts';
@@ -103,68 +105,48 @@ function* listTexts<T>(items: readonly T[], textsOf: (item: T) => Iterable<strin
   yield ']';
 }
 
-/** Lets several responses read the same parts. Each part is produced once, on first use. */
-export class SharedParts implements Iterable<string> {
-  readonly #source: Iterator<string, void>;
-  readonly #made: string[] = [];
-
-  constructor(source: Iterator<string, void>) {
-    this.#source = source;
-  }
-
-  *[Symbol.iterator](): Generator<string, void> {
-    for (let i = 0; ; i++) {
-      if (i === this.#made.length) {
-        const next = this.#source.next();
-        if (next.done) return;
-        this.#made.push(next.value);
-      }
-      yield this.#made[i] as string;
-    }
-  }
-}
-
-/**
- * `heldBytes` is the size of the data behind `parts`. It is charged to the client until the response is read, together
- * with `decodedBytes`, if the data is also held as objects.
- */
+/** `heldBytes` is the size of the data behind `parts`. It is charged to the client until the response is read. */
 export function jsonOfParts(
   context: V1Context,
   hono: Context,
   parts: Iterable<string>,
   heldBytes: number,
   headers: ReplyHeaders,
-  decodedBytes = 0,
 ): Reply {
   headers.set('content-type', 'application/json');
-  const body =
-    heldBytes <= SHORT_BYTES
-      ? [[...parts].join('')]
-      : streamOf(context, hono, parts, heldBytes + decodedBytes);
+  const body = heldBytes <= SHORT_BYTES ? [[...parts].join('')] : streamOf(context, hono, parts, heldBytes);
   return { status: 200, headers, body };
 }
 
 /**
- * Responds with 200 and JSON that is encoded already. Its bytes are not copied, so many responses can share them. A long
- * body leaves as fast as the client reads it, and is charged to the client meanwhile.
+ * Responds with `body`, whose last member is an empty list that stands for the listing. Its bytes are not copied. A long
+ * one leaves as fast as the client reads it, and is charged to the client meanwhile.
  */
-export function jsonOfChunks(
+export function jsonOfListing(
   context: V1Context,
   hono: Context,
-  chunks: readonly Chunk[],
+  body: object,
+  listing: Listing<unknown>,
   headers: ReplyHeaders,
 ): Reply {
+  if (context.budget.isCrowdedBy(listing.bytes)) {
+    const detail = `this list of about ${listing.bytes} bytes takes over half of --max-client-bytes: use a filter or a limit, or raise that flag`;
+    throw new KvError('TOO_MANY_REQUESTS', { detail });
+  }
   headers.set('content-type', 'application/json');
-  const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
-  const body = length <= ONE_WRITE_BYTES ? chunks : streamOf(context, hono, shortChunks(chunks), length);
-  return { status: 200, headers, body };
+  const chunks = chunksOf(body, listing);
+  const isShort = listing.bytes <= ONE_WRITE_BYTES;
+  return {
+    status: 200,
+    headers,
+    body: isShort ? [...chunks] : streamOf(context, hono, chunks, listing.bytes),
+  };
 }
 
-function* shortChunks(chunks: readonly Chunk[]): Generator<Chunk, void> {
-  for (const chunk of chunks) {
-    const bytes = bytesOf(chunk);
-    for (let at = 0; at < bytes.length; at += ONE_WRITE_BYTES) yield bytes.subarray(at, at + ONE_WRITE_BYTES);
-  }
+function* chunksOf(body: object, listing: Listing<unknown>): Generator<Chunk, void> {
+  yield JSON.stringify(body).slice(0, -']}'.length);
+  for (let i = 0; i < listing.chunks; i++) yield listing.chunk(i);
+  yield listing.more ? '],"more":true}' : ']}';
 }
 
 const bytesOf = (chunk: Chunk): Uint8Array => (typeof chunk === 'string' ? utf8(chunk) : chunk);

@@ -1,16 +1,14 @@
 /** However much a client has stored, a small request takes no long step and ends when the client leaves. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
-import { deferred, ManualClock, Prng, slicesOf, utf8 } from '@muster/base';
+import { ManualClock, Prng, slicesOf, utf8 } from '@muster/base';
 import { idToHex, type KeyPage } from '@muster/contract';
-import type { Caller, EtcdApi } from '@muster/kv';
-import { instanceKey, overrideKey } from '@muster/registry';
-import { json, serveV1, type TestV1, testV1 } from '../../test/v1-harness.ts';
+import type { EtcdApi } from '@muster/kv';
+import { instanceKey, overrideKey, RegistryWriter } from '@muster/registry';
+import { json, type TestV1, testV1 } from '../../test/v1-harness.ts';
 import { gatewayLimits } from '../limits.ts';
 import { V1Context } from './context.ts';
 import { jsonParts } from './long-json.ts';
-import { pruneOverrides } from './prune-overrides.ts';
 
 const header = { clusterId: 1n, memberId: 2n, revision: 7, raftTerm: 3 };
 
@@ -98,25 +96,8 @@ test('others have their turns while very long keys are looked at', async (t) => 
   const prefix = '/muster/default/services/';
   for (let i = 0; i < 4; i++) await api.put({ key: utf8(`${prefix}${i}`.padEnd(300_000, 'x')) });
   const { mock } = t.mock.method(slicesOf(clock), 'turn', async () => {});
-  for (const path of ['/v1/services', '/v1/kv?delimiter=/&keysOnly=true']) {
-    mock.resetCalls();
-    assert.equal((await ask(path)).status, 200);
-    assert.ok(mock.callCount() >= 4, `${path}: ${mock.callCount()} turns`);
-  }
-});
-
-test('a shared listing ends when its last client has left', { timeout: 10_000 }, async (t) => {
-  const reading = deferred<Caller | undefined>();
-  const range: EtcdApi['range'] = (_, options) => new Promise(() => reading.resolve(options?.caller));
-  const server = await serveV1({ clock: new ManualClock(), wrap: replacing({ range }) });
-  t.after(server.stop);
-  const leave = new AbortController();
-  const asked = fetch(`http://127.0.0.1:${server.port}/v1/services`, { signal: leave.signal });
-  const caller = await reading.promise;
-  assert.equal(caller?.over, false);
-  leave.abort();
-  await assert.rejects(asked);
-  while (!caller?.over) await nextTurn(undefined, { signal: t.signal });
+  assert.equal((await ask('/v1/kv?delimiter=/&keysOnly=true')).status, 200);
+  assert.ok(mock.callCount() >= 4, `${mock.callCount()} turns`);
 });
 
 test('old overrides are deleted no longer than the client stays', async () => {
@@ -125,7 +106,7 @@ test('old overrides are deleted no longer than the client stays', async () => {
   for (let i = 0; i < 110; i++) await api.put({ key: overrideKey(name(i)), value: utf8('{}') });
   const caller = { connection: {}, over: false };
   const txn: EtcdApi['txn'] = (request) => {
-    caller.over = true;
+    caller.over = request.success[0]?.type === 'deleteRange';
     return api.txn(request);
   };
   const context = new V1Context({
@@ -135,6 +116,7 @@ test('old overrides are deleted no longer than the client stays', async () => {
     limits: gatewayLimits(),
     log: { debug() {}, info() {}, warn() {} },
   } as ConstructorParameters<typeof V1Context>[0]);
-  await pruneOverrides(context, name(0), { caller });
-  assert.equal((await api.range({ key: utf8('/'), rangeEnd: utf8('0') })).count, 109);
+  await api.put({ key: instanceKey(name(0)), value: utf8('{}') });
+  await new RegistryWriter(context, context.catalog).patch(name(0), { weight: 2 }, undefined, { caller });
+  assert.equal((await api.range({ key: utf8('/'), rangeEnd: utf8('0') })).count, 110);
 });

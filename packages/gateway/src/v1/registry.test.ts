@@ -125,7 +125,7 @@ test('concurrent picks and patches do not each read the whole service', async ()
   const { ask } = registry((api) => {
     const read = api.range.bind(api);
     const range: EtcdApi['range'] = async (request, options) => {
-      if (request.rangeEnd && utf8Text(request.key).endsWith('/')) {
+      if (!request.countOnly && !request.keysOnly && utf8Text(request.key).endsWith('/')) {
         scans++;
         // A scan lasts until all requests have arrived.
         for (let turn = 0; turn < 100; turn++) await nextTurn();
@@ -140,7 +140,7 @@ test('concurrent picks and patches do not each read the whole service', async ()
   assert.ok(new Set(picks.map(({ id }) => id)).size > 10, 'each request draws for itself');
   assert.equal(scans, 2);
   await Promise.all(paths.map((path) => ask(path, putJson({ weight: 2 }, 'PATCH'))));
-  assert.equal(scans, 4);
+  assert.equal(scans, 2);
 });
 
 test('an instance on a shorter lease than it asked for is listed with the TTL that it has', async () => {

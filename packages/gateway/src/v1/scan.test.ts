@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { utf8 } from '@muster/base';
+import { scan } from '@muster/etcd';
 import { collectGarbage } from '../../../../test/support/garbage.ts';
 import { testV1 } from '../../test/v1-harness.ts';
 import { DEFAULT_LIMITS } from '../limits.ts';
-import { scan } from './scan.ts';
 
 test('a scan that waits for its client does not keep the slice that it has given out', async () => {
   const { api } = testV1();

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { deferred, ManualClock, utf8, utf8Text } from '@muster/base';
+import { deferred, utf8, utf8Text } from '@muster/base';
 import {
   type Instance,
   type InstanceList,
@@ -12,10 +12,11 @@ import {
 } from '@muster/contract';
 import type { EtcdApi, RangeRequest } from '@muster/kv';
 import { matchesVersion, overrideKey } from '@muster/registry';
+import { StoppedClock } from '../../../../test/support/stopped-clock.ts';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
 
 function registry() {
-  const clock = new ManualClock();
+  const clock = new StoppedClock();
   const made = testV1({ clock });
   const at = (id: string, service = 'orders') => `/v1/services/${service}/instances/${id}`;
   return {
@@ -105,7 +106,7 @@ test('many who ask for the services at once share a read, and see what was there
       const range = api.range.bind(api);
       return Object.assign(api, {
         range: (...args: Parameters<typeof range>) => {
-          reads++;
+          if (!args[0].countOnly) reads++;
           return range(...args);
         },
       });
@@ -196,6 +197,24 @@ test('a heartbeat writes health and load only when they change', async () => {
   );
 });
 
+test('a load that differs at every heartbeat is stored once a minute, or with a new health', async () => {
+  const { put, ask, at, list, clock, api } = registry();
+  await put('a', { ttl: '1h' });
+  const beat = (body: object) => ask(`${at('a')}/heartbeat`, putJson(body, 'POST'));
+  const before = api.machine.currentRevision;
+  const stored = async () => [api.machine.currentRevision - before, (await list())[0]?.load];
+  for (let load = 1; load <= 100; load++) await beat({ load });
+  assert.deepEqual(await stored(), [1, 1]);
+  clock.advance(60_000);
+  await beat({ load: 1.05 });
+  assert.deepEqual(await stored(), [1, 1]);
+  await beat({ load: 7 });
+  assert.deepEqual(await stored(), [2, 7]);
+  assert.equal((await list())[0]?.loadReportedAt, new Date(clock.wallMs()).toISOString());
+  await beat({ load: 9, health: 'warning' });
+  assert.deepEqual(await stored(), [3, 9]);
+});
+
 test('a heartbeat that names its lease renews no registration that somebody else has taken over', async () => {
   const made = registry();
   const { put, ask, at, clock, list } = made;
@@ -223,7 +242,7 @@ test('a member that is behind acknowledges no heartbeat by its old copy', async 
   await beat('passing');
   const range = api.range.bind(api);
   t.mock.method(api, 'range', async (request: RangeRequest) =>
-    request.serializable ? stale : range(request),
+    request.serializable && !request.rangeEnd ? stale : range(request),
   );
   assert.equal((await beat('critical')).status, 200);
   assert.equal((await list())[0]?.health, 'critical');
@@ -369,12 +388,16 @@ test('what an operator decided outlives a pause of the instance, until it is tak
 });
 
 test('a listing of too many keys shows whose they are', async () => {
-  const { ask, api } = testV1({ limits: { scanItems: 4, sliceItemsFirst: 4, scanItemsTotal: 10 } });
+  const { ask, api } = testV1({
+    limits: { catalogBytes: 10_000 },
+    deps: { log: { debug() {}, info() {}, warn() {} } },
+  });
   for (const service of ['a', 'z']) await ask(`/v1/services/${service}/instances/i`, putJson({}));
   for (let i = 0; i < 10; i++) await api.put({ key: utf8(`/muster/default/services/crowded/${i}`) });
   const response = await ask('/v1/services');
   assert.equal(response.status, 422);
-  assert.match(await response.text(), /services\/crowded\//);
+  assert.match(await response.text(), /crowded.+ is the largest/);
+  assert.equal((await json<InstanceList>(ask('/v1/services/z/instances'))).instances.length, 1);
 });
 
 test('the overrides of one service are listed without reading those of others', async (t) => {
@@ -390,7 +413,7 @@ test('the overrides of one service are listed without reading those of others', 
     ['orders'],
   );
   const read = await Promise.all(range.mock.calls.map(({ result }) => result));
-  assert.equal(read.flatMap((response) => response?.kvs).length, 2);
+  assert.equal(read.flatMap((response) => response?.kvs).length, 0);
 });
 
 test('of instances that are gone for good so many overrides are kept, the newest', async () => {

@@ -22,8 +22,9 @@ export function kvService(calls: Calls) {
       const { key, rangeEnd, serializable = false } = request;
       calls.admit(options, serializable);
       const check: Check = (auth, origin) => checkRead(auth, origin, key, rangeEnd);
+      const isShort = !rangeEnd?.length || (request.countOnly && request.uncounted);
       return calls.permitRead(options, serializable, check, () =>
-        rangeEnd === undefined || rangeEnd.length === 0
+        isShort
           ? calls.withHeader(member.machine.range(request))
           : calls.inSlices(options, (machine) => machine.rangeSteps(request)),
       );

@@ -59,6 +59,7 @@ export type CallTurns = <A>(
 
 export type ChannelSettings = {
   readonly turns?: (() => CallTurns) | undefined;
+  readonly onConnection?: (() => void) | undefined;
   readonly clock: Clock;
   readonly certificates: Certificates;
   /** The name that the servers' certificates are checked against, instead of the endpoint's own. */
@@ -82,6 +83,7 @@ export class EndpointChannel {
   readonly #client: Client;
   readonly #clock: Clock;
   readonly #onChange: () => void;
+  readonly #onConnection: ChannelSettings['onConnection'];
   readonly #turns: CallTurns | undefined;
   /** How often the reads have been abandoned. */
   #abandoned = 0;
@@ -106,6 +108,7 @@ export class EndpointChannel {
     this.endpoint = endpoint;
     this.#clock = settings.clock;
     this.#onChange = onChange;
+    this.#onConnection = settings.onConnection;
     this.#turns = settings.turns?.();
     const name = settings.serverName ?? endpoint.host ?? '';
     const address = endpoint.secure && isIP(name) !== 0 ? name : undefined;
@@ -363,6 +366,7 @@ export class EndpointChannel {
     const ready = state === connectivityState.READY;
     if (ready && !this.#ready) {
       this.#connection++;
+      this.#onConnection?.();
       this.#hasEpoch = false;
       this.succeeded();
     }

@@ -60,6 +60,8 @@ export type ConnectOptions = {
   readonly onForeignEndpoint?: (text: string) => void;
   /** Called for each new connection. If it returns a reason, that is reported likewise, and the connection gets no calls. */
   readonly refusal?: (url: string) => string | undefined;
+  /** Called whenever a connection has opened, before any response arrives on it. */
+  readonly onConnection?: () => void;
   /** Creates the turns of one connection, for a client that serves many callers. By default no call waits. */
   readonly turns?: () => CallTurns;
   /** The most watches, and the most credentials that have streams open. Default: those of `CLIENT_LIMITS`. */

@@ -90,6 +90,7 @@ class RemoteCluster implements RemoteEtcd {
       certificates: this.#certificates,
       serverName: options.tls?.serverName,
       turns: options.turns,
+      onConnection: options.onConnection,
       keepaliveTimeMs: options.keepaliveTimeMs ?? CLIENT_LIMITS.keepaliveTimeMs,
       keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? CLIENT_LIMITS.keepaliveTimeoutMs,
     };

@@ -9,7 +9,7 @@ import {
   utf8,
 } from '@muster/base';
 import { type EntryResource, type KeyPage, KvError } from '@muster/contract';
-import { bytesOf } from '@muster/etcd';
+import { bytesOf, type Sample, scan, startingOver } from '@muster/etcd';
 import type { CallOptions, KeyValue, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
 import { emptyReply, type Reply } from '../../middleware/reply.ts';
 import { revisionOf, type V1Context } from '../context.ts';
@@ -30,6 +30,7 @@ import { entryOf, keyName } from '../entries.ts';
 import { badRequest } from '../errors.ts';
 import { parsePrefer, SelectionEtag } from '../etags.ts';
 import { requireFitting, requireValues } from '../fitting.ts';
+import { gathering } from '../gathering.ts';
 import {
   ALL_KEYS,
   type KeySpan,
@@ -44,9 +45,11 @@ import { answerConditional, type Look } from '../long-poll.ts';
 import { refusePreconditions } from '../preconditions.ts';
 import { json, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
-import { gathering, LOOKED_BYTES, type Sample, scan, startingOver } from '../scan.ts';
 import { deleteKey, getKey, PREV } from './kv.ts';
 import { longPollOf } from './waits.ts';
+
+/** Grouping by a delimiter yields to other work after this many bytes. */
+const LOOKED_BYTES = 256 * 1024;
 
 type ListRequest = V1Request<'listKeys'>;
 

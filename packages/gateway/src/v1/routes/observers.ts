@@ -6,7 +6,6 @@ import { serviceSpan } from '@muster/registry';
 import type { Reply } from '../../middleware/reply.ts';
 import { holderIn } from '../../middleware/request-body.ts';
 import { revisionOf, type V1Context, type V1Deps } from '../context.ts';
-import { readShared } from '../for-many.ts';
 import type { ObserverQuestion, Observers } from '../observers.ts';
 import type { OtherObservers } from '../other-observers.ts';
 import { json, storeHeaders } from '../responses.ts';
@@ -69,20 +68,23 @@ export class ObserversRoute {
   }
 
   /** This read is also the permission check: listing a service's callers requires read access to the service. */
-  #newestChange(
+  async #newestChange(
     ns: string,
     service: string,
     { call }: ObserversRequest,
   ): Promise<{ readonly header: ResponseHeader; readonly revision: number }> {
-    const { api } = this.#context;
-    const newest = { sortTarget: 'mod', sortOrder: 'descend', limit: 1, keysOnly: true } as const;
-    return readShared(this.#context, ['newest change', ns, service], call, async (shared) => {
-      const { header, kvs } = await api.range({ ...serviceSpan(ns, service), ...newest }, shared);
-      // A deletion leaves no revision in the keys, so only the store's own covers it. But the watches of a stand-alone
-      // gateway reach that one late, and its reports never claim `allSeen` anyway.
-      const revision = this.#others === undefined ? kvs[0]?.modRevision : header.revision;
-      return { header, revision: revision ?? 0 };
-    });
+    const { api, catalog } = this.#context;
+    // A deletion leaves no revision in the keys, so only the store's own covers it. But the watches of a stand-alone
+    // gateway reach that one late, and its reports never claim `allSeen` anyway.
+    if (this.#others === undefined) {
+      const { header, snapshot } = await catalog.read({ ns, service }, call);
+      return { header, revision: snapshot.services.modRevision };
+    }
+    const { header } = await api.range(
+      { ...serviceSpan(ns, service), countOnly: true, uncounted: true },
+      call,
+    );
+    return { header, revision: revisionOf(header) };
   }
 
   /** Polls until all known clients have seen the change, the time is up, the client leaves or the server stops. */

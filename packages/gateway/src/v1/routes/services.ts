@@ -1,17 +1,12 @@
 /** `/v1/services`: discovery and registration. */
-import { setMember, utf8 } from '@muster/base';
+import { setMember } from '@muster/base';
 import {
   DEFAULT_NAMESPACE,
-  decodeOverride,
-  decodeStored,
-  type Instance,
   type InstanceList,
-  type InstanceOverride,
   type InstancePut,
   idToHex,
   isInstanceHost,
   isInstanceUrl,
-  isServing,
   isVersionFilter,
   KvError,
   leaseIdFromHex,
@@ -19,44 +14,37 @@ import {
   parseSeconds,
   type RegistrationResult,
   type ServiceList,
-  type ServiceSummary,
   VERSION_FILTER_EXPECTED,
 } from '@muster/contract';
-import type { CallOptions, KeyValue, ResponseHeader } from '@muster/kv';
+import type { CallOptions } from '@muster/kv';
 import {
   type InstanceFilter,
   type InstanceId,
   instanceKey,
-  instanceName,
   instanceOf,
-  isSameOverride,
-  matchesFilter,
+  type Listing,
   noSuchInstance,
-  overrideName,
   type Precondition,
   type Registered,
   type Registration,
   type RegistryWriter,
+  type Snapshot,
   serviceSpan,
 } from '@muster/registry';
 import { emptyReply, type Reply } from '../../middleware/reply.ts';
 import { revisionOf, type V1Context } from '../context.ts';
 import { formatCursor } from '../cursors.ts';
 import { badRequest } from '../errors.ts';
-import { keyEtag, matchesNone, parseEtags, SelectionEtag } from '../etags.ts';
-import { readShared } from '../for-many.ts';
+import { keyEtag, matchesNone, parseEtags } from '../etags.ts';
 import { namedLease } from '../keys.ts';
-import { jsonOfParts, jsonParts, later, laterEach, SharedParts } from '../long-json.ts';
+import { jsonOfListing, jsonOfParts, jsonParts, SHORT_BYTES } from '../long-json.ts';
 import { answerConditional, type Look } from '../long-poll.ts';
 import { preconditionsHold, preconditionsOf } from '../preconditions.ts';
-import { pruneAfterAdding } from '../prune-overrides.ts';
 import { json, preconditionFailed, storeHeaders } from '../responses.ts';
 import type { V1Request } from '../router.ts';
-import { decodedBytes, type Sample, scanEach, startingOver } from '../scan.ts';
 import { longPollOf } from './waits.ts';
 
-/** A pick keeps this much of the documents that it has read, so that it rarely has to read its choice again. */
-const PICK_KEPT_BYTES = 256 * 1024;
+const FILTERS = ['status', 'health', 'zone', 'version', 'tag'];
 
 type Namespaced = { readonly query: { readonly ns?: string }; header(name: string): string | undefined };
 
@@ -72,150 +60,64 @@ function instanceId(request: Namespaced & { path(name: string): string }): Insta
 function filterOf(query: Readonly<Record<string, unknown>>): InstanceFilter {
   if (typeof query.version === 'string' && !isVersionFilter(query.version))
     throw badRequest(`query /version: ${VERSION_FILTER_EXPECTED} expected`);
-  const metadata: Record<string, string> = Object.create(null);
+  const filter: { [name: string]: unknown; metadata?: Record<string, unknown> } = {};
   for (const [name, value] of Object.entries(query)) {
-    if (name.startsWith('meta.')) setMember(metadata, name.slice('meta.'.length), value as string);
+    if (name.startsWith('meta.')) setMember((filter.metadata ??= {}), name.slice('meta.'.length), value);
+    else if (FILTERS.includes(name)) filter[name] = value;
   }
-  const picked: Record<string, unknown> = {};
-  for (const name of ['status', 'health', 'zone', 'version', 'tag']) {
-    if (query[name] !== undefined) picked[name] = query[name];
-  }
-  return { ...picked, ...(Object.keys(metadata).length > 0 ? { metadata } : {}) };
+  return filter as InstanceFilter;
 }
 
-/** Concurrent requests with the same query and token share one read. `lister` is called for each attempt at it. */
-async function answerListing(
+type Reading = Namespaced & { readonly query: { readonly consistency?: string }; readonly call: CallOptions };
+
+function readCatalog({ catalog }: V1Context, request: Reading, service: string) {
+  const serializable = request.query.consistency === 'serializable';
+  return catalog.read({ ns: namespaceOf(request), service, serializable }, request.call);
+}
+
+/** Lists the instances of a service, or the services if `service` is `*`. */
+function answerListing(
   context: V1Context,
   request: V1Request<'listServices'> | V1Request<'listInstances'>,
   service: string,
-  lister: () => Lister,
+  list: (snapshot: Snapshot) => Listing<unknown> | Promise<Listing<unknown>>,
 ): Promise<Reply> {
-  const { ns: _, since: __, wait: ___, ...asked } = request.query as Readonly<Record<string, unknown>>;
-  const ns = namespaceOf(request);
-  const span = serviceSpan(ns, service);
-  const serializable = request.query.consistency === 'serializable';
-  const list = (call: CallOptions) =>
-    startingOver(context.limits, (sample) =>
-      readListing(context, { span, serializable, sample }, call, lister()),
-    );
   const look = async (): Promise<Look> => {
-    const listing = await readShared(context, ['list', ns, service, asked], request.call, list);
-    const { header, revision, etag } = listing;
+    const { header, snapshot } = await readCatalog(context, request, service);
+    const listing = await list(snapshot);
+    const epoch = context.epochOf(header);
+    const etag = `W/"${listing.digest}-${epoch}"`;
     const respond = () => {
-      const headers = storeHeaders(context, header, revision);
-      headers.set('etag', etag);
-      const { parts, heldBytes, unchargedBytes } = listing;
-      listing.unchargedBytes = 0;
-      return jsonOfParts(context, request.hono, parts, heldBytes, headers, unchargedBytes);
+      const revision = revisionOf(header);
+      const cursor = formatCursor(epoch, revision);
+      const body: ServiceList | InstanceList =
+        service === '*' ? { revision, cursor, services: [] } : { service, revision, cursor, instances: [] };
+      return jsonOfListing(
+        context,
+        request.hono,
+        body,
+        listing,
+        storeHeaders(context, header).set('etag', etag),
+      );
     };
     return { header, etag, respond };
   };
-  return answerConditional(context, { span, look, ...longPollOf(request) });
-}
-
-type Position = Pick<ServiceList, 'revision' | 'cursor'>;
-
-type Listing = {
-  readonly header: ResponseHeader;
-  readonly revision: number;
-  readonly etag: string;
-  /** The body, serialized once for all requests that share it. */
-  readonly parts: Iterable<string>;
-  readonly heldBytes: number;
-  /** The size of the decoded entries. They exist once, so only the first response is charged for them. */
-  unchargedBytes: number;
-};
-
-type Lister = {
-  /** Returns whether the entry belongs to the listing. */
-  readonly see: (kv: KeyValue) => boolean;
-  /** Whether the listing holds its entries, as opposed to counting them. */
-  readonly keeps: boolean;
-  readonly body: (position: Position) => ServiceList | InstanceList;
-};
-
-async function readListing(
-  context: V1Context,
-  options: Parameters<typeof scanEach>[1],
-  call: CallOptions,
-  { see, keeps, body }: Lister,
-): Promise<Listing> {
-  const tag = new SelectionEtag();
-  let heldBytes = 0;
-  let unchargedBytes = 0;
-  const { header, revision } = await scanEach(context, options, call, (kv) => {
-    if (!see(kv)) return false;
-    tag.add(kv.key, kv.modRevision);
-    heldBytes += kv.key.length + kv.value.length;
-    if (keeps) unchargedBytes += decodedBytes(kv);
-    return keeps;
+  return answerConditional(context, {
+    span: serviceSpan(namespaceOf(request), service),
+    look,
+    ...longPollOf(request),
   });
-  const epoch = context.epochOf(header);
-  const content = body({ revision, cursor: formatCursor(epoch, revision) });
-  if ('more' in content) tag.add(utf8('more'), 0);
-  return {
-    header,
-    revision,
-    etag: tag.text(epoch),
-    parts: new SharedParts(jsonParts(content)),
-    heldBytes,
-    unchargedBytes,
-  };
 }
 
 export function listServices(context: V1Context, request: V1Request<'listServices'>): Promise<Reply> {
-  const ns = namespaceOf(request);
-  return answerListing(context, request, '*', () => {
-    const services = new Map<string, ServiceSummary>();
-    const see = (kv: KeyValue): boolean => {
-      const instance = instanceOf(kv, ns);
-      if (instance) count(services, instance);
-      return instance !== undefined;
-    };
-    const body = (position: Position): ServiceList => ({
-      ...position,
-      services: laterEach(
-        [...services.values()].sort((a, b) => (a.name < b.name ? -1 : 1)),
-        (summary) => summary,
-      ),
-    });
-    return { see, keeps: false, body };
-  });
-}
-
-function count(services: Map<string, ServiceSummary>, instance: Instance): void {
-  const { service: name, health } = instance;
-  const status = instance.malformed ? 'malformed' : instance.status;
-  const summary = services.get(name) ?? { name, instances: 0, status: {}, health: {} };
-  summary.instances++;
-  summary.status[status] = (summary.status[status] ?? 0) + 1;
-  summary.health[health] = (summary.health[health] ?? 0) + 1;
-  services.set(name, summary);
+  return answerListing(context, request, '*', ({ services }) => services);
 }
 
 export function listInstances(context: V1Context, request: V1Request<'listInstances'>): Promise<Reply> {
-  const ns = namespaceOf(request);
-  const service = request.path('name');
   const filter = filterOf(request.query);
-  const limit = request.query.limit ?? Number.POSITIVE_INFINITY;
-  return answerListing(context, request, service, () => {
-    const instances: Instance[] = [];
-    let more = false;
-    const see = (kv: KeyValue): boolean => {
-      const instance = more ? undefined : instanceOf(kv, ns);
-      if (!instance || !matchesFilter(instance, filter)) return false;
-      more = instances.length === limit;
-      if (!more) instances.push(instance);
-      return !more;
-    };
-    const body = (position: Position): InstanceList => ({
-      service,
-      ...position,
-      instances: laterEach(instances, (instance) => instance),
-      ...(more && { more }),
-    });
-    return { see, keeps: true, body };
-  });
+  return answerListing(context, request, request.path('name'), (snapshot) =>
+    context.inSlices(request.call, snapshot.instances(filter, request.query.limit)),
+  );
 }
 
 export async function getInstance(context: V1Context, request: V1Request<'getInstance'>): Promise<Reply> {
@@ -319,8 +221,7 @@ export async function patchInstance(
 ): Promise<Reply> {
   const name = instanceId(request);
   const conditions = preconditionOf(context, request);
-  const { header, kv, isFirst } = await registry.patch(name, await request.json(), conditions, request.call);
-  if (isFirst) await pruneAfterAdding(context, name, request.call);
+  const { header, kv } = await registry.patch(name, await request.json(), conditions, request.call);
   const headers = storeHeaders(context, header);
   headers.set('etag', keyEtag(context.epochOf(header), kv.modRevision));
   await context.turnToParse(kv, request.call);
@@ -343,44 +244,11 @@ export async function deleteInstance(
   return emptyReply(204, storeHeaders(context, header));
 }
 
-export function listOverrides(context: V1Context, request: V1Request<'listOverrides'>): Promise<Reply> {
-  return startingOver(context.limits, (sample) => readOverrides(context, request, sample));
-}
-
-async function readOverrides(
-  context: V1Context,
-  request: V1Request<'listOverrides'>,
-  sample: Sample,
-): Promise<Reply> {
-  const ns = namespaceOf(request);
-  const serializable = request.query.consistency === 'serializable';
-  const span = serviceSpan(ns, request.query.service ?? '*');
-  /** Maps each registered instance to the override in its document. */
-  const registered = new Map<string, InstanceOverride | undefined>();
-  const overrides: OverrideList['overrides'] = [];
-  let heldBytes = 0;
-  // An instance's key sorts before its override's key.
-  const found = await scanEach(
-    context,
-    { span, serializable, sample },
-    request.call,
-    ({ key, value, modRevision }) => {
-      const instance = instanceName(key, ns);
-      const own = instance && decodeStored(value)?.override;
-      if (instance) registered.set(`${instance.service}/${instance.id}`, own);
-      const name = overrideName(key, ns);
-      if (!name) return own !== undefined;
-      const isThere = registered.has(`${name.service}/${name.id}`);
-      const override = decodeOverride(value);
-      const applied = isThere && isSameOverride(override, registered.get(`${name.service}/${name.id}`));
-      heldBytes += key.length + value.length;
-      overrides.push(later(() => ({ ...name, override, registered: isThere, applied, modRevision })));
-      return true;
-    },
-  );
-  const body: OverrideList = { revision: found.revision, overrides };
-  const headers = storeHeaders(context, found.header, found.revision);
-  return jsonOfParts(context, request.hono, jsonParts(body), heldBytes, headers);
+export async function listOverrides(context: V1Context, request: V1Request<'listOverrides'>): Promise<Reply> {
+  const { header, snapshot } = await readCatalog(context, request, request.query.service ?? '*');
+  const listing = await context.inSlices(request.call, snapshot.overrides());
+  const body: OverrideList = { revision: revisionOf(header), overrides: [] };
+  return jsonOfListing(context, request.hono, body, listing, storeHeaders(context, header));
 }
 
 export async function deleteOverride(
@@ -393,48 +261,17 @@ export async function deleteOverride(
 }
 
 /** Picks at random by weight, for clients such as shell scripts that keep no state to balance with. */
-export function pickInstance(context: V1Context, request: V1Request<'pickInstance'>): Promise<Reply> {
-  // The shared scan starts over by itself. This is for the second read of a choice that was not kept.
-  return startingOver(context.limits, () => pick(context, request));
-}
-
-async function pick(context: V1Context, request: V1Request<'pickInstance'>): Promise<Reply> {
-  const ns = namespaceOf(request);
+export async function pickInstance(context: V1Context, request: V1Request<'pickInstance'>): Promise<Reply> {
   const service = request.path('name');
-  const serializable = request.query.consistency === 'serializable';
-  const span = serviceSpan(ns, service);
   const filter = filterOf(request.query);
-  const subject = ['pick', ns, service, filter, serializable];
-  const readChoices = async (call: CallOptions, sample: Sample) => {
-    // Each choice has the sum of the weights up to its own. Documents may be large, so only the first ones are kept.
-    const choices: { readonly id: string; readonly upTo: number; readonly kv: KeyValue | undefined }[] = [];
-    let bytes = 0;
-    const seen = await scanEach(context, { span, serializable, sample }, call, (kv) => {
-      const instance = instanceOf(kv, ns);
-      if (!instance || !matchesFilter(instance, filter) || !isServing(instance)) return false;
-      const upTo = (choices.at(-1)?.upTo ?? 0) + instance.weight;
-      const keeps = (bytes += kv.value.length) <= PICK_KEPT_BYTES;
-      choices.push({ id: instance.id, upTo, kv: keeps ? kv : undefined });
-      return keeps;
-    });
-    return { ...seen, choices };
-  };
-  const { header, revision, choices } = await readShared(context, subject, request.call, (call) =>
-    startingOver(context.limits, (sample) => readChoices(call, sample)),
-  );
-  const drawn = context.prng.float() * (choices.at(-1)?.upTo ?? 0);
-  const picked = choices.find(({ upTo }) => drawn <= upTo);
-  const headers = storeHeaders(context, header);
-  headers.set('cache-control', 'no-store');
+  const { header, snapshot } = await readCatalog(context, request, service);
+  const picked = await context.inSlices(request.call, snapshot.pick(filter, context.prng.float()));
   if (!picked) {
     throw new KvError('NO_INSTANCE', {
       detail: `no instance of ${service} is up, not critical, has a URL or an address with a port, and passes the filters`,
     });
   }
-  const key = instanceKey({ ns, service, id: picked.id });
-  const kv =
-    picked.kv ??
-    ((await context.api.range({ key, revision, serializable }, request.call)).kvs[0] as KeyValue);
-  await (context.turnFor(kv, request.call) ?? context.turnToParse(kv, request.call));
-  return json(instanceOf(kv, ns), 200, headers);
+  const headers = storeHeaders(context, header).set('cache-control', 'no-store');
+  if (picked.bytes <= SHORT_BYTES) return json(picked.value, 200, headers);
+  return jsonOfParts(context, request.hono, jsonParts(picked.value), picked.bytes, headers);
 }

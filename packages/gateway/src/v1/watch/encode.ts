@@ -1,5 +1,5 @@
 /** Serializes each batch of events once for all sockets and streams that receive it. */
-import { binaryString, runSteps, type Steps, TextMap } from '@muster/base';
+import { binaryString, type Steps, TextMap } from '@muster/base';
 import { chained } from '@muster/etcd';
 import type { Event, WatchBatch } from '@muster/kv';
 import type { Selection } from './selection.ts';
@@ -118,10 +118,6 @@ function* merged(batch: WatchBatch, selection: Selection, partBytes: number): St
 }
 
 /** Packs JSON texts into arrays of up to about `partBytes` characters. A single text is never split. */
-export function jsonArrays(texts: readonly string[], partBytes: number): string[] {
-  return runSteps(packed(texts, partBytes));
-}
-
 function* packed(texts: Iterable<string>, partBytes: number): Steps<string[]> {
   const out: string[] = [];
   let part: string[] = [];

@@ -50,7 +50,6 @@ function setup(budget = new ByteBudget()) {
     };
     return {
       ...selection,
-      item: (kv) => look(selection.item(kv)),
       event: (event) => look(selection.event(event)),
     };
   };
@@ -78,7 +77,7 @@ function setup(budget = new ByteBudget()) {
     const all = { from: undefined, snapshot: false, coalesce: false, call: {}, ...options };
     const feed = new Feed(context, counted(selection), outlet, all);
     feed.start(await context.epoch({}));
-    return { feed, told };
+    return { feed, told, outlet };
   };
   const write = (count: number, zone = 'eu') => {
     const value = utf8(JSON.stringify({ url: 'http://counted', zone }));
@@ -116,21 +115,49 @@ test('filters that match nothing give way to other work, live and from history',
   assert.equal(context.budget.used, 0);
 });
 
-test('snapshots that match nothing give way to other work', async () => {
-  const { clock, write, crowd } = setup();
+test('the snapshots of a service are not parsed again for each subscriber', async (t) => {
+  const { clock, write, crowd, subscribe } = setup();
   await write(120);
+  const first = await subscribe('eu', { snapshot: true });
+  await clock.settle();
+  const parses = countParses(t, 'counted');
   const all = await crowd({ snapshot: true });
-  assert.ok((await clock.settle(0)) <= LOOKS_MAX);
-  assert.equal(clock.looks, 50 * 120);
-  for (const { told } of all) assert.deepEqual(new Set(told), new Set(['snapshot of 0']));
+  await clock.settle();
+  assert.deepEqual([parses(), first.told], [0, ['snapshot of 120']]);
+  for (const { told } of all) assert.deepEqual(told, ['snapshot of 0']);
+});
+
+test('slow readers of one long snapshot are charged for it once, whichever of them stay', async () => {
+  const { clock, context, write, subscribe } = setup();
+  const zone = 'z'.repeat(10_000);
+  await write(100, zone);
+  const feeds = [];
+  for (let i = 0; i < 3; i++) {
+    const { feed, outlet } = await subscribe(zone, { snapshot: true });
+    outlet.snapshot = () => Object.assign(outlet, { hasRoom: false });
+    feeds.push(feed);
+  }
+  for (const feed of feeds) {
+    await clock.settle();
+    assert.equal(Math.round(context.budget.used / 1e6), 1);
+    feed.close();
+  }
+  await clock.settle();
+  assert.equal(context.budget.used, 0);
 });
 
 test('the slice of a snapshot is charged while it waits for its turn, also on a socket', async () => {
-  const { clock, context, write, crowd } = setup();
+  const { clock, context, write, subscribe } = setup();
   await write(120);
-  await crowd({ snapshot: true });
+  void context.pace.run(
+    { connection: {} },
+    (function* () {
+      yield void (clock.looks += LOOKS_MAX);
+    })(),
+  );
+  await subscribe('', { snapshot: true }, 'a', true, kvSelection({ prefix: '/' }));
   await nextIteration();
-  assert.ok(context.budget.used > 50 * 16_384 + 40 * 8 * 200, `${context.budget.used} bytes`);
+  assert.ok(context.budget.used > 16_384 + 8 * 200, `${context.budget.used} bytes`);
   await clock.settle();
   assert.equal(context.budget.used, 0);
 });
@@ -196,7 +223,9 @@ test('so does one that the store refuses to send, but only once, so that the cli
   for (let i = 0; i < 2; i++) {
     await clock.settle();
     const reason = ERRORS.TOO_MANY_REQUESTS.text;
-    watch.mock.calls[i]?.arguments[1]({ type: 'canceled', header: NO_HEADER, compactRevision: 0, reason });
+    watch.mock.calls
+      .findLast((call) => call.arguments[0].prevKv)
+      ?.arguments[1]({ type: 'canceled', header: NO_HEADER, compactRevision: 0, reason });
   }
   assert.deepEqual(told, ['gap: overflow', 'snapshot of 0', 'TOO_MANY_REQUESTS']);
 });

@@ -1,31 +1,22 @@
 /** Feeds a selection's snapshot and events to a socket or stream. It buffers at most one shared batch. */
 import {
   type BudgetShare,
-  EMPTY_BYTES,
   type FairTurns,
   type Holder,
   headerCharge,
-  hex,
   keyCharge,
   type Steps,
 } from '@muster/base';
 import { type GapReason, KvError } from '@muster/contract';
-import { bytesOf, chargeForEvents } from '@muster/etcd';
-import type {
-  CallOptions,
-  KeyValue,
-  ResponseHeader,
-  WatchBatch,
-  WatchHandle,
-  WatchResponse,
-} from '@muster/kv';
+import { chargeForEvents, type Sample, startingOver } from '@muster/etcd';
+import type { CallOptions, ResponseHeader, WatchBatch, WatchHandle, WatchResponse } from '@muster/kv';
 import { streamCaller } from '../../middleware/http-caller.ts';
 import { revisionOf, type V1Context } from '../context.ts';
 import { type Cursor, formatCursor } from '../cursors.ts';
 import { cancelReason } from '../long-poll.ts';
-import { type Sample, type Slice, scan, startingOver } from '../scan.ts';
-import { type BatchEncoding, type EncodedRevision, encodingOf, jsonArrays } from './encode.ts';
+import { type BatchEncoding, type EncodedRevision, encodingOf } from './encode.ts';
 import type { Selection } from './selection.ts';
+import { instanceSnapshot, keySnapshot } from './snapshot.ts';
 
 /** Receives a feed's output, in the order in which the client must see it. */
 export interface Outlet {
@@ -62,7 +53,6 @@ export type FeedOptions = {
 
 type Pending = { readonly revisions: readonly EncodedRevision[]; readonly at: number; readonly last: number };
 
-const GROUP_BYTES = 256 * 1024;
 /** An encoded batch of this size is sent without waiting for a turn, and is not charged while it waits for one. */
 const SMALL_BYTES = 16 * 1024;
 /**
@@ -70,21 +60,6 @@ const SMALL_BYTES = 16 * 1024;
  * It keeps a quarter of this, but in many small objects, and a budget full of those makes garbage collections long.
  */
 const SNAPSHOT_BYTES = 16 * 1024;
-
-/** Splits the entries into groups of about `GROUP_BYTES`. Returns at least one group. */
-function groupsOf(kvs: readonly KeyValue[]): KeyValue[][] {
-  const groups: KeyValue[][] = [[]];
-  let bytes = 0;
-  for (const kv of kvs) {
-    if (bytes > GROUP_BYTES) {
-      groups.push([]);
-      bytes = 0;
-    }
-    groups.at(-1)?.push(kv);
-    bytes += kv.value.length;
-  }
-  return groups;
-}
 
 const REPLACED = 'the store was replaced by another one: reconnect with the last cursor';
 /** One eviction can end thousands of feeds, and building an error for each would take most of its time. */
@@ -146,17 +121,13 @@ export class Feed {
 
   /** Asks the store whether it denies the client this selection. Resolves with false if it gives no verdict. */
   isDenied(): Promise<boolean> {
-    const { api, reads, limits } = this.#context;
     const { span } = this.#selection;
     const { token, source } = this.#options.call;
     const call = this.#context.callOptions(undefined, token, undefined, source);
-    const name = JSON.stringify(['may read', hex(span.key), hex(span.rangeEnd ?? EMPTY_BYTES), token]);
-    return reads
-      .get(name, limits.deadlineMs, () => api.range({ ...span, countOnly: true }, call))
-      .then(
-        () => false,
-        (error: unknown) => [401, 403].includes(KvError.from(error).row.http),
-      );
+    return this.#context.api.range({ ...span, countOnly: true, uncounted: true }, call).then(
+      () => false,
+      (error: unknown) => [401, 403].includes(KvError.from(error).row.http),
+    );
   }
 
   /** Whether backpressure is holding events back. */
@@ -436,30 +407,39 @@ export class Feed {
     replace: boolean,
     onSubscribed?: (revision: number) => void,
   ): Promise<number> {
-    const { api, limits, pace } = this.#context;
-    const { span, keysOnly } = this.#selection;
+    const { span, items } = this.#selection;
+    let keptBytes = 0;
     // The feed pays for a slice while it is read and sent, because a socket has no request that could.
-    const hold = (bytes: number): void => void this.#held.hold(SNAPSHOT_BYTES + bytes);
+    const hold = (bytes: number): void => void this.#held.hold(SNAPSHOT_BYTES + keptBytes + bytes);
+    const keep = (bytes: number): void => {
+      keptBytes = bytes;
+      hold(0);
+    };
     const owner = Object.assign(
       streamCaller(this.#outlet.holder, () => this.#closed),
       { hold },
     );
-    const call: CallOptions = { ...this.#options.call, caller: owner, signal: this.#abort.signal };
-    const slices = scan(api, { span, keysOnly, sample }, limits, call);
+    const call = { ...this.#options.call, caller: owner, signal: this.#abort.signal };
+    const source =
+      'service' in items
+        ? instanceSnapshot(this.#context, items, call, keep)
+        : keySnapshot(this.#context, { ...items, span, sample }, call);
     let revision = 0;
     const sendSlice = async (): Promise<boolean> => {
       await this.#room();
       if (this.#closed) return false;
-      const { value: slice } = await slices.next();
-      if (slice) hold(bytesOf(slice.kvs));
-      if (this.#closed || !slice) return false;
+      const slice = await source.next();
+      if (this.#closed) return false;
       revision = slice.revision;
       if (!this.#subscribed) {
         this.#subscribed = true;
         this.#outlet.subscribed('snapshot', revision);
         onSubscribed?.(revision);
       }
-      await pace.run(owner, this.#sendItems(slice, replace));
+      const steps = slice.steps(
+        (text, more) => this.#closed || this.#outlet.snapshot(revision, text, more, replace),
+      );
+      await this.#context.pace.run(owner, steps);
       return slice.more && !this.#closed;
     };
     hold(0);
@@ -467,31 +447,9 @@ export class Feed {
       while (await this.#outlet.turns.run(undefined, () => sendSlice().finally(() => hold(0)))) {}
     } finally {
       this.#held.hold(0);
+      source.close?.();
     }
     return revision;
-  }
-
-  *#sendItems({ kvs, revision, more }: Slice, replace: boolean): Steps<void> {
-    const groups = groupsOf(kvs);
-    for (const [g, group] of groups.entries()) {
-      const items: string[] = [];
-      for (const kv of group) {
-        const item = this.#selection.item(kv);
-        if (item !== undefined) items.push(item);
-        yield;
-        if (this.#closed) return;
-      }
-      const chunks = jsonArrays(items, this.#context.limits.outFrameBytes);
-      for (const [i, chunk] of chunks.entries()) {
-        if (this.#closed) return;
-        this.#outlet.snapshot(
-          revision,
-          chunk,
-          more || g < groups.length - 1 || i < chunks.length - 1,
-          replace,
-        );
-      }
-    }
   }
 
   async #room(): Promise<void> {

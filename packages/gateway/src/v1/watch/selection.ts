@@ -1,9 +1,21 @@
 /** Defines which keys a subscription covers, and how its items and events are serialized. */
 import { DEFAULT_NAMESPACE, type Instance, type KvSelection, type ServiceSelection } from '@muster/contract';
 import type { Event, KeyValue, WatchFilter } from '@muster/kv';
-import { type InstanceFilter, instanceName, instanceOf, matchesFilter, serviceSpan } from '@muster/registry';
+import {
+  changedInstance,
+  type InstanceFilter,
+  instanceName,
+  matchesFilter,
+  serviceSpan,
+} from '@muster/registry';
 import { entryOf, keyName } from '../entries.ts';
 import { type KeySpan, spanOf } from '../keys.ts';
+
+export type InstanceItems = {
+  readonly ns: string;
+  readonly service: string;
+  readonly filter: InstanceFilter;
+};
 
 /** Selections with equal `span`, `filters` and `prevKv` share the store's event batches. */
 export type Selection = {
@@ -12,12 +24,11 @@ export type Selection = {
   readonly prevKv: boolean;
   /** The client has not asked for the previous values, so it cannot do without them if they are too large. */
   readonly isPrevKvImplied: boolean;
-  /** Snapshots omit the values. */
-  readonly keysOnly: boolean;
+  /** Snapshots of instances come from the catalog, and those of keys from the store. */
+  readonly items: InstanceItems | { readonly keysOnly: boolean };
   /** A cache key: selections with the same shape serialize a batch identically. */
   readonly shape: string;
-  /** Both methods return JSON text, or `undefined` if the entry is filtered out. */
-  item(kv: KeyValue): string | undefined;
+  /** Returns JSON text, or `undefined` if the event is filtered out. */
   event(event: Event): string | undefined;
 };
 
@@ -29,9 +40,8 @@ export function kvSelection(from: KvSelection): Selection {
     filters: filtersOf(from.only),
     prevKv,
     isPrevKvImplied: false,
-    keysOnly,
+    items: { keysOnly },
     shape: `${keysOnly ? 'keys' : 'kv'} ${prevKv}`,
-    item: (kv) => JSON.stringify(entryOf(kv, 'auto', keysOnly)),
     event: (event) => kvEvent(event, keysOnly),
   };
 }
@@ -53,37 +63,29 @@ function kvEvent({ type, kv, prevKv }: Event, keysOnly: boolean): string {
 /** Selects instances by filter. One that stops matching is reported as a delete with `filtered: true`. */
 export function serviceSelection(from: ServiceSelection): Selection {
   const ns = from.ns ?? DEFAULT_NAMESPACE;
-  const { name: _, ns: __, ...filter } = from;
-  const matches = (instance: Instance | undefined): boolean =>
-    instance !== undefined && matchesFilter(instance, filter as InstanceFilter);
+  const { name: _, ns: __, calls = false, ...filter } = from;
   const shown = (kv: KeyValue | undefined): string | undefined => {
-    const known = kv && decodedOnce(kv, ns);
-    return known && matches(known.instance) ? (known.text ??= JSON.stringify(known.instance)) : undefined;
+    const instance = kv && changedInstance(kv, ns);
+    return kv && instance && matchesFilter(instance, filter) ? textOnce(kv, instance) : undefined;
   };
   return {
     span: serviceSpan(ns, from.name),
     filters: [],
     prevKv: true,
     isPrevKvImplied: true,
-    keysOnly: false,
-    shape: `service ${JSON.stringify([ns, filter])}`,
-    item: (kv) => {
-      const instance = instanceOf(kv, ns);
-      return matches(instance) ? JSON.stringify(instance) : undefined;
-    },
-    event: (event) => serviceEvent(event, ns, shown, from.calls === true),
+    items: { ns, service: from.name, filter },
+    shape: `service ${JSON.stringify([ns, calls, filter])}`,
+    event: (event) => serviceEvent(event, ns, shown, calls),
   };
 }
 
-type Decoded = { readonly instance: Instance | undefined; text?: string };
+/** A member hands the same entries to all watches, so a change is serialized once for all filters. */
+const texts = new WeakMap<KeyValue, string>();
 
-/** A member hands the same entries to all watches, so a change is parsed once for all filters. */
-const decoded = new WeakMap<KeyValue, Decoded>();
-
-function decodedOnce(kv: KeyValue, ns: string): Decoded {
-  let known = decoded.get(kv);
-  if (!known) decoded.set(kv, (known = { instance: instanceOf(kv, ns) }));
-  return known;
+function textOnce(kv: KeyValue, instance: Instance): string {
+  let text = texts.get(kv);
+  if (text === undefined) texts.set(kv, (text = JSON.stringify(instance)));
+  return text;
 }
 
 /** `shown` returns an instance's JSON text if it passes the filter. */

@@ -1,0 +1,35 @@
+import type { ByteBudget } from '@muster/base';
+import { KvError } from '@muster/contract';
+import type { Caller, CallOptions } from '@muster/kv';
+
+type ChargedCall = CallOptions & { readonly caller: Caller };
+
+/**
+ * Runs `gather`, which collects the results of several reads and tells `keep` what it adds. That is charged whenever
+ * its call is. If the client is evicted, the call is over, and this throws TOO_MANY_REQUESTS.
+ */
+export async function gathering<T>(
+  budget: ByteBudget,
+  call: CallOptions,
+  gather: (call: ChargedCall, keep: (bytes: number) => void) => Promise<T>,
+): Promise<T> {
+  const { address = '', connection = call } = call.caller ?? {};
+  let isEvicted = false;
+  const share = budget.share({ address, connection }, () => (isEvicted = true));
+  let keptBytes = 0;
+  const caller: Caller = {
+    address: call.caller?.address,
+    connection,
+    get over() {
+      return isEvicted || call.caller?.over === true;
+    },
+    hold: (bytes) => void (isEvicted || share.hold(keptBytes + bytes)),
+  };
+  try {
+    return await gather({ ...call, caller }, (bytes) => void (keptBytes += bytes));
+  } catch (error) {
+    throw isEvicted ? new KvError('TOO_MANY_REQUESTS') : error;
+  } finally {
+    share.hold(0);
+  }
+}

@@ -1,0 +1,104 @@
+/** The two sources of a subscription's snapshot. */
+import { type Steps, utf8Text } from '@muster/base';
+import { bytesOf, type Sample, type Slice, scan } from '@muster/etcd';
+import type { Caller, CallOptions } from '@muster/kv';
+import type { Listing } from '@muster/registry';
+import { revisionOf, type V1Context } from '../context.ts';
+import { entryOf } from '../entries.ts';
+import type { KeySpan } from '../keys.ts';
+import type { InstanceItems } from './selection.ts';
+
+/** Takes the JSON array of one frame. */
+type Send = (items: string, more: boolean) => void;
+
+type SnapshotSource = {
+  /** Reads as much as may be sent without waiting for the client. Call it only while `more` is true. */
+  next(): Promise<{ readonly revision: number; readonly more: boolean; steps(send: Send): Steps<void> }>;
+  /** Frees what is held between the parts. */
+  close?(): void;
+};
+
+type ChargedCall = CallOptions & { readonly caller: Required<Pick<Caller, 'hold'>> };
+
+/** Reads keys from the store, a slice at a time. Nothing is held between the slices. */
+export function keySnapshot(
+  { api, limits }: V1Context,
+  options: { readonly span: KeySpan; readonly keysOnly: boolean; readonly sample: Sample },
+  call: ChargedCall,
+): SnapshotSource {
+  const slices = scan(api, options, limits, call);
+  return {
+    async next() {
+      const slice = (await slices.next()).value as Slice;
+      call.caller.hold(bytesOf(slice.kvs));
+      const steps = (send: Send) =>
+        sendKeys(slice, options.keysOnly, limits.outFrameBytes, send, call.caller);
+      return { revision: slice.revision, more: slice.more, steps };
+    },
+  };
+}
+
+function* sendKeys(
+  { kvs, more }: Slice,
+  keysOnly: boolean,
+  frameBytes: number,
+  send: Send,
+  caller: Caller,
+): Steps<void> {
+  let items: string[] = [];
+  let size = 0;
+  for (const kv of kvs) {
+    const item = JSON.stringify(entryOf(kv, 'auto', keysOnly));
+    if (items.length > 0 && size + item.length > frameBytes) {
+      send(`[${items.join(',')}]`, true);
+      [items, size] = [[], 0];
+    }
+    items.push(item);
+    size += item.length;
+    yield;
+    if (caller.over) return;
+  }
+  send(`[${items.join(',')}]`, more);
+}
+
+/** A slow reader keeps a listing that the catalog may have dropped. It exists once, so only its oldest reader pays. */
+const readers = new WeakMap<Listing<unknown>, Set<(bytes: number) => void>>();
+
+/** Sends the catalog's encoded answer, a chunk at a time. `keep` charges the client for the rest of the snapshot. */
+export function instanceSnapshot(
+  context: V1Context,
+  { ns, service, filter }: InstanceItems,
+  call: CallOptions,
+  keep: (bytes: number) => void,
+): SnapshotSource {
+  let open: { readonly revision: number; readonly listing: Listing<unknown> } | undefined;
+  let sent = 0;
+  const chargeOldest = (listing: Listing<unknown>) =>
+    readers.get(listing)?.values().next().value?.(listing.bytes);
+  return {
+    async next() {
+      if (open === undefined) {
+        const { header, snapshot } = await context.catalog.read({ ns, service }, call);
+        const listing = await context.inSlices(call, snapshot.instances(filter));
+        open = { revision: revisionOf(header), listing };
+      }
+      const { revision, listing } = open;
+      const index = sent++;
+      const more = sent < listing.chunks;
+      if (more) {
+        readers.set(listing, (readers.get(listing) ?? new Set()).add(keep));
+        chargeOldest(listing);
+      }
+      return { revision, more, steps: (send) => sendChunk(listing, index, send) };
+    },
+    close() {
+      if (open && readers.get(open.listing)?.delete(keep)) chargeOldest(open.listing);
+    },
+  };
+}
+
+function* sendChunk(listing: Listing<unknown>, index: number, send: Send): Steps<void> {
+  const chunk = listing.chunk(index);
+  yield;
+  send(`[${utf8Text(chunk.subarray(index === 0 ? 0 : ','.length))}]`, index + 1 < listing.chunks);
+}

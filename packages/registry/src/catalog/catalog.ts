@@ -1,0 +1,195 @@
+import { epochOf, KvError } from '@muster/contract';
+import { SCAN_LIMITS, type ScanLimits } from '@muster/etcd';
+import type { CallOptions, ResponseHeader } from '@muster/kv';
+import type { RegistryContext } from '../context.ts';
+import { serviceSpan } from '../instances.ts';
+import type { Snapshot } from './snapshot.ts';
+import { View } from './view.ts';
+
+export type CatalogLimits = ScanLimits & {
+  /** The estimated memory of all instances that are kept, with their encoded answers. One takes about 1.6 kB. */
+  readonly catalogBytes: number;
+  /** The namespaces and single services that are kept, each of which has a watch. */
+  readonly catalogViews: number;
+};
+
+export const CATALOG_LIMITS: CatalogLimits = { ...SCAN_LIMITS, catalogBytes: 1024 ** 3, catalogViews: 4096 };
+
+type CatalogQuery = {
+  readonly ns: string;
+  /** `*` stands for all services. */
+  readonly service: string;
+  /** Accepts the state of the member that is asked, which needs no leader and may be stale. */
+  readonly serializable?: boolean;
+};
+
+/** The timeout of a call that has none. */
+const TIMEOUT_MS = 10_000;
+/** A view that nobody has read for this long is idle. A namespace that could not be kept is tried again after it. */
+const IDLE_MS = 60_000;
+
+/**
+ * Keeps the registry in memory. The first read in a namespace loads all of it, and one watch keeps it current. Until it is
+ * loaded, and if it is too large or a remote cluster permits only a part, each service that is read has a view of its own.
+ */
+export class Catalog {
+  readonly #context: RegistryContext;
+  readonly #limits: CatalogLimits;
+  /** By `<namespace>/<service>`. A namespace's view that has failed stays for a while, so that it is not loaded again. */
+  readonly #views = new Map<string, View>();
+  #bytes = 0;
+  #sweptAtMs = 0;
+  #hasEpoch = false;
+
+  constructor(context: RegistryContext, limits = CATALOG_LIMITS) {
+    this.#context = context;
+    this.#limits = limits;
+  }
+
+  /** The estimate that `catalogBytes` limits. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /**
+   * Resolves with exactly what the store held at `header.revision`, which includes every write that was acknowledged before
+   * the call. Rejects as a range over the same keys would with `call`, with UNPROCESSABLE if they exceed `catalogBytes`,
+   * and with DEADLINE if they are not loaded in time. The loading goes on then.
+   */
+  async read(
+    query: CatalogQuery,
+    call: CallOptions,
+  ): Promise<{ readonly header: ResponseHeader; readonly snapshot: Snapshot }> {
+    const { ns, service, serializable = false } = query;
+    const { clock } = this.#context;
+    const deadlineMs = clock.nowMs() + (call.timeoutMs ?? TIMEOUT_MS);
+    do {
+      const known = this.#find(ns, service)?.revision ?? 0;
+      const header = await this.#check(query, call);
+      const least = header.revision ?? 0;
+      this.#hasEpoch = header.epoch !== undefined;
+      // etcd has no epoch. A revision that has gone back shows that it was wiped or restored.
+      if (least < known && !serializable) this.clear();
+      const view = this.#viewFor(ns, service, epochOf(header), call.token);
+      const reading =
+        view.read(service, least) ?? (await view.reach(service, least, { serializable, deadlineMs }, call));
+      if (reading) {
+        // The permission may have been revoked before a change that came after the check.
+        if (reading.changedAt > least) await this.#check(query, call);
+        const { snapshot, revision } = reading;
+        return { header: revision === least ? header : { ...header, revision }, snapshot };
+      }
+      if (call.caller?.over) throw new KvError('CANCELED');
+      if (view.failure && concerns(view, service, call)) throw view.failure;
+    } while (clock.nowMs() < deadlineMs);
+    const detail = `this server is still loading ${described(ns, service)} from the store: try again`;
+    throw new KvError('DEADLINE', { detail });
+  }
+
+  /** Call this for each new connection to a remote cluster. Nothing else shows that etcd has been replaced meanwhile. */
+  reconnected(): void {
+    if (!this.#hasEpoch) this.clear();
+  }
+
+  /** Forgets everything and ends all watches. */
+  clear(): void {
+    for (const view of this.#views.values()) this.#drop(view);
+  }
+
+  /** This read returns no keys. It checks the permission, and gives the revision that a view must have reached. */
+  async #check(
+    { ns, service, serializable = false }: CatalogQuery,
+    call: CallOptions,
+  ): Promise<ResponseHeader> {
+    const { key, rangeEnd } = serviceSpan(ns, service);
+    const request = { key, rangeEnd, serializable, countOnly: true, uncounted: true };
+    return (await this.#context.api.range(request, call)).header;
+  }
+
+  #find(ns: string, service: string): View | undefined {
+    const whole = this.#views.get(`${ns}/*`);
+    return whole?.isLoaded ? whole : this.#views.get(`${ns}/${service}`);
+  }
+
+  #viewFor(ns: string, service: string, epoch: string, token: string | undefined): View {
+    const nowMs = this.#context.clock.nowMs();
+    if (nowMs - this.#sweptAtMs >= IDLE_MS) this.#sweep(nowMs);
+    let view = this.#find(ns, service);
+    if (view && view.options.epoch !== epoch) this.clear();
+    if (view === undefined || view.isClosed) view = this.#open(ns, service, epoch, token);
+    view.usedAtMs = nowMs;
+    if (view.options.service !== '*' && !this.#views.has(`${ns}/*`)) this.#open(ns, '*', epoch, token);
+    return view;
+  }
+
+  #open(ns: string, service: string, epoch: string, token: string | undefined): View {
+    if (this.#views.size >= this.#limits.catalogViews) this.#drop(this.#first(({ usedAtMs }) => -usedAtMs));
+    let wasLoaded = false;
+    const onChange = (view: View, addedBytes: number): void => {
+      this.#bytes += addedBytes;
+      const hasFailed = view.failure !== undefined || !view.hasWatched;
+      if (view.isClosed && !(hasFailed && service === '*')) this.#drop(view);
+      if (addedBytes > 0) this.#makeRoom();
+      if (service !== '*' || wasLoaded || !view.isLoaded) return;
+      wasLoaded = true;
+      for (const other of this.#views.values())
+        if (other !== view && other.options.ns === ns) this.#drop(other);
+    };
+    const view = new View(this.#context, { ns, service, epoch, token, limits: this.#limits, onChange });
+    view.usedAtMs = this.#context.clock.nowMs();
+    this.#views.set(`${ns}/${service}`, view);
+    view.start();
+    return view;
+  }
+
+  #drop(view: View): void {
+    const name = `${view.options.ns}/${view.options.service}`;
+    if (this.#views.get(name) === view) this.#views.delete(name);
+    view.close();
+  }
+
+  /** An idle namespace stays unless it is empty, because it may take seconds to load. */
+  #sweep(nowMs: number): void {
+    this.#sweptAtMs = nowMs;
+    for (const view of this.#views.values()) {
+      const isCheap = view.options.service !== '*' || view.bytes === 0;
+      if (isCheap && nowMs - view.usedAtMs >= IDLE_MS) this.#drop(view);
+    }
+  }
+
+  /** Idle views go first, and then the largest, so that whoever stores too much does not displace the others. */
+  #makeRoom(): void {
+    const { catalogBytes } = this.#limits;
+    while (this.#bytes > catalogBytes) {
+      const nowMs = this.#context.clock.nowMs();
+      const isIdle = (view: View) => view.isLoaded && nowMs - view.usedAtMs >= IDLE_MS;
+      const view = this.#first((one) => (isIdle(one) ? Number.POSITIVE_INFINITY : one.bytes));
+      if (isIdle(view)) {
+        this.#drop(view);
+        continue;
+      }
+      const { ns, service } = view.options;
+      const largest =
+        service === '*' ? `, of which ${JSON.stringify(view.largestService)} is the largest so far` : '';
+      const detail =
+        `the catalog's ${catalogBytes} bytes have no room for ${described(ns, service)}${largest}: ` +
+        'remove instances or their metadata, or give the server a larger heap (NODE_OPTIONS=--max-old-space-size)';
+      this.#context.log.warn({ ns, service }, detail);
+      view.close(new KvError('UNPROCESSABLE', { detail }));
+    }
+  }
+
+  /** Returns the view with the highest rank. */
+  #first(rankOf: (view: View) => number): View {
+    return this.#views.values().reduce((a, b) => (rankOf(b) > rankOf(a) ? b : a));
+  }
+}
+
+/** Whether a view of this reader's own would have failed as well. */
+function concerns({ options, failure }: View, service: string, call: CallOptions): boolean {
+  const isRefusal = [401, 403].includes(failure?.row.http ?? 0);
+  return options.service === service && (!isRefusal || options.token === call.token);
+}
+
+const described = (ns: string, service: string): string =>
+  service === '*' ? `the services of namespace ${ns}` : `service ${service}`;

@@ -1,0 +1,67 @@
+import { utf8 } from '@muster/base';
+
+/** An instance or the summary of a service, as the catalog keeps it. */
+export type Entry<T> = {
+  readonly value: T;
+  /** About the length of the value as JSON. */
+  readonly bytes: number;
+  /** A checksum of the keys and revisions behind the value. */
+  readonly checksum: number;
+  /** The revision at which the newest of those keys was written. */
+  readonly modRevision: number;
+};
+
+/** Encoding this much takes well under a millisecond. */
+const CHUNK_BYTES = 64 * 1024;
+
+/** The answer to one query. It never changes, and is encoded once for all who send it. */
+export class Listing<T> {
+  readonly entries: readonly Entry<T>[];
+  /** Whether a limit has left out entries. */
+  readonly more: boolean;
+  /** About the length of all chunks. */
+  readonly bytes: number = 0;
+  /** The revision at which the newest entry was written, or 0. */
+  readonly modRevision: number = 0;
+  /** Changes whenever the content does, and is the same on every server of one store. It suits an ETag. */
+  readonly digest: string;
+  readonly #chunks: Uint8Array[] = [];
+  /** The index of each chunk's first entry. */
+  readonly #starts = [0];
+
+  constructor(entries: readonly Entry<T>[], more = false) {
+    this.entries = entries;
+    this.more = more;
+    let checksum = Number(more);
+    let chunkBytes = 0;
+    for (let i = 0; i < entries.length; i++) {
+      const entry = entries[i] as Entry<T>;
+      if ((chunkBytes += entry.bytes) > CHUNK_BYTES && i > 0) {
+        this.#starts.push(i);
+        chunkBytes = entry.bytes;
+      }
+      this.bytes += entry.bytes;
+      this.modRevision = Math.max(this.modRevision, entry.modRevision);
+      checksum = (checksum + entry.checksum) >>> 0;
+    }
+    this.digest = [entries.length, this.modRevision, checksum].map((part) => part.toString(36)).join('.');
+  }
+
+  /** The number of chunks, which is at least 1. */
+  get chunks(): number {
+    return this.#starts.length;
+  }
+
+  /**
+   * Returns some whole values as JSON, encoded at the first call. All chunks but the first begin with a comma, so that
+   * together they are the inside of an array.
+   */
+  chunk(index: number): Uint8Array {
+    return (this.#chunks[index] ??= this.#encode(index));
+  }
+
+  #encode(index: number): Uint8Array {
+    const values = this.entries.slice(this.#starts[index], this.#starts[index + 1]).map(({ value }) => value);
+    return utf8(`${index === 0 ? '' : ','}${JSON.stringify(values).slice(1, -1)}`);
+  }
+}

@@ -1,0 +1,190 @@
+/** The parsed content of a namespace's keys. */
+import { binaryString, crc32c, utf8 } from '@muster/base';
+import {
+  decodeOverride,
+  INSTANCE_HEALTHS,
+  INSTANCE_STATUSES,
+  type Instance,
+  servicesPrefix,
+} from '@muster/contract';
+import type { Event, KeyValue } from '@muster/kv';
+import { changedInstance, instanceName, instanceOf, overrideName } from '../instances.ts';
+import type { Entry } from './listing.ts';
+import { ANSWERS_FACTOR, type KeptOverride, type ServiceState, Snapshot } from './snapshot.ts';
+import { SortedList } from './sorted.ts';
+
+/** The JSON of an instance has about this much besides its stored key and value. A summary has no more in all. */
+const ADDED_BYTES = 192;
+/** The memory of a tag or of a member of the metadata, without its text. */
+const PART_BYTES = 64;
+/** The memory of a service and its snapshot, without any entries. */
+const SERVICE_BYTES = 2048;
+const NAME_BYTES_MAX = 128;
+const SLASH = 0x2f;
+
+const NOTHING = new Snapshot([]);
+
+/** The services of one namespace. In every method, the name `*` stands for all of them. */
+export class Services {
+  /** An estimate of the memory that is used once all answers have been asked for. */
+  bytes = 0;
+  readonly #ns: string;
+  readonly #prefixBytes: number;
+  readonly #services = new SortedList<Service>(({ name }) => name);
+  #keys = 0;
+  #changedAt = 0;
+  #snapshot: Snapshot | undefined;
+
+  constructor(ns: string) {
+    this.#ns = ns;
+    this.#prefixBytes = utf8(servicesPrefix(ns)).length;
+  }
+
+  snapshot(name: string): Snapshot {
+    if (name !== '*') return this.#services.get(name)?.snapshot ?? NOTHING;
+    return (this.#snapshot ??= new Snapshot(this.#services.items.map(({ state }) => state)));
+  }
+
+  /** Counts as the store does, so also the keys that are neither instances nor overrides. */
+  keys(name: string): number {
+    return name === '*' ? this.#keys : (this.#services.get(name)?.keys ?? 0);
+  }
+
+  /** No event for the service has had a later revision. */
+  changedAt(name: string): number {
+    return (name === '*' ? undefined : this.#services.get(name)?.changedAt) ?? this.#changedAt;
+  }
+
+  /** The name of the service that takes the most memory. */
+  get largest(): string | undefined {
+    const [first] = this.#services.items;
+    return first && this.#services.items.reduce((a, b) => (b.bytes > a.bytes ? b : a)).name;
+  }
+
+  /** Adds a key of the initial list. */
+  add(kv: KeyValue): void {
+    this.#change(kv, 1, instanceOf(kv, this.#ns));
+  }
+
+  apply({ type, kv }: Event): void {
+    if (type === 'delete') this.#change(kv, -1, undefined);
+    else this.#change(kv, kv.version === 1 ? 1 : 0, changedInstance(kv, this.#ns));
+  }
+
+  #change(kv: KeyValue, addedKeys: number, instance: Instance | undefined): void {
+    this.#keys += addedKeys;
+    this.#changedAt = Math.max(this.#changedAt, kv.modRevision);
+    this.#snapshot = undefined;
+    const service = this.#serviceOf(kv.key);
+    if (service === undefined) return;
+    this.bytes -= service.bytes;
+    service.touch(kv.modRevision, addedKeys);
+    const id = (instance ?? instanceName(kv.key, this.#ns))?.id;
+    if (id !== undefined) service.setInstance(id, instance && entryOf(instance, kv));
+    else {
+      const id = overrideName(kv.key, this.#ns)?.id;
+      if (id !== undefined)
+        service.setOverride(
+          id,
+          addedKeys < 0 ? undefined : entryOf({ id, override: decodeOverride(kv.value) }, kv),
+        );
+    }
+    if (service.keys > 0) this.bytes += service.bytes;
+    else this.#services.set(service.name, undefined);
+  }
+
+  #serviceOf(key: Uint8Array): Service | undefined {
+    const end = key.indexOf(SLASH, this.#prefixBytes);
+    if (end < 0 || end - this.#prefixBytes > NAME_BYTES_MAX) return undefined;
+    const name = binaryString(key.subarray(this.#prefixBytes, end));
+    let service = this.#services.get(name);
+    if (service === undefined) {
+      this.#services.set(name, (service = new Service(name)));
+      this.bytes += service.bytes;
+    }
+    return service;
+  }
+}
+
+function entryOf<T>(value: T, { key, value: { length }, modRevision }: KeyValue): Entry<T> {
+  const checksum = crc32c(key, modRevision >>> 0) | 0;
+  return { value, bytes: ADDED_BYTES + key.length + length, checksum, modRevision };
+}
+
+function memoryOf(
+  entry: Entry<Pick<Partial<Instance>, 'tags' | 'metadata' | 'override'>> | undefined,
+): number {
+  if (entry === undefined) return 0;
+  const { tags = [], metadata = {}, override } = entry.value;
+  const parts = tags.length + Object.keys(metadata).length + (override?.tags?.length ?? 0);
+  return (1 + ANSWERS_FACTOR) * entry.bytes + parts * PART_BYTES;
+}
+
+class Service {
+  readonly name: string;
+  keys = 0;
+  changedAt = 0;
+  bytes = SERVICE_BYTES;
+  readonly #instances = new SortedList<Entry<Instance>>(({ value }) => value.id);
+  readonly #overrides = new SortedList<Entry<KeptOverride>>(({ value }) => value.id);
+  /** Counts the instances by status and by health, whose words all differ. */
+  readonly #counts: Record<string, number> = {};
+  #instanceBytes = 0;
+  #checksum = 0;
+  #state: ServiceState | undefined;
+  #snapshot: Snapshot | undefined;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+
+  get snapshot(): Snapshot {
+    return (this.#snapshot ??= new Snapshot([this.state]));
+  }
+
+  get state(): ServiceState {
+    if (this.#state) return this.#state;
+    const instances = this.#instances.items.slice();
+    const value = {
+      name: this.name,
+      instances: instances.length,
+      status: this.#counted([...INSTANCE_STATUSES, 'malformed']),
+      health: this.#counted(INSTANCE_HEALTHS),
+    };
+    const modRevision = instances.reduce((newest, entry) => Math.max(newest, entry.modRevision), 0);
+    const summary = { value, bytes: ADDED_BYTES, checksum: this.#checksum, modRevision };
+    const overrides = this.#overrides.items.slice();
+    return (this.#state = { summary, instances, overrides, bytes: this.#instanceBytes });
+  }
+
+  touch(revision: number, addedKeys: number): void {
+    this.keys += addedKeys;
+    this.changedAt = Math.max(this.changedAt, revision);
+    this.#state = this.#snapshot = undefined;
+  }
+
+  setInstance(id: string, entry: Entry<Instance> | undefined): void {
+    const former = this.#instances.set(id, entry);
+    if (former) this.#count(former, -1);
+    if (entry) this.#count(entry, 1);
+  }
+
+  setOverride(id: string, entry: Entry<KeptOverride> | undefined): void {
+    this.bytes += memoryOf(entry) - memoryOf(this.#overrides.set(id, entry));
+  }
+
+  #count(entry: Entry<Instance>, sign: 1 | -1): void {
+    const { status, health, malformed } = entry.value;
+    for (const word of [malformed ? 'malformed' : status, health])
+      this.#counts[word] = (this.#counts[word] ?? 0) + sign;
+    this.#checksum = (this.#checksum + sign * entry.checksum) | 0;
+    this.#instanceBytes += sign * entry.bytes;
+    this.bytes += sign * memoryOf(entry);
+  }
+
+  #counted(words: readonly string[]): Record<string, number> {
+    const counted: Record<string, number> = {};
+    for (const word of words) if (this.#counts[word]) counted[word] = this.#counts[word];
+    return counted;
+  }
+}

@@ -1,0 +1,125 @@
+/** What readers get from the catalog. A snapshot never changes, so it keeps the answers that were computed from it. */
+import type { Steps } from '@muster/base';
+import {
+  type Instance,
+  type InstanceOverride,
+  isServing,
+  type OverrideList,
+  type ServiceSummary,
+} from '@muster/contract';
+import { type InstanceFilter, isSameOverride, matchesFilter } from '../instances.ts';
+import { type Entry, Listing } from './listing.ts';
+import { lowerBound } from './sorted.ts';
+
+export type KeptOverride = { readonly id: string; readonly override: InstanceOverride };
+
+/** One service at one revision. Its instances and overrides are in the order of their ids. */
+export type ServiceState = {
+  readonly summary: Entry<ServiceSummary>;
+  readonly instances: readonly Entry<Instance>[];
+  readonly overrides: readonly Entry<KeptOverride>[];
+  /** The sum of the instances' `bytes`. */
+  readonly bytes: number;
+};
+
+/** The instances that get calls, each with the sum of the weights up to its own. */
+type Choices = { readonly entries: readonly Entry<Instance>[]; readonly upTo: readonly number[] };
+
+/** One step of a query looks at this much. */
+const STEP_BYTES = 128 * 1024;
+/** The kept answers may take this many times the size of the instances, which the catalog's limit allows for. */
+export const ANSWERS_FACTOR = 2;
+/** The memory of an answer without its entries, and of one reference to an entry. */
+const ANSWER_BYTES = 128;
+const REFERENCE_BYTES = 16;
+
+/** One service, or all of a namespace. The methods that return `Steps` yield the bytes that they add to their memory. */
+export class Snapshot {
+  readonly #services: readonly ServiceState[];
+  #summaries: Listing<ServiceSummary> | undefined;
+  readonly #answers = new Map<string, Listing<Instance> | Choices>();
+  #answerBytes = 0;
+
+  constructor(services: readonly ServiceState[]) {
+    this.#services = services;
+  }
+
+  /** Counts the instances of each service that has any, in the order of the names. */
+  get services(): Listing<ServiceSummary> {
+    return (this.#summaries ??= new Listing(
+      this.#services.filter(({ instances }) => instances.length > 0).map(({ summary }) => summary),
+    ));
+  }
+
+  /** Lists the first `limit` instances that pass the filter, ordered by service and id. */
+  *instances(filter: InstanceFilter, limit = Number.POSITIVE_INFINITY): Steps<Listing<Instance>> {
+    const query = `${limit} ${JSON.stringify(filter)}`;
+    if (this.#answers.has(query)) return this.#answers.get(query) as Listing<Instance>;
+    const found = yield* this.#select((instance) => matchesFilter(instance, filter), limit + 1);
+    const listing = new Listing(found.slice(0, limit), found.length > limit);
+    return this.#keep(query, listing, listing.bytes);
+  }
+
+  /** Chooses by weight among the serving instances that pass the filter. `draw` is uniform in [0, 1). */
+  *pick(filter: InstanceFilter, draw: number): Steps<Entry<Instance> | undefined> {
+    const query = `pick ${JSON.stringify(filter)}`;
+    let choices = this.#answers.get(query) as Choices | undefined;
+    if (choices === undefined) {
+      const entries = yield* this.#select((one) => isServing(one) && matchesFilter(one, filter));
+      let sum = 0;
+      const upTo = entries.map(({ value }) => (sum += value.weight));
+      choices = this.#keep(query, { entries, upTo }, entries.length * REFERENCE_BYTES);
+    }
+    const drawn = draw * (choices.upTo.at(-1) ?? 0);
+    return choices.entries[lowerBound(choices.upTo, (sum) => sum < drawn)];
+  }
+
+  /** Lists the operators' overrides, also those of instances that are not registered. */
+  *overrides(): Steps<Listing<OverrideList['overrides'][number]>> {
+    const found = [];
+    for (const { summary, instances, overrides } of this.#services) {
+      for (const entry of overrides) {
+        const { value, modRevision } = entry;
+        const instance = instances[lowerBound(instances, (one) => one.value.id < value.id)]?.value;
+        const registered = instance?.id === value.id;
+        const applied = registered && isSameOverride(value.override, instance.override);
+        const service = summary.value.name;
+        found.push({ ...entry, value: { service, ...value, registered, applied, modRevision } });
+        yield ANSWER_BYTES;
+      }
+    }
+    return new Listing(found);
+  }
+
+  *#select(
+    passes: (instance: Instance) => boolean,
+    limit = Number.POSITIVE_INFINITY,
+  ): Steps<Entry<Instance>[]> {
+    const found: Entry<Instance>[] = [];
+    let [lookedBytes, reported] = [0, 0];
+    for (const { instances } of this.#services) {
+      for (const entry of instances) {
+        if (passes(entry.value) && found.push(entry) === limit) return found;
+        if ((lookedBytes += entry.bytes) < STEP_BYTES) continue;
+        yield (found.length - reported) * REFERENCE_BYTES;
+        [lookedBytes, reported] = [0, found.length];
+      }
+    }
+    return found;
+  }
+
+  /** Returns the answer to use, which is another reader's if that one finished first. */
+  #keep<T extends Listing<Instance> | Choices>(query: string, answer: T, entryBytes: number): T {
+    if (this.#answers.has(query)) return this.#answers.get(query) as T;
+    const bytes = ANSWER_BYTES + query.length + entryBytes;
+    const room = ANSWERS_FACTOR * this.#services.reduce((sum, service) => sum + service.bytes, 0);
+    if (bytes > room) return answer;
+    if (this.#answerBytes + bytes > room) {
+      this.#answers.clear();
+      this.#answerBytes = 0;
+    }
+    this.#answers.set(query, answer);
+    this.#answerBytes += bytes;
+    return answer;
+  }
+}

@@ -1,0 +1,291 @@
+/** A copy of one service or of a whole namespace, which lists its keys once and then watches them. */
+import { type Steps, slicesOf } from '@muster/base';
+import { epochOf, KvError } from '@muster/contract';
+import { type Sample, type ScanLimits, scan, startingOver } from '@muster/etcd';
+import type { CallOptions, WatchBatch, WatchHandle, WatchResponse } from '@muster/kv';
+import type { RegistryContext } from '../context.ts';
+import { serviceSpan } from '../instances.ts';
+import { Services } from './services.ts';
+import type { Snapshot } from './snapshot.ts';
+
+/** What the store held of a service at a revision: how many keys, and when the newest of them was written. */
+type Fingerprint = {
+  readonly revision: number;
+  readonly keys: number;
+  readonly modRevision: number;
+};
+
+/** A service as it was at `revision`. It has not changed from `changedAt` until then. */
+export type Reading = { readonly snapshot: Snapshot; readonly revision: number; readonly changedAt: number };
+
+type ViewOptions = {
+  readonly ns: string;
+  /** `*` stands for all services. */
+  readonly service: string;
+  readonly epoch: string;
+  /** The view reads with the server's own permissions, and with this token if a remote cluster refuses those. */
+  readonly token: string | undefined;
+  readonly limits: ScanLimits;
+  /** Called when the view has been loaded, has changed its size, or has been closed. */
+  readonly onChange: (view: View, addedBytes: number) => void;
+};
+
+const CALL_TIMEOUT_MS = 10_000;
+/** The store reads every key for a fingerprint. With more keys than this, the watch gets `PROGRESS_MS` to answer first. */
+const FINGERPRINT_KEYS = 1000;
+const PROGRESS_MS = 100;
+const FINGERPRINTS_MAX = 4096;
+/** A watch that delivers nothing for this long, although the store has changes for it, is given up. */
+const STALLED_MS = 2000;
+
+export class View {
+  readonly options: ViewOptions;
+  /** When a reader last asked for this view. */
+  usedAtMs = 0;
+  /** The estimate of its memory that `onChange` has been told. */
+  bytes = 0;
+  /** Why the view was closed, if a new one is likely to meet the same fate. */
+  failure: KvError | undefined;
+  /** Whether the store has accepted the watch. A member that is cut off does not. */
+  hasWatched = false;
+  readonly #context: RegistryContext;
+  #services: Services;
+  #call: CallOptions = { internal: true, timeoutMs: CALL_TIMEOUT_MS };
+  #watch: WatchHandle | undefined;
+  /** A slice of the list counts as the view's memory while it is read, and is given up with the view. */
+  readonly #caller = { connection: {}, over: false, hold: (bytes: number) => this.#changed(bytes) };
+  #loadedAt = 0;
+  #applied = 0;
+  #isApplying = false;
+  #isClosed = false;
+  readonly #fingerprints = new Map<string, Fingerprint>();
+  /** The services whose fingerprints are being read. */
+  readonly #comparing = new Set<string>();
+  /** Since when the watch has owed events, without delivering any. */
+  #owesSinceMs: number | undefined;
+  /** Each belongs to an open request, which bounds their number. */
+  readonly #waiters = new Set<() => void>();
+
+  constructor(context: RegistryContext, options: ViewOptions) {
+    this.#context = context;
+    this.options = options;
+    this.#services = new Services(options.ns);
+  }
+
+  start(): void {
+    this.#load().catch((error) => this.close(KvError.from(error)));
+  }
+
+  get isLoaded(): boolean {
+    return this.#loadedAt > 0 && !this.#isClosed;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  get largestService(): string | undefined {
+    return this.#services.largest;
+  }
+
+  /** All changes up to this revision are in the view. A member's watch advances also when other keys change. */
+  get revision(): number {
+    if (this.#watch === undefined || this.#isApplying) return this.#applied;
+    return Math.max(this.#applied, this.#watch.nextRevision - 1);
+  }
+
+  /** Returns the service as of `least` or later, if the view is known to have it. */
+  read(service: string, least: number): Reading | undefined {
+    if (!this.isLoaded || this.#isApplying) return undefined;
+    const revision = this.revision >= least ? least : this.#confirmedAt(service);
+    if (revision < least) return undefined;
+    const changedAt = Math.max(this.#loadedAt, this.#services.changedAt(service));
+    return { snapshot: this.#services.snapshot(service), revision: Math.max(revision, changedAt), changedAt };
+  }
+
+  /** Waits until `read` succeeds. Resolves with `undefined` at `deadlineMs`, or when the view or the client is gone. */
+  async reach(
+    service: string,
+    least: number,
+    { serializable, deadlineMs }: { readonly serializable: boolean; readonly deadlineMs: number },
+    call: CallOptions,
+  ): Promise<Reading | undefined> {
+    const { clock } = this.#context;
+    const isLarge = this.#services.keys(service) > FINGERPRINT_KEYS;
+    const compareAtMs = clock.nowMs() + (isLarge ? PROGRESS_MS : 0);
+    for (;;) {
+      const reading = this.read(service, least);
+      const nowMs = clock.nowMs();
+      if (reading || this.#isClosed || nowMs >= deadlineMs || call.caller?.over) return reading;
+      let pauseMs = STALLED_MS;
+      if (this.isLoaded && !this.#isApplying) {
+        if ((this.#fingerprints.get(service)?.revision ?? 0) >= least) {
+          pauseMs -= nowMs - (this.#owesSinceMs ??= nowMs);
+          if (pauseMs <= 0) return void this.close();
+        } else if (nowMs < compareAtMs) {
+          this.#watch?.requestProgress();
+          pauseMs = compareAtMs - nowMs;
+        } else if (!this.#comparing.has(service)) {
+          await this.#fingerprint(service, serializable, {
+            ...call,
+            timeoutMs: Math.ceil(deadlineMs - nowMs),
+          });
+          continue;
+        }
+      }
+      await this.#nextChange(Math.min(pauseMs, deadlineMs - nowMs));
+    }
+  }
+
+  /** Frees the view. Its readers get `failure`, or else try again with a new view. */
+  close(failure?: KvError): void {
+    if (this.#isClosed) return;
+    this.#isClosed = this.#caller.over = true;
+    this.failure = failure;
+    this.#watch?.cancel();
+    this.#watch = undefined;
+    this.#services = new Services(this.options.ns);
+    this.#fingerprints.clear();
+    this.#changed();
+  }
+
+  /**
+   * A remote watch says nothing while only other keys change. But once it has passed the newest key of a fingerprint, the
+   * view has every key of it. If the view has no other keys either, it is the store's state at that revision.
+   */
+  #confirmedAt(service: string): number {
+    const print = this.#fingerprints.get(service);
+    if (print === undefined || this.revision < print.modRevision) return 0;
+    return this.#services.keys(service) === print.keys ? print.revision : 0;
+  }
+
+  /** Other readers wait for this read, so it does not queue behind the work of the client that began it. */
+  async #fingerprint(
+    service: string,
+    serializable: boolean,
+    { caller: _, ...call }: CallOptions,
+  ): Promise<void> {
+    const newest = { sortTarget: 'mod', sortOrder: 'descend', limit: 1, keysOnly: true } as const;
+    const span = serviceSpan(this.options.ns, service);
+    this.#comparing.add(service);
+    try {
+      const request = { ...span, ...newest, minModRevision: this.revision + 1, serializable };
+      const { header, kvs, count } = await this.#context.api.range(request, call);
+      if (epochOf(header) !== this.options.epoch) return this.close();
+      if (this.#fingerprints.size >= FINGERPRINTS_MAX) this.#fingerprints.clear();
+      const modRevision = kvs[0]?.modRevision ?? 0;
+      this.#fingerprints.set(service, { revision: header.revision ?? 0, keys: count, modRevision });
+    } finally {
+      this.#comparing.delete(service);
+      this.#wake();
+    }
+  }
+
+  #nextChange(timeoutMs: number): Promise<void> {
+    const { clock } = this.#context;
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        this.#waiters.delete(wake);
+        clock.cancel(timer);
+        resolve();
+      };
+      const timer = clock.schedule(timeoutMs, wake);
+      this.#waiters.add(wake);
+    });
+  }
+
+  #wake(): void {
+    for (const wake of this.#waiters) wake();
+  }
+
+  #changed(sliceBytes = 0): void {
+    const addedBytes = (this.#isClosed ? 0 : this.#services.bytes + sliceBytes) - this.bytes;
+    this.bytes += addedBytes;
+    this.options.onChange(this, addedBytes);
+    if (this.#isClosed || (this.isLoaded && !this.#isApplying)) this.#wake();
+  }
+
+  /** The list need not be current, since the watch follows it. So a member that is cut off can make one too. */
+  async #load(serializable = true): Promise<void> {
+    const { ns, service, token, limits } = this.options;
+    try {
+      this.#loadedAt = this.#applied = await startingOver(limits, (sample) =>
+        this.#list(sample, serializable),
+      );
+    } catch (thrown) {
+      const { code, row } = KvError.from(thrown);
+      // A later slice has reached a member that lags behind the one that gave the first.
+      if (code === 'FUTURE_REVISION' && serializable) return this.#load(false);
+      if (![401, 403].includes(row.http) || token === undefined || this.#call.token !== undefined)
+        throw thrown;
+      this.#call = { ...this.#call, token };
+      return this.#load(serializable);
+    }
+    if (this.#isClosed) return;
+    const { timeoutMs: _, ...call } = this.#call;
+    const request = { ...serviceSpan(ns, service), startRevision: this.#applied + 1 };
+    this.#watch = this.#context.api.watch(request, (response) => this.#take(response), {
+      ...call,
+      requireLeader: 'lasting',
+    });
+    this.#changed();
+  }
+
+  /** Returns the revision of the list. */
+  async #list(sample: Sample, serializable: boolean): Promise<number> {
+    const { ns, service, epoch, limits } = this.options;
+    const options = { span: serviceSpan(ns, service), serializable, sample };
+    this.#services = new Services(ns);
+    let revision = 0;
+    for await (const slice of scan(this.#context.api, options, limits, {
+      ...this.#call,
+      caller: this.#caller,
+    })) {
+      if (epochOf(slice.header) !== epoch) this.close();
+      await slicesOf(this.#context.clock).run(this.#each(slice.kvs, (kv) => this.#services.add(kv)));
+      if (this.#isClosed) break;
+      revision = slice.revision;
+    }
+    return revision;
+  }
+
+  /** Whatever ends the watch, such as a compaction or a restore, ends the view. The next reader loads a new one. */
+  #take(response: WatchResponse): boolean {
+    if (response.type === 'canceled' || epochOf(response.header) !== this.options.epoch) this.close();
+    else if (response.type === 'events') return this.#apply(response.batch);
+    else if (response.type === 'progress') this.#reached(response.header.revision ?? 0);
+    else this.hasWatched = true;
+    return true;
+  }
+
+  /** Returns false if the batch takes several slices. Nobody reads meanwhile, so that no revision is seen in part. */
+  #apply({ events, lastRevision }: WatchBatch): boolean {
+    this.#isApplying = true;
+    const rest = slicesOf(this.#context.clock).run(
+      this.#each(events, (event) => this.#services.apply(event)),
+    );
+    const finish = (): void => {
+      this.#isApplying = false;
+      this.#reached(lastRevision);
+      if (rest) this.#watch?.resume();
+    };
+    if (rest) rest.then(finish, (error) => this.close(KvError.from(error)));
+    else finish();
+    return !rest;
+  }
+
+  #reached(revision: number): void {
+    this.#applied = Math.max(this.#applied, revision);
+    this.#owesSinceMs = undefined;
+    this.#wake();
+  }
+
+  *#each<T>(items: readonly T[], take: (item: T) => void): Steps<undefined> {
+    for (const [i, item] of items.entries()) {
+      if (i > 0) yield;
+      if (this.#isClosed) return;
+      take(item);
+      this.#changed();
+    }
+  }
+}
