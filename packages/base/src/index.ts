@@ -26,6 +26,7 @@ export { type Deferred, deferred } from './deferred.ts';
 export { FairQueue, type Owner, OwnerQueue } from './fair-queue.ts';
 export { FairTurns } from './fair-turns.ts';
 export { goDurationMs } from './go-duration.ts';
+export { InFlightMap } from './in-flight-map.ts';
 export { IntegerMap } from './integer-map.ts';
 export { notedPayloadBytes, notePayloadBytes } from './list-sizes.ts';
 export { type Log, LogThrottle } from './log.ts';

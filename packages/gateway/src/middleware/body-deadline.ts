@@ -22,8 +22,10 @@ export class BodyDeadline {
   }
 
   add(req: IncomingMessage): void {
-    const { socket } = req;
-    if (socket.destroyed) return;
+    const { socket, headers } = req;
+    const mayHaveBody =
+      req.httpVersionMajor !== 1 || (headers['content-length'] ?? headers['transfer-encoding']) !== undefined;
+    if (socket.destroyed || !mayHaveBody) return;
     this.#young.add(req);
     if (this.#timer === undefined) this.#schedule();
     if (req.httpVersionMajor !== 1) return;

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { BudgetShare, ByteBudget, Clock } from '@muster/base';
+import { type BudgetShare, type ByteBudget, type Clock, InFlightMap } from '@muster/base';
 import type { Context } from 'hono';
 import type { RequestHead } from './exchange.ts';
 import { holderOf } from './request-body.ts';
@@ -22,7 +22,9 @@ const CRUMBS = 100;
 const CRUMB_BYTES = 16;
 
 type Open = {
+  readonly id: number;
   readonly req: IncomingMessage;
+  readonly res: ServerResponse;
   readonly stream: boolean;
   share: BudgetShare | undefined;
   looks: number;
@@ -37,7 +39,8 @@ type Open = {
 export class OpenRequests {
   readonly #clock: Clock;
   readonly #budget: ByteBudget;
-  readonly #open = new Map<ServerResponse, Open>();
+  readonly #open = new InFlightMap<Open>();
+  #added = 0;
   #looking = false;
 
   constructor(clock: Clock, budget: ByteBudget) {
@@ -55,8 +58,9 @@ export class OpenRequests {
   }
 
   #add(req: IncomingMessage, res: ServerResponse, stream: boolean): void {
-    this.#open.set(res, { req, stream, share: undefined, looks: 0, pieces: 0, bytes: 0 });
-    res.once('close', () => this.#remove(res));
+    const id = this.#added++;
+    this.#open.set(id, { id, req, res, stream, share: undefined, looks: 0, pieces: 0, bytes: 0 });
+    res.once('close', () => this.#remove(id));
     if (!this.#looking) this.#schedule();
   }
 
@@ -64,15 +68,15 @@ export class OpenRequests {
     this.#looking = true;
     this.#clock.schedule(LOOK_MS, () => {
       this.#looking = false;
-      for (const [res, open] of this.#open) this.#look(res, open);
+      for (const open of this.#open.values()) this.#look(open);
       if (this.#open.size > 0) this.#schedule();
     });
   }
 
-  #look(res: ServerResponse, open: Open): void {
-    const { req } = open;
+  #look(open: Open): void {
+    const { id, req, res } = open;
     // A pipelined request that is still queued gets no `close` event when its connection ends.
-    if (req.socket.destroyed) return this.#remove(res);
+    if (req.socket.destroyed) return this.#remove(id);
     if (++open.looks === COUNTED_FROM) countPieces(open);
     if (ASKED_AT.has(open.looks)) askWhetherThere(open, res);
     // `readBody` leaves the body of a request under /v1 here.
@@ -82,9 +86,9 @@ export class OpenRequests {
     open.share?.hold(bytes > SHORT_BYTES ? bytes : 0);
   }
 
-  #remove(res: ServerResponse): void {
-    this.#open.get(res)?.share?.hold(0);
-    this.#open.delete(res);
+  #remove(id: number): void {
+    this.#open.get(id)?.share?.hold(0);
+    this.#open.delete(id);
   }
 }
 

@@ -14,6 +14,7 @@ const DOT_SEGMENT = /^\/v1(?:\/[^?]*)?\/(?:\.|%2e){1,2}(?:[/?]|$)/i;
 
 /** Returns why a target is refused. Parsing it as a URL would fail without a reason, or would name another key. */
 export function targetFault(target: string): string | undefined {
+  if (!/[\\#.%]/.test(target)) return undefined;
   if (/^[^?]*\\/.test(target)) return 'the path contains a backslash: write it as %5C';
   if (target.startsWith('/v1/') && target.includes('#')) return 'the URL contains #: write it as %23';
   if (!DOT_SEGMENT.test(target)) return undefined;

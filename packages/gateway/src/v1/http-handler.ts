@@ -30,7 +30,8 @@ export function v1Handler(app: Hono, pages: PageGuard, { prng, rate }: Options):
   return (request, { incoming, outgoing, body }, send) => {
     const headers = incoming?.headers ?? Object.fromEntries(request.headers);
     const socket = incoming?.socket;
-    const { path, query } = splitUrl(request.url);
+    const url = splitUrl(request.url);
+    const { path, query } = url;
     const waits = () => path === '/v1/watch' || new URLSearchParams(query).has('wait');
     const refusal =
       (isHostReplaced(headers) ? undefined : pages.judge(headers, socket)) ??
@@ -55,7 +56,7 @@ export function v1Handler(app: Hono, pages: PageGuard, { prng, rate }: Options):
     if (copy !== undefined) return respond(copy);
     quota = rate && takeRestRate(rate, request, address, path);
     if (quota?.refusal !== undefined) return respond(quota.refusal);
-    return app.fetch(request, { incoming, outgoing, body, requestId, respond } satisfies V1Env);
+    return app.fetch(request, { incoming, outgoing, body, url, requestId, respond } satisfies V1Env);
   };
 }
 

@@ -3,22 +3,25 @@ import type { Operation } from './document.ts';
 import { badRequest } from './errors.ts';
 import { type EtagList, matchRevisions, parseEtags } from './etags.ts';
 
-const HEADERS: readonly string[] = ['If-Match', 'If-None-Match', 'If-Unmodified-Since'];
+const HEADERS = ['If-Match', 'If-None-Match', 'If-Unmodified-Since'].map((name) => ({
+  name,
+  key: name.toLowerCase(),
+}));
 
 type HasHeaders = { header(name: string): string | undefined };
 
 type Preconditions = { readonly match: EtagList | undefined; readonly none: EtagList | undefined };
 
 /** Returns the headers that an operation must refuse. Reads refuse none, because caches and browsers add them. */
-export function unsupportedPreconditions({ method, parameters }: Operation): readonly string[] {
+export function unsupportedPreconditions({ method, parameters }: Operation): typeof HEADERS {
   if (method === 'get') return [];
-  return HEADERS.filter((name) => !parameters.some((one) => one.in === 'header' && one.name === name));
+  return HEADERS.filter(({ name }) => !parameters.some((one) => one.in === 'header' && one.name === name));
 }
 
 /** Throws BAD_REQUEST if the request has one of the headers `names`. `what` names the operation in the message. */
 export function refusePreconditions(request: HasHeaders, what: string, names = HEADERS): void {
-  for (const name of names) {
-    if (request.header(name) === undefined) continue;
+  for (const { name, key } of names) {
+    if (request.header(key) === undefined) continue;
     throw badRequest(`${name} is not supported for ${what}, so nothing was changed: omit the header`, [
       { in: 'header', pointer: `/${name}`, expected: 'no such header' },
     ]);

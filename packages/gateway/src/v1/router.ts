@@ -22,7 +22,11 @@ import { percentDecode, splitUrl } from './query-string.ts';
 import type { OperationValidator } from './validate.ts';
 
 /** What `v1Handler` gives to the routes as hono's `env`. `respond` adds the common headers to a reply. */
-export type V1Env = NodeEnv & { readonly requestId: string; respond(reply: Reply): Response };
+export type V1Env = NodeEnv & {
+  readonly url: ReturnType<typeof splitUrl>;
+  readonly requestId: string;
+  respond(reply: Reply): Response;
+};
 
 type OperationId = keyof OpenApiOperations;
 
@@ -57,7 +61,7 @@ export class V1Request<Op extends OperationId> {
     this.hono = hono;
     this.#context = context;
     this.#validator = validator;
-    this.url = splitUrl(hono.req.raw.url);
+    this.url = envOf(hono).url ?? splitUrl(hono.req.raw.url);
     this.query = validator.query(this.url.query) as QueryOf<Op>;
     validator.parameters('header', (name) => hono.req.header(name));
     validator.parameters('path', (name) => (name === 'key' ? undefined : hono.req.param(name)));

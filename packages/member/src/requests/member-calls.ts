@@ -1,4 +1,4 @@
-import { mark } from '@muster/base';
+import { InFlightMap, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { NONE, type NodeId } from '@muster/raft';
 import type { MemberState } from '../state.ts';
@@ -32,7 +32,7 @@ type Handler = { answer(call: MemberCall, done: (answer: MemberAnswer) => void):
 export class MemberCalls {
   readonly #member: MemberState;
   readonly #handler: Handler;
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new InFlightMap<Waiting>();
   /** The calls of peers that are being answered, by peer and request id. */
   readonly #answering = new Set<string>();
   #lastId: number;

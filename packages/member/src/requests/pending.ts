@@ -1,4 +1,4 @@
-import { mark, type Owner } from '@muster/base';
+import { InFlightMap, mark, type Owner } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { ApplyOutcome } from '@muster/kv';
 import type { ConfChangeStep } from '@muster/raft';
@@ -34,7 +34,7 @@ export type PendingWrite = {
 
 /** Holds the waiting writes by sequence number. It is bounded by count and bytes: callers check `full` before `add`. */
 export class PendingWrites {
-  readonly #bySequence = new Map<number, PendingWrite>();
+  readonly #bySequence = new InFlightMap<PendingWrite>();
   /** Writes with `wantsLate` that have timed out but may still be applied. Their data is not kept. */
   readonly #overdue = new Map<number, Pick<PendingWrite, 'done' | 'proposedInTerm'>>();
   readonly #countMax: number;

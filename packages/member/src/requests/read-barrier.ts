@@ -1,4 +1,4 @@
-import { assert, mark } from '@muster/base';
+import { assert, InFlightMap, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { NONE } from '@muster/raft';
 import type { MemberState } from '../state.ts';
@@ -27,7 +27,7 @@ type Round = { readonly context: number; readonly startedMs: number; readonly wa
 export class ReadBarrier {
   readonly #member: MemberState;
   #queued: ReadWaiter[] = [];
-  readonly #rounds = new Map<number, Round>();
+  readonly #rounds = new InFlightMap<Round>();
   /** These rounds know their index and wait for it to be applied. They are few, so a list is enough. */
   #known: { index: number; waiters: ReadWaiter[] }[] = [];
   #count = 0;
