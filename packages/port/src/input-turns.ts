@@ -5,6 +5,8 @@ import { chargeUnread, chargeUnsent } from './queue-charges.ts';
 
 /** The size of the first piece that a reader gets. Most requests fit in it. */
 const FIRST_BYTES = 4096;
+/** One waiting piece of this size is not charged: any open connection costs more. */
+const FREE_BYTES = 1024;
 /** If a piece was parsed this quickly, the next one follows in the same turn. */
 const CHEAP_MS = 0.2;
 /** Reading pauses while a connection has this many unanswered HTTP/1.1 requests. */
@@ -227,6 +229,10 @@ class PacedInput {
     return !this.#paused && this.#open < OPEN_MAX;
   }
 
+  get #holdsLittle(): boolean {
+    return this.#rest.length <= 1 && this.#restBytes <= FREE_BYTES;
+  }
+
   #take(chunk: Buffer): void {
     if (
       this.#rest.length === 0 &&
@@ -239,7 +245,8 @@ class PacedInput {
     }
     this.#rest.push(chunk);
     this.#restBytes += chunk.length;
-    this.#pause();
+    // Most clients now wait for a response, and pausing their sockets would only cost time.
+    if (!this.#holdsLittle || !this.#isWanted) this.#pause();
     if (this.#isWanted && !this.#waiting && this.#pacing.turns.isFree()) this.#read();
     else this.#goOn();
   }
@@ -271,7 +278,7 @@ class PacedInput {
   #goOn(): void {
     if (this.#closed) return;
     const open = this.#open < OPEN_MAX ? 0 : this.#open;
-    this.#share?.hold(this.#restBytes + open * REQUEST_BYTES);
+    this.#share?.hold((this.#holdsLittle ? 0 : this.#restBytes) + open * REQUEST_BYTES);
     if (!this.#isWanted || this.#waiting) return;
     if (this.#rest.length === 0) {
       if (!this.#ended) return this.#resume();
@@ -305,7 +312,7 @@ class PacedInput {
     const [first] = this.#rest as [Buffer];
     if (first.length <= bytes) this.#rest.shift();
     else this.#rest[0] = first.subarray(bytes);
-    const piece = first.subarray(0, bytes);
+    const piece = first.length <= bytes ? first : first.subarray(0, bytes);
     this.#restBytes -= piece.length;
     return piece;
   }
