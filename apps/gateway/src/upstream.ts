@@ -64,6 +64,7 @@ export class Upstream {
         ...options,
         onConnection: () => this.onConnection(),
         counts: { watches: COUNTS.watches, streamGroups: COUNTS.tokensWithStreams },
+        coalesceWatches: true,
         watchesOverlap: () => LOSES_DELETIONS.test(this.#version.server),
       });
     } catch (error) {

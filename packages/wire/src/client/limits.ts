@@ -42,6 +42,8 @@ export const CLIENT_LIMITS = {
   /** These limit the watches on one stream, and the create requests on it that await a response. */
   watchesPerStream: 512,
   watchCreatesInFlight: 64,
+  /** At most this many equal watches share one at the server, because they all get an event without a pause. */
+  watchesPerBroadcast: 10_000,
   /** A watch with a longer range gets its own stream. Servers accept messages of 512 KiB whatever their request limit. */
   sharedWatchRangeBytes: 256 * 1024,
   /** If a member cancels overlapping ranges, each address gets this many back within this time. */

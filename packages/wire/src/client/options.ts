@@ -56,6 +56,11 @@ export type ConnectOptions = {
    * Some etcd releases drop a deletion at exactly the compacted revision, and the watch then ends instead of skipping it.
    */
   readonly watchesOverlap?: () => boolean;
+  /**
+   * Lets watches with the same range and options share one watch at the server once they have caught up, and gives them
+   * the same batch objects. The server still checks each one's token. By default each keeps its own.
+   */
+  readonly coalesceWatches?: boolean;
   /** Reports each endpoint that is left out because it serves another cluster. Default: a warning in `log`. */
   readonly onForeignEndpoint?: (text: string) => void;
   /** Called for each new connection. If it returns a reason, that is reported likewise, and the connection gets no calls. */

@@ -33,13 +33,21 @@ export type WatchOwner = {
 /** The estimated memory of an event, without its keys and values. */
 const EVENT_BYTES = 400;
 
-/** Estimates the memory that a response occupies. */
-function bytesOf(response: WatchResponse): number {
+export type EventsResponse = WatchResponse & { readonly type: 'events' };
+
+/** Thousands of watches may hold the same long response. */
+const sizes = new WeakMap<WatchResponse, number>();
+
+/** Estimates the bytes of memory that a response occupies. */
+export function bytesOf(response: WatchResponse): number {
   if (response.type !== 'events') return 0;
+  const known = sizes.get(response);
+  if (known !== undefined) return known;
   let bytes = EVENT_BYTES * response.batch.events.length;
   for (const { kv, prevKv } of response.batch.events) {
     bytes += kv.key.length + kv.value.length + (prevKv ? prevKv.key.length + prevKv.value.length : 0);
   }
+  sizes.set(response, bytes);
   return bytes;
 }
 
@@ -74,6 +82,8 @@ export class RemoteWatch implements WatchHandle {
   /** The epoch of the store that the watch's revisions belong to. */
   #store: string | undefined;
   #wantsProgress = false;
+  /** True while progress is wanted only to advance the position, and not for the sink. */
+  #isProbing = false;
   /** False while the server may still be reading history for this watch. */
   #caughtUp = false;
   /** The number of consecutive progress responses, and the revision of the first. */
@@ -107,7 +117,12 @@ export class RemoteWatch implements WatchHandle {
   }
 
   get wantsProgress(): boolean {
-    return this.#wantsProgress;
+    return this.#wantsProgress || this.#isProbing;
+  }
+
+  /** The highest revision that a server has reported to this watch. */
+  get newestSeen(): number {
+    return this.#newestSeen;
   }
 
   get synced(): boolean {
@@ -138,10 +153,17 @@ export class RemoteWatch implements WatchHandle {
     this.#owner.wantProgress(this);
   }
 
+  /** Requests progress without telling the sink. */
+  probe(): void {
+    this.#isProbing = true;
+    this.#owner.wantProgress(this);
+  }
+
   // ---- Input from the stream ----
 
   created(header: ResponseHeader): void {
     if (this.#parked) return;
+    this.#isProbing = false;
     const revision = header.revision ?? 0;
     this.#store ??= epochOf(header);
     if (this.#store !== epochOf(header)) return this.#owner.replaced(this);
@@ -163,12 +185,27 @@ export class RemoteWatch implements WatchHandle {
     const whole = this.#whole(events, more);
     const last = whole.at(-1);
     if (last === undefined) return;
-    const headerRevision = header.revision ?? 0;
-    const lastRevision = last.kv.modRevision;
+    const batch = { headerRevision: header.revision ?? 0, lastRevision: last.kv.modRevision, events: whole };
+    this.#advance({ type: 'events', header, batch });
+  }
+
+  /** Takes the events of an equal watch. The sink gets the same object, unless it has had some of them already. */
+  relay(response: EventsResponse): void {
+    const { header, batch } = response;
+    if (this.#parked || batch.lastRevision < this.#expected) return;
+    if (this.#partial.length > 0) this.#partial = [];
+    if ((batch.events[0] as Event).kv.modRevision < this.#expected)
+      return this.events(header, batch.events, false);
+    this.#seen(header);
+    this.#advance(response);
+  }
+
+  #advance(response: EventsResponse): void {
+    const { headerRevision, lastRevision } = response.batch;
     this.#expected = lastRevision + 1;
     // Historical events come with the store's current revision, so reaching it means that the watch has caught up.
     if (lastRevision >= headerRevision) this.#caughtUp = true;
-    this.#take({ type: 'events', header, batch: { headerRevision, lastRevision, events: whole } });
+    this.#take(response);
   }
 
   /**
@@ -177,7 +214,7 @@ export class RemoteWatch implements WatchHandle {
    * no event was pending when the first one was sent. Returns whether the progress was accepted.
    */
   progress(said: ResponseHeader, requested: boolean, trusted: boolean): boolean {
-    if (this.#parked || (requested && !this.#wantsProgress)) return false;
+    if (this.#parked || (requested && !this.wantsProgress)) return false;
     if (this.#calm.answers++ === 0) this.#calm.revision = said.revision ?? 0;
     if (!trusted && this.#calm.answers < CLIENT_LIMITS.progressAnswers) return false;
     const revision = trusted ? (said.revision ?? 0) : this.#calm.revision;
@@ -190,8 +227,8 @@ export class RemoteWatch implements WatchHandle {
     this.#seen(header);
     this.#caughtUp = true;
     this.#expected = revision + 1;
-    const asked = this.#wantsProgress || (this.request.progressNotify ?? false);
-    this.#wantsProgress = false;
+    const asked = this.#wantsProgress || (!requested && this.request.progressNotify);
+    this.#wantsProgress = this.#isProbing = false;
     if (asked) this.#take({ type: 'progress', header });
     return true;
   }

@@ -24,6 +24,8 @@ type WatchStreamHooks = {
   onMessage(stream: Pausable): void;
   /** A watch was created: the stream works. */
   onCreated(): void;
+  /** A watch has taken a response, and is still on the stream. */
+  onAdvanced?(watch: RemoteWatch, header: WatchMessage['header']): void;
   /** The server refused or ended one watch; it is off the stream. */
   onCanceled(watch: RemoteWatch, answer: WatchMessage): void;
   /** The stream has ended with these watches on it. This is not called after `close`. */
@@ -39,6 +41,8 @@ export class SharedWatchStream {
   stale = false;
   /** Whether the server answers requests for progress only when everything has been sent. */
   progressTrusted = false;
+  /** Resolves when `progressTrusted` has its final value. */
+  versionKnown: Promise<void> | undefined;
   /** Whether a watch begins one revision early at the server. It drops the events of that revision itself. */
   overlaps: (() => boolean) | undefined;
   readonly #stream: ClientDuplexStream<WatchStreamRequest, WatchMessage>;
@@ -121,8 +125,10 @@ export class SharedWatchStream {
     this.#unanswered = Math.max(0, this.#unanswered - 1);
     let isUseful = false;
     for (const place of this.#byId.values()) {
-      if (this.#isOvertaken(place, header) || place.watch?.progress(header, true, this.progressTrusted))
+      if (this.#isOvertaken(place, header) || place.watch?.progress(header, true, this.progressTrusted)) {
         isUseful = true;
+        this.#advanced(place, header);
+      }
     }
     if (isUseful && !this.#closed) this.#askAgainIn(CLIENT_LIMITS.progressPauseMs);
   }
@@ -194,6 +200,11 @@ export class SharedWatchStream {
     if (place.doubt !== undefined) this.#endDoubt(place);
     if (events.length === 0 && !answer.fragment) place.watch.progress(header, false, true);
     else place.watch.events(header, events, answer.fragment ?? false);
+    this.#advanced(place, header);
+  }
+
+  #advanced({ watch }: Place, header: WatchMessage['header']): void {
+    if (watch && !this.#closed) this.#hooks.onAdvanced?.(watch, header);
   }
 
   #created(answer: WatchMessage): void {
@@ -220,6 +231,7 @@ export class SharedWatchStream {
     if (epoch === undefined && watch.startRevision > 0 && watch.startRevision <= createdRevision)
       place.doubt = { createdRevision, responsesMax: this.#unanswered };
     watch.created(answer.header);
+    this.#advanced(place, answer.header);
     if (watch.wantsProgress) this.requestProgress();
   }
 

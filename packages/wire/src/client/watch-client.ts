@@ -19,11 +19,15 @@ import type { ConnectOptions } from './options.ts';
 import { ReadTurns } from './read-turns.ts';
 import { RemoteWatch, type WatchOwner } from './remote-watch.ts';
 import { SharedWatchStream } from './shared-watch-stream.ts';
+import { WatchCoalescer, type WatchStreams } from './watch-coalescer.ts';
 
 const NO_LEADER = new CallFailure(GrpcCode.UNAVAILABLE, ERRORS.NO_LEADER.text);
 const REOPEN = { firstMs: CLIENT_LIMITS.watchReopenFirstMs, maxMs: CLIENT_LIMITS.watchReopenMaxMs };
 
-type WatchSettings = Pick<ConnectOptions, 'log' | 'counts' | 'watchesAwaitMembers' | 'watchesOverlap'>;
+type WatchSettings = Pick<
+  ConnectOptions,
+  'log' | 'counts' | 'watchesAwaitMembers' | 'watchesOverlap' | 'coalesceWatches'
+>;
 
 /** Manages all watches on a remote cluster. Watches with the same metadata share streams. */
 export class WatchClient {
@@ -36,6 +40,7 @@ export class WatchClient {
   /** A group counts against the address of its first watch. */
   readonly #groupShares: Shares;
   readonly #watchShares: Shares;
+  readonly #coalescer: WatchCoalescer | undefined;
   #unshared = 0;
 
   constructor(sender: CallSender, settings: WatchSettings) {
@@ -45,6 +50,7 @@ export class WatchClient {
     this.#watchShares = new Shares(counts.watches);
     this.#turns = new ReadTurns(sender.clock);
     this.#crowded = new CrowdedRanges(sender.clock);
+    this.#coalescer = settings.coalesceWatches ? new WatchCoalescer(this.#budget) : undefined;
     this.#settings = settings;
   }
 
@@ -59,6 +65,7 @@ export class WatchClient {
         this.#sender,
         this.#turns,
         this.#crowded,
+        this.#coalescer,
         this.#budget,
         this.#watchShares,
         options,
@@ -78,6 +85,7 @@ export class WatchClient {
   }
 
   close(): void {
+    this.#coalescer?.close();
     for (const group of [...this.#groups.values()]) group.close();
   }
 
@@ -108,11 +116,12 @@ export class WatchClient {
 }
 
 /** Spreads the watches of one credential over as many streams as they need, and reopens lost streams. */
-class WatchGroup implements WatchOwner {
+class WatchGroup implements WatchOwner, WatchStreams {
   readonly budget: ByteBudget;
   readonly #sender: CallSender;
   readonly #turns: ReadTurns;
   readonly #crowded: CrowdedRanges;
+  readonly #coalescer: WatchCoalescer | undefined;
   readonly #options: CallOptions;
   /** The client in whose turns streams are opened. Without a token there is none, because the group is everybody's. */
   readonly #opener: Caller | undefined;
@@ -137,6 +146,7 @@ class WatchGroup implements WatchOwner {
     sender: CallSender,
     turns: ReadTurns,
     crowded: CrowdedRanges,
+    coalescer: WatchCoalescer | undefined,
     budget: ByteBudget,
     shares: Shares,
     options: CallOptions | undefined,
@@ -146,6 +156,7 @@ class WatchGroup implements WatchOwner {
     this.#sender = sender;
     this.#turns = turns;
     this.#crowded = crowded;
+    this.#coalescer = coalescer;
     this.budget = budget;
     this.#shares = shares;
     const { token, requireLeader, caller } = options ?? {};
@@ -168,9 +179,7 @@ class WatchGroup implements WatchOwner {
   }
 
   watch(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): RemoteWatch {
-    const watch = new RemoteWatch(request, sink, options, this, this.#sender.clock);
-    this.#all.set(watch, undefined);
-    this.#shares.take(options?.caller?.address);
+    const watch = this.#create(request, sink, options);
     options?.signal?.addEventListener('abort', () => watch.cancel(), { once: true });
     if (options?.signal?.aborted) watch.cancel();
     else this.attach(watch);
@@ -195,6 +204,7 @@ class WatchGroup implements WatchOwner {
 
   detach(watch: RemoteWatch): void {
     this.#streamOf(watch)?.remove(watch);
+    this.#coalescer?.remove(watch);
     if (watch.done) this.#forget(watch);
     this.#waiting.delete(watch);
     this.#sweep();
@@ -203,6 +213,33 @@ class WatchGroup implements WatchOwner {
   wantProgress(watch: RemoteWatch): void {
     const stream = this.#streamOf(watch);
     if (stream?.has(watch)) stream.requestProgress();
+    else this.#coalescer?.wantProgress(watch);
+  }
+
+  duplicate(watch: RemoteWatch, sink: WatchSink): RemoteWatch {
+    // The copy may outlive the client's connection, and must not keep that in memory.
+    const caller = { address: watch.options?.caller?.address, connection: this, over: false };
+    const copy = this.#create({ ...watch.request, startRevision: 0 }, sink, { caller });
+    this.#add(copy, this.#streamOf(watch) as SharedWatchStream);
+    return copy;
+  }
+
+  probe(watch: RemoteWatch): void {
+    const stream = this.#streamOf(watch);
+    void stream?.versionKnown?.then(() => {
+      if (stream.progressTrusted && stream === this.#streamOf(watch)) watch.probe();
+    });
+  }
+
+  suspend(watch: RemoteWatch): void {
+    this.#streamOf(watch)?.remove(watch);
+    this.#all.set(watch, undefined);
+  }
+
+  /** Only the loss of the member concerns every credential. Anything else the watch has to hear for itself. */
+  restore(watch: RemoteWatch, failure: CallFailure | undefined): void {
+    if (failure?.unavailable) this.#failed(failure, [watch], undefined);
+    else this.attach(watch);
   }
 
   replaced(watch: RemoteWatch): void {
@@ -292,6 +329,7 @@ class WatchGroup implements WatchOwner {
           this.#lostMs = undefined;
           channel.succeeded();
         },
+        onAdvanced: (watch, header) => this.#coalescer?.advanced(watch, this, header, sending.token),
         onCanceled: (watch, answer) => {
           if (this.#movesOn(answer)) {
             // This member is cut off from the cluster, and another one might still have a leader.
@@ -320,7 +358,7 @@ class WatchGroup implements WatchOwner {
       this.#waiting.delete(watch);
       this.#add(watch, stream);
     }
-    void trustsProgress(channel, sending).then((trusted) => {
+    stream.versionKnown = trustsProgress(channel, sending).then((trusted) => {
       stream.progressTrusted = trusted;
     });
   }
@@ -329,7 +367,9 @@ class WatchGroup implements WatchOwner {
    * Handles a stream that was lost or could not be opened. Its watches wait for a new one unless the failure is
    * permanent.
    */
-  #failed(failure: CallFailure, watches: readonly RemoteWatch[], token: string | undefined): void {
+  #failed(failure: CallFailure, affected: readonly RemoteWatch[], token: string | undefined): void {
+    for (const watch of affected) this.#coalescer?.remove(watch, failure);
+    const watches = affected.filter(({ done }) => !done);
     if (this.#renews(failure, token)) {
       for (const watch of watches) this.attach(watch);
       return;
@@ -383,6 +423,8 @@ class WatchGroup implements WatchOwner {
   }
 
   #canceled(watch: RemoteWatch, answer: WatchMessage, stream: SharedWatchStream): void {
+    this.#coalescer?.remove(watch);
+    if (watch.done) return;
     const reason = answer.cancelReason ?? '';
     // The reason for a refusal is a gRPC status formatted as one line.
     const message = reason.replace(/^rpc error: code = \w+ desc = /, '');
@@ -407,6 +449,13 @@ class WatchGroup implements WatchOwner {
     this.#sweep();
   }
 
+  #create(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): RemoteWatch {
+    const watch = new RemoteWatch(request, sink, options, this, this.#sender.clock);
+    this.#all.set(watch, undefined);
+    this.#shares.take(options?.caller?.address);
+    return watch;
+  }
+
   #add(watch: RemoteWatch, stream: SharedWatchStream): void {
     if (this.#all.has(watch)) this.#all.set(watch, stream);
     stream.add(watch);
@@ -418,6 +467,7 @@ class WatchGroup implements WatchOwner {
   }
 
   #forget(watch: RemoteWatch): void {
+    this.#coalescer?.remove(watch);
     if (this.#all.delete(watch)) this.#shares.leave(watch.options?.caller?.address);
   }
 
