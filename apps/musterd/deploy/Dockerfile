@@ -1,5 +1,6 @@
 # One member, for amd64 and arm64. Its flags come as arguments or as ETCD_* variables; those of Bitnami's image of etcd are
 # taken, too. It is made of the musterd-*.tgz beside this file, which `npm run release` builds.
+# With `gateway` as its first argument, it is a stand-alone gateway on port 2390 instead.
 FROM --platform=$BUILDPLATFORM node:24-trixie-slim AS install
 ARG TARGETARCH
 WORKDIR /opt/muster
@@ -24,6 +25,6 @@ COPY --from=install --chown=1001:0 /data /bitnami/etcd
 ENV PATH=/opt/muster/node_modules/.bin:$PATH
 USER 1001
 VOLUME /var/lib/muster
-EXPOSE 2379 2380
+EXPOSE 2379 2380 2390
 HEALTHCHECK --interval=10s --timeout=5s --start-period=30s CMD ["musterd", "container", "ready"]
 ENTRYPOINT ["node", "/opt/muster/node_modules/musterd/dist/musterd.js", "container"]

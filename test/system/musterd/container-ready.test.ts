@@ -5,6 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { Child } from '../../support/child.ts';
+import { startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { MUSTERD } from '../../support/programs.ts';
 
@@ -46,4 +47,38 @@ test('a certificate for servers only fails the check with a remedy, which works'
 test('the check passes if --host-whitelist lacks the loopback address', async (t) => {
   const check = await start(t, 'http', { ETCD_HOST_WHITELIST: 'registry.example' });
   assert.deepEqual(check(), { status: 0, stderr: '' });
+});
+
+const OWN_PIDS = ['--user', '--map-root-user', '--pid', '--fork', '--mount-proc'];
+
+test("the check finds a gateway and its flags in the container's first process", {
+  skip: spawnSync('unshare', [...OWN_PIDS, 'true']).status !== 0 && 'it takes user namespaces',
+}, async (t) => {
+  const cluster = await startMuster(1);
+  t.after(() => cluster.close());
+  const [port] = await freePorts(1);
+  const command = [process.execPath, MUSTERD, 'container'];
+  const flags = [
+    `--endpoints=${cluster.endpoints}`,
+    `--listen-urls=http://0.0.0.0:${port}`,
+    '--host-whitelist=registry.example',
+    '--dial-timeout=1s',
+  ];
+  const child = new Child('unshare', [...OWN_PIDS, ...command, 'gateway', ...flags]);
+  t.after(() => child.stop('SIGKILL'));
+  await child.ready(async () => assert.match(child.output, /ready to serve/), 60_000);
+  const { pid } = child.process;
+  const inside = [
+    `--target=${pid}`,
+    '--user',
+    '--mount',
+    `--pid=/proc/${pid}/ns/pid_for_children`,
+    '--preserve-credentials',
+  ];
+  const check = () => spawnSync('nsenter', [...inside, ...command, 'ready'], { encoding: 'utf8' });
+  assert.partialDeepStrictEqual(check(), { status: 0, stderr: '' });
+  await cluster.close();
+  const { status, stderr } = check();
+  assert.equal(status, 1);
+  assert.match(stderr, new RegExp(`^not ready: http://127.0.0.1:${port}/readyz `));
 });

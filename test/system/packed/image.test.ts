@@ -39,6 +39,10 @@ describe('the image', () => {
       const args = entry.map((one) => one.replace('/opt/muster', folder));
       const { stdout } = spawnSync(process.execPath, [...args, '--version'], { encoding: 'utf8' });
       assert.match(stdout, /^Muster Version: /m);
+      assert.match(
+        String(execFileSync(process.execPath, [...args, 'gateway', '--help'])),
+        /^Usage: musterd gateway/,
+      );
       const path = `${join(modules, '.bin')}:${env.PATH}`;
       // A container's `command` replaces the entry point, and names the programs where etcd's image has them.
       const [, bin = ''] = /^COPY --from=install \/opt\/muster\/(\S+) \/usr\/local\/bin\/$/m.exec(text) ?? [];

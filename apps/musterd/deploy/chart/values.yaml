@@ -147,3 +147,51 @@ containerSecurityContext:
     drop: [ALL]
   seccompProfile:
     type: RuntimeDefault
+
+# Not Bitnami's. Stateless gateways serve HTTP and WebSockets, but no gRPC.
+gateway:
+  enabled: false
+  replicaCount: 2
+  # How the gateways reach the cluster.
+  cluster:
+    # The client URLs of an outside etcd or Muster. With these, the chart runs no members of its own.
+    endpoints: []
+    # Requests without a token run as this user, whose password is in the secret.
+    user: ""
+    existingSecret: ""
+    existingSecretPasswordKey: password
+    tls:
+      # Has the authority that signed the members. Default for the chart's members: that of auth.client.
+      existingSecret: ""
+      # The gateways show the certificate in that secret.
+      enableAuthentication: false
+      certFilename: tls.crt
+      certKeyFilename: tls.key
+      caFilename: ca.crt
+  # How clients reach the gateways.
+  tls:
+    # Has the certificate and its key, and turns TLS on.
+    existingSecret: ""
+    # Clients have to show a certificate.
+    enableAuthentication: false
+    certFilename: tls.crt
+    certKeyFilename: tls.key
+    caFilename: ca.crt
+  # Without TLS, clients may call the gateways only by the service's names, by localhost, and by these. "*" allows all.
+  hostWhitelist: []
+  service:
+    type: ClusterIP
+    port: 2390
+    annotations: {}
+  # More variables of a gateway, such as MUSTER_GATEWAY_CORS.
+  extraEnvVars: []
+  resources:
+    requests:
+      cpu: 250m
+      memory: 256Mi
+  podAnnotations: {}
+  podLabels: {}
+  # Default: pods prefer different hosts.
+  affinity: {}
+  nodeSelector: {}
+  tolerations: []

@@ -1,12 +1,12 @@
 /** The container's entry points run a member with support for Bitnami's variables and for StatefulSets. */
 import { readFileSync } from 'node:fs';
+import { checkReady } from '@muster/daemon/health-check';
 import { readCommandLine } from '../config/command-line.ts';
 import { configOf } from '../config/config.ts';
 import { runMember } from '../run.ts';
 import { bitnamiDataDir, needsLogin, takeBitnamiVariables } from './bitnami.ts';
 import { isUnconfigured, promoteLearners, secure } from './housekeeping.ts';
 import { leaveWhenShrunk } from './leave.ts';
-import { checkReady } from './ready.ts';
 import { setAside } from './set-aside.ts';
 
 const JOIN = '--join';
@@ -64,25 +64,29 @@ function openToOthers(flags: readonly string[], env: NodeJS.ProcessEnv): void {
   }
 }
 
-/** Returns the member's flags from the command line of `musterd container`, as Linux reports it. */
+/** Returns the server's flags from the command line of `musterd container`, as Linux reports it. */
 export function flagsOfProcess(cmdline: string): readonly string[] {
   const [, argv = ''] = cmdline.split('\0container\0');
   const words = argv.split('\0').filter((word) => word !== '' && word !== JOIN);
   return words[0]?.startsWith('-') ? words : words.slice(1);
 }
 
-/** The image's health check. The member is the container's first process, and its flags say where it listens. */
-export async function checkContainer(): Promise<void> {
-  const flags = flagsOfProcess(readFileSync('/proc/1/cmdline', 'utf8'));
-  try {
-    takeBitnamiVariables(process.env);
-    openToOthers(flags, process.env);
-    await checkReady(configOf(readCommandLine(flags, process.env)), process.env);
-  } catch (error) {
-    // `docker inspect` shows it.
-    process.stderr.write(`not ready: ${(error as Error).message}\n`);
-    process.exitCode = 1;
-  }
+/** Rejects with the reason if the member that was started with `flags` is not ready. */
+export async function checkContainer(flags: readonly string[]): Promise<void> {
+  takeBitnamiVariables(process.env);
+  openToOthers(flags, process.env);
+  const { listenMetricsUrls, listenClientUrls, pages, clientTls } = configOf(
+    readCommandLine(flags, process.env),
+  );
+  await checkReady({
+    role: 'member',
+    // A metrics URL usually needs no client certificate.
+    urls: [...listenMetricsUrls, ...listenClientUrls],
+    urlsFlag: '--listen-metrics-urls',
+    hosts: pages.hosts,
+    files: clientTls?.files,
+    requiresCertificate: clientTls?.policy.requireCertificate ?? false,
+  });
 }
 
 /** Runs as the pod's preStop hook. */

@@ -1,4 +1,4 @@
-{{- if .Values.pdb.create }}
+{{- if and .Values.pdb.create (not .Values.gateway.cluster.endpoints) }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

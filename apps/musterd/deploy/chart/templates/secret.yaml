@@ -1,4 +1,4 @@
-{{- if and .Values.auth.rbac.create (not .Values.auth.rbac.existingSecret) }}
+{{- if and .Values.auth.rbac.create (not .Values.auth.rbac.existingSecret) (not .Values.gateway.cluster.endpoints) }}
 {{- $name := include "muster.fullname" . }}
 {{- $key := include "muster.passwordKey" . }}
 {{- $known := dig "data" $key "" (lookup "v1" "Secret" .Release.Namespace $name) }}

@@ -1,4 +1,4 @@
-{{- if .Values.serviceAccount.create }}
+{{- if and .Values.serviceAccount.create (not .Values.gateway.cluster.endpoints) }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:

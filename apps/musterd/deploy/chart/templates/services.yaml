@@ -1,3 +1,4 @@
+{{- if not .Values.gateway.cluster.endpoints -}}
 # Gives every member a name, before it is ready too: members find each other by it.
 apiVersion: v1
 kind: Service
@@ -53,3 +54,4 @@ spec:
       {{- with .Values.service.nodePorts.client }}
       nodePort: {{ . }}
       {{- end }}
+{{- end }}

@@ -1,3 +1,4 @@
+{{- if not .Values.gateway.cluster.endpoints -}}
 {{- include "muster.check" . -}}
 {{- $global := default dict .Values.global -}}
 {{- $auth := .Values.auth -}}
@@ -284,3 +285,4 @@ spec:
           requests:
             storage: {{ .Values.persistence.size }}
   {{- end }}
+{{- end }}

@@ -1,0 +1,210 @@
+{{- include "muster.gateway.check" . -}}
+{{- if .Values.gateway.enabled }}
+{{- $global := default dict .Values.global }}
+{{- $gateway := .Values.gateway }}
+{{- $name := include "muster.gateway.fullname" . }}
+{{- $tls := $gateway.tls }}
+{{- $cluster := $gateway.cluster }}
+{{- $scheme := include "muster.gateway.scheme" . }}
+{{- $trustsMembers := and (not $cluster.endpoints) (not $cluster.tls.existingSecret) .Values.auth.client.secureTransport }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}
+  {{- include "muster.metadata" . | nindent 2 }}
+spec:
+  replicas: {{ $gateway.replicaCount }}
+  selector:
+    matchLabels:
+      {{- include "muster.gateway.selectorLabels" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "muster.gateway.selectorLabels" . | nindent 8 }}
+        {{- with merge (dict) $gateway.podLabels .Values.commonLabels }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      {{- with $gateway.podAnnotations }}
+      annotations:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      automountServiceAccountToken: false
+      {{- with concat (default list $global.imagePullSecrets) .Values.image.pullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ if kindIs "map" . }}{{ .name }}{{ else }}{{ . }}{{ end }}
+        {{- end }}
+      {{- end }}
+      {{- if .Values.podSecurityContext.enabled }}
+      securityContext:
+        {{- omit .Values.podSecurityContext "enabled" | toYaml | nindent 8 }}
+      {{- end }}
+      affinity:
+        {{- if $gateway.affinity }}
+        {{- toYaml $gateway.affinity | nindent 8 }}
+        {{- else }}
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 1
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    {{- include "muster.gateway.selectorLabels" . | nindent 20 }}
+        {{- end }}
+      {{- range $field := list "nodeSelector" "tolerations" }}
+      {{- with index $gateway $field }}
+      {{ $field }}:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- end }}
+      containers:
+        - name: gateway
+          image: {{ include "muster.image" . }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- if .Values.containerSecurityContext.enabled }}
+          securityContext:
+            {{- omit .Values.containerSecurityContext "enabled" | toYaml | nindent 12 }}
+          {{- end }}
+          args: [gateway]
+          env:
+            - name: MUSTER_GATEWAY_ENDPOINTS
+              value: {{ include "muster.gateway.endpoints" . | quote }}
+            - name: MUSTER_GATEWAY_LISTEN_URLS
+              value: {{ $scheme }}://0.0.0.0:2390
+            # The service still sends new connections for a moment after the pod has been told to stop.
+            - name: MUSTER_GATEWAY_SHUTDOWN_DELAY
+              value: 5s
+            {{- if $tls.existingSecret }}
+            - name: MUSTER_GATEWAY_CERT_FILE
+              value: /etc/muster/gateway/{{ $tls.certFilename }}
+            - name: MUSTER_GATEWAY_KEY_FILE
+              value: /etc/muster/gateway/{{ $tls.certKeyFilename }}
+            {{- if $tls.enableAuthentication }}
+            - name: MUSTER_GATEWAY_TRUSTED_CA_FILE
+              value: /etc/muster/gateway/{{ $tls.caFilename }}
+            {{- end }}
+            {{- else }}
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
+            # Keeps out web pages that point their own name at a gateway (DNS rebinding).
+            - name: MUSTER_GATEWAY_HOST_WHITELIST
+              value: {{ include "muster.gateway.hosts" . | quote }}
+            {{- end }}
+            {{- if or $trustsMembers $cluster.tls.existingSecret }}
+            - name: MUSTER_GATEWAY_CACERT
+              value: /etc/muster/cluster/{{ $cluster.tls.caFilename }}
+            {{- end }}
+            {{- if $cluster.tls.enableAuthentication }}
+            - name: MUSTER_GATEWAY_CERT
+              value: /etc/muster/cluster/{{ $cluster.tls.certFilename }}
+            - name: MUSTER_GATEWAY_KEY
+              value: /etc/muster/cluster/{{ $cluster.tls.certKeyFilename }}
+            {{- end }}
+            {{- if $cluster.user }}
+            - name: MUSTER_GATEWAY_USER
+              value: {{ $cluster.user | quote }}
+            - name: MUSTER_GATEWAY_PASSWORD
+              valueFrom:
+                secretKeyRef:
+                  name: {{ $cluster.existingSecret }}
+                  key: {{ $cluster.existingSecretPasswordKey }}
+            {{- end }}
+            {{- with $gateway.extraEnvVars }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          ports:
+            - name: client
+              containerPort: 2390
+          # Liveness does not depend on the cluster, whose outage no restart of a gateway would mend.
+          livenessProbe:
+            {{- if $tls.enableAuthentication }}
+            tcpSocket:
+              port: client
+            {{- else }}
+            httpGet:
+              path: /version
+              port: client
+              scheme: {{ upper $scheme }}
+            {{- end }}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 8
+          readinessProbe:
+            {{- if $tls.enableAuthentication }}
+            # The kubelet has no client certificate.
+            exec:
+              command: [musterd, container, ready, gateway]
+            {{- else }}
+            httpGet:
+              path: /readyz
+              port: client
+              scheme: {{ upper $scheme }}
+            {{- end }}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          {{- with $gateway.resources }}
+          resources:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
+      {{- $secrets := dict }}
+      {{- range $volume, $secret := dict "gateway" $tls.existingSecret "cluster" $cluster.tls.existingSecret }}
+      {{- if $secret }}{{ $_ := set $secrets $volume (dict "secretName" $secret) }}{{ end }}
+      {{- end }}
+      {{- if $trustsMembers }}
+      {{- /* The members' key stays out of the gateways' pods. */}}
+      {{- $authority := dict "key" (default "ca.crt" .Values.auth.client.caFilename) "path" $cluster.tls.caFilename }}
+      {{- $_ := set $secrets "cluster" (dict "secretName" .Values.auth.client.existingSecret "items" (list $authority)) }}
+      {{- end }}
+      {{- if $secrets }}
+          volumeMounts:
+            {{- range $volume, $_ := $secrets }}
+            - name: {{ $volume }}-tls
+              mountPath: /etc/muster/{{ $volume }}
+              readOnly: true
+            {{- end }}
+      volumes:
+        {{- range $volume, $secret := $secrets }}
+        - name: {{ $volume }}-tls
+          secret:
+            {{- toYaml $secret | nindent 12 }}
+            defaultMode: 0440
+        {{- end }}
+      {{- end }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- include "muster.labels" . | nindent 4 }}
+  {{- with merge (dict) $gateway.service.annotations .Values.commonAnnotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ $gateway.service.type }}
+  selector:
+    {{- include "muster.gateway.selectorLabels" . | nindent 4 }}
+  ports:
+    - name: client
+      port: {{ $gateway.service.port }}
+      targetPort: client
+{{- if .Values.pdb.create }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  {{- include "muster.metadata" . | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      {{- include "muster.gateway.selectorLabels" . | nindent 6 }}
+{{- end }}
+{{- end }}
