@@ -939,8 +939,8 @@ paths:
         response waits until all known observers have seen the change. The request needs read permission on the
         service.
 
-        Clients that poll for instances or use etcd's API acknowledge nothing and are not counted. A member does not
-        count the clients of a stand-alone gateway either, and does not list them in `unknown`.
+        Clients that poll for instances are not counted. A member lists gRPC watches of the service's or the
+        namespace's prefix in `unknown`, because they acknowledge nothing. Those of a stand-alone gateway are among them.
       parameters:
         - $ref: "#/components/parameters/ns"
         - name: revision

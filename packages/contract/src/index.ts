@@ -95,6 +95,7 @@ export {
   instanceOfKey,
   isServiceKey,
   OVERRIDE_SUFFIX,
+  serviceOfPrefix,
   servicesPrefix,
 } from './service-keys.ts';
 export { isServing } from './serving.ts';

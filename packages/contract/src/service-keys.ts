@@ -25,3 +25,9 @@ export function instanceOfKey(
 
 /** Whether the key lies under the `servicesPrefix` of any namespace. */
 export const isServiceKey = (key: string): boolean => /^\/muster\/[^/]+\/services\//.test(key);
+
+/** Parses a `servicesPrefix`, where a whole namespace has the name `*`. Returns `undefined` for any other key. */
+export function serviceOfPrefix(key: string): { readonly ns: string; readonly name: string } | undefined {
+  const [, ns, name = '*'] = /^\/muster\/([^/]+)\/services\/(?:([A-Za-z0-9][\w.-]*)\/)?$/.exec(key) ?? [];
+  return ns === undefined ? undefined : { ns, name };
+}

@@ -102,6 +102,11 @@ export const serviceDrain: Run<typeof DRAIN_FLAGS> = async (call) => {
     undo ? writer.undrain(name, options) : writer.patch(name, { status: 'draining' }, undefined, options),
   );
   call.io.out(`Instance ${name.id} of ${name.service} is ${undo ? 'no longer drained' : 'draining'}\n`);
+  if (undo) return;
+  const path = `/v1/services/${name.service}/observers?ns=${name.ns}&wait=10s`;
+  call.io.err(
+    `musterctl cannot know whether all callers have seen that. Before you stop it, ask GET ${path}\n`,
+  );
 };
 
 function namedInstance({ args, flags }: Call<typeof SERVICE_FLAGS>, verb: string): InstanceId {

@@ -42,7 +42,7 @@ export async function serveClients(
   undo.push(async () => gateway.close());
   let isReady = true;
   const grpc = new GrpcServer({
-    api,
+    api: v1.grpcApi,
     concurrency,
     clock,
     budget,

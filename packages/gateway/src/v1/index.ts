@@ -2,6 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import { slicesOf } from '@muster/base';
 import { type GoawayReason, WATCH_PROTOCOL } from '@muster/contract';
+import type { EtcdApi } from '@muster/kv';
 import { type Catalog, RegistryWriter } from '@muster/registry';
 import type { Hono } from 'hono';
 import type { WebSocket } from 'ws';
@@ -9,6 +10,7 @@ import { headerMap, type Reply } from '../middleware/reply.ts';
 import { ClusterWatch } from './cluster-state.ts';
 import { V1Context, type V1Deps } from './context.ts';
 import { loadDocument, type OpenApiDocument } from './document.ts';
+import { withObservedWatches } from './grpc-observers.ts';
 import { requireQueryKey } from './keys.ts';
 import { Observers } from './observers.ts';
 import { memberAnswers, OtherObservers } from './other-observers.ts';
@@ -62,6 +64,8 @@ export type V1 = {
   answerMember(question: Uint8Array): Promise<Uint8Array | undefined>;
   /** Call this when callers may have lost a member without this gateway seeing it. Drains then wait for their return. */
   expectCallers(): void;
+  /** The API for the gRPC server. Drains report its watches of services as callers that they cannot know. */
+  readonly grpcApi: EtcdApi;
   /** `streams` includes long polls. */
   stats(): { readonly sockets: number; readonly streams: number };
   /**
@@ -114,6 +118,7 @@ export function createV1(deps: V1Deps): V1 {
     catalog: context.catalog,
     answerMember: memberAnswers(observers, slicesOf(context.clock)),
     expectCallers: () => observers.expectCallers(),
+    grpcApi: withObservedWatches(deps.api, observers),
     stats: () => ({ sockets: watch.sockets, streams: context.streams }),
     drain: (reason = 'shutdown', withinMs) => {
       context.releaseHeld();

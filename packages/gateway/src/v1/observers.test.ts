@@ -179,7 +179,10 @@ test('what is not known is said, and then nobody claims that all have seen it', 
   const stop = new AbortController();
   const path = `http://127.0.0.1:${one.server.port}/v1/watch?service=orders&calls=true`;
   const stream = await fetch(path, { signal: stop.signal });
-  assert.match((await one.observers()).unknown.join(), /^1 over event streams, which acknowledge nothing$/);
+  assert.match(
+    (await one.observers()).unknown.join(),
+    /^1 over event streams, gRPC or stand-alone gateways, which acknowledge nothing$/,
+  );
   stop.abort();
   await stream.text().catch(() => {});
 });
@@ -299,7 +302,7 @@ test('what several members do not know is said once, with the sum of their count
     await streams.at(-1)?.read();
   }
   assert.deepEqual((await two.observers()).unknown, [
-    '2 over event streams, which acknowledge nothing',
+    '2 over event streams, gRPC or stand-alone gateways, which acknowledge nothing',
     'callers that may still be reconnecting',
   ]);
   await Promise.all(streams.map((stream) => stream?.cancel()));
@@ -316,7 +319,10 @@ test('a caller that was sent away, or whose stream has ended, still counts', asy
   watcher.ws.close(1000);
   await drained;
   const { waiting, unknown } = await observers();
-  assert.deepEqual([waiting, unknown], [1, ['1 over event streams, which acknowledge nothing']]);
+  assert.deepEqual(
+    [waiting, unknown],
+    [1, ['1 over event streams, gRPC or stand-alone gateways, which acknowledge nothing']],
+  );
 });
 
 test('a subscription that ends for lack of a leader still counts, and one without permission does not', async () => {

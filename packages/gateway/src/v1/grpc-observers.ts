@@ -1,0 +1,34 @@
+/** Tells drains about those who watch a service over gRPC, as a stand-alone gateway does for its clients. */
+import { binaryString } from '@muster/base';
+import { serviceOfPrefix } from '@muster/contract';
+import type { EtcdApi, WatchSink } from '@muster/kv';
+import type { Observers } from './observers.ts';
+
+/** No service has a longer prefix. */
+const PREFIX_BYTES_MAX = 512;
+
+/**
+ * Returns `api` with a `watch` that enters watches of one service, or of a namespace's services, as observers that
+ * acknowledge nothing. A watch counts once it has been created, so a client without permission leaves no trace.
+ */
+export function withObservedWatches(api: EtcdApi, observers: Observers): EtcdApi {
+  const watch: EtcdApi['watch'] = (request, sink, options) => {
+    const { key, rangeEnd } = request;
+    const service = rangeEnd?.length && key.length <= PREFIX_BYTES_MAX && serviceOfPrefix(binaryString(key));
+    if (!service) return api.watch(request, sink, options);
+    let leave: ((isLost: boolean) => void) | undefined;
+    const observed: WatchSink = (response) => {
+      if (response.type === 'created') leave = observers.add(service, { client: '', address: '' });
+      else if (response.type === 'canceled') leave?.(false);
+      return sink(response);
+    };
+    const handle = api.watch(request, observed, options);
+    const cancel = handle.cancel.bind(handle);
+    handle.cancel = () => {
+      leave?.(false);
+      cancel();
+    };
+    return handle;
+  };
+  return Object.create(api, { watch: { value: watch } });
+}
