@@ -111,7 +111,7 @@ export function registrationSuite(startCluster: StartCluster): void {
     await until(view, has('b1'));
     const { leaseId } = registration;
     lost = reached(registration, 'lost');
-    const revoked = await fetch(`${cluster.endpoints[1]}/v1/leases/${leaseId}`, { method: 'DELETE' });
+    const revoked = await fetch(`${cluster.endpoints[0]}/v1/leases/${leaseId}`, { method: 'DELETE' });
     assert.equal(revoked.status, 204);
     await lost;
     await until(view, ({ instances }) => instances[0]?.leaseId === registration.leaseId, registration);

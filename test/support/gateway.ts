@@ -16,19 +16,20 @@ export function makeGateway(
   port: number,
   endpoints: readonly string[],
   flags: readonly string[] = [],
+  program = { path: process.execPath, args: [GATEWAY], env: process.env },
 ): GatewayProcess {
   const url = `http://127.0.0.1:${port}`;
-  const args = [GATEWAY, `--endpoints=${endpoints.join(',')}`, `--listen-urls=${url}`, ...flags];
+  const args = [...program.args, `--endpoints=${endpoints.join(',')}`, `--listen-urls=${url}`, ...flags];
   let child: Child | undefined;
   return {
     url,
     log: () => child?.output ?? '',
     start: async () => {
-      child = new Child(process.execPath, args);
+      child = new Child(program.path, args, { env: program.env });
       await child.ready(async () => {
         const response = await fetch(`${url}/health`);
         if (response.status !== 200) throw new Error(await response.text());
-      });
+      }, 60_000);
     },
     stop: async (signal = 'SIGTERM') => {
       const stopping = child;

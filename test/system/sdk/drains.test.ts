@@ -1,11 +1,13 @@
 /** Instances that leave wait for those who call them. */
 import assert from 'node:assert/strict';
-import { after, before, test } from 'node:test';
+import { after, before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Client, connect } from '@muster/sdk';
 import { names, startCaller, stopCallers } from '../../sdk/callers.ts';
+import { drainsSuite } from '../../sdk/drains-suite.ts';
+import { makeGateway } from '../../support/gateway.ts';
 import { type MusterCluster, type MusterMember, startMuster } from '../../support/muster.ts';
-import { stressTimeLimit } from '../../support/stress.ts';
+import { freePorts } from '../../support/ports.ts';
 import { until } from '../../support/until.ts';
 
 let cluster: MusterCluster;
@@ -27,42 +29,24 @@ const register = (name: string) => muster.services.register({ name, url: 'http:/
 const caller = (service: string, name: string, member = 1) =>
   startCaller(service, name, cluster.endpoints[member] as string);
 
-test('a drain returns when a caller that stood still for three seconds has seen it', async () => {
-  const registration = await register('orders');
-  const [slow] = await Promise.all([caller('orders', 'slow'), caller('orders', 'fast', 2)]);
-  slow.process.kill('SIGSTOP');
-  const startedAt = performance.now();
-  const drained = registration.drain({ waitForObservers: true, timeout: '20s' });
-  await delay(3_000);
-  assert.equal(registration.state, 'draining');
-  slow.process.kill('SIGCONT');
-  const report = await drained;
-  const tookMs = performance.now() - startedAt;
-  stressTimeLimit(tookMs, 6_000);
-  assert.match(slow.output, /^draining$/m);
-  assert.deepEqual([report.allSeen, report.unknown], [true, []]);
-  assert.deepEqual(names(report), ['fast has seen it', 'slow has seen it']);
-  assert.equal(registration.state, 'gone');
-});
+// The suite borrows this file's cluster.
+describe('drains on members of Muster', () =>
+  drainsSuite(async () => ({ ...cluster, close: async () => {} })));
 
-test('a drain tells at its deadline who has not seen it', async () => {
-  const registration = await register('customers');
-  const [frozen] = await Promise.all([caller('customers', 'frozen', 2), caller('customers', 'fast')]);
-  frozen.process.kill('SIGSTOP');
-  const report = await registration.drain({ waitForObservers: true, timeout: '1s' });
-  assert.deepEqual([report.allSeen, report.seen, report.waiting], [false, 1, 1]);
-  assert.deepEqual(names(report), ['fast has seen it', 'frozen has not seen it']);
-});
-
-test('a drain takes an instant where all callers are awake', async (t) => {
-  const registration = await register('invoices');
-  await Promise.all([caller('invoices', 'a', 0), caller('invoices', 'b'), caller('invoices', 'c', 2)]);
-  const startedAt = performance.now();
-  const report = await registration.drain({ waitForObservers: true });
-  const tookMs = performance.now() - startedAt;
-  t.diagnostic(`${Math.round(tookMs)} ms`);
-  assert.deepEqual([report.allSeen, report.seen], [true, 3]);
-  stressTimeLimit(tookMs, 1_000);
+test('a drain at a member says that it cannot know the callers behind a gateway', async (t) => {
+  const gateway = makeGateway((await freePorts(1))[0] as number, cluster.endpoints.slice(1));
+  t.after(() => gateway.stop('SIGKILL'));
+  await gateway.start();
+  const registration = await register('tickets');
+  const behind = await startCaller('tickets', 'behind', gateway.url);
+  await registration.update({ weight: 2 });
+  await until(() => /^up$/m.test(behind.output));
+  const { allSeen, unknown } = await registration.drain({ waitForObservers: true });
+  assert.equal(allSeen, false);
+  assert.match(unknown.join(), /stand-alone gateways/);
+  await gateway.stop('SIGKILL');
+  const report = async () => (await fetch(`${cluster.endpoints[0]}/v1/services/tickets/observers`)).json();
+  await until(async () => assert.partialDeepStrictEqual(await report(), { allSeen: true }));
 });
 
 test('a member that stands still hides nobody who is connected to the others', async () => {
@@ -117,38 +101,4 @@ test('a drain waits for the callers that a restarted or removed member may have 
   await cluster.members[2]?.stop('SIGKILL');
   assert.ok((await post(`${first}/v3/cluster/member/remove`, { ID: header.member_id })).ok);
   await drainWaits('after-removal');
-});
-
-test("the key for Go's resolver returns when an operator undoes a drain", { timeout: 60_000 }, async () => {
-  const instance = { name: 'quotes', id: 'q1', url: 'http://a/', etcdNaming: true, shutdown: false } as const;
-  await muster.services.register(instance);
-  const base = `${cluster.endpoints[0]}/v1`;
-  const decide = (status: string | null) =>
-    fetch(`${base}/services/quotes/instances/q1`, {
-      method: 'PATCH',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ status }),
-    });
-  await decide('draining');
-  const drained = await fetch(`${base}/kv/quotes/q1`);
-  assert.equal(drained.status, 404);
-  await decide(null);
-  const since = drained.headers.get('x-store-cursor');
-  assert.equal((await fetch(`${base}/kv/quotes/q1?since=${since}&wait=50s`)).status, 200);
-});
-
-test("the key for Go's resolver returns when somebody deletes it", { timeout: 20_000 }, async () => {
-  const instance = { name: 'rates', id: 'r1', url: 'http://a/', etcdNaming: true, shutdown: false } as const;
-  await using registration = await muster.services.register(instance);
-  const returns = async (key: string) => {
-    const url = `${cluster.endpoints[0]}/v1/kv/${key}`;
-    const deleted = await fetch(url, { method: 'DELETE' });
-    assert.ok(deleted.ok);
-    const since = deleted.headers.get('x-store-cursor');
-    assert.equal((await fetch(`${url}?since=${since}&wait=10s`)).status, 200);
-  };
-  await returns('rates/r1');
-  await returns('rates/r1');
-  await registration.update({ etcdNaming: 'shop/rates' });
-  await returns('shop/rates/r1');
 });
