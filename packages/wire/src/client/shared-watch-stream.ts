@@ -86,10 +86,12 @@ export class SharedWatchStream {
     return this.#places.has(watch);
   }
 
-  add(watch: RemoteWatch): void {
+  /** With `isUrgent`, the watch is created before those that wait. */
+  add(watch: RemoteWatch, isUrgent = false): void {
     const place: Place = { watch, id: undefined, requestsBefore: 0, withheld: 0, doubt: undefined };
     this.#places.set(watch, place);
-    this.#waiting.push(place);
+    if (isUrgent) this.#waiting.unshift(place);
+    else this.#waiting.push(place);
     this.#create();
   }
 

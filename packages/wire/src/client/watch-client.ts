@@ -220,7 +220,9 @@ class WatchGroup implements WatchOwner, WatchStreams {
     // The copy may outlive the client's connection, and must not keep that in memory.
     const caller = { address: watch.options?.caller?.address, connection: this, over: false };
     const copy = this.#create({ ...watch.request, startRevision: 0 }, sink, { caller });
-    this.#add(copy, this.#streamOf(watch) as SharedWatchStream);
+    const stream = this.#streamOf(watch);
+    this.#all.set(copy, stream);
+    stream?.add(copy, true);
     return copy;
   }
 
