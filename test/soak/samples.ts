@@ -74,7 +74,7 @@ export type Counts = {
 };
 
 /** What Node's measure shows of a loop with nothing to do: its own resolution. */
-const IDLE_LOOP_MS = 10;
+const IDLE_LOOP_MS = 100;
 const SCRAPE_TIMEOUT_MS = 5000;
 
 export function sampleProcess(pid: number): ProcessSample {

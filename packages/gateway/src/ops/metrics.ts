@@ -57,13 +57,16 @@ const UPKEEP: Readonly<Record<string, HistogramName>> = {
   HashKV: 'etcd_mvcc_hash_rev_duration_seconds',
 };
 
+/** Each sample of the event loop's delay wakes the process. At the default of 10 ms, that is most of its idle wake-ups. */
+const LOOP_SAMPLE_MS = 100;
+
 let ofProcess: Registry | undefined;
 
 /** prom-client's process collectors cannot be stopped, so all servers of a process share one set. */
 function processMetrics(): readonly Metric[] {
   if (ofProcess === undefined) {
     ofProcess = new Registry();
-    collectDefaultMetrics({ register: ofProcess });
+    collectDefaultMetrics({ register: ofProcess, eventLoopMonitoringPrecision: LOOP_SAMPLE_MS });
   }
   return ofProcess.getMetricsAsArray() as unknown as readonly Metric[];
 }
