@@ -70,7 +70,8 @@ export class Feed {
   readonly #selection: Selection;
   readonly #outlet: Outlet;
   readonly #options: FeedOptions;
-  readonly #abort = new AbortController();
+  /** It exists only during a snapshot, because its signal is as large as the rest of an idle feed. */
+  #abort: AbortController | undefined;
   #epoch = '';
   #handle: WatchHandle | undefined;
   /** The rest of a batch that was interrupted by backpressure. */
@@ -91,7 +92,7 @@ export class Feed {
   #delivered = 0;
   #newest = 0;
   #closed = false;
-  #wake = (): void => {};
+  #wake: (() => void) | undefined;
   readonly #held: BudgetShare;
   /** Accounts for the selection and the token, if they are unusually long. */
   #retained: BudgetShare | undefined;
@@ -153,7 +154,7 @@ export class Feed {
   /** Call this when the outlet may have room again. */
   pump(): void {
     if (this.#closed || this.#encoding) return;
-    this.#wake();
+    this.#wake?.();
     const pending = this.#pending;
     if (pending && !this.#deliver(pending)) return;
     if (this.#heldCancel) {
@@ -182,8 +183,8 @@ export class Feed {
     this.#held.close();
     this.#handle?.cancel();
     // Without a reason, `abort` builds an error and its stack trace, and very many feeds can close at once.
-    this.#abort.abort(0);
-    this.#wake();
+    this.#abort?.abort(0);
+    this.#wake?.();
   }
 
   /** Returns false if the feed was ended because the memory budget is full. */
@@ -419,6 +420,7 @@ export class Feed {
       streamCaller(this.#outlet.holder, () => this.#closed),
       { hold },
     );
+    this.#abort = new AbortController();
     const call = { ...this.#options.call, caller: owner, signal: this.#abort.signal };
     const source =
       'service' in items
@@ -447,6 +449,7 @@ export class Feed {
       while (await this.#outlet.turns.run(undefined, () => sendSlice().finally(() => hold(0)))) {}
     } finally {
       this.#held.hold(0);
+      this.#abort = undefined;
       source.close?.();
     }
     return revision;

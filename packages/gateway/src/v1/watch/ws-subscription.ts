@@ -77,7 +77,6 @@ class KeySubscription implements SocketSubscription, Outlet {
   resumesFrom: number | undefined;
   readonly #hooks: SessionHooks;
   readonly #feed: Feed;
-  readonly #prefix: string;
   #window: number;
   /** Unacknowledged revisions in ascending order. The credit window bounds their number. */
   #outstanding: number[] = [];
@@ -91,7 +90,6 @@ class KeySubscription implements SocketSubscription, Outlet {
     this.#hooks = hooks;
     const { credit, creditDefault } = hooks.context.limits;
     this.#window = Math.min(frame.credit ?? creditDefault, credit);
-    this.#prefix = `{"t":"ev","id":${JSON.stringify(frame.id)},`;
     const from = frame.from === undefined ? undefined : parseCursor(frame.from);
     this.resumesFrom = from?.revision;
     this.#feed = new Feed(hooks.context, selection, this, {
@@ -137,7 +135,8 @@ class KeySubscription implements SocketSubscription, Outlet {
     if (credit !== undefined) this.#window = Math.min(credit, this.#hooks.context.limits.credit);
     this.#acked = Math.max(this.#acked, rev);
     const first = this.#outstanding.findIndex((sent) => sent > rev);
-    this.#outstanding.splice(0, first === -1 ? this.#outstanding.length : first);
+    if (first === -1) this.#outstanding = [];
+    else this.#outstanding.splice(0, first);
     if (this.#outstanding.length < this.#window) this.#toldLag = false;
     this.pump();
   }
@@ -173,7 +172,9 @@ class KeySubscription implements SocketSubscription, Outlet {
 
   revision(encoded: EncodedRevision): void {
     this.#outstanding.push(encoded.rev);
-    const frames = encoded.frames(this.id, (members) => textFrame(this.#prefix + members));
+    const frames = encoded.frames(this.id, (members) =>
+      textFrame(`{"t":"ev","id":${JSON.stringify(this.id)},${members}`),
+    );
     for (const frame of frames) this.#hooks.outbox.push(frame);
   }
 
