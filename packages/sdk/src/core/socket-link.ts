@@ -19,7 +19,7 @@ type Renewed = Extract<ServerFrame, { readonly t: 'renewed' }>;
 
 export type LinkHandlers = {
   onWelcome(): void;
-  /** Receives every frame except `welcome` and `pong`. */
+  /** Receives every frame except `welcome`, `renewed` and `pong`. */
   onFrame(frame: ServerFrame): void;
   /** The socket has failed. This is the last call, and it does not happen after `close`. */
   onGone(cause: string): void;
@@ -38,22 +38,21 @@ type LinkOptions = {
 
 /** Manages one socket: the deadline for opening it, the handshake, pings, and the detection of silence. */
 export class SocketLink {
-  readonly endpoint: string;
+  declare readonly endpoint: string;
   readonly #clock: Clock;
   readonly #handlers: LinkHandlers;
-  readonly #clientName: string;
   readonly #socket: Socket;
-  welcome: Welcome | undefined;
+  declare welcome: Welcome | undefined;
   #gone = false;
   /** Whether the socket ever opened. */
   opened = false;
   /** The last problem that the server reported for this socket. */
-  problem: ProblemLike | undefined;
+  declare problem: ProblemLike | undefined;
   /** It is set while a renewal awaits its answer. */
   declare onRenewed: ((frame: Renewed) => void) | undefined;
-  #timer: Timer | undefined;
-  #lastHeardMs: number;
-  #lastSentMs: number;
+  #timer: Timer;
+  #lastHeardMs = 0;
+  #lastSentMs = 0;
   /** Whether the member has been silent since the watchdog's ping. */
   #asked = false;
   readonly #login: Tokens | undefined;
@@ -64,15 +63,12 @@ export class SocketLink {
     this.endpoint = options.endpoint;
     this.#clock = options.clock;
     this.#handlers = handlers;
-    this.#clientName = options.clientName;
     this.#login = options.login;
-    this.#lastHeardMs = this.#clock.nowMs();
-    this.#lastSentMs = this.#lastHeardMs;
     const url = `${options.endpoint.replace(/^http/, 'ws')}/v1/watch`;
     this.#socket = options.transport.openSocket(url, [WATCH_PROTOCOL], options.headers, {
       onOpen: () => {
         this.opened = true;
-        this.#hello();
+        this.#hello(options.clientName);
       },
       onMessage: (text) => this.#onMessage(text),
       onClose: (code, reason) => this.#end(`closed with ${code}${reason ? ` (${reason})` : ''}`),
@@ -99,8 +95,8 @@ export class SocketLink {
     return this.#login?.refused(this.#token, status);
   }
 
-  #hello(): void {
-    const hello = (): void => this.send({ t: 'hello', v: WATCH_VERSION, client: this.#clientName });
+  #hello(client: string): void {
+    const hello = (): void => this.send({ t: 'hello', v: WATCH_VERSION, client });
     // Without a login there is nothing to wait for.
     if (!this.#login) hello();
     else
@@ -115,7 +111,7 @@ export class SocketLink {
   close(reason?: string): void {
     if (this.#gone) return;
     this.#gone = true;
-    if (this.#timer) this.#clock.cancel(this.#timer);
+    this.#clock.cancel(this.#timer);
     this.#socket.close(1000, reason);
   }
 
@@ -140,23 +136,16 @@ export class SocketLink {
       this.fail(`sent ${frame.t} out of turn`);
       return;
     }
-    if (frame.t === 'welcome') this.#onWelcome(frame);
+    if (frame.t === 'welcome') {
+      this.welcome = frame;
+      this.#clock.cancel(this.#timer);
+      this.#watch(this.#quietMs());
+      this.#handlers.onWelcome();
+    } else if (frame.t === 'renewed') this.onRenewed?.(frame);
     else this.#handlers.onFrame(frame);
-    if (frame.t === 'renewed') this.onRenewed?.(frame);
-    if (frame.t === 'bm') this.#maybePing();
-  }
-
-  #onWelcome(welcome: Welcome): void {
-    this.welcome = welcome;
-    if (this.#timer) this.#clock.cancel(this.#timer);
-    this.#watch(this.#quietMs());
-    this.#handlers.onWelcome();
-  }
-
-  /** Bookmarks trigger the pings, because browsers throttle the timers of a hidden tab. */
-  #maybePing(): void {
-    const heartbeatMs = this.welcome?.heartbeatMs ?? 0;
-    if (this.#clock.nowMs() - this.#lastSentMs >= heartbeatMs / 2) this.#ping();
+    // Bookmarks trigger the pings, because browsers throttle the timers of a hidden tab.
+    if (frame.t === 'bm' && this.#clock.nowMs() - this.#lastSentMs >= (this.welcome?.heartbeatMs ?? 0) / 2)
+      this.#ping();
   }
 
   #ping(): void {
@@ -205,7 +194,7 @@ export class SocketLink {
   #end(cause: string): void {
     if (this.#gone) return;
     this.#gone = true;
-    if (this.#timer) this.#clock.cancel(this.#timer);
+    this.#clock.cancel(this.#timer);
     this.#handlers.onGone(cause);
   }
 }
