@@ -33,7 +33,7 @@ test('an empty parameter is not taken for true, for all or for none', async () =
 });
 
 test('a version range that is not supported is refused, and does not select nothing', async () => {
-  const { ask } = testV1({ clock: new ManualClock() });
+  const { ask } = testV1();
   for (const version of ['~2.1', '>=2', '<3', '=2', '2.x', '2.*', '*', '1 || 2', '1 - 2', '^', '^2 <2.5']) {
     for (const path of ['services/orders/instances?', 'services/orders/pick?', 'watch?service=orders&'])
       await assertRefused(ask(`/v1/${path}version=${encodeURIComponent(version)}`), /such as \^2\.1/);
