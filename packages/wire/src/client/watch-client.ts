@@ -130,6 +130,8 @@ class WatchGroup implements WatchOwner, WatchStreams {
   readonly #shares: Shares;
   /** Each watch with the stream that it was last added to. */
   readonly #all = new Map<RemoteWatch, SharedWatchStream | undefined>();
+  /** Those made by `duplicate`. They count against no address, because the watches that they serve do. */
+  readonly #copies = new Set<RemoteWatch>();
   readonly #streams = new Set<SharedWatchStream>();
   readonly #waiting = new Set<RemoteWatch>();
   readonly #abort = new AbortController();
@@ -179,7 +181,9 @@ class WatchGroup implements WatchOwner, WatchStreams {
   }
 
   watch(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): RemoteWatch {
-    const watch = this.#create(request, sink, options);
+    const watch = new RemoteWatch(request, sink, options, this, this.#sender.clock);
+    this.#all.set(watch, undefined);
+    this.#shares.take(options?.caller?.address);
     options?.signal?.addEventListener('abort', () => watch.cancel(), { once: true });
     if (options?.signal?.aborted) watch.cancel();
     else this.attach(watch);
@@ -219,7 +223,14 @@ class WatchGroup implements WatchOwner, WatchStreams {
   duplicate(watch: RemoteWatch, sink: WatchSink): RemoteWatch {
     // The copy may outlive the client's connection, and must not keep that in memory.
     const caller = { address: watch.options?.caller?.address, connection: this, over: false };
-    const copy = this.#create({ ...watch.request, startRevision: 0 }, sink, { caller });
+    const copy = new RemoteWatch(
+      { ...watch.request, startRevision: 0 },
+      sink,
+      { caller },
+      this,
+      this.#sender.clock,
+    );
+    this.#copies.add(copy);
     const stream = this.#streamOf(watch);
     this.#all.set(copy, stream);
     stream?.add(copy, true);
@@ -451,13 +462,6 @@ class WatchGroup implements WatchOwner, WatchStreams {
     this.#sweep();
   }
 
-  #create(request: WatchRequest, sink: WatchSink, options: CallOptions | undefined): RemoteWatch {
-    const watch = new RemoteWatch(request, sink, options, this, this.#sender.clock);
-    this.#all.set(watch, undefined);
-    this.#shares.take(options?.caller?.address);
-    return watch;
-  }
-
   #add(watch: RemoteWatch, stream: SharedWatchStream): void {
     if (this.#all.has(watch)) this.#all.set(watch, stream);
     stream.add(watch);
@@ -470,7 +474,8 @@ class WatchGroup implements WatchOwner, WatchStreams {
 
   #forget(watch: RemoteWatch): void {
     this.#coalescer?.remove(watch);
-    if (this.#all.delete(watch)) this.#shares.leave(watch.options?.caller?.address);
+    if (this.#all.delete(watch) && !this.#copies.delete(watch))
+      this.#shares.leave(watch.options?.caller?.address);
   }
 
   #sweep(): void {
