@@ -1,3 +1,4 @@
+import { median } from './median.ts';
 import type { Results } from './report.ts';
 import { ROWS } from './scenarios.ts';
 
@@ -8,17 +9,11 @@ export function comparison(before: readonly Results[], after: readonly Results[]
     if (a.length === 0) return [];
     const ratios = b.map((value, i) => value / (a[i] as number));
     const range = `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`;
-    return `| ${title}, ${unit} | ${median(a)} | ${median(b)} | ${median(ratios).toFixed(2)} x (${range}) |`;
+    return `| ${title}, ${unit} | ${rounded(a)} | ${rounded(b)} | ${median(ratios).toFixed(2)} x (${range}) |`;
   });
   return ['| what | other checkout | this one | ratio |', '|---|---|---|---|', ...lines].join('\n');
 }
 
 const valuesOf = (runs: readonly Results[], id: string) => runs.flatMap((run) => run.get(id)?.value ?? []);
 
-/** Rounds to three significant digits. */
-function median(values: readonly number[]): number {
-  const sorted = values.toSorted((a, b) => a - b);
-  const middle = (sorted.length - 1) / 2;
-  const sum = (sorted[Math.floor(middle)] as number) + (sorted[Math.ceil(middle)] as number);
-  return Number((sum / 2).toPrecision(3));
-}
+const rounded = (values: readonly number[]): number => Number(median(values).toPrecision(3));

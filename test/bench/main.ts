@@ -1,7 +1,8 @@
 /**
  * `npm run bench -- [--quick] [--only stage[,stage]] [--programs muster,etcd] [--first-port n] [--no-write] [--sources]`
  *
- * Measures Muster and etcd in turn and prints the table; a full run also writes docs/benchmarks.md.
+ * Measures Muster and etcd in turn and prints the table. `--only` also takes the parts `registry` and `store`, and
+ * a part that ran in full is written to docs/benchmarks.md.
  * Muster is bundled first, as for a release; `--sources` runs its TypeScript files instead.
  * `--only 'huge store'` measures 10 million keys, which takes minutes and 3 GB of disk; `--keep folder` keeps them.
  * With `--against folder [--rounds n]` it compares this checkout with another installed one instead.
@@ -10,19 +11,20 @@
 import { execFileSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { bundlePrograms } from '../../apps/dev/src/test-runner/programs.ts';
 import { debianProgram } from '../support/debian.ts';
 import { goProgram } from '../support/go.ts';
 import { SERVER_SOURCES } from '../support/programs.ts';
 import { comparison } from './compare.ts';
-import { writePart } from './page.ts';
-import { notes, page, type Results, table } from './report.ts';
-import { type Figure, FULL, QUICK, ROWS, type Size, STAGES, USUAL_STAGES } from './scenarios.ts';
+import { median } from './median.ts';
+import { notes, type Results, table } from './report.ts';
+import { type Figure, FULL, QUICK, REGISTRY_ROWS, type Size, STAGES, STORE_ROWS, } from './scenarios.ts';
 import { etcdProgram, musterProgram, type Program, startCluster } from './servers.ts';
 
 type BenchOptions = {
   readonly size: Size;
   readonly programs: readonly Program[];
-  /** Names of stages; all but the long ones when empty. */
+  /** Names of stages or parts; all but the long ones when empty. */
   readonly only: readonly string[];
   /** The folder in which long stages keep their data. */
   readonly keep?: string | undefined;
@@ -31,31 +33,38 @@ type BenchOptions = {
   readonly log: (line: string) => void;
 };
 
-/** Runs the stages, each for one program after the other. */
-export async function bench(options: BenchOptions): Promise<Map<Program, Map<string, Figure>>> {
+function stagesOf(only: readonly string[]) {
+  const names = new Set(STAGES.flatMap(({ name, part }) => [part ?? name, name]));
+  const unknown = only.filter((name) => !names.has(name));
+  if (unknown.length > 0) throw new Error(`no stage ${unknown.join(', ')}; there are: ${[...names].join(', ')}`);
+  return STAGES.filter(({ name, part }) => only.includes(name) || (part && (only.length === 0 || only.includes(part))));
+}
+
+/** Runs the stages, each for one program after the other. Those of the registry are repeated, and give their medians. */
+export async function bench(options: BenchOptions): Promise<Map<Program, Results>> {
   const { size, programs, only, keep, firstPort, wrk, log } = options;
-  const unknown = only.filter((name) => !STAGES.some((stage) => stage.name === name));
-  if (unknown.length > 0) {
-    throw new Error(
-      `no stage ${unknown.join(', ')}; there are: ${STAGES.map((stage) => stage.name).join(', ')}`,
-    );
-  }
-  const results = new Map(programs.map((program) => [program, new Map<string, Figure>()]));
-  for (const stage of STAGES) {
-    if (!(only.length > 0 ? only : USUAL_STAGES).includes(stage.name)) continue;
-    for (const program of programs) {
+  const figures = new Map(programs.map((program) => [program, [] as Figure[]]));
+  for (const stage of stagesOf(only)) {
+    const length = stage.part === 'registry' ? size.registry.rounds : 1;
+    for (const program of Array.from({ length }, () => programs).flat()) {
+      const kept = !stage.part && keep ? resolve(keep, `${program.name}-${size.hugeKeys}`) : undefined;
       log(`${stage.name}: ${program.name}`);
-      const kept = stage.isLong && keep ? resolve(keep, `${program.name}-${size.hugeKeys}`) : undefined;
       const cluster = await startCluster(program, stage.nodes, firstPort, kept);
       try {
-        for (const figure of await stage.run(cluster, size, wrk))
-          results.get(program)?.set(figure.id, figure);
+        const measured = await stage.run(cluster, size, wrk);
+        log(`  ${measured.map(({ id, value }) => `${id} ${Number(value.toPrecision(3))}`).join(', ')}`);
+        figures.get(program)?.push(...measured);
       } finally {
         await cluster.close();
       }
     }
   }
-  return results;
+  return new Map([...figures].map(([program, all]) => [program, medians(all)]));
+}
+
+function medians(figures: readonly Figure[]): Results {
+  const medianOf = (id: string) => median(figures.filter((one) => one.id === id).map(({ value }) => value));
+  return new Map(figures.map((figure) => [figure.id, { ...figure, value: medianOf(figure.id) }]));
 }
 
 /**
@@ -75,7 +84,7 @@ async function against(
   const other = versionOf(musterProgram(resolve(folder, 'apps/server/src/main.ts')));
   const own = versionOf(musterProgram());
   const size = { ...options.size, seconds: 6, events: 5 * options.size.events };
-  const stages = options.only.length > 0 ? options.only : USUAL_STAGES;
+  const stages = stagesOf(options.only.length > 0 ? options.only : ['store']).map(({ name }) => name);
   for (let round = 0; round < rounds; round++) {
     for (const stage of stages) {
       const runs = (round % 2 === 0 ? [other, own] : [own, other]).map(async ({ program, results }, i) => {
@@ -90,18 +99,9 @@ async function against(
   return comparison(other.results, own.results);
 }
 
-/** Bundles the member as a release does, and returns its script. */
-function bundledServer(): string {
-  const root = resolve(import.meta.dirname, '../..');
-  // The native modules, which are not bundled, can be resolved from this folder.
-  const folder = resolve(root, 'apps/musterd/dist/bench');
-  execFileSync(process.execPath, [resolve(root, 'apps/dev/src/test-programs/main.ts'), folder]);
-  return resolve(folder, 'muster-server.js');
-}
-
-function chosenPrograms(names: readonly string[], fromSources: boolean): Program[] {
+function chosenPrograms(names: readonly string[], server: string): Program[] {
   return names.map((name) => {
-    if (name === 'muster') return musterProgram(fromSources ? SERVER_SOURCES : bundledServer());
+    if (name === 'muster') return musterProgram(server);
     if (name !== 'etcd') throw new Error(`no program ${name}; there are: muster, etcd`);
     const path = goProgram('etcd-3.7.5') ?? debianProgram('etcd');
     if (!path) throw new Error('etcd is not installed');
@@ -134,20 +134,25 @@ async function main(): Promise<void> {
   const log = (line: string): void => console.error(line);
   const options = { size, only, firstPort: Number(values['first-port']), wrk, log };
   if (values.against) return console.log(await against(values.against, Number(values.rounds), options));
-  const programs = chosenPrograms(list(values.programs), values.sources);
+  const server = values.sources ? SERVER_SOURCES : resolve(await bundlePrograms(), 'muster-server.js');
+  const programs = chosenPrograms(list(values.programs), server);
   const results = await bench({ ...options, programs, keep: values.keep });
   const named = (name: string): Results | undefined =>
     [...results].find(([program]) => program.name === name)?.[1];
-  const text = table(ROWS, named('Muster'), named('etcd'));
-  const remarks = notes(
-    ROWS,
-    [...results].map(([program, figures]) => ({ name: program.name, results: figures })),
-  );
-  console.log(`\n${text}\n\n${remarks.join('\n')}`);
-  if (values.quick || values['no-write'] || values.sources || only.length > 0 || programs.length < 2) return;
+  const all = [...results].map(([program, figures]) => ({ name: program.name, results: figures }));
   const versions = programs.map(({ name, version }) => `${name}: ${version}`);
   const date = new Date().toISOString().slice(0, 10);
-  writePart('store', page({ table: text, notes: remarks, versions, command: 'npm run bench', date, size }));
+  const writes = !values.quick && !values['no-write'] && !values.sources && programs.length > 1;
+  for (const [part, rows] of [['registry', REGISTRY_ROWS], ['store', STORE_ROWS]] as const) {
+    if (!rows.some(({ id }) => all.some((one) => one.results.has(id)))) continue;
+    const report = { table: table(rows, named('Muster'), named('etcd')), notes: notes(rows, all) };
+    console.log(`
+${report.table}
+
+${report.notes.join('
+')}`);
+    if (writes && (only.length === 0 || only.includes(part))) writePart(part, page(part, { ...report, versions, date, size }));
+  }
 }
 
 if (import.meta.main) await main();

@@ -1,18 +1,15 @@
-/** Two programs write `docs/benchmarks.md`. Each replaces its own part and keeps the others. */
+/** Each benchmark replaces its own section of `docs/benchmarks.md`, and keeps the others. */
 import { readFileSync, writeFileSync } from 'node:fs';
 
 const PAGE = new URL('../../docs/benchmarks.md', import.meta.url);
 
-/** The part about the store ends, and the part about calls begins, at this heading. */
-export const CALLS_HEADING = '## Calls by name';
-/** From this heading on, the page is written by hand. */
-const NOTES_HEADING = '## Neighbours';
+export const HEADINGS = { registry: '## The registry', store: '## The store', calls: '## Calls by name' };
 
-export function writePart(part: 'store' | 'calls', text: string, file: string | URL = PAGE): void {
-  const [measured = '', notes = ''] = splitAt(readFileSync(file, 'utf8'), NOTES_HEADING);
-  const [store = '', calls = ''] = splitAt(measured, CALLS_HEADING);
-  const parts = Object.values({ store, calls, notes, [part]: text }).map((one) => one.trimEnd());
-  writeFileSync(file, `${parts.filter((one) => one !== '').join('\n\n')}\n`);
+/** `text` begins with the part's heading. */
+export function writePart(part: keyof typeof HEADINGS, text: string, file: string | URL = PAGE): void {
+  const sections = readFileSync(file, 'utf8').split(/^(?=## )/m);
+  const written = sections.map((section) =>
+    (section.startsWith(`${HEADINGS[part]}\n`) ? text : section).trimEnd(),
+  );
+  writeFileSync(file, `${written.join('\n\n')}\n`);
 }
-
-const splitAt = (text: string, heading: string): string[] => text.split(new RegExp(`^(?=${heading}$)`, 'm'));

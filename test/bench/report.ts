@@ -1,4 +1,5 @@
 import { cpus, release, totalmem } from 'node:os';
+import { HEADINGS } from './page.ts';
 import type { Figure, Row, Size } from './scenarios.ts';
 
 /** Figures of one program, by row. */
@@ -33,12 +34,13 @@ export function table(rows: readonly Row[], muster: Results | undefined, etcd: R
   for (const row of rows) {
     const [a, b] = [muster?.get(row.id)?.value, etcd?.get(row.id)?.value];
     if (a === undefined && b === undefined) continue;
-    const met = meets(row, a, b);
+    const base = row.against === undefined ? b : muster?.get(row.against)?.value;
+    const met = meets(row, a, base);
     lines.push([
       row.unit === 'CPU-s per million' ? `${row.title}, ${row.unit}` : row.title,
       a === undefined ? '' : amount(a, row.unit),
       b === undefined ? '' : amount(b, row.unit),
-      a !== undefined && b ? `${(a / b).toFixed(2)} x` : '',
+      a !== undefined && base ? `${(a / base).toFixed(2)} x` : '',
       targetText(row),
       met === undefined ? '' : met ? 'met' : 'missed',
     ]);
@@ -73,30 +75,34 @@ export function machine(): string {
   return `${cpus().length} x ${cpu?.model.trim()}, ${(totalmem() / 1e9).toFixed(0)} GB, Linux ${release()}`;
 }
 
-/** The page `docs/benchmarks.md`. */
-export function page(options: {
-  readonly table: string;
-  readonly notes: readonly string[];
-  readonly versions: readonly string[];
-  readonly command: string;
-  readonly date: string;
-  readonly size: Size;
-}): string {
+/** One part of the page `docs/benchmarks.md`. */
+export function page(
+  part: 'registry' | 'store',
+  options: {
+    readonly table: string;
+    readonly notes: readonly string[];
+    readonly versions: readonly string[];
+    readonly date: string;
+    readonly size: Size;
+  },
+): string {
   const { size } = options;
-  return `# Benchmarks
+  const work = {
+    registry: `Each figure is the median of ${size.registry.rounds} runs. Requests go to one member with ${size.registry.services} services of 100 instances, ${size.connections} at a time, and etcd
+  does the same work through its JSON API. The fleet is ${size.fleet.clients} clients on three members, each of which registers once and follows
+  five services, with Muster's SDK or with the npm package \`etcd3\`.`,
+    store: `Values of 256 bytes; ${size.connections} requests in flight from \`wrk\` over ${size.keys} keys, ${size.seconds} s after a
+  warm-up; ${size.watches} watches of one key; ${size.manyKeys} keys for memory and restart; load on three nodes goes to the leader.`,
+  };
+  return `${HEADINGS[part]}
 
-Muster and etcd in turn on one machine, each with fresh data, load and server sharing the CPUs. Written by
-\`${options.command}\` on ${options.date}. Muster runs bundled, as it is released.
+Written by \`npm run bench -- --only ${part}\` on ${options.date}.
 
 - Machine: ${machine()}
 ${options.versions.map((version) => `- ${version}`).join('\n')}
-- Values of 256 bytes; ${size.connections} requests in flight from \`wrk\` over ${size.keys} keys, ${size.seconds} s after a
-  warm-up; ${size.watches} watches of one key; ${size.manyKeys} keys for memory and restart; load on three nodes goes to the leader.
+- ${work[part]}
 
 ${options.table}
-
-Ratio is Muster's figure to etcd's. A target is at least or at most so many times etcd's figure, or
-an absolute limit.
 
 ${options.notes.map((note) => `- ${note}`).join('\n')}
 `;

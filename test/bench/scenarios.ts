@@ -6,7 +6,9 @@ import { fanOut } from './fan-out.ts';
 import { grpcLoad } from './h2load.ts';
 import { hugeStore } from './huge-store.ts';
 import { leaderGaps } from './leader-gap.ts';
+import { median } from './median.ts';
 import { FLEET_ROWS, fleet } from './registry/fleet.ts';
+import { LARGE_ROWS, largeRegistry, REQUEST_ROWS, requests } from './registry/requests.ts';
 import { SUBSCRIBER_ROWS, subscribers } from './registry/subscribers.ts';
 import { type Cluster, leaderOf, type Node, post, residentBytes, restartSeconds } from './servers.ts';
 import type { WatchKind } from './watchers.ts';
@@ -28,6 +30,10 @@ export type Size = {
   /** The huge store is read in pages of this many keys. */
   readonly pageKeys: number;
   readonly leaderKills: number;
+  /** Each service has 100 instances. */
+  readonly registry: Readonly<
+    Record<'services' | 'manyServices' | 'seconds' | 'warmUpSeconds' | 'rounds', number>
+  >;
   /** `clients` is a multiple of 20, the instances of one service. */
   readonly fleet: { readonly clients: number; readonly idleSeconds: number };
   readonly subscribers: { readonly count: number; readonly changes: number };
@@ -45,6 +51,7 @@ export const FULL: Size = {
   hugeKeys: 10_000_000,
   pageKeys: 10_000,
   leaderKills: 10,
+  registry: { services: 200, manyServices: 2500, seconds: 4, warmUpSeconds: 2, rounds: 3 },
   fleet: { clients: 2000, idleSeconds: 20 },
   subscribers: { count: 5000, changes: 10 },
 };
@@ -61,6 +68,7 @@ export const QUICK: Size = {
   hugeKeys: 2000,
   pageKeys: 300,
   leaderKills: 1,
+  registry: { services: 2, manyServices: 5, seconds: 1, warmUpSeconds: 0, rounds: 1 },
   fleet: { clients: 100, idleSeconds: 2 },
   subscribers: { count: 20, changes: 1 },
 };
@@ -82,6 +90,8 @@ export type Row = {
     | { readonly most: number }
     | { readonly limit: number }
     | undefined;
+  /** The row of Muster's own that the ratio refers to, instead of etcd. */
+  readonly against?: string;
 };
 
 export type Figure = { readonly id: string; readonly value: number; readonly note?: string };
@@ -93,9 +103,14 @@ const rate = (id: string, title: string, least?: number): Row => ({
   target: least === undefined ? undefined : { least },
 });
 
-export const ROWS: readonly Row[] = [
+export const REGISTRY_ROWS: readonly Row[] = [
+  ...REQUEST_ROWS,
   ...FLEET_ROWS,
   ...SUBSCRIBER_ROWS,
+  ...LARGE_ROWS,
+];
+
+export const STORE_ROWS: readonly Row[] = [
   rate('put1', 'JSON put, one node, durable', 2.5),
   { id: 'put1.p99', title: '- p99', unit: 'ms', target: { most: 1 } },
   rate('range1', 'JSON linearizable range, one node', 6),
@@ -134,26 +149,28 @@ export const ROWS: readonly Row[] = [
   { id: 'huge.whole.anonymous', title: '- peak without pages of files', unit: 'MB', target: { limit: 1000 } },
 ];
 
+export const ROWS: readonly Row[] = [...REGISTRY_ROWS, ...STORE_ROWS];
+
 type Stage = {
   readonly name: string;
   readonly nodes: number;
-  /** A long stage runs only if it is named, and its data can be kept for the next run. */
-  readonly isLong?: true;
+  /** The table that it belongs to. A stage without one is long: it runs only if it is named, and its data can be kept. */
+  readonly part?: 'registry' | 'store';
   run(cluster: Cluster, size: Size, wrk: string): Promise<Figure[]>;
 };
 
 export const STAGES: readonly Stage[] = [
-  { name: 'fleet', nodes: 3, run: fleet },
-  { name: 'subscribers', nodes: 1, run: subscribers },
-  { name: 'put and range', nodes: 1, run: putAndRange },
-  { name: 'gRPC', nodes: 1, run: grpc },
-  { name: 'watch', nodes: 1, run: watch },
-  { name: 'many keys', nodes: 1, run: manyKeys },
-  { name: 'three nodes', nodes: 3, run: threeNodes },
-  { name: 'huge store', nodes: 1, isLong: true, run: hugeStore },
+  { name: 'requests', part: 'registry', nodes: 1, run: requests },
+  { name: 'large registry', part: 'registry', nodes: 1, run: largeRegistry },
+  { name: 'fleet', part: 'registry', nodes: 3, run: fleet },
+  { name: 'subscribers', part: 'registry', nodes: 1, run: subscribers },
+  { name: 'put and range', part: 'store', nodes: 1, run: putAndRange },
+  { name: 'gRPC', part: 'store', nodes: 1, run: grpc },
+  { name: 'watch', part: 'store', nodes: 1, run: watch },
+  { name: 'many keys', part: 'store', nodes: 1, run: manyKeys },
+  { name: 'three nodes', part: 'store', nodes: 3, run: threeNodes },
+  { name: 'huge store', nodes: 1, run: hugeStore },
 ];
-
-export const USUAL_STAGES: readonly string[] = STAGES.filter(({ isLong }) => !isLong).map(({ name }) => name);
 
 function wrkOptions(node: Node, size: Size, wrk: string): Omit<WrkOptions, 'script' | 'args' | 'seconds'> {
   return { wrk, url: node.url, connections: size.connections, threads: size.threads };
@@ -248,12 +265,9 @@ async function threeNodes(cluster: Cluster, size: Size, wrk: string): Promise<Fi
   const puts = { ...wrkOptions(leader, size, wrk), script: 'put' as const, args: [size.keys, VALUE_BYTES] };
   const put = await warm(size, (seconds) => load({ ...puts, seconds }));
   const gaps = await leaderGaps(cluster, size.leaderKills);
-  const sorted = [...gaps].sort((a, b) => a - b);
-  const middle = sorted.length / 2;
-  const median = ((sorted[Math.floor(middle)] as number) + (sorted[Math.ceil(middle) - 1] as number)) / 2;
   return [
     { id: 'put3', value: put.perSecond },
     { id: 'put3.p99', value: put.p99Ms },
-    { id: 'gap', value: median, note: `tries: ${gaps.map((gap) => gap.toFixed(0)).join(', ')}` },
+    { id: 'gap', value: median(gaps), note: `tries: ${gaps.map((gap) => gap.toFixed(0)).join(', ')}` },
   ];
 }

@@ -14,7 +14,7 @@ export type Load = {
 export type WrkOptions = {
   readonly wrk: string;
   readonly url: string;
-  readonly script: 'put' | 'range';
+  readonly script: 'put' | 'range' | 'replay';
   readonly args: readonly (string | number)[];
   readonly connections: number;
   readonly seconds: number;

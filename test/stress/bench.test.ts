@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { PutRequestSchema } from '../../packages/etcd/src/gen/rpc_pb.js';
 import { grpcLoad } from '../bench/h2load.ts';
 import { bench } from '../bench/main.ts';
-import { CALLS_HEADING, writePart } from '../bench/page.ts';
+import { HEADINGS, writePart } from '../bench/page.ts';
 import { meets, table } from '../bench/report.ts';
 import { QUICK, ROWS, STAGES } from '../bench/scenarios.ts';
 import { etcdProgram, musterProgram, type Node, startCluster } from '../bench/servers.ts';
@@ -66,9 +66,15 @@ test('a target is met, missed or not comparable', () => {
 
 test('each benchmark rewrites only its own part of the page', () => {
   const file = join(temporaryDirectory('page'), 'benchmarks.md');
-  writeFileSync(file, `old store\n\n${CALLS_HEADING}\nold calls\n\n## Neighbours\n`);
-  writePart('store', 'new store\n', file);
-  assert.equal(readFileSync(file, 'utf8'), `new store\n\n${CALLS_HEADING}\nold calls\n\n## Neighbours\n`);
-  writePart('calls', `${CALLS_HEADING}\nnew calls\n`, file);
-  assert.equal(readFileSync(file, 'utf8'), `new store\n\n${CALLS_HEADING}\nnew calls\n\n## Neighbours\n`);
+  writeFileSync(file, `## The store\nold store\n\n${HEADINGS.calls}\nold calls\n\n## Neighbours\n`);
+  writePart('store', '## The store\nnew store\n', file);
+  assert.equal(
+    readFileSync(file, 'utf8'),
+    `## The store\nnew store\n\n${HEADINGS.calls}\nold calls\n\n## Neighbours\n`,
+  );
+  writePart('calls', `${HEADINGS.calls}\nnew calls\n`, file);
+  assert.equal(
+    readFileSync(file, 'utf8'),
+    `## The store\nnew store\n\n${HEADINGS.calls}\nnew calls\n\n## Neighbours\n`,
+  );
 });

@@ -65,31 +65,23 @@ export function shownInstance(
   kv: StoredValue,
 ): Instance {
   const stored = decodeStored(kv.value);
-  const { override, weight, tags, metadata, ...own }: StoredInstance = stored ?? {
-    status: 'down',
-    health: 'unknown',
-  };
-  return {
-    service,
-    id,
-    ...urlOf(own),
-    ...own,
-    weight: weight ?? 1,
-    tags: tags ?? [],
-    metadata: metadata ?? {},
-    ...applying(own, override),
-    ...(override && Object.keys(override).length > 0 ? { override } : {}),
-    ...(stored ? {} : { malformed: true }),
-    ...(kv.lease === 0n ? {} : { leaseId: idToHex(kv.lease) }),
-    createRevision: kv.createRevision,
-    modRevision: kv.modRevision,
-  };
-}
-
-/** An instance that gave only an address and a port is assumed to speak HTTP. */
-function urlOf({ address, port }: Pick<StoredInstance, 'address' | 'port'>): { readonly url?: string } {
-  if (address === undefined || port === undefined) return {};
-  return { url: `http://${address.includes(':') ? `[${address}]` : address}:${port}` };
+  const own: StoredInstance = stored ?? { status: 'down', health: 'unknown' };
+  const { address, port, override } = own;
+  // Spreads would give each instance a shape of its own, and a server keeps very many of them.
+  const shown: Partial<Instance> = { service, id };
+  // An instance that gave only an address and a port is assumed to speak HTTP.
+  if (address !== undefined && port !== undefined)
+    shown.url = `http://${address.includes(':') ? `[${address}]` : address}:${port}`;
+  Object.assign(shown, own, applying(own, override));
+  shown.weight ??= 1;
+  shown.tags ??= [];
+  shown.metadata ??= {};
+  if (override && Object.keys(override).length === 0) delete shown.override;
+  if (!stored) shown.malformed = true;
+  if (kv.lease !== 0n) shown.leaseId = idToHex(kv.lease);
+  shown.createRevision = kv.createRevision;
+  shown.modRevision = kv.modRevision;
+  return shown as Instance;
 }
 
 /**

@@ -10,7 +10,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from '@muster/sdk';
 import { type Dispatcher, Pool } from 'undici';
 import { startMuster } from '../../support/muster.ts';
-import { CALLS_HEADING, writePart } from '../page.ts';
+import { HEADINGS, writePart } from '../page.ts';
 import { machine } from '../report.ts';
 import { compare, type Send } from './compare.ts';
 
@@ -95,7 +95,7 @@ async function inView(): Promise<{ readonly megabytes: number; readonly cpuPerce
 
 async function section(): Promise<string> {
   const { megabytes, cpuPercent } = await inView();
-  return `${CALLS_HEADING}
+  return `${HEADINGS.calls}
 
 This compares calls by name with undici's \`Pool\` to the same two instances. Written by
 \`node --expose-gc test/bench/calls/main.ts --write\` on ${new Date().toISOString().slice(0, 10)}, with Node ${process.versions.node} on
