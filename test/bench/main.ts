@@ -18,7 +18,7 @@ import { SERVER_SOURCES } from '../support/programs.ts';
 import { comparison } from './compare.ts';
 import { median } from './median.ts';
 import { notes, type Results, table } from './report.ts';
-import { type Figure, FULL, QUICK, REGISTRY_ROWS, type Size, STAGES, STORE_ROWS, } from './scenarios.ts';
+import { type Figure, FULL, QUICK, REGISTRY_ROWS, type Size, STAGES, STORE_ROWS } from './scenarios.ts';
 import { etcdProgram, musterProgram, type Program, startCluster } from './servers.ts';
 
 type BenchOptions = {
@@ -36,8 +36,11 @@ type BenchOptions = {
 function stagesOf(only: readonly string[]) {
   const names = new Set(STAGES.flatMap(({ name, part }) => [part ?? name, name]));
   const unknown = only.filter((name) => !names.has(name));
-  if (unknown.length > 0) throw new Error(`no stage ${unknown.join(', ')}; there are: ${[...names].join(', ')}`);
-  return STAGES.filter(({ name, part }) => only.includes(name) || (part && (only.length === 0 || only.includes(part))));
+  if (unknown.length > 0)
+    throw new Error(`no stage ${unknown.join(', ')}; there are: ${[...names].join(', ')}`);
+  return STAGES.filter(
+    ({ name, part }) => only.includes(name) || (part && (only.length === 0 || only.includes(part))),
+  );
 }
 
 /** Runs the stages, each for one program after the other. Those of the registry are repeated, and give their medians. */
@@ -143,15 +146,15 @@ async function main(): Promise<void> {
   const versions = programs.map(({ name, version }) => `${name}: ${version}`);
   const date = new Date().toISOString().slice(0, 10);
   const writes = !values.quick && !values['no-write'] && !values.sources && programs.length > 1;
-  for (const [part, rows] of [['registry', REGISTRY_ROWS], ['store', STORE_ROWS]] as const) {
+  for (const [part, rows] of [
+    ['registry', REGISTRY_ROWS],
+    ['store', STORE_ROWS],
+  ] as const) {
     if (!rows.some(({ id }) => all.some((one) => one.results.has(id)))) continue;
     const report = { table: table(rows, named('Muster'), named('etcd')), notes: notes(rows, all) };
-    console.log(`
-${report.table}
-
-${report.notes.join('
-')}`);
-    if (writes && (only.length === 0 || only.includes(part))) writePart(part, page(part, { ...report, versions, date, size }));
+    console.log(`\n${report.table}\n\n${report.notes.join('\n')}`);
+    if (writes && (only.length === 0 || only.includes(part)))
+      writePart(part, page(part, { ...report, versions, date, size }));
   }
 }
 

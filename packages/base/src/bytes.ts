@@ -12,8 +12,8 @@ export function utf8(text: string): Uint8Array {
   return (text.length <= SHORT_CHARS ? asciiBytes(text) : undefined) ?? encoder.encode(text);
 }
 
-/** Up to this length a loop is three times as fast as calling `TextEncoder`. */
-const SHORT_CHARS = 32;
+/** Up to this length V8 keeps the bytes on its heap, and a loop is much faster than calling `TextEncoder`. */
+const SHORT_CHARS = 64;
 
 function isAscii(bytes: Uint8Array): boolean {
   for (let i = 0; i < bytes.length; i++) if ((bytes[i] as number) > 0x7f) return false;

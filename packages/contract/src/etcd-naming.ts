@@ -23,8 +23,9 @@ export function namingTarget(
  */
 export function etcdEndpoint(
   id: string,
-  { etcdNaming, override, ...own }: StoredInstance,
+  own: StoredInstance,
 ): { readonly key: string; readonly value?: string } | undefined {
+  const { etcdNaming, override } = own;
   // A registration refuses such a target. A hand-written one could name the key of another instance.
   if (!etcdNaming || etcdNaming.startsWith('/')) return undefined;
   const key = `${etcdNaming}/${id}`;

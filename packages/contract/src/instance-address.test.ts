@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
-import { isInstanceHost } from './instance-address.ts';
+import { isInstanceHost, isInstanceUrl } from './instance-address.ts';
 import { decodeStored } from './instance-document.ts';
+import { parseUrl } from './parse-url.ts';
 
 function handedOut(place: string) {
   const stored = decodeStored(utf8(JSON.stringify({ url: place, address: place })));
@@ -54,4 +55,12 @@ test('an instance whose stored status, health or weight cannot be understood is 
     assert.equal(statusOf(members), 'down', JSON.stringify(members));
   for (const members of [{}, { status: null, health: null, weight: null }, { health: 'warning', weight: 0 }])
     assert.equal(statusOf(members), 'up', JSON.stringify(members));
+});
+
+test('hosts and ports that only look plain are judged as a URL parser judges them', () => {
+  for (const host of ['255.0.10.199', '256.1.1.1', '1.1.1.09', 'a.1', 'a.b-1', 'xn--a', 'a.xn--a', 'a-']) {
+    assert.equal(isInstanceHost(host), parseUrl(`http://${host}`) !== undefined, host);
+    for (const url of [0, 59_999, 65_535, 65_536].map((port) => `http://${host}:${port}/`))
+      assert.equal(isInstanceUrl(url), parseUrl(url) !== undefined, url);
+  }
 });

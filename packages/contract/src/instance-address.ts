@@ -12,8 +12,15 @@ const OPTION_OR_PATTERN = /^(?:-|[^:/]*[*?{[])/;
 /** Browsers and Node end the host at a backslash, and other parsers do not. */
 const BACKSLASH_BEFORE_PATH = /^(?:[^:/]*:\/+)?[^/?#]*\\/;
 const BRACKETED_IPV6 = /^\[[\da-f]*:[\da-f:.]+(?:%\w+)?\]/i;
+/** Nearly all hosts are plain IPv4 addresses or names. Parsing them as URLs would take a third of the time to read an instance. */
+const OCTET = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
+const LABEL = '(?!xn--)[a-z][a-z\\d-]{0,39}';
+const HOST = `(?:(?:${OCTET}\\.){3}${OCTET}|(?:${LABEL}\\.){0,5}${LABEL})`;
+const PLAIN_HOST = /* @__PURE__ */ new RegExp(`^${HOST}$`);
+const PLAIN_URL = /* @__PURE__ */ new RegExp(`^https?://${HOST}(?::[1-5]?\\d{1,4})?/?$`);
 
 export function isInstanceUrl(url: string): boolean {
+  if (PLAIN_URL.test(url)) return true;
   return URL_BEGINS.test(url) && parseUrl(url) !== undefined && isHarmless(url);
 }
 
@@ -25,6 +32,7 @@ export function isHarmless(place: string): boolean {
 
 /** Whether the address can be the host of a URL. */
 export function isInstanceHost(address: string): boolean {
+  if (PLAIN_HOST.test(address)) return true;
   const [host = ''] = address.split('%');
   const isOne = !/[\s\p{C}/\\?#@[\]]/u.test(address);
   const url = `http://${host.includes(':') ? `[${host}]` : host}/`;

@@ -14,6 +14,7 @@ import type { InstanceId } from './instances.ts';
 
 /** etcd's clients write `Addr` before any metadata, so it is within this many bytes. */
 const ENDPOINT_START_BYTES = 256;
+const SEARCHED_BYTES = 4096;
 
 type Mirrored = { readonly also: readonly Compare[]; readonly with: readonly RequestOp[] };
 
@@ -35,6 +36,7 @@ export async function mirrored(
   const ops: RequestOp[] = [];
   const wanted = etcdEndpoint(name.id, after.stored);
   const former = before.stored && etcdEndpoint(name.id, before.stored);
+  if (!former && !wanted) return { also, with: ops };
   for (const text of new Set([former, wanted].flatMap((one) => one?.key ?? []))) {
     const key = utf8(text);
     const [kv] = (await api.range({ key }, call)).kvs;
@@ -55,6 +57,11 @@ export async function mirrored(
 /** A search is enough to tell, and is much cheaper than parsing a large value. */
 function isEndpoint(value: Uint8Array): boolean {
   return /^\s*\{[^{]*"Addr"\s*:/.test(utf8Text(value.subarray(0, ENDPOINT_START_BYTES)));
+}
+
+/** Searches a short document, so that a plain heartbeat need not parse it. */
+export function mayHaveMirror({ value }: KeyValue): boolean {
+  return value.length > SEARCHED_BYTES || utf8Text(value).includes('"etcdNaming"');
 }
 
 function keyInUse(key: string): KvError {

@@ -33,6 +33,8 @@ export function serviceSpan(ns: string, service: string): { key: Uint8Array; ran
   return { key, rangeEnd: prefixEnd(key) };
 }
 
+const NOT_COPIED = new Set(['leaseId', 'ttl', 'status', 'health', 'etcdNaming']);
+
 /** Builds the document to store. It keeps the override and the registration time of `before`. */
 export function storedFromPut(
   name: InstanceId,
@@ -41,17 +43,16 @@ export function storedFromPut(
   before: StoredInstance | undefined,
   nowMs: number,
 ): StoredInstance {
-  const { leaseId: _, ttl: __, status, health, etcdNaming, ...own } = put;
-  const target = namingTarget(name, etcdNaming);
-  return {
-    ...own,
-    ...(target === undefined ? {} : { etcdNaming: target }),
-    status: status ?? 'up',
-    health: health ?? 'unknown',
-    ttl: ttlSeconds,
-    registeredAt: before?.registeredAt ?? new Date(nowMs).toISOString(),
-    ...(before?.override ? { override: before.override } : {}),
-  };
+  const stored: Record<string, unknown> = {};
+  for (const field in put) if (!NOT_COPIED.has(field)) stored[field] = put[field as keyof InstancePut];
+  const target = namingTarget(name, put.etcdNaming);
+  if (target !== undefined) stored.etcdNaming = target;
+  stored.status = put.status ?? 'up';
+  stored.health = put.health ?? 'unknown';
+  stored.ttl = ttlSeconds;
+  stored.registeredAt = before?.registeredAt ?? new Date(nowMs).toISOString();
+  if (before?.override) stored.override = before.override;
+  return stored as StoredInstance;
 }
 
 /** Every write stays in the history and wakes every subscriber, whereas a load differs at every heartbeat. */

@@ -24,7 +24,7 @@ import {
 import type { CallOptions, Compare, KeyValue, PutRequest, RequestOp, ResponseHeader } from '@muster/kv';
 import type { Catalog } from './catalog/catalog.ts';
 import type { RegistryContext } from './context.ts';
-import { mirrored, requireMirror, withoutMirror } from './etcd-naming.ts';
+import { mayHaveMirror, mirrored, requireMirror, withoutMirror } from './etcd-naming.ts';
 import {
   encodeStored,
   type InstanceId,
@@ -103,15 +103,14 @@ export class RegistryWriter {
         const { current, lasting, listed } = await this.#readForOwner(name, wanted, precondition, call);
         const before = withOverride(listed, lasting);
         const own = isOwner(put, wanted, current.kv, before) ? current.kv : undefined;
-        const health = put.health ?? (own && before?.health) ?? 'unknown';
-        const nowMs = this.#context.clock.wallMs();
-        const asked = storedFromPut(name, { ...put, health }, ttlSeconds, before, nowMs);
-        const kept = await this.#keptLease(own, before, wanted, ttlSeconds, call);
-        const refused = (error: unknown) => this.#removeIfMisleading(error, name, own, asked, call);
+        const stored = storedFromPut(name, put, ttlSeconds, before, this.#context.clock.wallMs());
+        if (own && before) stored.health = put.health ?? before.health;
+        const kept = own && (await this.#keptLease(own, before, wanted, ttlSeconds, call));
+        const refused = (error: unknown) => this.#removeIfMisleading(error, name, own, stored, call);
         const grant = () => this.#grant(name, wanted, ttlSeconds, call);
         const held = kept ?? (granted ??= await grant().catch(refused));
         // A lease that the caller named may exist already with a shorter TTL.
-        const stored = { ...asked, ttl: Math.min(ttlSeconds, held.ttlSeconds) };
+        stored.ttl = Math.min(ttlSeconds, held.ttlSeconds);
         const value = encodeStored(stored);
         const former = { kv: current.kv, stored: before };
         const mirror = await mirrored(this.#context, name, true, former, { lease: held.lease, stored }, call);
@@ -124,7 +123,7 @@ export class RegistryWriter {
             createRevision: own.createRevision,
           };
         const write = { value, lease: held.lease };
-        const more = { ...mirror, also: [...mirror.also, ...lasting.unchanged] };
+        const more = { also: [...mirror.also, ...lasting.unchanged], with: mirror.with };
         const header = await this.#putIf(name, current.kv, write, call, more).catch(refused);
         if (header === 'conflict') continue;
         if (header === 'lease gone') {
@@ -133,7 +132,7 @@ export class RegistryWriter {
         }
         used = held;
         // The lease changes with the owner and with the TTL.
-        if (current.kv?.lease !== held.lease) {
+        if (current.kv && current.kv.lease !== held.lease) {
           await revokeFormer(this.#context, instanceKey(name), current.kv, call);
         }
         const modRevision = header.revision ?? 0;
@@ -152,8 +151,8 @@ export class RegistryWriter {
    * Renews the lease and stores a new `health`. A new `load` alone is stored at most once a minute, and only if it differs by
    * more than a tenth. Throws CONFLICT if `leaseId` does not match.
    */
-  async heartbeat(name: InstanceId, { leaseId, ...beat }: Heartbeat, call: CallOptions): Promise<Registered> {
-    const own = leaseId === undefined ? undefined : leaseIdFromHex(leaseId);
+  async heartbeat(name: InstanceId, beat: Heartbeat, call: CallOptions): Promise<Registered> {
+    const own = beat.leaseId === undefined ? undefined : leaseIdFromHex(beat.leaseId);
     for (let attempt = 0; attempt < CAS_ATTEMPTS; attempt++) {
       // Only the current document shows whether the heartbeat changes anything.
       const current = await renewingIfLate(
@@ -168,13 +167,20 @@ export class RegistryWriter {
       if (own !== undefined && own !== kv.lease) throw takenOver(name, kv.lease);
       const kept = await this.#context.api.leaseKeepAlive({ id: kv.lease }, call);
       if (kept.ttlSeconds <= 0) throw expired(name);
-      const registered = { created: false, lease: kv.lease, ttlSeconds: kept.ttlSeconds };
+      const registered = {
+        header: current.header,
+        created: false,
+        lease: kv.lease,
+        ttlSeconds: kept.ttlSeconds,
+        modRevision: kv.modRevision,
+      };
+      if ((beat.health ?? beat.load) === undefined && !mayHaveMirror(kv)) return registered;
       await this.#context.turnToParse?.(kv, call);
       const before = decodeStored(kv.value);
       const news = before && newsOf(beat, before, this.#context.clock);
       if (before === undefined || news === undefined) {
         if (before) await requireMirror(this.#context, name, before, call);
-        return { ...registered, header: current.header, modRevision: kv.modRevision };
+        return registered;
       }
       const value = withMembers(kv.value, news);
       const after = { lease: kv.lease, stored: { ...before, ...news } };
@@ -382,9 +388,13 @@ export class RegistryWriter {
     readonly lasting: LastingOverride;
     readonly listed: StoredInstance | undefined;
   }> {
-    const read = this.#read(name, call).then(async (current) => {
+    // The two reads share one read index. If both fail, the error about the instance is the one to report.
+    const instance = this.#read(name, call);
+    const override = readOverride(this.#context, name, call);
+    override.catch(() => {});
+    const read = instance.then(async (current) => {
       precondition?.(current);
-      const lasting = await readOverride(this.#context, name, call);
+      const lasting = await override;
       await this.#context.turnToParse?.(current.kv, call);
       return { current, lasting, listed: current.kv && decodeStored(current.kv.value) };
     });
@@ -393,7 +403,7 @@ export class RegistryWriter {
 
   /** Renews and returns the current lease if the registration can keep it. */
   async #keptLease(
-    kv: KeyValue | undefined,
+    kv: KeyValue,
     before: StoredInstance | undefined,
     wanted: bigint | undefined,
     ttlSeconds: number,
@@ -401,7 +411,7 @@ export class RegistryWriter {
   ): Promise<Held | undefined> {
     // A lease's TTL is fixed, so a new TTL needs a new lease. If the caller names a longer one, `#grant` judges it.
     const isNamedAndShort = wanted !== undefined && (before?.ttl ?? ttlSeconds) < ttlSeconds;
-    if (!kv || (before?.ttl !== ttlSeconds && !isNamedAndShort)) return undefined;
+    if (before?.ttl !== ttlSeconds && !isNamedAndShort) return undefined;
     const renewed = await this.#context.api.leaseKeepAlive({ id: kv.lease }, call);
     return renewed.ttlSeconds > 0 ? { lease: kv.lease, ttlSeconds: renewed.ttlSeconds } : undefined;
   }

@@ -150,8 +150,10 @@ class Client {
     };
     await Promise.all(Array.from({ length: this.#size.connections }, register));
     const seconds = (performance.now() - began) / 1000;
-    const { instances, kvs } = JSON.parse(await this.send(this.work.lookup(0)));
-    assert.equal((instances ?? kvs).length, PER_SERVICE);
+    for (let i = 0; i < services; i++) {
+      const { instances, kvs } = JSON.parse(await this.send(this.work.lookup(i)));
+      assert.equal((instances ?? kvs).length, PER_SERVICE);
+    }
     return total / seconds;
   }
 
