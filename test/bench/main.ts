@@ -17,7 +17,8 @@ import { goProgram } from '../support/go.ts';
 import { SERVER_SOURCES } from '../support/programs.ts';
 import { comparison } from './compare.ts';
 import { median } from './median.ts';
-import { notes, type Results, table } from './report.ts';
+import { writePart } from './page.ts';
+import { notes, page, type Results, table } from './report.ts';
 import { type Figure, FULL, QUICK, REGISTRY_ROWS, type Size, STAGES, STORE_ROWS } from './scenarios.ts';
 import { etcdProgram, musterProgram, type Program, startCluster } from './servers.ts';
 
