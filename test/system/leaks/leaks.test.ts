@@ -31,9 +31,9 @@ type Server = { readonly url: string; readonly pid: number; readonly token?: str
 type Visit = () => Promise<Client>;
 
 /** Retries, because the short timeouts of these servers can also hit a client on a busy machine. */
-async function ask(url: string, line: string, body = ''): Promise<string> {
+async function ask(url: string, line: string, body = '', headers: string[] = []): Promise<string> {
   for (const end = Date.now() + PATIENCE_MS; ; await sleep(20)) {
-    const text = await exchange(url, http1(line, [], body).replace('HTTP/1.1', 'HTTP/1.0'));
+    const text = await exchange(url, http1(line, headers, body).replace('HTTP/1.1', 'HTTP/1.0'));
     if (text.startsWith('HTTP/1.1 200')) return text.slice(text.indexOf('\r\n\r\n') + 4);
     assert.ok(Date.now() < end, `${line}: ${text}`);
   }
@@ -163,6 +163,8 @@ async function sweep(
   otherUrls: readonly string[] = [],
 ): Promise<void> {
   const { url } = server;
+  // The catalog keeps one watch from its first read on.
+  await ask(url, 'GET /v1/services', '', server.token ? [`Authorization: Bearer ${server.token}`] : []);
   const run = await sweeper(server);
   const requests = allRequests(server.token);
   const quiet = requests.filter(({ name }) => /^a (watch|lock|long poll of a key)$/.test(name));
@@ -235,7 +237,7 @@ test('a server gets back all that it held for a client', { skip, concurrency: tr
         { url, pid: gateway.process.pid as number },
         behind.filter((text) => text.length < 1000),
       );
-      assert.equal((await holdings(member)).etcd_debugging_mvcc_watcher_total, 0);
+      assert.equal((await holdings(member)).etcd_debugging_mvcc_watcher_total, 1);
     }),
   ]);
 });
