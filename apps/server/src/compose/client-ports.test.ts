@@ -11,7 +11,8 @@ import { ClientPorts } from './client-ports.ts';
 
 const http: HttpHandler = {
   request: (req, res) => void res.end(`answer to ${req.url}`),
-  short(_req, _body, res) {
+  short(req, _body, res) {
+    if (req.method !== 'POST') return false;
     res.writeHead(202, ['Content-Length', '0']);
     res.end();
     return true;

@@ -160,6 +160,14 @@ for (const [sign, writes] of [
   });
 }
 
+test('two stores that differ only in an address have different digests', async () => {
+  const [one, other] = [setup(), setup()];
+  await one.put('a', 'i');
+  const key = instanceKey({ ns: 'default', service: 'a', id: 'i' });
+  await other.world.store.put({ key, value: utf8('{"url":"http://another"}') });
+  assert.notEqual((await one.list('a')).digest, (await other.list('a')).digest);
+});
+
 test('loading, a large change and a query all give way to other work', async (t) => {
   const { clock, world, catalog, fill, list } = setup();
   await fill('a', 1000);

@@ -5,7 +5,7 @@ export type Entry<T> = {
   readonly value: T;
   /** About the length of the value as JSON. */
   readonly bytes: number;
-  /** A checksum of the keys and revisions behind the value. */
+  /** A checksum of the stored keys behind the value, with their content and revisions. */
   readonly checksum: number;
   /** The revision at which the newest of those keys was written. */
   readonly modRevision: number;

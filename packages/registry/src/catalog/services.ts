@@ -106,9 +106,10 @@ export class Services {
   }
 }
 
-function entryOf<T>(value: T, { key, value: { length }, modRevision }: KeyValue): Entry<T> {
-  const checksum = crc32c(key, modRevision >>> 0) | 0;
-  return { value, bytes: ADDED_BYTES + key.length + length, checksum, modRevision };
+function entryOf<T>(value: T, { key, value: stored, modRevision }: KeyValue): Entry<T> {
+  // The value counts too, because an etcd that was wiped uses its revisions again.
+  const checksum = crc32c(stored, crc32c(key, modRevision >>> 0)) | 0;
+  return { value, bytes: ADDED_BYTES + key.length + stored.length, checksum, modRevision };
 }
 
 function memoryOf(
