@@ -8,7 +8,7 @@ export {
   type StaticFile,
 } from './gateway.ts';
 export { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from './limits.ts';
-export type { RequestHead, Responder } from './middleware/exchange.ts';
+export type { RequestHead, Responder, ShortResponder } from './middleware/exchange.ts';
 export { listensOnLoopback, normalOrigin, PageGuard } from './middleware/page-guard.ts';
 export type { HistogramName, SampledName } from './ops/metric-names.ts';
 export {
