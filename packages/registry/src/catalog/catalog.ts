@@ -181,7 +181,7 @@ export class Catalog {
 
   /** Returns the view with the highest rank. */
   #first(rankOf: (view: View) => number): View {
-    return this.#views.values().reduce((a, b) => (rankOf(b) > rankOf(a) ? b : a));
+    return [...this.#views.values()].reduce((a, b) => (rankOf(b) > rankOf(a) ? b : a));
   }
 }
 
