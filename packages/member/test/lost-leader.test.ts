@@ -125,3 +125,18 @@ test('a transaction that only compares is no question for a member that is cut o
   await cluster.run(20_000, () => answer !== undefined);
   assert.equal(answer, 'TIMEOUT');
 });
+
+test('a member that has just found a leader again takes watches during the next election', async () => {
+  const cluster = new SimCluster(3, 1);
+  const leader = await cluster.elect();
+  const follower = cluster.members.find((m) => m !== leader) as SimMember;
+  for (const { id } of cluster.members) cluster.network.cut(id, follower.id);
+  assert.ok(await cluster.run(10_000, () => follower.member?.watchdog.lost === true));
+  cluster.network.heal();
+  assert.ok(await cluster.run(900, () => follower.member?.watchdog.isBehind === false));
+  cluster.crash(leader);
+  assert.ok(await cluster.run(5000, () => follower.member?.soft.leader === 0n));
+  const told = watchAt(follower);
+  await cluster.run(3000);
+  assert.equal(kinds(told), 'created');
+});

@@ -102,6 +102,7 @@ export class LeaderWatchdog {
   }
 
   #onTime(): void {
+    if (this.#member.isFollowing) this.#missed = 0;
     this.#lateReads = 0;
     this.#isUnproven = false;
   }
