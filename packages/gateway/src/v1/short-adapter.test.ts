@@ -18,7 +18,8 @@ type Asked = readonly [line: string, headers?: Record<string, string>, body?: st
 
 /** A gateway on a real port, and a client with one connection. `parsed` lists what came through `node:http`. */
 async function open(t: TestContext, isShort: boolean, max = 1_000_000) {
-  const clock = new RealClock();
+  // A listing's ETag covers the times of its registrations.
+  const clock = Object.assign(new RealClock(), { wallMs: () => 0 });
   const shared = {
     api: new StoreApi(clock),
     budget: new ByteBudget(),

@@ -133,8 +133,8 @@ test('a lagging subscription whose history is compacted away gets a snapshot', a
   watcher.send({ t: 'sub', id: 'x', sel: kv('k'), credit: 2 });
   await watcher.next('subd');
   for (let i = 0; i < 9000; i++) await put(server, 'k', String(i));
-  await server.api.compact({ revision: 8990 });
   await watcher.find('lag');
+  await server.api.compact({ revision: 8990 });
   watcher.send({ t: 'ack', id: 'x', rev: 3 });
   const gap = await watcher.find('gap');
   assert.equal(gap.reason, 'compacted');
