@@ -140,3 +140,18 @@ test('a member that has just found a leader again takes watches during the next 
   await cluster.run(3000);
   assert.equal(kinds(told), 'created');
 });
+
+test('the wait for a first leader does not count towards the next election', async () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const cluster = new SimCluster(3, seed);
+    const leader = await cluster.elect();
+    await cluster.run(150);
+    const told = watchAt(cluster.members.find((m) => m !== leader) as SimMember);
+    const ids = cluster.members.map(({ id }) => id);
+    cluster.crash(leader);
+    await cluster.run(5000, () => cluster.members.every((m) => !m.member?.soft.leader));
+    for (const from of ids) for (const to of ids) cluster.network.cut(from, to);
+    await cluster.run(1500);
+    assert.equal(kinds(told), 'created', `seed ${seed}`);
+  }
+});

@@ -59,10 +59,12 @@ export class LeaderWatchdog {
 
   /** Spreads the cancellation of many watches over several ticks, so that it does not delay an election. */
   tick(nowMs: number): void {
+    // A leader may come and go between two checks.
+    if (this.#member.isFollowing) this.#missed = 0;
     if (nowMs >= this.#nextMs) {
       this.#nextMs = nowMs + this.#member.options.electionMs;
-      this.#missed = this.#member.isFollowing ? 0 : this.#missed + 1;
-      if (this.#missed === 0) this.#hasFollowed = true;
+      if (this.#member.isFollowing) this.#hasFollowed = true;
+      else this.#missed++;
       if (this.lost && this.#member.soft.leader === NONE) {
         this.#isUnproven = true;
         this.#member.reads.onLeaderLost();
