@@ -39,6 +39,9 @@ export const CALL_OPTIONS = { timeout: 1, signal: 1, idempotent: 1 } as const;
 /** The headers of a call that sends and receives JSON. */
 export const JSON_BOTH_WAYS = { accept: 'application/json', 'content-type': 'application/json' } as const;
 
+/** Calls share this abort reason, because a stack trace is costly. With a falsy one, undici would still send the request. */
+const OVER = /* @__PURE__ */ new Error('aborted');
+
 type CallSpec = {
   /**
    * Proxies repeat PUT and DELETE when a member fails, and do not say so. A write must be a POST if a second copy could
@@ -129,8 +132,7 @@ export class RestCaller {
     const timeoutMs = durationMs(options.timeout ?? CALL_TIMEOUT_MS, 'timeout');
     const repeat = spec.repeat === 'once' && options.idempotent === true ? 'safe' : spec.repeat;
     const controller = new AbortController();
-    // Without a reason, `abort` would build an error and its stack trace for every call.
-    const end = () => controller.abort(0);
+    const end = () => controller.abort(OVER);
     const timer = clock.schedule(timeoutMs, end);
     this.#active.add(controller);
     signal?.addEventListener('abort', end, { once: true });

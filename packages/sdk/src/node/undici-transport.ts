@@ -1,4 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
+import { FairTurns } from '@muster/base';
 import { Agent, buildConnector, request, WebSocket } from 'undici';
 import { RESPONSE_BYTES_MAX, SOCKET_OPEN_TIMEOUT_MS } from '../core/limits.ts';
 import {
@@ -11,6 +12,7 @@ import {
   TransportError,
 } from '../core/transport.ts';
 import type { Tls } from './environment.ts';
+import { nodeClock } from './node-clock.ts';
 
 /** The error code for a port that another project's registry has taken. */
 export const OTHER_PROJECT = 'OTHER_PROJECT';
@@ -58,16 +60,39 @@ export function createUndiciTransport(tls: Tls = {}, refusal: Refusal = () => un
   const agent = new Agent(pooled);
   /** Behind a load balancer, one frozen member can hold every connection of the first pool. */
   const urgent = new Agent(pooled);
+  const [sendOrdinary, sendUrgent] = [queued(agent), queued(urgent)];
   /** Event streams stay open indefinitely, so they must not occupy the pool. */
   let streams: Agent | undefined;
   return {
-    request: (what) => send(what.urgent ? urgent : agent, what),
+    request: (what) => (what.urgent ? sendUrgent : sendOrdinary)(what),
     stream: (what) => {
       streams ??= new Agent({ connect, headersTimeout: 0, bodyTimeout: 0 });
       return stream(streams, what);
     },
     openSocket: (url, protocols, headers, handlers) => openSocket(agent, url, protocols, headers, handlers),
     close: async () => void (await Promise.all([agent.destroy(), urgent.destroy(), streams?.destroy()])),
+  };
+}
+
+/**
+ * Holds requests back until the pool has a connection for them. undici's own queue would keep an aborted request, and
+ * close a connection to get rid of it. A request waits here only as long as its call lasts.
+ */
+function queued(agent: Agent): Transport['request'] {
+  const queues = new Map<string, FairTurns>();
+  return (what) => {
+    const { url, signal } = what;
+    const origin = url.split('/', 3).join('/');
+    const queue = queues.get(origin) ?? new FairTurns(CONNECTIONS_PER_ENDPOINT);
+    queues.set(origin, queue);
+    const caller = {
+      connection: agent,
+      get over() {
+        return signal.aborted;
+      },
+    };
+    const giveUp = () => Promise.reject(signal.reason);
+    return queue.run(caller, () => send(agent, what), { clock: nodeClock, giveUp });
   };
 }
 
