@@ -296,7 +296,8 @@ export class RestCaller {
       ? {
           title: `${endpoint} answers ${status}, but not as a member: check endpoints and the routes of any proxy`,
         }
-      : (problem ?? {});
+      : // A member refuses a host name in plain text, which names the flag.
+        { ...(status === 421 && { title: utf8Text(response.body).trim() }), ...problem };
     const error = MusterError.fromProblem(told, status, endpoint, codeOfStatus(status));
     return {
       ok: false,

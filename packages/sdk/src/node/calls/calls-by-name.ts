@@ -1,3 +1,4 @@
+import { FairTurns } from '@muster/base';
 import { Dispatcher } from 'undici';
 import { closedError, MusterError } from '../../core/errors.ts';
 import { CALL_TIMEOUT_MS, NAMES_ALONE_MAX, NAMES_IN_VIEW_MAX } from '../../core/limits.ts';
@@ -37,6 +38,8 @@ export class CallsByName extends Dispatcher {
   #last: { readonly origin: string; readonly name: string | undefined } = { origin: '', name: undefined };
   /** This becomes false if the user lacks permission to watch all services. */
   #maySeeAll = true;
+  /** Without the shared view, a burst of new names takes turns, so that it fits the subscriptions of a socket. */
+  readonly #opening = new FairTurns(NAMES_ALONE_MAX / 2);
   #isEnded = false;
 
   constructor(options: CallsByNameOptions) {
@@ -81,7 +84,7 @@ export class CallsByName extends Dispatcher {
   }
 
   #open(name: string): Named {
-    this.#makeRoom();
+    this.#makeRoom(1);
     const opened = this.#isEnded ? Promise.reject(closedError('the client')) : this.#firstView(name);
     const service: Named = { lastCall: 0, opened };
     this.#services.set(name, service);
@@ -115,14 +118,15 @@ export class CallsByName extends Dispatcher {
       } catch (error) {
         if ((error as MusterError).code !== 'PERMISSION_DENIED') throw error;
         this.#maySeeAll = false;
+        this.#makeRoom(0);
       }
     }
-    return open(name, signal);
+    return this.#maySeeAll ? open(name, signal) : this.#opening.run(undefined, () => open(name, signal));
   }
 
   /** Evicts the least recently used services. The bound matters because names may come from untrusted input, as in a proxy. */
-  #makeRoom(): void {
-    const surplus = this.#services.size + 1 - (this.#maySeeAll ? NAMES_IN_VIEW_MAX : NAMES_ALONE_MAX);
+  #makeRoom(wanted: number): void {
+    const surplus = this.#services.size + wanted - (this.#maySeeAll ? NAMES_IN_VIEW_MAX : NAMES_ALONE_MAX);
     if (surplus <= 0) return;
     const byAge = [...this.#services].sort(([, a], [, b]) => a.lastCall - b.lastCall);
     for (const [oldest] of byAge.slice(0, surplus)) this.#forget(oldest);
