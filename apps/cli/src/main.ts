@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { SAME_SIGNAL_MS } from '@muster/base';
+import type { ConnectSpec } from './client.ts';
 import { textOf } from './range.ts';
 import { type Guard, run } from './run.ts';
 
@@ -11,7 +12,11 @@ const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
  * Runs musterctl as a process. The first signal lets the command clean up, for example release a lock; the second ends
  * it at once, unless a child program runs. Child programs inherit the real environment, not `env`.
  */
-export async function main(env: NodeJS.ProcessEnv = process.env, guard?: Guard): Promise<void> {
+export async function main(
+  env: NodeJS.ProcessEnv = process.env,
+  guard?: Guard,
+  credentials?: ConnectSpec['credentials'],
+): Promise<void> {
   const stop = new AbortController();
   let bySignal: number | undefined;
   let signalledMs = Number.NEGATIVE_INFINITY;
@@ -49,6 +54,7 @@ export async function main(env: NodeJS.ProcessEnv = process.env, guard?: Guard):
     },
     signal: stop.signal,
     guard,
+    credentials,
   });
   await Promise.all([flushed(process.stdout), flushed(process.stderr)]);
   // Exit explicitly, so that an idle socket cannot keep the process alive.

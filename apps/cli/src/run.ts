@@ -28,12 +28,22 @@ type RunOptions = {
   readonly io: Io;
   readonly signal: AbortSignal;
   readonly guard?: Guard | undefined;
+  /** Replaces the credentials of the flags. They are read whenever they are used, so getters can follow a file. */
+  readonly credentials?: ConnectSpec['credentials'];
   /** Replaces the network connection in tests. */
   readonly connect?: Connect;
 };
 
 /** Runs one command line to its end, errors printed; resolves with the exit code. */
-export async function run({ name, argv, io, signal, guard, connect }: RunOptions): Promise<number> {
+export async function run({
+  name,
+  argv,
+  io,
+  signal,
+  guard,
+  credentials,
+  connect,
+}: RunOptions): Promise<number> {
   const opened: Promise<EtcdClient>[] = [];
   const kept = (client: Promise<EtcdClient>) => {
     opened.push(client);
@@ -66,7 +76,11 @@ export async function run({ name, argv, io, signal, guard, connect }: RunOptions
         return kept(
           open(
             globals,
-            { ...(endpoints && { endpoints }), ...(guard && { refusal: guard.refusal }) },
+            {
+              ...(endpoints && { endpoints }),
+              ...(guard && { refusal: guard.refusal }),
+              ...(credentials && { credentials }),
+            },
             io,
             connect,
           ),

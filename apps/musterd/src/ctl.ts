@@ -1,21 +1,24 @@
 import { readFileSync } from 'node:fs';
-import { passwordOf } from '@muster/base';
+import { credentialsFrom, passwordOf, reloading } from '@muster/base';
 import { main } from '@muster/cli/main';
 import { type Registry, registryOf } from '@muster/sdk/project';
 import { Failure } from './failure.ts';
 import { endpoints, strangerText } from './project.ts';
 
+const LOGIN = ['user', 'password', 'token'] as const;
 /** Settings that belong together. If a flag or musterctl variable sets one, `MUSTER_*` is ignored for its group. */
-const GROUPS = [['endpoints'], ['user', 'password', 'token'], ['cacert'], ['cert', 'key']] as const;
+const GROUPS = [['endpoints'], LOGIN, ['cacert'], ['cert', 'key']] as const;
 
 /** Runs `musterctl`, with defaults from the project's registry and the `MUSTER_*` variables. */
 export async function ctl(args: readonly string[]): Promise<void> {
   const env = { ...process.env };
   const registry = registryOf(process.env);
+  const [password, token] = [secret('MUSTER_PASSWORD'), secret('MUSTER_TOKEN')];
   const own: Record<string, string | undefined> = {
     ...env,
     MUSTER_ENDPOINTS: endpoints(registry).join(','),
-    MUSTER_PASSWORD: passwordOf(env, 'MUSTER_PASSWORD', readFileSync, (text) => new Failure(text, 2)),
+    MUSTER_PASSWORD: password(),
+    MUSTER_TOKEN: token(),
   };
   for (const group of GROUPS) {
     if (group.some((name) => isNamed(name, args, env))) continue;
@@ -30,8 +33,13 @@ export async function ctl(args: readonly string[]): Promise<void> {
     onOpen: () => checkOwner(registry),
     refusal: (url: string) => strangerText(registry, [url]),
   };
-  await main(env, isNamed('endpoints', args, process.env) ? undefined : guard);
+  const isLoginNamed = LOGIN.some((name) => isNamed(name, args, process.env));
+  const credentials = isLoginNamed ? undefined : credentialsFrom(env.MUSTER_USER, password, token);
+  await main(env, isNamed('endpoints', args, process.env) ? undefined : guard, credentials);
 }
+
+const secret = (name: string) =>
+  reloading(() => passwordOf(process.env, name, readFileSync, (text) => new Failure(text, 2)));
 
 /** Refuses to use another project's registry that has taken over this project's port. */
 function checkOwner(registry: Registry): void {

@@ -62,6 +62,7 @@ export async function openRegistry(flags: RegistryFlags, options: ConnectOptions
   const { env } = process;
   if (flags.user !== undefined) {
     delete env.MUSTER_TOKEN;
+    delete env.MUSTER_TOKEN_FILE;
     // A password in `name:password` takes precedence.
     if (flags.user.includes(':')) delete env.MUSTER_PASSWORD;
     env.MUSTER_USER = flags.user;

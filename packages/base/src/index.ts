@@ -36,7 +36,7 @@ export { expectMarks, listenToMarks, mark } from './marks.ts';
 export { objectOf, setMember } from './members.ts';
 export { nearest } from './nearest.ts';
 export { networkOf, withDefaultHost } from './network.ts';
-export { PASSWORD_BYTES_MAX, passwordOf } from './password.ts';
+export { credentialsFrom, PASSWORD_BYTES_MAX, passwordOf, reloading } from './password.ts';
 export { abridged, printable, printableLines } from './printable.ts';
 export { type Chance, Prng } from './prng.ts';
 export { type RefusalReason, Refusals } from './refusals.ts';

@@ -2,13 +2,19 @@
 import assert from 'node:assert/strict';
 import dns from 'node:dns';
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { utf8 } from '@muster/base';
 import { type Client, connect } from '@muster/sdk';
 import { connectEtcd } from '../../../packages/wire/src/client/remote-etcd.ts';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { MUSTERD } from '../../support/programs.ts';
+import { until } from '../../support/until.ts';
 
 const ROOT = { name: 'root', password: 'old' };
 const SERVICES = '/muster/default/services/';
@@ -64,4 +70,126 @@ test('a user who may not watch all services calls more names at once than a sock
     assert.equal(await (await client.fetch(`http://${name}.muster/x`)).text(), `/${name}/x`);
   await Promise.all(names.map(call));
   await Promise.all(names.map(call));
+});
+
+function secretFile(text: string): string {
+  const file = join(temporaryDirectory('secret'), 'secret');
+  writeFileSync(file, text);
+  return file;
+}
+
+function connectWith(variables: Record<string, string>, warnings: string[] = []): Client {
+  const { env } = process;
+  process.env = { ...env, MUSTER_ENDPOINTS: endpoints.join(), ...variables };
+  try {
+    return connect({ logger: { info() {}, warn: (line) => warnings.push(line) } });
+  } finally {
+    process.env = env;
+  }
+}
+
+/** This also ends the user's tokens, even if the password is the same. */
+const setPassword = (name: string, password: string) => admin.api.userChangePassword({ name, password });
+
+test('no call fails if the password file is emptied and rewritten before the password changes', async () => {
+  await addUser('early');
+  const file = secretFile('old');
+  await using client = connectWith({ MUSTER_USER: 'early', MUSTER_PASSWORD_FILE: file });
+  const registration = await client.services.register({ name: 'early', url: 'http://a' });
+  const { leaseId } = registration;
+  for (const [inFile, inRegistry] of [
+    ['', 'old'],
+    ['new', 'old'],
+    ['new', 'new'],
+  ] as const) {
+    writeFileSync(file, inFile);
+    await setPassword('early', inRegistry);
+    await registration.update({ metadata: { inFile, inRegistry } });
+  }
+  assert.equal(registration.leaseId, leaseId);
+});
+
+test('everything that lasts comes back if the password file is rewritten late', async () => {
+  await addUser('late');
+  const file = secretFile('old');
+  const warnings: string[] = [];
+  await using client = connectWith({ MUSTER_USER: 'late', MUSTER_PASSWORD_FILE: file }, warnings);
+  const registration = await client.services.register({ name: 'late', url: 'http://a', ttl: '2s' });
+  const view = await client.services.discover('late');
+  const anything = {
+    '~standard': { version: 1, vendor: '', validate: (value: unknown) => ({ value }) },
+  } as const;
+  const config = await client.config('late', anything);
+  const held = await root.lock('waits');
+  const leads = new Set<string>();
+  const leaders = ['leads', 'waits'].map((name) =>
+    client.leader(name, { ttl: '2s', value: 'late' }, async ({ signal }) => {
+      leads.add(name);
+      await once(signal, 'abort');
+      leads.delete(name);
+    }),
+  );
+  let holder: string | undefined;
+  const follow = async () => {
+    for await (const now of client.holderOf('waits')) holder = now?.value;
+  };
+  const ended = Promise.all([...leaders, follow()]);
+  const reach = (probe: () => boolean | Promise<boolean>) => Promise.race([ended, until(probe)]);
+  await reach(async () => leads.size === 1 && !!holder && (await root.kv.list('waits/')).items.length === 2);
+
+  await setPassword('late', 'new');
+  await held.release();
+  const refused = () => warnings.filter((line) => /(leader|holderOf) .*authentication failed/.test(line));
+  await reach(() => registration.state === 'lost' && refused().length === 3);
+  writeFileSync(file, 'new');
+  await root.kv.put('config/late', '7');
+  await reach(() => leads.size === 2 && holder === 'late' && config.value === 7);
+  await reach(() => view.instances[0]?.leaseId === registration.leaseId);
+});
+
+test('a candidate whose password or permission has never worked is told so', async () => {
+  await addUser('unfit', 'x', 'y');
+  for (const [password, code] of [
+    ['wrong', 'AUTH_FAILED'],
+    ['old', 'PERMISSION_DENIED'],
+  ] as const) {
+    await using client = connect({ endpoints, auth: { name: 'unfit', password } });
+    await assert.rejects(
+      client.leader('jobs', () => {}),
+      { code },
+    );
+  }
+});
+
+test('a refused token is replaced by the one that its file has by then', async () => {
+  await addUser('bearer');
+  const logIn = async (password: string) =>
+    (await admin.api.authenticate({ name: 'bearer', password })).token;
+  const file = secretFile(await logIn('old'));
+  await using client = connectWith({ MUSTER_TOKEN_FILE: file });
+  await client.kv.put('a', '1');
+  await setPassword('bearer', 'new');
+  await assert.rejects(client.kv.put('a', '2'), { code: 'INVALID_AUTH_TOKEN' });
+  writeFileSync(file, await logIn('new'));
+  await client.kv.put('a', '3');
+});
+
+test('musterd run and musterd ctl register again with a rotated password', async (t) => {
+  await addUser('tools');
+  const file = secretFile('old');
+  const env = { MUSTER_ENDPOINTS: endpoints.join(), MUSTER_USER: 'tools', MUSTER_PASSWORD_FILE: file };
+  for (const args of [
+    ['run', 'tools', '--', process.execPath, '-e', 'http.createServer().listen(process.env.PORT)'],
+    ['ctl', 'service', 'register', 'tools', '--address=10.0.0.1'],
+  ]) {
+    const child = new Child(process.execPath, [MUSTERD, ...args], { env });
+    t.after(() => child.stop());
+  }
+  const prefix = `${SERVICES}tools/`;
+  const areRegistered = async () => (await root.kv.list(prefix)).items.length === 2;
+  await until(areRegistered);
+  writeFileSync(file, 'new');
+  await setPassword('tools', 'new');
+  await root.kv.txn({ then: [{ delete: { prefix } }] });
+  await until(areRegistered);
 });

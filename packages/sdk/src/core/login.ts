@@ -2,7 +2,10 @@ import type { LoginRequest, LoginResult } from '@muster/contract';
 import { jsonOf, type RestCaller } from './caller.ts';
 import { errorOf } from './errors.ts';
 
-/** A user name and password, with which the client logs in as needed, or a fixed token that it cannot renew. */
+/**
+ * A user name and password, with which the client logs in as needed, or a token that it cannot renew. The client reads
+ * them again after a refusal, so a getter can supply a rotated secret.
+ */
 export type Auth = { readonly name: string; readonly password: string } | { readonly token: string };
 
 /** Supplies a socket with tokens. */
@@ -22,6 +25,8 @@ export class Login implements Tokens {
   readonly #auth: Auth;
   #token: string | undefined;
   #known = false;
+  /** The password of the last successful login. */
+  #accepted: string | undefined;
   #running: Promise<string | undefined> | undefined;
 
   /** `caller` makes calls without a token. */
@@ -31,7 +36,7 @@ export class Login implements Tokens {
   }
 
   async token(): Promise<string | undefined> {
-    if ('token' in this.#auth) return this.#auth.token;
+    if ('token' in this.#auth) return (this.#token ??= this.#auth.token);
     if (this.#known) return this.#token;
     this.#running ??= this.#login(this.#auth).finally(() => {
       this.#running = undefined;
@@ -42,7 +47,8 @@ export class Login implements Tokens {
   refused(token: string | undefined, status: unknown): boolean {
     // Once authentication is enabled, a gateway with a user of its own runs calls without a token as that user.
     const needsLogin = status === 401 || (status === 403 && token === undefined);
-    if ('token' in this.#auth || !needsLogin) return false;
+    if (!needsLogin) return false;
+    if ('token' in this.#auth) return (this.#token = this.#auth.token) !== token;
     if (token === this.#token) this.#known = false;
     return true;
   }
@@ -58,8 +64,13 @@ export class Login implements Tokens {
         lacksRevision: true,
       });
       this.#token = jsonOf<LoginResult>(response).token;
+      this.#accepted = password;
     } catch (error) {
-      if (errorOf(error).code !== 'AUTH_NOT_ENABLED') throw error;
+      const { code } = errorOf(error);
+      // A new password may reach the client before it reaches the registry.
+      if (code === 'AUTH_FAILED' && this.#accepted && this.#accepted !== password)
+        return this.#login({ name, password: this.#accepted });
+      if (code !== 'AUTH_NOT_ENABLED') throw error;
       this.#token = undefined;
     }
     this.#known = true;

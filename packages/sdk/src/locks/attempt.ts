@@ -91,11 +91,12 @@ export class Attempt implements Lock {
   }
 
   /** Joins the queue and waits. Rejects if a request fails. Unless the outcome is `held`, the caller must call `release`. */
-  async wait(): Promise<Outcome> {
+  async wait(onQueued?: () => void): Promise<Outcome> {
     this.#after(
-      this.#parts.registry
-        .enter(this.#contender, this.#callOptions())
-        .then((entered) => ({ type: 'entered', ...entered })),
+      this.#parts.registry.enter(this.#contender, this.#callOptions()).then((entered) => {
+        onQueued?.();
+        return { type: 'entered', ...entered };
+      }),
     );
     return this.#outcome.promise;
   }

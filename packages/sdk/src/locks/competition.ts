@@ -47,6 +47,8 @@ type Wanted = {
   readonly value?: string;
   readonly wait?: Duration;
   readonly signal?: AbortSignal;
+  /** Called whenever the registry has accepted the contender into its queue. */
+  readonly onQueued?: () => void;
 };
 
 /** Manages all locks that one client holds or waits for. */
@@ -194,7 +196,7 @@ export class Competition {
       try {
         // The listener misses an abort that came just after the lease was granted.
         over.throwIfAborted();
-        const outcome = await attempt.wait();
+        const outcome = await attempt.wait(wanted.onQueued);
         over.throwIfAborted();
         isHeld = outcome === 'held';
         if (isHeld) return attempt;

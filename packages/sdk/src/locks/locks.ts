@@ -121,8 +121,9 @@ type Candidate = LeaderOptions & { readonly name: string };
 
 async function lead<T>(competition: Competition, who: Candidate, run: Run<T>): Promise<T | undefined> {
   const { name, signal } = who;
+  const history = { wasAccepted: false };
   for (;;) {
-    const lock = await campaign(competition, who);
+    const lock = await campaign(competition, who, history);
     if (!lock) return undefined;
     const stop = () => {
       const reason: unknown = signal?.reason;
@@ -158,16 +159,22 @@ async function lead<T>(competition: Competition, who: Candidate, run: Run<T>): P
  * Waits for the leadership, retrying through outages. Resolves with `undefined` if the client is closed or the signal
  * fires.
  */
-async function campaign(competition: Competition, who: Candidate): Promise<Attempt | undefined> {
+async function campaign(
+  competition: Competition,
+  who: Candidate,
+  history: { wasAccepted: boolean },
+): Promise<Attempt | undefined> {
   const { clock, prng, logger } = competition.options;
+  const onQueued = () => {
+    history.wasAccepted = true;
+  };
   for (let failures = 0; ; failures++) {
     try {
-      return await competition.acquire(who);
+      return await competition.acquire({ ...who, onQueued });
     } catch (thrown) {
       const error = errorOf(thrown);
       if (competition.isClosed || who.signal?.aborted) return undefined;
-      // An operator makes room sooner or later, and then somebody must still be there to lead.
-      if (!error.retryable && error.code !== 'NO_SPACE') throw error;
+      if (!isTemporary(error, history.wasAccepted)) throw error;
       if (failures === 0)
         logger.warn(`Muster: leader ${who.name}: cannot join the election yet; retrying: ${error}`);
       await pause(clock, backoffDelayMs(QUEUE_BACKOFF, failures, prng), who.signal);
@@ -175,21 +182,33 @@ async function campaign(competition: Competition, who: Candidate): Promise<Attem
   }
 }
 
+/**
+ * An operator makes room sooner or later, and mends credentials or permissions that have worked before. Somebody must
+ * still be there to lead then. A refusal of the first attempt is more likely a mistake.
+ */
+function isTemporary({ retryable, code, status }: MusterError, wasAccepted: boolean): boolean {
+  return retryable || code === 'NO_SPACE' || (wasAccepted && (status === 401 || status === 403));
+}
+
 /** Yields each new holder, retrying through outages, until the client is closed. */
 async function* holders(competition: Competition, name: string): AsyncGenerator<Holder | null> {
   const { registry, options } = competition;
   let told: Entry<RawValue> | undefined | null = null;
+  let hasWarned = false;
   for (let failures = 0; !competition.isClosed; failures++) {
     try {
       const found = await registry.holder({ name, places: undefined }, {});
       failures = 0;
+      hasWarned = false;
       if (told === null || told?.modRevision !== found?.modRevision) yield holderIn(found);
       told = found;
       await registry.untilOther(name, found);
     } catch (thrown) {
       const error = errorOf(thrown);
       if (competition.isClosed) return;
-      if (!error.retryable) throw error;
+      if (!isTemporary(error, told !== null)) throw error;
+      if (!error.retryable && !hasWarned) options.logger.warn(`Muster: holderOf ${name}: retrying: ${error}`);
+      hasWarned ||= !error.retryable;
       await pause(options.clock, backoffDelayMs(QUEUE_BACKOFF, failures, options.prng));
     }
   }

@@ -51,6 +51,7 @@ export function connect(options: ConnectOptions = {}): Client {
   const registry = isNamed ? undefined : registryOf(env);
   if (registry?.notice) (options.logger ?? CONSOLE).warn(`Muster: ${registry.notice}`);
   const auth = options.auth ?? authOf(env);
+  const tls = options.tls ?? tlsOf(env);
   const prng = new Prng(String(randomId()));
   const open = (supervise: (caller: RestCaller) => void = () => {}) =>
     createClient(
@@ -59,7 +60,7 @@ export function connect(options: ConnectOptions = {}): Client {
         clock: nodeClock,
         prng,
         randomId,
-        transport: createUndiciTransport(options.tls ?? tlsOf(env), registry?.refusal),
+        transport: createUndiciTransport(tls, registry?.refusal),
         shuffle: (urls) => prng.shuffle(urls),
         explain: explainFailure,
         keyMap: TextMap,

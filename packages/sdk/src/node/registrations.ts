@@ -114,7 +114,8 @@ function warnOfLoss(registration: CommonRegistration, logger: Logger): void {
     if (state === 'gone' && cause !== 'deregistered') logger.warn(`${instance} was ${cause}`);
     if (state !== 'lost') return;
     const text = `${instance} may be missing from the registry until a member with a leader accepts it again: ${cause}`;
-    late = setTimeout(() => logger.warn(text), WAIT_WARN_MS).unref();
+    const warn = () => logger.warn([text, registration.lastError?.message].filter(Boolean).join('; '));
+    late = setTimeout(warn, WAIT_WARN_MS).unref();
   });
 }
 

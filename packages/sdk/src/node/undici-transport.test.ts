@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
 import type { AddressInfo, Server } from 'node:net';
 import { test } from 'node:test';
-import { createServer as createTlsServer } from 'node:tls';
+import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import { Prng } from '@muster/base';
 import { CertificateAuthority } from '../../../../test/support/certificates.ts';
 import { RestCaller } from '../core/caller.ts';
 import { diagnose } from '../core/diagnosis.ts';
 import { Endpoints } from '../core/endpoints.ts';
-import type { Tls } from './environment.ts';
+import { type Tls, tlsOf } from './environment.ts';
 import { explainFailure } from './failures.ts';
 import { nodeClock } from './node-clock.ts';
 import { createUndiciTransport } from './undici-transport.ts';
@@ -75,4 +75,39 @@ test('a renewal gets through a load balancer although a frozen member holds ever
     caller.call({ method: 'POST', path: '/frozen', repeat: 'once' }, { timeout: '1m' }).catch(() => {});
   const { status } = await caller.call({ method: 'POST', path: '/renew', repeat: 'safe', patienceMs: 10 });
   assert.equal(status, 200);
+});
+
+test('new connections use the certificate files as they are now, unless those are half replaced', async (t) => {
+  const [first, second] = [new CertificateAuthority('first'), new CertificateAuthority('second')];
+  const contextOf = (authority: CertificateAuthority) => {
+    const { cert, key } = authority.issue({ name: 'member' });
+    return { ca: readFileSync(authority.cert), cert: readFileSync(cert), key: readFileSync(key) };
+  };
+  const server = createHttpsServer({ ...contextOf(first), requestCert: true }, ({ socket }, answer) =>
+    answer.setHeader('connection', 'close').end((socket as TLSSocket).getPeerCertificate().subject.CN),
+  ).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  t.after(() => server.close());
+  const { cert, key } = first.issue({ name: 'old' }, 'own');
+  const transport = createUndiciTransport(
+    tlsOf({ MUSTER_CACERT: first.cert, MUSTER_CERT: cert, MUSTER_KEY: key }),
+  );
+  t.after(() => transport.close());
+  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  const shown = async () => {
+    const { body } = await transport.request({ method: 'GET', url, headers: {}, signal: t.signal });
+    return Buffer.from(body).toString();
+  };
+  assert.equal(await shown(), 'old');
+  first.issue({ name: 'renewed' }, 'own');
+  assert.equal(await shown(), 'renewed');
+  writeFileSync(cert, '');
+  assert.equal(await shown(), 'renewed');
+  const next = second.issue({ name: 'next' });
+  copyFileSync(next.cert, cert);
+  assert.equal(await shown(), 'renewed');
+  copyFileSync(next.key, key);
+  copyFileSync(second.cert, first.cert);
+  server.setSecureContext(contextOf(second));
+  assert.equal(await shown(), 'next');
 });

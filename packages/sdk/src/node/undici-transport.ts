@@ -1,4 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { FairTurns } from '@muster/base';
 import { Agent, buildConnector, request, WebSocket } from 'undici';
 import { RESPONSE_BYTES_MAX, SOCKET_OPEN_TIMEOUT_MS } from '../core/limits.ts';
@@ -40,9 +41,25 @@ const IDLE_MS = 10_000;
 /** Called before each connection. It returns a reason if the port must not be used. */
 type Refusal = (port: string) => string | undefined;
 
+/** Asks for the TLS settings before each connection. A change also drops the TLS sessions, which stand for the old certificates. */
+function connectorOf(current: () => Tls): buildConnector.connector {
+  let built: { readonly tls: Tls; readonly dial: buildConnector.connector } | undefined;
+  return (to, callback) => {
+    const tls = { ...current() };
+    if (!built || !isDeepStrictEqual(tls, built.tls)) {
+      const options = { ...tls, timeout: SOCKET_OPEN_TIMEOUT_MS };
+      built = { tls, dial: buildConnector(options as buildConnector.BuildOptions) };
+    }
+    built.dial(to, callback);
+  };
+}
+
 /** Creates a transport over undici. It has its own agent, so the application's global dispatcher does not affect it. */
-export function createUndiciTransport(tls: Tls = {}, refusal: Refusal = () => undefined): Transport {
-  const dial = buildConnector({ ...tls, timeout: SOCKET_OPEN_TIMEOUT_MS } as buildConnector.BuildOptions);
+export function createUndiciTransport(
+  tls: Tls | (() => Tls) = {},
+  refusal: Refusal = () => undefined,
+): Transport {
+  const dial = connectorOf(typeof tls === 'function' ? tls : () => tls);
   const connect: buildConnector.connector = (to, callback) => {
     const text = refusal(to.port);
     if (text === undefined) dial(to, callback);
