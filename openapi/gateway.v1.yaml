@@ -1859,6 +1859,7 @@ components:
         modRevision: { type: integer }
         ttl: { type: integer, description: Seconds }
         heartbeatEvery: { type: number, description: Seconds between heartbeats, a third of `ttl` }
+        warning: { type: string, description: Says why some callers cannot reach the registered address }
 
     Member:
       type: object

@@ -25,7 +25,7 @@ export {
 } from './errors.ts';
 export { etcdEndpoint, namingTarget } from './etcd-naming.ts';
 export { parseAnyNames, parseExactJson } from './exact-json.ts';
-export { isInstanceHost, isInstanceUrl } from './instance-address.ts';
+export { isInstanceHost, isInstanceUrl, isLoopback, isWildcard } from './instance-address.ts';
 export {
   applying,
   DOCUMENT_BOUNDS,

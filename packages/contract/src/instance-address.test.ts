@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
-import { isInstanceHost, isInstanceUrl } from './instance-address.ts';
+import { isInstanceHost, isInstanceUrl, isLoopback, isWildcard } from './instance-address.ts';
 import { decodeStored } from './instance-document.ts';
 import { parseUrl } from './parse-url.ts';
 
@@ -63,4 +63,13 @@ test('hosts and ports that only look plain are judged as a URL parser judges the
     for (const url of [0, 59_999, 65_535, 65_536].map((port) => `http://${host}:${port}/`))
       assert.equal(isInstanceUrl(url), parseUrl(url) !== undefined, url);
   }
+});
+
+test('wildcard and loopback addresses are recognised in any spelling', () => {
+  const wildcard = ['0.0.0.0', '0', '::', '0:0::0', '::ffff:0.0.0.0', 'http://[::]:80/a', 'grpc://0x0:1'];
+  const loopback = ['127.1', '::1', '::ffff:127.0.0.2', 'LOCALHOST.', 'grpc://a.localhost:1', 'http://[::1]'];
+  const others = ['10.0.0.0', '::2', 'fe80::1%lo', '127.example', 'notlocalhost', 'http://0@a/', 'unix:///a'];
+  const all = [...wildcard, ...loopback, ...others];
+  assert.deepEqual(all.filter(isWildcard), wildcard);
+  assert.deepEqual(all.filter(isLoopback), loopback);
 });

@@ -38,3 +38,20 @@ export function isInstanceHost(address: string): boolean {
   const url = `http://${host.includes(':') ? `[${host}]` : host}/`;
   return isOne && isHarmless(address) && parseUrl(url) !== undefined;
 }
+
+/** Returns the host of a URL, or a bare host, in the one spelling that an HTTP URL gives it. */
+function canonicalHost(place: string): string {
+  const bare = place.replace(/%.*/, '');
+  const host = URL_BEGINS.test(place) ? parseUrl(place)?.hostname : bare.includes(':') ? `[${bare}]` : bare;
+  return parseUrl(`http://${host}`)?.hostname ?? '';
+}
+
+/** Whether a URL or a host has the wildcard address, which a server can listen on but which names no machine. */
+export function isWildcard(place: string): boolean {
+  return /^(0\.0\.0\.0|\[::(ffff:0:0)?\])$/.test(canonicalHost(place));
+}
+
+/** Whether a URL or a host means the machine of whoever uses it. Subdomains of `localhost` do too (RFC 6761). */
+export function isLoopback(place: string): boolean {
+  return /^127\.[\d.]+$|^\[::(1|ffff:7f\w\w:\w+)\]$|(^|\.)localhost\.?$/.test(canonicalHost(place));
+}

@@ -14,6 +14,7 @@ export {
   overrideKey,
   serviceSpan,
 } from './instances.ts';
+export { loopbackWarning } from './loopback.ts';
 export { leaseNear, revokeFormer, underOwnLease } from './own-leases.ts';
 export {
   noSuchInstance,

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { after, before, describe, type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
+import { connect } from '@muster/sdk';
 import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 import { MUSTERCTL } from '../../support/programs.ts';
@@ -71,4 +72,27 @@ test('undoing the drain of an absent instance keeps the rest of its override', a
   await assert.rejects(ctl('deregister', 'absent', 'a/override'), /no instance a\/override/);
   await ctl('drain', '--undo', 'absent', 'a');
   assert.deepEqual(await (await get(`${key('absent')}/override`)).json(), { weight: 3 });
+});
+
+test('neither registers a wildcard address', async () => {
+  for (const at of [{ url: 'http://0.0.0.0:8080' }, { url: 'grpc://[::]:80' }, { address: '::', port: 80 }])
+    await assert.rejects(send('PUT', instance('nowhere'), at), /is a wildcard address/);
+  await assert.rejects(send('PUT', instance('nowhere'), { url: 'http://a:0' }), /port .* instead of 0/);
+  await assert.rejects(ctl('register', 'nowhere', '--address=0.0.0.0'), /is a wildcard address/);
+});
+
+test('a loopback address draws one warning if the cluster has a member on another host', async (t) => {
+  const warnings: string[] = [];
+  const logger = { info() {}, warn: (text: string) => warnings.push(text) };
+  await using client = connect({ endpoints: cluster.endpoints, logger });
+  const register = (url: string) => client.services.register({ name: 'local', url });
+  await register('http://localhost:1');
+  const add = ['member', 'add', 'far', '--learner', '--peer-urls=http://far.invalid:2380'];
+  await promisify(execFile)(MUSTERCTL, [`--endpoints=${cluster.endpoints[0]}`, ...add]);
+  await register('http://10.0.0.1:2');
+  await (await register('http://localhost:3')).update({ weight: 2 });
+  assert.match(warnings.join('\n'), /^Muster: local: http:..localhost:3 is a loopback address, .*$/);
+  const child = new Child(MUSTERCTL, line('register', 'local', '--address=::1'));
+  t.after(() => child.stop('SIGKILL'));
+  await child.ready(async () => assert.match(child.output, /^Warning: ::1 is a loopback address/m));
 });

@@ -1,9 +1,16 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { Prng } from '@muster/base';
-import { isInstanceHost, KvError, parseSeconds } from '@muster/contract';
+import { isInstanceHost, isWildcard, KvError, parseSeconds } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { NodeClock } from '@muster/port/clock';
-import { Catalog, type InstanceId, instanceKey, type Registration, RegistryWriter } from '@muster/registry';
+import {
+  Catalog,
+  type InstanceId,
+  instanceKey,
+  loopbackWarning,
+  type Registration,
+  RegistryWriter,
+} from '@muster/registry';
 import type { EtcdClient } from '../client.ts';
 import { badArgs, errorText, Failure, onlyArg } from '../failure.ts';
 import type { Call, Run } from '../line/command.ts';
@@ -48,6 +55,9 @@ export const serviceRegister: Run<typeof REGISTER_FLAGS> = async (call) => {
         );
         void guard(client, session, { kv: { key: instanceKey(name), createRevision }, header });
         call.io.out(`${shown} is registered${isKnown ? ' again' : ''}\n`);
+        const warning =
+          !isKnown && (await loopbackWarning(client.api, put, undefined, client.options(call.signal)));
+        if (warning) call.io.err(`Warning: ${warning}\n`);
         isKnown = true;
         await aborted(session.ended);
       } finally {
@@ -70,6 +80,10 @@ function registrationOf(flags: RegisterCall['flags']): Registration {
     throw badArgs('--address is missing: expected the host at which the instance is reached');
   if (!isInstanceHost(address))
     throw badArgs(`--address ${address}: expected a host name or an IP address, without a port`);
+  if (isWildcard(address))
+    throw badArgs(
+      `--address ${address} is a wildcard address: expected the host at which the instance is reached`,
+    );
   if (port !== 0 && !(port > 0 && port < 65_536)) throw badArgs(`--port ${port}: expected 1 to 65535`);
   const ttl = parseSeconds(flags.ttl);
   if (ttl === undefined || ttl < TTL_SECONDS.min || ttl > TTL_SECONDS.max) {

@@ -939,6 +939,8 @@ export interface components {
             ttl: number;
             /** @description Seconds between heartbeats */
             heartbeatEvery: number;
+            /** @description Says why some callers cannot reach the registered address */
+            warning?: string;
         };
         Member: {
             id: components["schemas"]["MemberId"];

@@ -738,7 +738,7 @@ test('bad registrations are refused with what was expected, and write nothing', 
 
 test('registrations of one instance at the same time end as one', async () => {
   const { put, list, api } = registry();
-  const answers = await Promise.all(Array.from({ length: 6 }, (_, i) => put('a', { url: `http://${i}` })));
+  const answers = await Promise.all(Array.from({ length: 6 }, (_, i) => put('a', { url: `http://h${i}` })));
   assert.equal(answers.filter((r) => r.status === 201).length, 1);
   assert.ok(answers.every((r) => r.status < 300));
   assert.equal((await list()).length, 1);

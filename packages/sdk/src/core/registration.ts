@@ -88,6 +88,8 @@ export class Reconciler {
   #firstTimer: Timer | undefined;
   #watchTimer: Timer | undefined;
   #watchFailures = 0;
+  /** The registry repeats its warning with every put. */
+  #warning: string | undefined;
   #left: Deferred<void> | undefined;
 
   constructor(desired: Desired, options: RegistrarOptions) {
@@ -191,7 +193,10 @@ export class Reconciler {
         },
         { signal: this.#noMorePuts.signal },
       );
-      const { modRevision, ttl } = jsonOf<RegistrationResult>(response);
+      const { modRevision, ttl, warning } = jsonOf<RegistrationResult>(response);
+      if (warning && warning !== this.#warning)
+        (this.#options.warnings ?? CONSOLE).warn(`Muster: ${this.name}: ${warning}`);
+      this.#warning = warning;
       const epoch = response.header('x-store-epoch');
       if (epoch) this.#handle({ type: 'epoch', epoch });
       this.lastError = undefined;

@@ -8,10 +8,12 @@ import {
   isInstanceHost,
   isInstanceUrl,
   isVersionFilter,
+  isWildcard,
   KvError,
   leaseIdFromHex,
   type OverrideList,
   parseSeconds,
+  parseUrl,
   type RegistrationResult,
   type ServiceList,
   VERSION_FILTER_EXPECTED,
@@ -23,6 +25,7 @@ import {
   instanceKey,
   instanceOf,
   type Listing,
+  loopbackWarning,
   noSuchInstance,
   type Precondition,
   type Registered,
@@ -32,6 +35,7 @@ import {
   serviceSpan,
 } from '@muster/registry';
 import { emptyReply, type Reply } from '../../middleware/reply.ts';
+import { sourceOf } from '../../middleware/source.ts';
 import { revisionOf, type V1Context } from '../context.ts';
 import { formatCursor } from '../cursors.ts';
 import { badRequest } from '../errors.ts';
@@ -156,6 +160,16 @@ function registrationOf(context: V1Context, put: InstancePut): Registration {
     const detail = 'body /address: the name or the IP address of a host expected, such as 10.0.0.7';
     throw badRequest(detail);
   }
+  for (const field of ['url', 'address'] as const) {
+    const place = put[field];
+    if (place === undefined || !isWildcard(place)) continue;
+    const expected = 'the address at which callers reach the instance expected, such as 10.0.0.7';
+    throw badRequest(
+      `body /${field}: ${place} is a wildcard address, which is only for listening: ${expected}`,
+    );
+  }
+  if (put.url?.includes(':0') && parseUrl(put.url)?.port === '0')
+    throw badRequest('body /url: the port that the server has been given expected, instead of 0');
   return { put, ttlSeconds, lease };
 }
 
@@ -183,7 +197,8 @@ export async function putInstance(
     preconditionOf(context, request),
     request.call,
   );
-  return registrationResponse(context, name, registered);
+  const warning = await loopbackWarning(context.api, registration.put, sourceOf(request.hono), request.call);
+  return registrationResponse(context, name, registered, warning);
 }
 
 export async function heartbeatInstance(
@@ -197,7 +212,12 @@ export async function heartbeatInstance(
   return registrationResponse(context, name, registered);
 }
 
-function registrationResponse(context: V1Context, name: InstanceId, registered: Registered): Reply {
+function registrationResponse(
+  context: V1Context,
+  name: InstanceId,
+  registered: Registered,
+  warning?: string,
+): Reply {
   const { header, lease, ttlSeconds, modRevision, created } = registered;
   const body: RegistrationResult = {
     service: name.service,
@@ -207,6 +227,7 @@ function registrationResponse(context: V1Context, name: InstanceId, registered: 
     modRevision,
     ttl: ttlSeconds,
     heartbeatEvery: Math.round((ttlSeconds / 3) * 1000) / 1000,
+    ...(warning !== undefined && { warning }),
   };
   const headers = storeHeaders(context, header);
   headers.set('cache-control', 'no-store');

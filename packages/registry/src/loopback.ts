@@ -1,0 +1,34 @@
+import { type InstancePut, isLoopback, isWildcard } from '@muster/contract';
+import type { CallOptions, EtcdApi } from '@muster/kv';
+
+/** A registration is answered without the warning rather than late. */
+const MEMBERS_TIMEOUT_MS = 500;
+
+const isOnNetwork = (place: string) => !place.startsWith('unix') && !isLoopback(place) && !isWildcard(place);
+
+/**
+ * Returns a warning if an instance has a loopback address although its `source` or a member has a network address. That
+ * is no reason to refuse it, because its callers may share its host. It never rejects.
+ */
+export async function loopbackWarning(
+  api: EtcdApi,
+  { url, address }: InstancePut,
+  source: string | undefined,
+  call: CallOptions,
+): Promise<string | undefined> {
+  const place = url ?? address;
+  if (place === undefined || !isLoopback(place)) return undefined;
+  const warning = `${place} is a loopback address, so callers on other hosts cannot reach it: listen on an address of the network, and register that`;
+  if (source !== undefined && isOnNetwork(source)) return warning;
+  try {
+    const { members } = await api.memberList(
+      { linearizable: false },
+      { ...call, timeoutMs: MEMBERS_TIMEOUT_MS },
+    );
+    return members.some((one) => [...one.peerUrls, ...one.clientUrls].some(isOnNetwork))
+      ? warning
+      : undefined;
+  } catch {
+    return undefined;
+  }
+}
