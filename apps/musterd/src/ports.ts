@@ -1,4 +1,5 @@
 import { connect, createServer } from 'node:net';
+import { sharedLookup } from '@muster/sdk/lookup';
 
 const ANSWER_TIMEOUT_MS = 1_000;
 
@@ -26,6 +27,7 @@ export function addressTowards(url: string): Promise<string | undefined> {
     const socket = connect({
       host: hostname.replace(/^\[(.*)\]$/, '$1'),
       port: Number(port) || (protocol === 'https:' ? 443 : 80),
+      lookup: sharedLookup,
     });
     const end = (address?: string) => {
       socket.destroy();

@@ -3,6 +3,7 @@ import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 import { parseArgs } from 'node:util';
 import { deferred } from '@muster/base';
+import { isLoopback } from '@muster/contract';
 import type { Registration } from '@muster/sdk';
 import { Failure } from './failure.ts';
 import { addressTowards, answers, freePort } from './ports.ts';
@@ -126,7 +127,7 @@ function withPort(command: readonly string[], port: number): string[] {
 
 /** Fails before the program starts if the registry refuses the login, the permission or the certificate. */
 async function refuseStranger(registry: Registry, name: string): Promise<void> {
-  if ((await addressOf(registry)) === undefined) return;
+  if ((await addressesOf(registry)).length === 0) return;
   const { muster } = registry;
   try {
     await tryRight(muster, name, 'readwrite', LOGIN_TIMEOUT_MS);
@@ -138,10 +139,24 @@ async function refuseStranger(registry: Registry, name: string): Promise<void> {
   }
 }
 
-/** Returns this machine's address on the route to the registry, or `undefined` while that is unreachable. */
-async function addressOf({ members, stranger }: Registry): Promise<string | undefined> {
-  if (stranger()) return undefined;
-  return (await Promise.all(members().map(addressTowards))).find((one) => one !== undefined);
+/** Returns this machine's addresses on the routes to the members that answer. Loopback addresses come last. */
+async function addressesOf({ members, stranger }: Registry): Promise<readonly string[]> {
+  if (stranger()) return [];
+  const found = (await Promise.all(members().map(addressTowards))).filter((one) => one !== undefined);
+  return [...new Set(found)].sort((a, b) => Number(isLoopback(a)) - Number(isLoopback(b)));
+}
+
+function urlAt(address: string, port: number): string {
+  // Use `localhost`, because some programs listen on only one of 127.0.0.1 and ::1.
+  const host = isLoopback(address) ? 'localhost' : address;
+  return `http://${host.includes(':') ? `[${host}]` : host}:${port}`;
+}
+
+/** Returns the first URL at which the program answers. It may listen on only one IP family. */
+async function urlAmong(addresses: readonly string[], port: number): Promise<string | undefined> {
+  const urls = addresses.map((address) => urlAt(address, port));
+  const answering = await Promise.all(urls.map(answers));
+  return urls.find((_, i) => answering[i]);
 }
 
 type Registering = { current: Registration | undefined; settled: Promise<void> };
@@ -159,21 +174,31 @@ function register(
       const slow = () => say(`${name} is not registered yet, after ${slowMs / 1000} s: ${why()}`);
       return until(ask, slowMs, slow, signal);
     };
-    const address = await wait(
-      () => addressOf(registry),
+    const addresses = await wait(
+      () => addressesOf(registry).then((all) => (all.length > 0 ? all : undefined)),
       REGISTRY_SLOW_MS,
       () => silenceOf(registry),
     );
-    // Use `localhost`, because some programs listen on only one of 127.0.0.1 and ::1.
-    const host = /^(127\.|::1$|::ffff:127\.)/.test(address) ? 'localhost' : address;
-    const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}`;
-    await wait(
-      async () => (await answers(url)) || undefined,
+    let url = await wait(
+      // The second look finds a better address if the program began to listen during the first.
+      async () => (await urlAmong(addresses, port)) && urlAmong(addresses, port),
       PROGRAM_SLOW_MS,
       () =>
-        `nothing answers at ${url}. Does it listen on the port that PORT says? --port names another, and '$PORT' needs quotes in a command, or your shell puts nothing there`,
+        `nothing answers at ${addresses.map((one) => urlAt(one, port)).join(' or ')}. Does it listen on the port that PORT says? --port names another, and '$PORT' needs quotes in a command, or your shell puts nothing there`,
     );
-    const health = async () => ((await isHealthy(url, healthPath)) ? 'passing' : 'critical');
+    /** A program that stops answering at its URL may have a new address. */
+    const move = async () => {
+      if (isLoopback(url) || (await answers(url))) return false;
+      const now = await urlAmong(await addressesOf(registry), port);
+      if (!registering.current || now === undefined || now === url || isLoopback(now)) return false;
+      await registering.current.update({ url: now });
+      say(`${name} has moved from ${url} to ${now}, because the address of this host has changed`);
+      url = now;
+      return true;
+    };
+    const isWell = () => isHealthy(url, healthPath).catch(() => false);
+    const health = async () =>
+      (await isWell()) || ((await move()) && (await isWell())) ? 'passing' : 'critical';
     registering.current = await registry.muster.services.register({
       name,
       url,

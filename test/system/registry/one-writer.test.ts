@@ -87,7 +87,7 @@ test('a loopback address draws one warning if the cluster has a member on anothe
   await using client = connect({ endpoints: cluster.endpoints, logger });
   const register = (url: string) => client.services.register({ name: 'local', url });
   await register('http://localhost:1');
-  const add = ['member', 'add', 'far', '--learner', '--peer-urls=http://far.invalid:2380'];
+  const add = ['member', 'add', 'far', '--learner', '--peer-urls=http://255.255.255.255:2380'];
   await promisify(execFile)(MUSTERCTL, [`--endpoints=${cluster.endpoints[0]}`, ...add]);
   await register('http://10.0.0.1:2');
   await (await register('http://localhost:3')).update({ weight: 2 });

@@ -121,9 +121,8 @@ export class RestCaller {
     this.#options = options;
   }
 
-  /** The member that is currently preferred. */
-  get endpoint(): string {
-    return this.#options.endpoints.pick();
+  get endpoints(): Endpoints {
+    return this.#options.endpoints;
   }
 
   async call(spec: CallSpec, options: CallOptions = {}): Promise<CallResult> {

@@ -70,6 +70,13 @@ export const LEAVE_WAIT_MS = 1_000;
 /** Deregistering gives up after this long and lets the lease expire. Docker kills a container after ten seconds. */
 export const DEREGISTER_TIMEOUT_MS = 3_000;
 
+/** If a member's name takes longer to resolve, the route to the next member is looked for too. */
+export const ROUTE_PATIENCE_MS = 250;
+/** The pause before looking again if there is no route to any member. */
+export const ROUTE_RETRY_MS = 1_000;
+/** A registered server checks at this interval that its host still has the address. */
+export const ADDRESS_CHECK_MS = 3_000;
+
 /** A stopping instance waits at most this long for its callers to see that it is draining. */
 export const DRAIN_MS = 5_000;
 /** A stopping instance serves at least this long if it may have callers that send no acknowledgements. */

@@ -1,19 +1,15 @@
 /** Derives an instance's URL, health check and shutdown from a server of this process. */
-import { createSocket } from 'node:dgram';
-import { lookup } from 'node:dns/promises';
 import http, { type IncomingMessage, type ServerResponse } from 'node:http';
 import https from 'node:https';
 import type { AddressInfo, Server } from 'node:net';
-import os from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 import { deferred } from '@muster/base';
+import { isWildcard } from '@muster/contract';
 import { abortedError, MusterError } from '../core/errors.ts';
 import { CHECK_TIMEOUT_MS, IDLE_LOOK_MS } from '../core/limits.ts';
 import type { Health } from '../core/registration.ts';
-import type { RegisterOptions } from '../core/services.ts';
-
-/** Matches the wildcard addresses. */
-const EVERYWHERE = /^(0\.0\.0\.0|::)$/;
+import type { Off } from '../core/status.ts';
+import { interfaceWith } from './own-address.ts';
 
 /** A `Server` of `node:net`, `node:http` or `node:https`. The type is structural because some programs lack Node's types. */
 export type NodeServer = {
@@ -49,25 +45,17 @@ export class OwnServer {
     this.#server = server;
   }
 
-  /**
-   * Returns the URL to register. For a wildcard listener it uses the local address that routes to the registry.
-   * `address` and `port` override what the server reports.
-   */
-  async url(
-    registry: string,
-    { address, port, signal }: Pick<RegisterOptions, 'address' | 'port' | 'signal'>,
-  ): Promise<string> {
-    const bound = await this.#bound(signal);
-    const isEverywhere = EVERYWHERE.test(bound.address);
-    const host = address ?? (isEverywhere ? await addressTowards(registry, bound) : bound.address);
-    return this.#urlAt(host, port ?? bound.port);
+  onClose(listener: () => void): Off {
+    this.#server.once('close', listener);
+    return () => this.#server.off('close', listener);
   }
 
   /** Returns the URL at which this process reaches its own server. */
   async ownUrl(): Promise<string> {
-    const bound = await this.#bound();
-    const loopback = bound.family === 'IPv6' && hasIpv6Loopback() ? '::1' : '127.0.0.1';
-    return this.#urlAt(EVERYWHERE.test(bound.address) ? loopback : bound.address, bound.port);
+    const bound = await this.bound();
+    // In a container with IPv6 disabled, a server can listen on `::` although `::1` is unreachable.
+    const loopback = bound.family === 'IPv6' && interfaceWith('::1') ? '::1' : '127.0.0.1';
+    return this.urlAt(isWildcard(bound.address) ? loopback : bound.address, bound.port);
   }
 
   /** Adds `Connection: close` to further responses, so that keep-alive clients reconnect elsewhere. */
@@ -111,7 +99,7 @@ export class OwnServer {
   }
 
   /** Resolves with the server's address once it listens. */
-  async #bound(signal?: AbortSignal): Promise<AddressInfo> {
+  async bound(signal?: AbortSignal): Promise<AddressInfo> {
     const server = this.#server;
     if (!server.listening) await untilListening(server, signal);
     const address = server.address();
@@ -122,7 +110,7 @@ export class OwnServer {
     );
   }
 
-  #urlAt(host: string, port: number): string {
+  urlAt(host: string, port: number): string {
     const scheme = 'setSecureContext' in this.#server ? 'https' : 'http';
     return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`;
   }
@@ -166,29 +154,6 @@ async function untilListening(server: Server, signal: AbortSignal | undefined): 
   server.off('listening', wake);
   signal?.removeEventListener('abort', wake);
   if (signal?.aborted) throw abortedError(signal);
-}
-
-/** In a container with IPv6 disabled, a server can listen on `::` although `::1` is unreachable. */
-function hasIpv6Loopback(): boolean {
-  return Object.values(os.networkInterfaces()).some((all) => all?.some(({ address }) => address === '::1'));
-}
-
-/** Returns the local address that routes to `url`. Connecting a UDP socket selects the route without sending anything. */
-async function addressTowards(url: string, { family }: AddressInfo): Promise<string> {
-  const { hostname, port } = new URL(url);
-  const host = hostname.replace(/^\[(.*)\]$/, '$1');
-  try {
-    const found = await lookup(host, { family: family === 'IPv4' ? 4 : 0 });
-    const socket = createSocket(found.family === 4 ? 'udp4' : 'udp6');
-    const connected = deferred<void>();
-    socket.once('connect', connected.resolve);
-    socket.once('error', connected.reject);
-    socket.connect(Number(port) || 1, found.address);
-    return await connected.promise.then(() => socket.address().address).finally(() => socket.close());
-  } catch (cause) {
-    const why = `found no local address with a route to ${host} (${(cause as Error).message})`;
-    throw new MusterError('BAD_REQUEST', `server: ${why}: pass address or url`, { cause });
-  }
 }
 
 /** Returns a health check that requests `path` from the instance. */

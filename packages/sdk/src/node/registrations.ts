@@ -16,6 +16,7 @@ import type { Logger } from '../core/status.ts';
 import { Departure, type DrainOptions, type DrainReport, type Work } from './departure.ts';
 import { healthAt, type NodeServer, OwnServer } from './own-server.ts';
 import { ResolverKey, type ResolverKeyParts } from './resolver-key.ts';
+import { ServerUrl } from './server-url.ts';
 import { checkDescription, checkSegment, intervalMs, settingMs } from './settings.ts';
 import { onShutdown } from './shutdown.ts';
 
@@ -82,7 +83,11 @@ export function registrar(services: OwnServices, caller: RestCaller, parts: Reso
     if (what.healthEvery !== undefined) intervalMs(what.healthEvery, 'healthEvery');
     const leaving = leavingOf(shutdown);
     const own = server && new OwnServer(server);
-    const url = what.url ?? (own && (await listening(own, what, caller, logger)));
+    const derived =
+      own && what.url === undefined
+        ? new ServerUrl(own, what, { ...parts, endpoints: caller.endpoints })
+        : undefined;
+    const url = what.url ?? (derived && (await derived.first()));
     let departure: Departure | undefined;
     const registration = await services.register(
       { ...common, ...(url !== undefined && { url }), ...(check && checked(check, what, own)) },
@@ -94,9 +99,11 @@ export function registrar(services: OwnServices, caller: RestCaller, parts: Reso
     const resolverKey = new ResolverKey(registration, parts);
     resolverKey.follow(what.etcdNaming);
     const update = registration.update.bind(registration);
+    derived?.follow(registration, update);
     return Object.assign(registration, {
       update: async (part: InstanceDescription) => {
         checkDescription('update', part);
+        if (part.url !== undefined) derived?.stop();
         await update(part);
         resolverKey.follow(part.etcdNaming);
       },
@@ -133,22 +140,6 @@ function leavingOf(shutdown: RegisterOptions['shutdown']): Leaving {
     lingerMs: linger === undefined ? undefined : settingMs(linger, 'linger'),
     finishMs: settingMs(finish, 'finish'),
   };
-}
-
-/** Resolves with the server's URL, and warns if the server is slow to listen. */
-async function listening(
-  own: OwnServer,
-  what: RegisterOptions,
-  caller: RestCaller,
-  logger: Logger,
-): Promise<string> {
-  const text = `Muster: register(${JSON.stringify(what.name)}) is waiting for its server to listen`;
-  const late = setTimeout(() => logger.warn(text), WAIT_WARN_MS);
-  try {
-    return await own.url(caller.endpoint, what);
-  } finally {
-    clearTimeout(late);
-  }
 }
 
 function checked(check: Check, { name, url, health }: RegisterOptions, own: OwnServer | undefined) {

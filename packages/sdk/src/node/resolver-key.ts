@@ -7,7 +7,7 @@ import type { Logger } from '../core/status.ts';
 import type { Watch } from '../core/watcher.ts';
 
 export type ResolverKeyParts = {
-  readonly client: Pick<Client, 'watch'>;
+  readonly client: Client;
   readonly namespace: string | undefined;
   readonly logger: Logger;
 };

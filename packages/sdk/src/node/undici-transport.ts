@@ -13,6 +13,7 @@ import {
   TransportError,
 } from '../core/transport.ts';
 import type { Tls } from './environment.ts';
+import { sharedLookup } from './lookup.ts';
 import { nodeClock } from './node-clock.ts';
 
 /** The error code for a port that another project's registry has taken. */
@@ -47,7 +48,7 @@ function connectorOf(current: () => Tls): buildConnector.connector {
   return (to, callback) => {
     const tls = { ...current() };
     if (!built || !isDeepStrictEqual(tls, built.tls)) {
-      const options = { ...tls, timeout: SOCKET_OPEN_TIMEOUT_MS };
+      const options = { ...tls, lookup: sharedLookup, timeout: SOCKET_OPEN_TIMEOUT_MS };
       built = { tls, dial: buildConnector(options as buildConnector.BuildOptions) };
     }
     built.dial(to, callback);
