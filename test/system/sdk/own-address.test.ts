@@ -98,6 +98,16 @@ test('while no name resolves, a registration waits and says why, unless it is gi
   assert.equal((await registered).state, 'registered');
 });
 
+test('a server takes many names at once without a warning about its listeners', async (t) => {
+  const warn = t.mock.method(process, 'emitWarning');
+  const { what } = await listen(t);
+  await using client = connect({ endpoints: `127.0.0.1:${registry.port}` });
+  await Promise.all(
+    Array.from({ length: 12 }, (_, i) => client.services.register({ ...what, name: `n${i}` })),
+  );
+  assert.equal(warn.mock.callCount(), 0);
+});
+
 const OWN_NETWORK = ['--user', '--map-root-user', '--net'];
 
 test('instances follow their host to a new address', {

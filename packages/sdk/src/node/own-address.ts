@@ -15,16 +15,24 @@ type Search = {
   readonly endpoints: Endpoints;
   /** Whether the server accepts only IPv4. */
   readonly isIpv4: boolean;
-  readonly signal: AbortSignal;
+  readonly signal: AbortSignal | undefined;
+  /** Ends the search. It is called after each round, which `signal` cuts short. */
+  readonly throwIfOver: () => void;
   /** Receives the reasons while the search takes long. */
   readonly onSlow: (reasons: string) => void;
 };
 
 /**
  * Resolves with the local address of a route to any member, which is a loopback address only if no other is found. It
- * waits until there is a route, and rejects with the signal's reason.
+ * waits until there is a route.
  */
-export async function ownAddress({ endpoints, isIpv4, signal, onSlow }: Search): Promise<string> {
+export async function ownAddress({
+  endpoints,
+  isIpv4,
+  signal,
+  throwIfOver,
+  onSlow,
+}: Search): Promise<string> {
   let found: string | undefined;
   const isSettled = () => found !== undefined && !isLoopback(found);
   const reasons = new Map<string, string>();
@@ -39,14 +47,14 @@ export async function ownAddress({ endpoints, isIpv4, signal, onSlow }: Search):
   let warnAtMs = nodeClock.nowMs() + WAIT_WARN_MS;
   for (;;) {
     for (const endpoint of new Set([endpoints.pick(), ...endpoints.urls])) {
-      if (isSettled() || signal.aborted) break;
+      if (isSettled() || signal?.aborted) break;
       const answered = new AbortController();
       void ask(endpoint).then(() => answered.abort(0));
       await pause(nodeClock, ROUTE_PATIENCE_MS, answered.signal);
       if (!answered.signal.aborted) endpoints.failed(endpoint);
     }
     if (found === undefined) await pause(nodeClock, ROUTE_RETRY_MS, signal);
-    signal.throwIfAborted();
+    throwIfOver();
     if (found !== undefined) return found;
     if (nodeClock.nowMs() < warnAtMs) continue;
     warnAtMs += WAIT_REPEAT_MS;

@@ -8,7 +8,6 @@ import { isWildcard } from '@muster/contract';
 import { abortedError, MusterError } from '../core/errors.ts';
 import { CHECK_TIMEOUT_MS, IDLE_LOOK_MS } from '../core/limits.ts';
 import type { Health } from '../core/registration.ts';
-import type { Off } from '../core/status.ts';
 import { interfaceWith } from './own-address.ts';
 
 /** A `Server` of `node:net`, `node:http` or `node:https`. The type is structural because some programs lack Node's types. */
@@ -45,9 +44,8 @@ export class OwnServer {
     this.#server = server;
   }
 
-  onClose(listener: () => void): Off {
-    this.#server.once('close', listener);
-    return () => this.#server.off('close', listener);
+  get isListening(): boolean {
+    return this.#server.listening;
   }
 
   /** Returns the URL at which this process reaches its own server. */

@@ -6,12 +6,11 @@ import { abortedError, closedError, errorOf } from '../core/errors.ts';
 import { ADDRESS_CHECK_MS, WAIT_WARN_MS } from '../core/limits.ts';
 import type { RegisterOptions, Registration } from '../core/services.ts';
 import type { Logger } from '../core/status.ts';
-import { withEither } from './either-signal.ts';
 import { interfaceWith, ownAddress } from './own-address.ts';
 import type { OwnServer } from './own-server.ts';
 
 type Parts = {
-  readonly client: Pick<Client, 'on' | 'status'>;
+  readonly client: Pick<Client, 'status'>;
   readonly endpoints: Endpoints;
   readonly logger: Logger;
 };
@@ -35,26 +34,12 @@ export class ServerUrl {
   /** Waits until the server listens and its address is known. `address` and `port` override what the server reports. */
   async first(): Promise<string> {
     const { name, address, signal } = this.#what;
-    const { client, logger } = this.#parts;
+    const { logger } = this.#parts;
     const text = `Muster: register(${JSON.stringify(name)}) is waiting for its server to listen`;
     const late = setTimeout(() => logger.warn(text), WAIT_WARN_MS);
     this.#bound = await this.#own.bound(signal).finally(() => clearTimeout(late));
-    const checkClient = () =>
-      client.status().state === 'closed' && this.#stopped.abort(closedError('the client'));
-    const offs = [
-      client.on('status', checkClient),
-      this.#own.onClose(() => this.#stopped.abort(closedError('the server'))),
-    ];
-    checkClient();
-    try {
-      this.#host =
-        address ?? (await withEither(this.#stopped.signal, signal, (either) => this.#derive(either)));
-      return this.#url();
-    } catch (error) {
-      throw signal?.aborted ? abortedError(signal) : error;
-    } finally {
-      for (const off of offs) off();
-    }
+    this.#host = address ?? (await this.#derive(signal));
+    return this.#url();
   }
 
   /** Derives the address again when the host loses it, or the registry loses the instance, as after a change of route. */
@@ -99,14 +84,25 @@ export class ServerUrl {
     }
   }
 
-  async #derive(signal: AbortSignal): Promise<string> {
+  async #derive(signal: AbortSignal | undefined): Promise<string> {
     const { address, family } = this.#bound;
     if (!isWildcard(address)) return address;
     const onSlow = (reasons: string) =>
       this.#warn(
         `is waiting for a route to the registry to learn its own address (${reasons}). Check the endpoints, or pass address or url.`,
       );
-    return ownAddress({ endpoints: this.#parts.endpoints, isIpv4: family === 'IPv4', signal, onSlow });
+    const throwIfOver = () => {
+      if (signal?.aborted) throw abortedError(signal);
+      if (this.#parts.client.status().state === 'closed') throw closedError('the client');
+      if (!this.#own.isListening) throw closedError('the server');
+    };
+    return ownAddress({
+      endpoints: this.#parts.endpoints,
+      isIpv4: family === 'IPv4',
+      signal,
+      onSlow,
+      throwIfOver,
+    });
   }
 
   #url(): string {
