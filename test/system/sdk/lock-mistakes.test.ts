@@ -4,6 +4,7 @@ import { serveV1 } from '../../../packages/gateway/test/v1-harness.ts';
 import { Competition } from '../../../packages/sdk/src/locks/competition.ts';
 import { LockRegistry } from '../../../packages/sdk/src/locks/lock-registry.ts';
 import { type Client, connect, type Lock, type LockOptions } from '../../../packages/sdk/src/node/index.ts';
+import { until } from '../../support/until.ts';
 
 test('a call that waits for a lock of its own client says so', async (t) => {
   const registry = await serveV1();
@@ -145,4 +146,25 @@ test('plain keys do not block a lock whose name ends like the places of a semaph
   await using muster = connect({ endpoints: `127.0.0.1:${registry.port}` });
   await muster.kv.put('maps/places/paris', '');
   assert.equal(await muster.lock('maps/places', { wait: 0 }, () => 'held'), 'held');
+});
+
+test('locks and semaphores whose names look like the keys of each other stay apart', async (t) => {
+  const registry = await serveV1();
+  t.after(() => registry.stop());
+  await using muster = connect({ endpoints: `127.0.0.1:${registry.port}` });
+  const names = ['s', 's/', 's/places', 's/places/0', 's/queue', 's/place=', 's/place=0', 's/queue='];
+  const lock = (name: string) => muster.lock(name, { wait: 0 });
+  const semaphore = (name: string) => muster.semaphore(name, { places: 1, wait: 0 });
+  for (const kinds of [
+    [semaphore, lock],
+    [lock, semaphore],
+  ]) {
+    const held: Lock[] = [];
+    for (const take of kinds) for (const name of names) held.push(await take(name));
+    for (const take of kinds) for (const name of names) await assert.rejects(take(name), { code: 'LOCKED' });
+    await Promise.all(held.map((one) => one.release()));
+    await until(async () => (await muster.kv.list('s/')).items.length === 0);
+  }
+  await semaphore('s');
+  for (const name of names) assert.equal(await muster.holderOf(name), null);
 });

@@ -24,8 +24,8 @@ type Present = TextMap<Entry<RawValue>>;
 
 /**
  * Reads and writes the keys of locks. The layout is that of etcd's locks and elections, so the two exclude each other:
- * `NAME/LEASE`, with the lease in hex, ordered by create revision. A semaphore queues under `NAME/queue/LEASE`, and the
- * head of that queue takes a key such as `NAME/places/0`.
+ * `NAME/LEASE`, with the lease in hex, ordered by create revision. A semaphore queues under `NAME/queue=LEASE`, and the
+ * head of that queue takes a key such as `NAME/place=0`. A further slash would put these keys into the queue of another lock.
  */
 export class LockRegistry {
   readonly #kv: Kv;
@@ -112,7 +112,7 @@ export class LockRegistry {
   untilGone({ key, createRevision }: Standing, signal: AbortSignal): Promise<void> {
     const isGone = (present: Present): boolean => {
       const entry = present.get(key);
-      return entry?.createRevision !== createRevision || !standsIn(key.replace(/[^/]*$/, ''))(entry);
+      return entry?.createRevision !== createRevision || !standsIn(key.replace(/[^/=]*$/, ''))(entry);
     };
     return this.#until({ key }, isGone, signal);
   }
@@ -198,7 +198,7 @@ function placeInQueue({ name, places, leaseId }: Contender): {
   readonly queue: string;
   readonly key: string;
 } {
-  const queue = places === undefined ? `${name}/` : `${name}/queue/`;
+  const queue = places === undefined ? `${name}/` : `${name}/queue=`;
   return { queue, key: queue + leaseInKey(leaseId) };
 }
 
@@ -225,7 +225,7 @@ const standsIn =
     return !!entry.leaseId && (namesLease(last, entry.leaseId) || mayHaveMoved(last, entry));
   };
 
-const PLACES = '/places/';
+const PLACES = '/place=';
 
 const placesOf = ({ name }: Pick<Contender, 'name'>) => name + PLACES;
 
