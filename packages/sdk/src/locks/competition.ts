@@ -85,6 +85,11 @@ export class Competition {
     return this.#parts.registry;
   }
 
+  /** Whether the function of any lock is running. */
+  get isRunning(): boolean {
+    return this.#running.size > 0;
+  }
+
   get isClosed(): boolean {
     return this.#isClosed;
   }

@@ -86,7 +86,9 @@ export function optionsAndRun<O extends object, T>(
   throw new MusterError('BAD_REQUEST', expected);
 }
 
-export function createLocks(options: CompetitionOptions): Locks & { close(why?: string): Promise<void> } {
+export function createLocks(
+  options: CompetitionOptions,
+): Locks & { close(why?: string): Promise<void>; isRunning(): boolean } {
   const competition = new Competition(options);
   const locks: Locks = {
     lock: async <T>(name: string, given?: LockOptions | Run<T>, last?: Run<T>) => {
@@ -114,7 +116,7 @@ export function createLocks(options: CompetitionOptions): Locks & { close(why?: 
       };
     },
   } as Locks;
-  return { ...locks, close: (why) => competition.close(why) };
+  return { ...locks, close: (why) => competition.close(why), isRunning: () => competition.isRunning };
 }
 
 type Candidate = LeaderOptions & { readonly name: string };

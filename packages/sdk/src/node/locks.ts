@@ -4,15 +4,19 @@ import { createLocks, type LeaderOptions, type Locks, optionsAndRun, type Run } 
 import type { Client as CallingClient } from './calls/calls.ts';
 import { withEither } from './either-signal.ts';
 import { nodeClock } from './node-clock.ts';
-import { beforeEnd, onShutdown } from './shutdown.ts';
+import {
+  beforeEnd,
+  interruptible,
+  onShutdown,
+  onWorkerDisconnect,
+  SIGNALS,
+  TOLD_TO_STOP,
+} from './shutdown.ts';
 
 /** A client of a Muster cluster. It connects on first use. */
 export interface Client extends CallingClient, Locks {}
 
 type Options = Omit<CompetitionOptions, 'client' | 'clock' | 'whileBusy'>;
-
-const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
-const TOLD_TO_STOP = 'this process was told to stop';
 
 /** Adds locks and leaders to a client. */
 export function withLocks(client: CallingClient, options: Options): Client {
@@ -21,9 +25,14 @@ export function withLocks(client: CallingClient, options: Options): Client {
     beforeEnd(SIGNALS, async (cut) => {
       await Promise.race([closeLocks(TOLD_TO_STOP), cut.aborted || once(cut, 'abort')]);
     });
-  const { close: closeLocks, ...locks } = createLocks({ ...options, client, clock: nodeClock, whileBusy });
+  const {
+    close: closeLocks,
+    isRunning,
+    ...locks
+  } = createLocks({ ...options, client, clock: nodeClock, whileBusy });
   const { close } = client;
   const closeAll = async () => {
+    offDisconnect();
     await closeLocks();
     await close();
   };
@@ -32,7 +41,18 @@ export function withLocks(client: CallingClient, options: Options): Client {
     const [what, run] = optionsAndRun('leader', given, last);
     return untilShutdown(what, (ending) => locks.leader(name, ending, run as Run<T>));
   };
-  return Object.assign(client, { ...locks, leader, close: () => (closing ??= closeAll()) });
+  // A call may be nested in the function of another lock, which is released only when that function returns.
+  const holding = <K extends 'lock' | 'semaphore'>(kind: K) =>
+    ((...given: unknown[]) =>
+      interruptible(kind, Reflect.apply(locks[kind], locks, given), isRunning)) as Locks[K];
+  const offDisconnect = onWorkerDisconnect(() => client.close());
+  return Object.assign(client, {
+    ...locks,
+    lock: holding('lock'),
+    semaphore: holding('semaphore'),
+    leader,
+    close: () => (closing ??= closeAll()),
+  });
 }
 
 /** Resigns on a shutdown signal, so that the next leader need not wait for the ttl. */

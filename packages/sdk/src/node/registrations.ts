@@ -18,7 +18,7 @@ import { healthAt, type NodeServer, OwnServer } from './own-server.ts';
 import { ResolverKey, type ResolverKeyParts } from './resolver-key.ts';
 import { ServerUrl } from './server-url.ts';
 import { checkDescription, checkSegment, intervalMs, settingMs } from './settings.ts';
-import { onShutdown } from './shutdown.ts';
+import { onShutdown, SIGNALS } from './shutdown.ts';
 
 /**
  * Controls the shutdown on a signal. The instance is marked as `draining` and keeps serving until its callers have seen
@@ -68,7 +68,6 @@ export interface Registration extends Omit<CommonRegistration, 'drain'> {
   drain(options?: DrainOptions): Promise<DrainReport>;
 }
 
-const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 const SHUTDOWN_OPTIONS = { signals: 1, drain: 1, linger: 1, finish: 1, stop: 1 } as const;
 
 export function registrar(services: OwnServices, caller: RestCaller, parts: ResolverKeyParts) {

@@ -1,4 +1,8 @@
+import cluster from 'node:cluster';
+import { constants } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { SAME_SIGNAL_MS } from '@muster/base';
+import { MusterError } from '../core/errors.ts';
 import type { Off } from '../core/status.ts';
 
 type Hook = {
@@ -8,6 +12,9 @@ type Hook = {
   /** Whether the hook runs after the others, and only if the signal is about to end the process. */
   readonly isLast: boolean;
 };
+
+export const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
+export const TOLD_TO_STOP = 'this process was told to stop';
 
 /** Marks the SDK's listeners, so that several copies of the SDK do not mistake each other for the application. */
 const OURS = Symbol.for('muster.shutdown');
@@ -19,10 +26,16 @@ const OURS = Symbol.for('muster.shutdown');
  */
 const LINGER_MS = 1000;
 
+/** An interrupted call waits this long for the process to end. There is a limit because a hook may be waiting for that call. */
+const INTERRUPTED_MS = 5000;
+
 const hooks = new Set<Hook>();
 const installed = new Map<string, () => void>();
 let lingering: NodeJS.Timeout | undefined;
-let stopping: { readonly cut: AbortController; signalledMs: number } | undefined;
+let stopping: { readonly cut: AbortController; signalledMs: number; endsHere: boolean } | undefined;
+let wasToldToStop = false;
+/** What closes each open client, if this process is a worker of `node:cluster`. */
+const workerClients = new Set<() => Promise<void>>();
 
 /**
  * Adds a hook for a shutdown signal. All hooks run concurrently, and then the signal ends the process, unless the
@@ -40,6 +53,57 @@ export function beforeEnd(signals: Hook['signals'], run: Hook['run']): Off {
   return add({ signals, run, isLast: true });
 }
 
+/** Calls `close` after the `onShutdown` hooks when this process is a worker of `node:cluster` and is disconnected. */
+export function onWorkerDisconnect(close: () => Promise<void>): Off {
+  const { worker } = cluster;
+  if (!worker) return () => {};
+  if (!worker.listeners('disconnect').includes(onDisconnect))
+    worker.prependListener('disconnect', Object.assign(onDisconnect, { [OURS]: true }));
+  workerClients.add(close);
+  return () => void workerClients.delete(close);
+}
+
+/**
+ * Awaits a call that a shutdown may interrupt. Without the SDK, the signal would have ended the process at that `await`,
+ * so the program does not get to treat the interruption as a failure, unless it handles the signal or `mustUnwind`.
+ */
+export async function interruptible<T>(
+  call: string,
+  result: Promise<T>,
+  mustUnwind = () => false,
+): Promise<T> {
+  // The application's handler may close the client, which only a listener can tell from a missing `await`.
+  const handled = SIGNALS.filter(isHandled);
+  const off = handled.length > 0 ? onShutdown(handled, async () => {}) : undefined;
+  try {
+    return await result;
+  } catch (error) {
+    if (!wasToldToStop || !isInterruption(error)) throw error;
+    if (stopping?.endsHere && !mustUnwind()) await sleep(INTERRUPTED_MS);
+    throw (error as MusterError).code === 'CLOSED'
+      ? new MusterError('CLOSED', `${call}: ${TOLD_TO_STOP}`)
+      : error;
+  } finally {
+    off?.();
+  }
+}
+
+/** Node's functions give the reason of a lock's signal as the `cause` of their own error. */
+function isInterruption(error: unknown): boolean {
+  return [error, (error as Error | undefined)?.cause].some(
+    (one) => one instanceof MusterError && (one.code === 'CLOSED' || one.code === 'LOCK_LOST'),
+  );
+}
+
+/** From now on, an interrupted call that nobody catches does not crash the process. Any other error still does. */
+function expectInterruptions(): void {
+  if (wasToldToStop) return;
+  wasToldToStop = true;
+  process.on('uncaughtExceptionMonitor', (error) => {
+    if (isInterruption(error)) process.once('uncaughtException', () => {});
+  });
+}
+
 function add(hook: Hook): Off {
   const { signals } = hook;
   hooks.add(hook);
@@ -52,9 +116,13 @@ function add(hook: Hook): Off {
   }
   return () => {
     hooks.delete(hook);
-    clearTimeout(lingering);
-    lingering = setTimeout(() => setImmediate(removeIfIdle), LINGER_MS).unref();
+    removeLater();
   };
+}
+
+function removeLater(): void {
+  clearTimeout(lingering);
+  lingering = setTimeout(() => setImmediate(removeIfIdle), LINGER_MS).unref();
 }
 
 /** The listeners stay during a shutdown, because a second signal would otherwise kill the process at once. */
@@ -62,32 +130,72 @@ function removeIfIdle(): void {
   if (!stopping) removeUnused();
 }
 
+/** Whether the application listens for the signal, and so decides when the process ends. */
+function isHandled(signal: string): boolean {
+  const others = process.listeners(signal as NodeJS.Signals).filter((listener) => !(OURS in listener));
+  return others.length > signalExitListeners();
+}
+
+/**
+ * Many libraries load the package `signal-exit`, whose listeners act only when no others are left. Its versions 3 and 4
+ * publish their numbers here, to recognize each other.
+ */
+function signalExitListeners(): number {
+  const third = Reflect.get(process, '__signal_exit_emitter__');
+  const fourth = Reflect.get(globalThis, Symbol.for('signal-exit emitter'));
+  return (third?.count ?? 0) + (fourth?.count ?? 0);
+}
+
 async function onSignal(signal: string): Promise<void> {
+  // This is checked now, because the application's `once` listeners are gone when the hooks have finished.
+  const endsHere = !isHandled(signal);
   if (stopping) {
+    // Many handlers end the process by removing themselves and raising the signal again.
+    stopping.endsHere ||= endsHere;
     if (performance.now() - stopping.signalledMs < SAME_SIGNAL_MS) return;
     stopping.signalledMs = performance.now();
-    if (stopping.cut.signal.aborted) finish(signal);
+    if (stopping.cut.signal.aborted) finish(signal, true);
     else stopping.cut.abort();
     return;
   }
-  stopping = { cut: new AbortController(), signalledMs: performance.now() };
-  // This is checked now, because the application's `once` listeners are gone when the hooks have finished.
-  const endsHere = process.listeners(signal as NodeJS.Signals).every((listener) => OURS in listener);
-  const { cut } = stopping;
-  const runAll = (isLast: boolean) => {
-    const due = [...hooks].filter((hook) => hook.isLast === isLast && hook.signals.includes(signal));
-    return Promise.allSettled(due.map((hook) => hook.run(cut.signal)));
-  };
+  const state = { cut: new AbortController(), signalledMs: performance.now(), endsHere };
+  stopping = state;
+  expectInterruptions();
+  const runAll = (isLast: boolean) =>
+    runHooks((hook) => hook.isLast === isLast && hook.signals.includes(signal), state.cut.signal);
   await runAll(false);
-  if (endsHere) await runAll(true);
-  finish(signal, endsHere);
+  if (state.endsHere) await runAll(true);
+  finish(signal, state.endsHere);
 }
 
-function finish(signal: string, endsHere = true): void {
+/** Node has closed the worker's servers by now, and expects it to run out of work. Its own listener is gone. */
+async function onDisconnect(): Promise<void> {
+  expectInterruptions();
+  const listeners = [...process.listeners('disconnect'), ...(cluster.worker?.listeners('disconnect') ?? [])];
+  if (!listeners.every((listener) => OURS in listener)) return;
+  await runHooks((hook) => !hook.isLast, new AbortController().signal);
+  await Promise.allSettled([...workerClients].map((close) => close()));
+}
+
+function runHooks(isDue: (hook: Hook) => boolean, cut: AbortSignal): Promise<unknown> {
+  return Promise.allSettled([...hooks].filter(isDue).map((hook) => hook.run(cut)));
+}
+
+function finish(signal: string, endsHere: boolean): void {
   stopping = undefined;
+  if (!endsHere) return removeLater();
   remove(signal);
   removeUnused();
-  if (endsHere && process.listenerCount(signal) === 0) process.kill(process.pid, signal as NodeJS.Signals);
+  if (process.listenerCount(signal) <= signalExitListeners()) raise(signal as NodeJS.Signals);
+}
+
+function raise(signal: NodeJS.Signals): void {
+  const count = process.listenerCount(signal);
+  if (count === 0) process.kill(process.pid, signal);
+  // A real signal might find the event loop ended. Version 3 of `signal-exit` acts only after version 4 has left.
+  for (let round = 0; round < count; round++) process.emit(signal, signal);
+  // The first process of a container is immune to signals for which it has no handler.
+  if (process.pid === 1) process.exit(128 + constants.signals[signal]);
 }
 
 function removeUnused(): void {

@@ -11,6 +11,7 @@ import type { Services as CommonServices } from '../../core/services.ts';
 import type { Logger, Off } from '../../core/status.ts';
 import { type LiveConfig, liveConfig } from '../live-config.ts';
 import { type RegisterOptions, type Registration, registrar } from '../registrations.ts';
+import { interruptible } from '../shutdown.ts';
 import { CallsByName, serviceIn } from './calls-by-name.ts';
 import { DECODING, type Decoded, isCorrupt } from './decoding.ts';
 import { installDispatch } from './global-dispatcher.ts';
@@ -112,11 +113,13 @@ export function withCalls(
   const byName = () => (made ??= new CallsByName({ open, openShared, trouble }));
   const installed = new Set<Off>();
   const { close } = client;
+  const register = registrar(client.services, caller, { client, namespace, logger });
   const services: Services = {
-    register: registrar(client.services, caller, { client, namespace, logger }),
+    register: (what) =>
+      what?.shutdown === false ? register(what) : interruptible('register', register(what)),
     names: () => options.names.ask(),
     discover: async (name, how) => {
-      const view = await discover(name, { calls: name !== '*', ...how });
+      const view = await interruptible('discover', discover(name, { calls: name !== '*', ...how }));
       return callable(view, name, new ServiceCalls(name, view, options), byName);
     },
   };
@@ -131,7 +134,8 @@ export function withCalls(
       installed.add(off);
       return off;
     },
-    config: <T>(name: string, schema: StandardSchema<T>) => liveConfig(client, name, schema, logger),
+    config: <T>(name: string, schema: StandardSchema<T>) =>
+      interruptible('config', liveConfig(client, name, schema, logger)),
     close: async () => {
       // Calls by name end last, because a draining server may still need them.
       await close();
