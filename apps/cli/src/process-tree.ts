@@ -6,6 +6,7 @@ type Entry = {
   readonly parent: number;
   /** Includes the time of the start, because pids are reused. */
   readonly id: string;
+  readonly group?: number;
   readonly session?: string | undefined;
 };
 
@@ -43,6 +44,12 @@ export class ProcessTree {
   }
 }
 
+/** Whether a process group that exists has only zombies left. Only Linux tells. */
+export function isDefunct(group: number): boolean {
+  const all = fromProc();
+  return all.length > 0 && !all.some((one) => one.group === group);
+}
+
 /** Leaves out zombies, which stay for ever in a container without an init process. */
 function fromProc(): Entry[] {
   return orElse(() => readdirSync('/proc'), []).flatMap((name) => {
@@ -50,10 +57,10 @@ function fromProc(): Entry[] {
     const stat = pid > 0 ? procFile(pid, 'stat') : '';
     // The fields follow the program's name, which may contain anything.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    const [state, parent, , session] = fields;
+    const [state, parent, group, session] = fields;
     return !state || state === 'Z'
       ? []
-      : [{ pid, parent: Number(parent), id: `${pid} ${fields[19]}`, session }];
+      : [{ pid, parent: Number(parent), id: `${pid} ${fields[19]}`, group: Number(group), session }];
   });
 }
 

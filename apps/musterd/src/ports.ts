@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import { sharedLookup } from '@muster/sdk/lookup';
 
@@ -37,4 +38,16 @@ export function addressTowards(url: string): Promise<string | undefined> {
     socket.once('connect', () => end(socket.localAddress));
     socket.once('error', () => end());
   });
+}
+
+/** Whether the server of a port has stopped listening but still has connections. Only Linux tells. */
+export async function isFinishing(port: number): Promise<boolean> {
+  const tables = await Promise.all(
+    ['tcp', 'tcp6'].map((name) => readFile(`/proc/net/${name}`, 'utf8').catch(() => '')),
+  );
+  // A row begins with its number, the local and the remote address, and the state.
+  const row = new RegExp(`^ *\\d+: \\w+:0*${port.toString(16)} \\S+ (\\w+)`, 'gim');
+  const states = [...tables.join('').matchAll(row)].map(([, state]) => state);
+  const [established, listening] = ['01', '0A'];
+  return states.includes(established) && !states.includes(listening);
 }

@@ -1,9 +1,14 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { isDefunct } from '@muster/cli/process-tree';
 import { Failure } from './failure.ts';
 
-/** How long a program's leftover children get to exit before they are killed. */
-const REST_MS = 5_000;
-const LOOK_EVERY_MS = 50;
+/** How long a program's leftover children get to act on a signal that they may have had already. */
+const TERM_AFTER_MS = 500;
+/** How long they get to exit after SIGTERM. Kubernetes gives a container as long. */
+const KILL_AFTER_MS = 30_000;
+/** How long their pids may take to go once they have exited. Without an init process, as in a container, they never do. */
+const REAP_MS = 5_000;
+const LOOK_EVERY_MS = 100;
 
 /** A program and its children in their own process group, which the terminal's Ctrl-C does not reach. */
 export class Program {
@@ -16,9 +21,9 @@ export class Program {
     this.ended = endOf(this.#process);
   }
 
-  /** Signals only the program, as `kill` does. The program is responsible for its children. */
+  /** Signals only the program, as `kill` does. The program is responsible for its children until it exits. */
   signal(signal: NodeJS.Signals): void {
-    this.#process.kill(signal);
+    if (!this.#process.kill(signal)) this.#signalGroup(signal);
   }
 
   /** Signals the whole group, as a terminal does, because npm and shells do not forward Ctrl-C. */
@@ -27,14 +32,28 @@ export class Program {
     if (!this.#signalGroup(signal)) this.signal(signal);
   }
 
-  /** Stops the rest of the group after the program has exited. A terminated shell leaves its commands running. */
-  async endRest(): Promise<void> {
-    const deadline = performance.now() + REST_MS;
+  /**
+   * Stops the rest of the group after the program has exited, as npm and shells do before their commands. No signal is
+   * sent while a server `isFinishing` its requests, because many give up at a second one. Returns whether SIGKILL was needed.
+   */
+  async endRest(isFinishing: () => Promise<boolean>): Promise<boolean> {
+    if (await this.#endsWithin(TERM_AFTER_MS, isFinishing)) return false;
     this.#signalGroup('SIGTERM');
-    while (this.#signalGroup(0) && performance.now() < deadline) {
+    return !(await this.#endsWithin(KILL_AFTER_MS, isFinishing)) && this.#signalGroup('SIGKILL');
+  }
+
+  async #endsWithin(ms: number, isFinishing: () => Promise<boolean>): Promise<boolean> {
+    let sinceMs = performance.now();
+    let exitedMs: number | undefined;
+    while (this.#signalGroup(0)) {
+      if (isDefunct(this.#process.pid as number)) {
+        exitedMs ??= performance.now();
+        if (performance.now() - exitedMs >= REAP_MS) break;
+      } else if (await isFinishing()) sinceMs = performance.now();
+      else if (performance.now() - sinceMs >= ms) return false;
       await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
     }
-    this.#signalGroup('SIGKILL');
+    return true;
   }
 
   /** Returns whether any process received the signal. */

@@ -6,7 +6,7 @@ import { deferred } from '@muster/base';
 import { isLoopback } from '@muster/contract';
 import type { Registration } from '@muster/sdk';
 import { Failure } from './failure.ts';
-import { addressTowards, answers, freePort } from './ports.ts';
+import { addressTowards, answers, freePort, isFinishing } from './ports.ts';
 import { Program } from './program.ts';
 import {
   checkServiceName,
@@ -80,7 +80,12 @@ export async function run(args: readonly string[]): Promise<void> {
   // Closing the client deregisters the instance.
   const left = registration.settled.then(() => muster.close());
   await Promise.race([left, pause(LEAVE_TIMEOUT_MS), stop.hurried.then(() => pause(HURRIED_LEAVE_MS))]);
-  if (stop.isAsked || typeof how === 'string') await program.endRest();
+  if (stop.isAsked || typeof how === 'string') {
+    const rest = `the processes that ${wanted.command[0]} left running`;
+    setTimeout(() => say(`waiting for ${rest}`), STILL_RUNS_MS);
+    if (await program.endRest(() => isFinishing(port)))
+      say(`${rest} were killed: they did not end at SIGTERM`);
+  }
   if (how instanceof Failure) say(how.message);
   leaveAs(how instanceof Failure ? how.exitCode : how);
 }

@@ -1,0 +1,65 @@
+/** `musterd run` with a wrapper that exits before its server has finished. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { temporaryDirectory } from '../../support/at-exit.ts';
+import { Child } from '../../support/child.ts';
+import { type MusterCluster, startMuster } from '../../support/muster.ts';
+import { MUSTERD } from '../../support/programs.ts';
+import { until } from '../../support/until.ts';
+
+/** Finishes its response 6 s after the signal that its argument names. Any further signal kills it. */
+const SERVER = `
+const server = require('node:http').createServer((_, response) => {
+  response.writeHead(200, { connection: 'close' }).write('begun, ');
+  process.once(process.argv[2], () => {
+    server.close();
+    if (process.connected) process.disconnect();
+    setTimeout(() => response.end('finished'), 6000);
+  });
+}).listen(process.env.PORT);
+`;
+
+/** Passes SIGTERM on, and exits as soon as the server has heard a signal. */
+const WRAPPER = `
+const server = require('node:child_process').fork('server.cjs', process.argv.slice(2));
+process.on('SIGTERM', () => server.kill()).on('SIGINT', () => {});
+server.on('disconnect', () => process.exit());
+`;
+
+const cwd = temporaryDirectory('wrappers');
+let cluster: MusterCluster;
+
+before(async () => {
+  cluster = await startMuster(1);
+  writeFileSync(join(cwd, 'server.cjs'), SERVER);
+  writeFileSync(join(cwd, 'wrapper.cjs'), WRAPPER);
+  writeFileSync(
+    join(cwd, 'package.json'),
+    JSON.stringify({ scripts: { dev: 'node server.cjs SIGTERM; true' } }),
+  );
+});
+after(() => cluster?.close());
+
+describe('a long request finishes', { concurrency: true, timeout: 90_000 }, () => {
+  for (const [name, signal, ...command] of [
+    ['npm', 'SIGTERM', 'npm', 'run', 'dev'],
+    ['a shell with a second command', 'SIGTERM', 'sh', '-c', 'sleep 600 & node server.cjs SIGTERM & wait'],
+    ['a wrapper that passes the signal on', 'SIGTERM', process.execPath, 'wrapper.cjs', 'SIGTERM'],
+    ['a wrapper that exits first', 'SIGINT', process.execPath, 'wrapper.cjs', 'SIGINT'],
+  ] as const) {
+    it(`after ${signal} under ${name}`, async (t) => {
+      const env = { MUSTER_ENDPOINTS: cluster.endpoints.join() };
+      const run = new Child(process.execPath, [MUSTERD, 'run', 'orders', '--', ...command], { cwd, env });
+      t.after(() => run.stop());
+      const response = await fetch(
+        await until(() => /is registered at (\S+)\n/.exec(run.output)?.[1] ?? false),
+      );
+      const ended = run.stop(signal);
+      assert.equal(await response.text(), 'begun, finished');
+      await ended;
+      assert.doesNotMatch(run.output, /killed/);
+    });
+  }
+});
