@@ -5,8 +5,8 @@
  * as long as the lease.
  */
 import { concatBytes, prefixEnd, utf8 } from '@muster/base';
-import { ifAbsent } from '@muster/contract';
-import type { KeyValue, RequestOp, ResponseHeader, TxnResult } from '@muster/kv';
+import { epochOf, ifAbsent } from '@muster/contract';
+import type { KeyValue, RangeRequest, RequestOp, ResponseHeader, TxnResult } from '@muster/kv';
 import type { EtcdClient } from './client.ts';
 import { watchMessages } from './events.ts';
 import { Failure } from './failure.ts';
@@ -36,7 +36,8 @@ export async function acquire(
     const prefix = concatBytes(name, utf8('/'));
     const kv = await enter(client, session, concatBytes(prefix, utf8(session.lease.toString(16))), value);
     const won = { kv, header: await turn(client, session, prefix, kv) };
-    void guard(client, session, won);
+    // A restore can bring back a former holder.
+    void guard(client, session, won, olderThan(kv, prefix));
     return { session, won };
   } catch (error) {
     await session.close();
@@ -60,21 +61,23 @@ async function enter(client: EtcdClient, session: Session, key: Uint8Array, valu
   ) as KeyValue;
 }
 
+/** Reads the key that is next ahead in the queue. */
+function olderThan(own: KeyValue, prefix: Uint8Array): RangeRequest {
+  return {
+    key: prefix,
+    rangeEnd: prefixEnd(prefix),
+    maxCreateRevision: own.createRevision - 1,
+    sortTarget: 'create',
+    sortOrder: 'descend',
+    limit: 1,
+    keysOnly: true,
+  };
+}
+
 /** Waits until no older key is left under the prefix. */
 async function turn(client: EtcdClient, session: Session, prefix: Uint8Array, own: KeyValue) {
   const { ended } = session;
-  const older: RequestOp = {
-    type: 'range',
-    range: {
-      key: prefix,
-      rangeEnd: prefixEnd(prefix),
-      maxCreateRevision: own.createRevision - 1,
-      sortTarget: 'create',
-      sortOrder: 'descend',
-      limit: 1,
-      keysOnly: true,
-    },
-  };
+  const older: RequestOp = { type: 'range', range: olderThan(own, prefix) };
   const itself: RequestOp = { type: 'range', range: { key: own.key, keysOnly: true } };
   const request = { compare: [], success: [itself, older], failure: [] };
   for (;;) {
@@ -87,14 +90,23 @@ async function turn(client: EtcdClient, session: Session, prefix: Uint8Array, ow
   }
 }
 
-/** Loses the session when its key is gone. In a queue, the next one holds from then on. */
-export async function guard(client: EtcdClient, session: Session, { kv, header }: Written): Promise<void> {
+/** Loses the session when its key is gone, or when the read `ahead` finds one. In a queue, another holds from then on. */
+export async function guard(
+  client: EtcdClient,
+  session: Session,
+  { kv, header }: Written,
+  ahead?: RangeRequest,
+): Promise<void> {
   const { released } = session;
-  for (let seen = header; !released.aborted; ) {
+  const read = (range: RangeRequest) => client.api.range(range, client.options(released));
+  for (let seen: ResponseHeader | undefined = header; !released.aborted; ) {
     try {
-      if (await isDeleted(client, kv.key, seen, released)) return session.lose();
-      const now = await client.api.range({ key: kv.key, keysOnly: true }, client.options(released));
+      if (seen && (await isDeleted(client, kv.key, seen, released))) return session.lose();
+      // The store may have been replaced, so the next watch must wait for a read that succeeds.
+      seen = undefined;
+      const now = await read({ key: kv.key, keysOnly: true });
       if (now.kvs[0]?.createRevision !== kv.createRevision) return session.lose();
+      if (ahead && (await read(ahead)).kvs.length > 0) return session.lose();
       seen = now.header;
     } catch {
       // A key that cannot be read is still held for as long as the lease is renewed.
@@ -107,6 +119,7 @@ export async function guard(client: EtcdClient, session: Session, { kv, header }
 async function isDeleted(client: EtcdClient, key: Uint8Array, after: ResponseHeader, signal: AbortSignal) {
   const request = { key, startRevision: (after.revision ?? 0) + 1, filters: ['noput'] } as const;
   for await (const message of watchMessages(client.api, request, signal, { requireLeader: true })) {
+    if (message.type === 'created' && epochOf(message.header) !== epochOf(after)) break;
     if (message.type === 'events' && message.batch.events.length > 0) return true;
   }
   await pause(LOOK_AGAIN_MS, signal);

@@ -123,3 +123,32 @@ test('a lock is given back although the cluster is away when its job ends', asyn
   assert.equal(await command('lock l true', { ...alone, leaseRevoke }), '');
   assert.equal(revokes, 3);
 });
+
+for (const [line, when, first] of [
+  [
+    'elect l me',
+    'after an outage that ended its watch',
+    { type: 'canceled', header, compactRevision: 0, reason: 'no leader' },
+  ],
+  ['lock l', 'before its watch began', { type: 'created', header: { ...header, clusterId: 9n } }],
+] as const) {
+  test(`${line} notices a restore ${when}, without a renewal`, async () => {
+    const stop = new AbortController();
+    const messages = [first];
+    let reads = 0;
+    const api = {
+      ...alone,
+      leaseRevoke: async () => ({ header }),
+      leaseKeepAlive: async () => stop.abort(),
+      async range() {
+        if (reads++ === 0 && first.type === 'canceled') throw new KvError('UNAVAILABLE');
+        return { header, kvs: [] };
+      },
+      watch(_: unknown, sink: WatchSink) {
+        for (const message of messages.splice(0)) sink(message);
+        return alone.watch();
+      },
+    };
+    assert.match(await command(line, api, stop), /session expired/);
+  });
+}
