@@ -23,6 +23,7 @@ import { canceledWatchText } from '../print/kv-views.ts';
 import { bar, type Progress, progressLine } from '../progress.ts';
 import { prefixRange } from '../range.ts';
 import { byKey, byRevision } from '../replay.ts';
+import { withRetries } from '../retries.ts';
 import type { IMPORT_FLAGS } from '../tree/other.ts';
 
 type ImportCall = Call<typeof IMPORT_FLAGS>;
@@ -36,8 +37,8 @@ export const importCluster: Run<typeof IMPORT_FLAGS> = async (call) => {
   const destination = onlyArg(args, 'import takes one destination argument');
   if (flags['max-txn-ops'] < OPS_MIN) throw badArgs(`--max-txn-ops: expected at least ${OPS_MIN}`);
   try {
-    const source = await call.connect();
-    const target = await connectDestination(call, destination);
+    const source = withRetries(await call.connect(), 'source', call.io.err);
+    const target = withRetries(await connectDestination(call, destination), 'destination', call.io.err);
     await new Importer(call, source, target, await sourceState(source, signal)).run();
   } catch (error) {
     if (flags.follow || !signal.aborted) throw explainedForCopy(error);
@@ -57,9 +58,12 @@ class Importer {
   readonly #progress: Progress;
   /** Ends the wait for the source's next change when keys have to be restored. */
   #interrupt = new AbortController();
+  /** Ends the renewals, and the writes that are in flight. */
+  readonly #ended = new AbortController();
 
   constructor(call: ImportCall, source: EtcdClient, target: EtcdClient, state: SourceState) {
-    const { flags, signal } = call;
+    const { flags } = call;
+    const signal = AbortSignal.any([call.signal, this.#ended.signal]);
     this.#call = call;
     this.#source = source;
     this.#target = target;
@@ -77,8 +81,7 @@ class Importer {
 
   async run(): Promise<void> {
     const { flags, signal } = this.#call;
-    const stop = new AbortController();
-    const renewing = this.#leases.keepAlive(AbortSignal.any([signal, stop.signal]), () => {
+    const renewing = this.#leases.keepAlive(() => {
       if (this.#writer.hasKeysToRestore) this.#interrupt.abort();
     });
     try {
@@ -93,7 +96,7 @@ class Importer {
       else await this.#target.api.deleteRange({ key: this.#markerKey.key }, this.#target.options(signal));
     } finally {
       this.#progress.done();
-      stop.abort();
+      this.#ended.abort();
       await renewing;
     }
   }

@@ -6,6 +6,7 @@ import type { Call, Run } from '../line/command.ts';
 import { canceledWatchText } from '../print/kv-views.ts';
 import { bytesOf, prefixRange } from '../range.ts';
 import { byKey, byRevision, operationOf } from '../replay.ts';
+import { withRetries } from '../retries.ts';
 import type { MIRROR_FLAGS } from '../tree/other.ts';
 
 const PAGE_KEYS = 1_000;
@@ -30,8 +31,8 @@ export const makeMirror: Run<typeof MIRROR_FLAGS> = async (call) => {
   }
   if (flags['max-txn-ops'] < 1) throw badArgs('--max-txn-ops: expected at least 1');
   const mirror: Mirror = {
-    source: await call.connect(),
-    target: await connectDestination(call, destination),
+    source: withRetries(await call.connect(), 'source', call.io.err),
+    target: withRetries(await connectDestination(call, destination), 'destination', call.io.err),
     signal: call.signal,
     opsMax: flags['max-txn-ops'],
     rename: renamer(flags),

@@ -104,8 +104,9 @@ export class ImportedLeases {
     return lease === undefined || lease.state === 'standIn' || this.lost.has(id);
   }
 
-  /** Renews leases until `stop` aborts. Calls `afterRound` whenever those that were due are done. */
-  async keepAlive(stop: AbortSignal, afterRound: () => void): Promise<void> {
+  /** Renews leases until the signal aborts. Calls `afterRound` whenever those that were due are done. */
+  async keepAlive(afterRound: () => void): Promise<void> {
+    const stop = this.#signal;
     let wasFailing = false;
     while (!stop.aborted) {
       const now = performance.now();
