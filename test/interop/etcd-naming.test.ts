@@ -5,6 +5,7 @@ import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { connect } from '@muster/sdk';
 import { Child } from '../support/child.ts';
 import { goProgram } from '../support/go.ts';
+import { startMuster } from '../support/muster.ts';
 import { startServers } from './servers.ts';
 
 const METHOD = '/shop.Orders/Who';
@@ -31,7 +32,7 @@ async function serve(id: string): Promise<{ readonly server: Server; readonly po
 }
 
 describe("Go's etcd resolver 3.7.5", { timeout: 120_000 }, () => {
-  const program = goProgram('etcd-naming-3.7.5');
+  const program = goProgram('etcd-resolver-3.7.5');
   const skip = program === undefined;
   for (const [namespace, target] of [
     ['default', 'orders'],
@@ -71,4 +72,45 @@ describe("Go's etcd resolver 3.7.5", { timeout: 120_000 }, () => {
         await servers.stop();
       }
     });
+
+  test('outlasts a compaction and a restart only if its client asks for progress', { skip }, async (t) => {
+    const { members, endpoints, close } = await startMuster(1);
+    const muster = connect({ endpoints });
+    t.after(() => muster.close().then(close));
+    const register = async (id: string) => {
+      const { server, port } = await serve(id);
+      t.after(() => server.forceShutdown());
+      const url = `http://127.0.0.1:${port}`;
+      await muster.services.register({
+        name: 'orders',
+        id,
+        url,
+        ttl: '5m',
+        etcdNaming: true,
+        shutdown: false,
+      });
+    };
+    const says = (client: Child, text: RegExp) =>
+      client.ready(async () => assert.match(client.output, text), 60_000);
+    const start = async (...more: string[]) => {
+      const client = new Child(program as string, [endpoints.join(), 'etcd:///orders', METHOD, ...more]);
+      t.after(() => client.stop('SIGKILL'));
+      await says(client, /^a$/m);
+      return client;
+    };
+    await register('a');
+    const [plain, asking] = await Promise.all([start(), start('progress')]);
+    await muster.kv.put('other', '');
+    const { revision } = await muster.kv.txn({ then: [{ put: { key: 'other', value: '' } }] });
+    await says(asking, new RegExp(`0 events at ${revision}`));
+    assert.ok(
+      (await fetch(`${endpoints}/v3/kv/compaction`, { method: 'POST', body: JSON.stringify({ revision }) }))
+        .ok,
+    );
+    await members[0]?.stop();
+    await members[0]?.start();
+    await register('b');
+    await says(asking, /^b$/m);
+    await says(plain, /watch failed.*compacted/);
+  });
 });

@@ -27,10 +27,25 @@ func (text) Marshal(v any) ([]byte, error)      { return []byte(*v.(*string)), n
 func (text) Unmarshal(data []byte, v any) error { *v.(*string) = string(data); return nil }
 func (text) Name() string                       { return "text" }
 
-// Arguments: endpoint of etcd, target, method.
+// Asks for progress as docs/guide/registering.md advises, and prints what another watch of the client gets.
+func requestProgress(client *clientv3.Client) {
+	go func() {
+		for range time.Tick(100 * time.Millisecond) {
+			client.RequestProgress(context.Background())
+		}
+	}()
+	for response := range client.Watch(context.Background(), "unrelated") {
+		fmt.Println(len(response.Events), "events at", response.Header.Revision)
+	}
+}
+
+// Arguments: endpoint of etcd, target, method, and optionally "progress".
 func main() {
 	client, err := clientv3.New(clientv3.Config{Endpoints: []string{os.Args[1]}, DialTimeout: 10 * time.Second})
 	must(err)
+	if len(os.Args) > 4 {
+		go requestProgress(client)
+	}
 	builder, err := resolver.NewBuilder(client)
 	must(err)
 	connection, err := grpc.NewClient(os.Args[2], grpc.WithResolvers(builder),
