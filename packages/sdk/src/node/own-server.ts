@@ -1,7 +1,7 @@
 /** Derives an instance's URL, health check and shutdown from a server of this process. */
 import http, { type IncomingMessage, type ServerResponse } from 'node:http';
 import https from 'node:https';
-import type { AddressInfo, Server } from 'node:net';
+import type { Server } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { deferred } from '@muster/base';
 import { isWildcard } from '@muster/contract';
@@ -16,6 +16,9 @@ export type NodeServer = {
   address(): object | string | null;
   close(done?: (error?: Error) => void): object;
 };
+
+/** Node's `AddressInfo`, which the published declarations must not import, for the same reason. */
+export type BoundAddress = { readonly address: string; readonly family: string; readonly port: number };
 
 /** What a registration does when its server is closed or the process is told to stop. */
 type Duty = {
@@ -97,7 +100,7 @@ export class OwnServer {
   }
 
   /** Resolves with the server's address once it listens. */
-  async bound(signal?: AbortSignal): Promise<AddressInfo> {
+  async bound(signal?: AbortSignal): Promise<BoundAddress> {
     const server = this.#server;
     if (!server.listening) await untilListening(server, signal);
     const address = server.address();

@@ -1,4 +1,3 @@
-import type { AddressInfo } from 'node:net';
 import { isLoopback, isWildcard } from '@muster/contract';
 import type { Client } from '../core/client.ts';
 import type { Endpoints } from '../core/endpoints.ts';
@@ -7,7 +6,7 @@ import { ADDRESS_CHECK_MS, WAIT_WARN_MS } from '../core/limits.ts';
 import type { RegisterOptions, Registration } from '../core/services.ts';
 import type { Logger } from '../core/status.ts';
 import { interfaceWith, ownAddress } from './own-address.ts';
-import type { OwnServer } from './own-server.ts';
+import type { BoundAddress, OwnServer } from './own-server.ts';
 
 type Parts = {
   readonly client: Pick<Client, 'status'>;
@@ -21,7 +20,7 @@ export class ServerUrl {
   readonly #what: RegisterOptions;
   readonly #parts: Parts;
   readonly #stopped = new AbortController();
-  #bound: AddressInfo = { address: '', family: '', port: 0 };
+  #bound: BoundAddress = { address: '', family: '', port: 0 };
   #host = '';
   #isMoving = false;
 
