@@ -102,7 +102,7 @@ export class Reconciler {
       if (this.#session.version === 0) this.#handle({ type: 'change', part: {} });
     };
     if (desired.health) {
-      // The first put waits briefly for the first check, so that an unhealthy instance gets no requests.
+      // The first put waits briefly for the first check, which usually saves a second one.
       this.#checkHealth(desired.health, desired.ttlSeconds * 1000, desired.healthEveryMs);
       this.#firstTimer = options.clock.schedule(FIRST_HEALTH_MS, start);
     } else start();
@@ -156,7 +156,7 @@ export class Reconciler {
     const { clock, keeper } = this.#options;
     switch (action.type) {
       case 'put':
-        return void this.#put(action.body);
+        return void this.#put(this.#withVerdict(action.body));
       case 'delete':
         return void this.#delete(action.timeoutMs);
       case 'timer':
@@ -173,6 +173,12 @@ export class Reconciler {
       case 'state':
         return this.#announce(action.state, action.cause);
     }
+  }
+
+  /** An instance with a health check gets no requests before the first result. */
+  #withVerdict(body: InstancePut): InstancePut {
+    const isUnchecked = this.#healthTimer !== undefined && body.health === undefined;
+    return isUnchecked && body.status === 'up' ? { ...body, status: 'starting' } : body;
   }
 
   async #put(body: InstancePut): Promise<void> {
