@@ -173,7 +173,10 @@ export function callsFailingSuite(startCluster: StartCluster): void {
 
   test('a quick refusal does not make an instance look fast', async () => {
     const { view } = await service((_, response) => response.writeHead(429).end());
-    assert.equal(await standingAfter(view, async () => (await view.fetch('/')).text()), 'serving');
+    assert.match(
+      await standingAfter(view, async () => (await view.fetch('/')).text()),
+      /^called less after errors/,
+    );
     assert.equal(view.explain().instances[0]?.latencyMs, undefined);
   });
 

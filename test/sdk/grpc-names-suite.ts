@@ -21,6 +21,7 @@ import {
 import { type MusterEndpoint, registerResolver } from '@muster/grpc';
 import { connect, type Client as Muster, type Registration } from '@muster/sdk';
 import { CertificateAuthority } from '../support/certificates.ts';
+import { until } from '../support/until.ts';
 import { assertAllSeen, type StartCluster, type TestCluster } from './cluster.ts';
 
 const text = {
@@ -138,6 +139,27 @@ export function grpcNamesSuite(startCluster: StartCluster): void {
     await answering(who, ['b', 'c']);
     for (const { letGo } of instances) letGo();
     assert.deepEqual((await Promise.all(long)).sort(), ['a', 'b', 'c']);
+  });
+
+  test('keeps calling instances that have expired but still serve', async () => {
+    const instances = [await instance('lapsed', 'a'), await instance('lapsed', 'b')];
+    await using view = await muster.services.discover('lapsed');
+    const { who } = client('muster:///lapsed');
+    await answering(who, ['a', 'b']);
+    // Nobody renews these copies, and nobody restores them.
+    for (const { id, url } of view.all) {
+      const init = {
+        method: 'PUT',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify({ url, ttl: 2 }),
+      };
+      await instances[id === 'a' ? 0 : 1]?.registration.close();
+      assert.ok((await fetch(`${cluster.endpoints[0]}/v1/services/lapsed/instances/${id}2`, init)).ok);
+    }
+    await until(
+      () => view.all.length === 0 && view.explain().instances.filter(({ called }) => called).length === 2,
+    );
+    await answering(who, ['a', 'b']);
   });
 
   test('fails no call while one instance after the other is replaced', async () => {

@@ -113,7 +113,6 @@ export {
   type KvEvent,
   type KvItem,
   type KvSelection,
-  MASS_LOSS_MIN,
   RENEW_IDS_MAX,
   type ServerFrame,
   type ServiceEvent,

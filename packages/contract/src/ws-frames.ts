@@ -20,9 +20,6 @@ export const WATCH_VERSION = 1;
  */
 export const CALLER_RETURN_MS = 8_000;
 
-/** Callers keep expired instances as suspects only if at least this many of a service went together. */
-export const MASS_LOSS_MIN = 3;
-
 /** A `renew` frame names at most this many leases. */
 export const RENEW_IDS_MAX = 64;
 

@@ -30,7 +30,7 @@ class ShownView {
     return () => this.#listeners.delete(event);
   }
 
-  emit(event: 'change' | 'stale', changed: Diff['changed'] = []) {
+  emit(event: 'change' | 'stale' | 'suspects', changed: Diff['changed'] = []) {
     this.#listeners.get(event)?.({ added: [], changed, removed: [], revision: 1 });
   }
 
@@ -84,6 +84,19 @@ test('a view that is stale and empty leaves the channel with those that were the
   assert.deepEqual(
     (await settled()).map((one) => (one.ok ? one.value : one.error.details)),
     [[], [], 'nobody; there are billing'],
+  );
+});
+
+test('the channel hears of suspects that the view does not list', async (t) => {
+  const view = new ShownView();
+  view.all = [instance('a')];
+  const settled = await resolving(t, view);
+  await settled();
+  view.all = [instance('a'), instance('b')];
+  view.emit('suspects');
+  assert.deepEqual(
+    (await settled()).map((one) => one.ok && one.value.length),
+    [2],
   );
 });
 

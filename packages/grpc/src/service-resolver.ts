@@ -99,8 +99,10 @@ export class ServiceResolver implements experimental.Resolver {
       this.#changed(view);
     });
     const offStale = view.on('stale', () => this.#changed(view));
+    const offSuspects = view.on('suspects', () => this.#changed(view));
     this.#off = () => {
       offChange();
+      offSuspects();
       offStale();
     };
     this.#changed(view);

@@ -15,9 +15,7 @@ import {
   isServing,
   KvError,
   leaseIdFromHex,
-  MASS_LOSS_MIN,
   NO_SPACE_REMEDY,
-  permitted,
   type StoredInstance,
   withMembers,
 } from '@muster/contract';
@@ -32,7 +30,6 @@ import {
   isSameOverride,
   newsOf,
   overrideKey,
-  serviceSpan,
   storedFromPut,
 } from './instances.ts';
 import {
@@ -311,17 +308,14 @@ export class RegistryWriter {
   }
 
   /**
-   * Callers cannot tell a deletion from an expiry, and go on calling a service that loses most of its instances at once
-   * while they are `up`. Such an instance is therefore set to `draining` first. Returns its new revision, if it was.
+   * Callers cannot tell a deletion from an expiry, and may go on calling an instance that expires while it is `up`. Such
+   * an instance is therefore set to `draining` first. Returns its new revision, if it was.
    */
   async #markLeaving(name: InstanceId, kv: KeyValue, call: CallOptions): Promise<number | undefined> {
     await this.#context.turnToParse?.(kv, call);
     const stored = decodeStored(kv.value);
     if (!stored || { ...stored, ...applying(stored, stored.override) }.status !== 'up') return undefined;
     try {
-      const span = serviceSpan(name.ns, name.service);
-      const size = await permitted(this.#context.api.range({ ...span, countOnly: true }, call));
-      if (size !== undefined && size.count < MASS_LOSS_MIN) return undefined;
       await this.#context.turnToParse?.(kv, call);
       const value = withMembers(kv.value, { status: 'draining' });
       const header = await withoutMirror(this.#context, name, kv, call, (mirror) =>

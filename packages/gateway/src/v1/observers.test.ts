@@ -104,6 +104,8 @@ test('the removal of an instance is a change that callers must have seen', async
   shop.ack(shop.rev);
   assert.equal((await observers('?wait=10s')).allSeen, true);
   await server.ask('/v1/services/orders/instances/a', { method: 'DELETE' });
+  // The instance is set to `draining` first.
+  shop.ack((await shop.watcher.find('ev')).rev);
   const { rev } = await shop.watcher.find('ev');
   assert.deepEqual(names(await observers()), ['shop: false']);
   shop.ack(rev);

@@ -84,7 +84,7 @@ test('a balancer gives a slow instance less', () => {
 
 test('an instance that turns to quick refusals does not attract calls', () => {
   const view = many(2);
-  const { choose, hear, spread, targetOf } = balancerWith();
+  const { clock, choose, hear, spread, targetOf } = balancerWith();
   const refusing = targetOf(view, 'i-0');
   for (const target of [refusing, targetOf(view, 'i-1')]) hear(target, 'answered', 50);
   for (let i = 0; i < 2_000; i++) {
@@ -92,6 +92,8 @@ test('an instance that turns to quick refusals does not attract calls', () => {
     if (target === refusing) hear(target, 'refused', 1);
     else hear(target, 'answered', 50);
   }
+  assert.ok((spread(view)['i-0'] ?? 0) < 1_100);
+  clock.advance(5_000);
   near(spread(view)['i-0'], 1_000);
 });
 
@@ -127,6 +129,9 @@ test('a balancer leaves out at once whoever cannot be reached, and after failure
   hear(targetOf(view, 'i-0'), 'unreachable');
   const failing = targetOf(view, 'i-1');
   for (let i = 1; i < FAILURES_IN_ROW; i++) hear(failing, 'failed');
+  assert.deepEqual(Object.keys(spread(view)).sort(), ['i-2', 'i-3']);
+  // Errors alone are forgotten sooner than an ejection ends.
+  clock.advance(10_000);
   assert.deepEqual(Object.keys(spread(view)).sort(), ['i-1', 'i-2', 'i-3']);
   hear(failing, 'failed');
   assert.deepEqual(Object.keys(spread(view)).sort(), ['i-2', 'i-3']);
@@ -146,8 +151,8 @@ test('a balancer takes back whoever was registered anew, and forgives for an ans
   clock.advance(100);
   hear(target, 'unreachable');
   balancer.heard(target, 'answered', longAgo);
+  clock.advance(15_000);
   assert.equal(spread(view)['i-0'], undefined);
-  clock.advance(1);
   hear(target, 'answered');
   assert.ok(spread(view)['i-0']);
   hear(target, 'unreachable');
@@ -169,13 +174,13 @@ test('a balancer calls suspect and draining instances only when nobody else is l
   const critical = instance('critical', { health: 'critical' });
   const never = instance('starting', { status: 'starting' });
   const { balancer, choose, spread } = balancerWith();
-  const order = [instance('up'), critical, suspect, draining];
+  const order = [instance('up'), suspect, critical, draining];
   for (const [i, { id }] of order.entries()) {
     assert.deepEqual(Object.keys(spread([never, ...order.slice(i)], 50)), [id]);
   }
   assert.equal(balancer.choose([never]), undefined);
   const up = choose(order);
-  assert.equal(choose(order, { not: up }).instance.id, 'critical');
+  assert.equal(choose(order, { not: [up] }).instance.id, 'suspect');
 });
 
 test('a balancer says why an instance was chosen, and which get nothing', () => {
@@ -234,7 +239,7 @@ test('whatever fails, somebody is called as long as anybody can be, and at most 
           if (!target) return;
           assert.ok(callable.includes(target.instance));
           assert.ok(up.length === 0 || up.includes(target.instance));
-          const second = balancer.choose(view, { not: target });
+          const second = balancer.choose(view, { not: [target] });
           assert.ok(second !== target);
           assert.equal(second !== undefined, callable.length > 1);
           clock.advance(10);
@@ -309,11 +314,45 @@ test('a key moves on from an owner that fails although half are left out already
   for (let key = 0; key < 100; key++) assert.equal(choose(view, { affinity: `${key}` }).instance.id, 'well');
 });
 
+test('one instance gets all calls if all others fail, although half of those are not left out', () => {
+  assert.deepEqual(withOneWell([...many(9), instance('well')]).spread([...many(9), instance('well')]), {
+    well: 2000,
+  });
+});
+
+test('the first instance to recover from a common outage does not get all calls', () => {
+  const view = many(10);
+  const { choose, hear, spread } = balancerWith();
+  for (let i = 0; i < 200; i++) hear(choose(view), 'failed');
+  for (let i = 0; i < 200; i++) hear(choose(view), 'answered', 1);
+  assert.ok(Math.max(...Object.values(spread(view))) < 700);
+});
+
+test('errors that all instances have alike leave the calls spread', () => {
+  for (const [outcome, chance] of [
+    ['failed', 0.1],
+    ['refused', 0.5],
+    ['throttled', 0.3],
+  ] as const) {
+    const view = many(5);
+    const { choose, hear } = balancerWith();
+    const prng = new Prng(3);
+    const counts = new Map<Target, number>();
+    for (let i = 0; i < 20_000; i++) {
+      const target = choose(view);
+      counts.set(target, (counts.get(target) ?? 0) + 1);
+      hear(target, prng.chance(chance) ? outcome : 'answered', 5);
+    }
+    for (const count of counts.values())
+      assert.ok(count > 2_000 && count < 6_000, `${outcome}: ${[...counts.values()]}`);
+  }
+});
+
 test('a retry goes to an instance that does not fail, even if that is a last resort', () => {
   for (const more of [{}, { status: 'draining' } as const]) {
     const view = [...many(9), instance('well', more)];
     const { choose, failed } = withOneWell(view);
-    for (const not of failed) assert.equal(choose(view, { not }).instance.id, 'well');
+    for (const not of failed) assert.equal(choose(view, { not: [not] }).instance.id, 'well');
   }
 });
 

@@ -1,10 +1,11 @@
 import type { Chance, Clock } from '@muster/base';
 import { instanceIdentity } from '../core/kv-shape.ts';
-import { LATENCY_TOLERANCE } from '../core/limits.ts';
+import { ERROR_RATE, LATENCY_TOLERANCE } from '../core/limits.ts';
 import type { Instance } from '../core/service-view.ts';
 import { Draw } from './draw.ts';
 import { exclusion, GROUPS, type Group, type Plan, planOf } from './plan.ts';
 import { ownerOf } from './rendezvous.ts';
+import type { Candidate } from './retained-view.ts';
 import { type Outcome, Target } from './target.ts';
 
 type BalancerOptions = {
@@ -23,8 +24,8 @@ export type ChoiceOptions = {
   readonly scheme?: Scheme | undefined;
   /** Requests with the same key go to the same instance while it is serving. */
   readonly affinity?: string | undefined;
-  /** The instance on which this request has already failed. */
-  readonly not?: Target | undefined;
+  /** The instances that this request has already tried. */
+  readonly not?: readonly Target[] | undefined;
 };
 
 /** Explains why each instance does or does not get requests. */
@@ -45,11 +46,11 @@ export type Explanation = {
 
 /**
  * Chooses an instance for each request. It draws two by weight and takes the one expected to respond sooner, preferring
- * the client's zone while that has capacity. It needs nothing from the registry, so it also works on a stale view.
+ * the client's zone while that has capacity, and instances without errors. It needs nothing from the registry, so it also works on a stale view.
  */
 export class Balancer {
   readonly #options: BalancerOptions;
-  #shown: readonly Instance[] = [];
+  #shown: readonly Candidate[] = [];
   #targets = new Map<string, Target>();
   readonly #plans = new Map<Scheme | undefined, Plan>();
   /** `explain` describes the choices for the scheme of the last request. */
@@ -61,14 +62,20 @@ export class Balancer {
   }
 
   /** Chooses among all instances of a view. Returns `undefined` if none can be called, even as a last resort. */
-  choose(instances: readonly Instance[], { scheme, affinity, not }: ChoiceOptions = {}): Target | undefined {
+  choose(instances: readonly Candidate[], { scheme, affinity, not }: ChoiceOptions = {}): Target | undefined {
     const nowMs = this.#options.clock.nowMs();
     this.#scheme = scheme;
     const plan = this.#planOf(instances, nowMs, scheme);
     const [group, draw] = (not ? drawForRetry(plan, not, nowMs) : firstDraw(plan)) ?? [];
     if (!group || !draw) return undefined;
-    if (affinity !== undefined) return this.#owner(affinity, draw, group, nowMs);
-    return this.#lessBusy(group === 'serving' && !not ? this.#nearOrFar(plan) : draw, group, nowMs);
+    if (affinity !== undefined) return this.#owner(affinity, draw, plan, group, nowMs);
+    const usual = group === 'serving' && !not ? this.#nearOrFar(plan) : draw;
+    const target = this.#lessBusy(usual, among(group), nowMs);
+    if (not || target.errorRate(nowMs) <= ERROR_RATE.tolerated) return target;
+    const better = reliableOf([usual, plan.groups.get('serving'), plan.groups.get('suspect')], target, nowMs);
+    return better
+      ? this.#lessBusy(better, ` in place of ${target.instance.id}, which has errors`, nowMs)
+      : target;
   }
 
   /** Records the outcome of a request that began at `sinceMs`. `latencyMs` is the time until its headers, if they came earlier. */
@@ -77,7 +84,7 @@ export class Balancer {
     if (target.heard(outcome, sinceMs, nowMs, latencyMs ?? nowMs - sinceMs)) this.#plans.clear();
   }
 
-  explain(instances: readonly Instance[]): Explanation {
+  explain(instances: readonly Candidate[]): Explanation {
     const nowMs = this.#options.clock.nowMs();
     const plan = this.#planOf(instances, nowMs, this.#scheme);
     const groups = new Map<Target, Group>();
@@ -87,7 +94,9 @@ export class Balancer {
       instances: [...this.#targets.values()].map((target) => ({
         instance: target.instance,
         called: groups.has(target) && groups.get(target) === first,
-        why: exclusion(target.instance) ?? this.#standing(target, groups.get(target), plan, nowMs),
+        why:
+          exclusion(target.instance) ??
+          this.#standing(target, groups.get(target), plan, nowMs) + expiry(target.instance),
         inFlight: target.inFlight,
         latencyMs: target.latencyMs(nowMs),
       })),
@@ -95,7 +104,7 @@ export class Balancer {
     };
   }
 
-  #planOf(instances: readonly Instance[], nowMs: number, scheme: Scheme | undefined): Plan {
+  #planOf(instances: readonly Candidate[], nowMs: number, scheme: Scheme | undefined): Plan {
     if (instances !== this.#shown) this.#show(instances);
     const known = this.#plans.get(scheme);
     if (known && nowMs < known.untilMs) return known;
@@ -107,7 +116,7 @@ export class Balancer {
     return plan;
   }
 
-  #show(instances: readonly Instance[]): void {
+  #show(instances: readonly Candidate[]): void {
     const targets = new Map<string, Target>();
     for (const instance of instances) {
       const identity = instanceIdentity(instance);
@@ -125,24 +134,21 @@ export class Balancer {
     return (stays ? near : far) as Draw;
   }
 
-  /** A key has a second choice, as other requests have, in case its owner fails but is not left out. */
-  #owner(affinity: string, { targets }: Draw, group: Group, nowMs: number): Target | undefined {
-    const first = ownerOf(affinity, targets);
-    const second = first?.isFailing(nowMs)
-      ? ownerOf(
-          affinity,
-          targets.filter((other) => other !== first),
-        )
+  /** A key moves only if its owner has been ejected, or would be if that were not limited to half. */
+  #owner(affinity: string, draw: Draw, plan: Plan, group: Group, nowMs: number): Target {
+    const first = ownerOf(affinity, draw.targets) as Target;
+    const better = first.isFailing(nowMs)
+      ? reliableOf([draw, plan.groups.get('suspect')], first, nowMs)
       : undefined;
-    const target = second && !second.isFailing(nowMs) ? second : first;
-    if (target) this.#last = { target, why: () => `affinity ${JSON.stringify(affinity)}${among(group)}` };
+    const target = better ? (ownerOf(affinity, better.targets) as Target) : first;
+    this.#last = { target, why: () => `affinity ${JSON.stringify(affinity)}${among(group)}` };
     return target;
   }
 
-  #lessBusy(draw: Draw, group: Group, nowMs: number): Target {
+  #lessBusy(draw: Draw, remark: string, nowMs: number): Target {
     const [first, second] = draw.two(this.#options.prng);
     if (!second) {
-      this.#last = { target: first, why: () => `the only one${among(group)}` };
+      this.#last = { target: first, why: () => `the only one${remark}` };
       return first;
     }
     const weight = draw.total / draw.targets.length;
@@ -150,7 +156,7 @@ export class Balancer {
     const [target, other] = isSecond ? [second, first] : [first, second];
     const [busy, otherBusy] = [target.inFlight, other.inFlight];
     const why = () =>
-      `the less loaded of two drawn by weight${among(group)}, with ${busy} calls in flight; ${other.instance.id} had ${otherBusy}`;
+      `the less loaded of two drawn by weight${remark}, with ${busy} calls in flight; ${other.instance.id} had ${otherBusy}`;
     this.#last = { target, why };
     return target;
   }
@@ -161,6 +167,10 @@ export class Balancer {
     if (group === 'failing') return `left out after ${trouble}`;
     if (group !== 'serving') return `${group}: called when no other is left`;
     if (target.isFailing(nowMs)) return `called less after ${trouble}: half are left out already`;
+    if (target.isStalled(nowMs)) return `called less while its ${target.inFlight} calls get no response`;
+    const errorRate = target.errorRate(nowMs);
+    if (errorRate > ERROR_RATE.reliable)
+      return `called less after errors in ${Math.round(errorRate * 100)} % of its recent calls`;
     const { zone } = this.#options;
     if (!plan.near || !plan.far) return 'serving';
     const percent = Math.round(plan.nearPart * 100);
@@ -175,17 +185,35 @@ function firstDraw({ groups }: Plan): [Group, Draw] | undefined {
   return group && [group, groups.get(group) as Draw];
 }
 
-/** A retry is a request's last chance, so it prefers any instance that does not fail. */
-function drawForRetry({ groups }: Plan, failed: Target, nowMs: number): [Group, Draw] | undefined {
+/** A retry prefers any instance that neither fails nor is stalled. */
+function drawForRetry({ groups }: Plan, tried: readonly Target[], nowMs: number): [Group, Draw] | undefined {
+  const failed = new Set(tried);
   for (const mayFail of [false, true]) {
     for (const group of GROUPS) {
       const others = groups
         .get(group)
-        ?.targets.filter((one) => one !== failed && (mayFail || !one.isFailing(nowMs)));
+        ?.targets.filter((one) => !failed.has(one) && (mayFail || one.errorRate(nowMs) < 1));
       if (others?.length) return [group, new Draw(others)];
     }
   }
   return undefined;
+}
+
+/** Returns the instances that have clearly fewer errors than `target`, from the first draw that has any. */
+function reliableOf(draws: readonly (Draw | undefined)[], target: Target, nowMs: number): Draw | undefined {
+  const most = Math.min(ERROR_RATE.reliable, target.errorRate(nowMs) - ERROR_RATE.tolerated);
+  for (const draw of new Set(draws)) {
+    const reliable = draw?.targets.filter((one) => one.errorRate(nowMs) <= most);
+    if (reliable?.length) return new Draw(reliable);
+  }
+  return undefined;
+}
+
+function expiry({ suspect, trusted }: Candidate): string {
+  if (!suspect) return '';
+  const kept =
+    '; it expired in the registry with most of its service, and is kept as a suspect while it answers';
+  return trusted ? kept : '; it has expired in the registry';
 }
 
 const among = (group: Group) => (group === 'serving' ? '' : `, all of them ${group}`);

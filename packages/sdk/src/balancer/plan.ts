@@ -2,10 +2,11 @@
 import { isServing, parseUrl } from '@muster/contract';
 import type { Instance } from '../core/service-view.ts';
 import { Draw } from './draw.ts';
+import type { Candidate } from './retained-view.ts';
 import type { Target } from './target.ts';
 
 /** The groups in order of preference. A group is used only if the earlier ones have no instance left for the request. */
-export const GROUPS = ['serving', 'critical', 'suspect', 'draining', 'failing'] as const;
+export const GROUPS = ['serving', 'suspect', 'critical', 'draining', 'failing'] as const;
 export type Group = (typeof GROUPS)[number];
 
 export type Plan = {
@@ -48,10 +49,10 @@ export function planOf(targets: readonly Target[], zone: string | undefined, now
   };
 }
 
-function groupOf(instance: Instance): Group {
+function groupOf(instance: Candidate): Group {
   if (instance.status === 'draining') return 'draining';
-  if (instance.suspect) return 'suspect';
-  return isServing(instance) ? 'serving' : 'critical';
+  if (!isServing(instance)) return 'critical';
+  return instance.suspect && !instance.trusted ? 'suspect' : 'serving';
 }
 
 /**

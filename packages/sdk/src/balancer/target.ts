@@ -1,7 +1,15 @@
 import { instanceIdentity } from '../core/kv-shape.ts';
-import { FAILURES_IN_ROW, LATENCY_MEMORY_MS, LEFT_OUT } from '../core/limits.ts';
-import type { Instance } from '../core/service-view.ts';
+import {
+  ERROR_RATE,
+  ERROR_WEIGHT,
+  FAILURES_IN_ROW,
+  LATENCY_MEMORY_MS,
+  LEFT_OUT,
+  REFUSAL_PART,
+  STALL,
+} from '../core/limits.ts';
 import { hashOf } from './rendezvous.ts';
+import type { Candidate } from './retained-view.ts';
 
 /** What a request has shown about an instance. */
 export type Outcome =
@@ -9,28 +17,53 @@ export type Outcome =
   | 'began'
   /** A response with a status below 300, or 304, was complete, or went on for as long as the application wanted it. */
   | 'answered'
-  /** The same with a redirect, or a status from 400 to 499. */
+  /** The same with a redirect. */
+  | 'redirected'
+  /** The same with a status from 400 to 499. */
   | 'refused'
+  /** The same with the status 429, by which an instance asks for fewer requests. */
+  | 'throttled'
   /** The instance cut or stalled a response that had begun, or its body could not be decompressed. */
   | 'broken'
   /** A response that had begun did not complete, and the instance may or may not be at fault. */
   | 'unclear'
-  /** A response arrived with status 500 or above, or the connection broke before a response. */
+  /** A response arrived with status 500 or above, or the connection broke or the caller's time ran out before a response. */
   | 'failed'
   /** No connection could be made. */
   | 'unreachable'
+  /** The instance's port is closed, or a server of another service has it. */
+  | 'absent'
   /** The application aborted the request while it was waiting for the instance. */
   | 'aborted';
 
+/** What an outcome adds to the error rate. The others say nothing about it. */
+const ERRORS: Partial<Record<Outcome, number>> = {
+  answered: 0,
+  redirected: 0,
+  refused: REFUSAL_PART,
+  throttled: 1,
+  broken: 1,
+  failed: 1,
+  unreachable: 1,
+  absent: 1,
+};
+
 /** An instance, with the load, latency and failures that this client has observed. */
 export class Target {
-  instance: Instance;
+  instance: Candidate;
   readonly identity: string;
   /** The hash of `identity`, which `ownerOf` uses. */
   readonly hash: number;
   inFlight = 0;
   /** The reason for the last ejection. */
   trouble = '';
+  /** The number of requests in flight that have no response yet. */
+  #waiting = 0;
+  /** The time of the last response, or of the request that ended a pause. */
+  #silentSinceMs = 0;
+  /** The moving average of errors per request, now and at the last error. */
+  #errorRate = 0;
+  readonly #lastError = { rate: 0, atMs: 0 };
   #leftOutAtMs = 0;
   #leftOutUntilMs = 0;
   #timesLeftOut = 0;
@@ -40,17 +73,47 @@ export class Target {
   #latencyMs: number | undefined;
   #latencyAtMs = 0;
 
-  constructor(instance: Instance) {
+  constructor(instance: Candidate) {
     this.instance = instance;
     this.identity = instanceIdentity(instance);
     this.hash = hashOf(this.identity);
   }
 
   /** A new registration or URL may be a new process, so earlier failures are forgotten. */
-  update(instance: Instance): void {
+  update(instance: Candidate): void {
     const { createRevision, url } = this.instance;
-    if (instance.createRevision !== createRevision || instance.url !== url) this.#forgive();
     this.instance = instance;
+    if (instance.createRevision === createRevision && instance.url === url) return;
+    this.#forgive();
+    this.#errorRate = this.#lastError.rate = 0;
+  }
+
+  /** Records that a request begins to wait for its response. */
+  asked(nowMs: number): void {
+    if (this.#waiting++ === 0) this.#silentSinceMs = nowMs;
+  }
+
+  /** Records that a request has stopped waiting, with a response or without. */
+  waited(hasResponse: boolean, nowMs: number): void {
+    this.#waiting--;
+    if (hasResponse) this.#silentSinceMs = nowMs;
+  }
+
+  /** Whether requests pile up without a response. After an ejection, one request at a time has to prove the instance. */
+  isStalled(nowMs: number): boolean {
+    if (this.#timesLeftOut > 0) return this.#waiting > 0;
+    if (this.#waiting < STALL.requests) return false;
+    return nowMs - this.#silentSinceMs > Math.max(STALL.ms, STALL.latencies * (this.#latencyMs ?? 0));
+  }
+
+  /**
+   * Estimates the chance that a request fails, from 0 to 1. Between errors it falls with time and not with successes. So an
+   * avoided instance is tried again, and the first to recover from a common outage does not attract all requests.
+   */
+  errorRate(nowMs: number): number {
+    if (this.isFailing(nowMs) || this.isStalled(nowMs)) return 1;
+    const { rate, atMs } = this.#lastError;
+    return rate && rate * Math.exp((atMs - nowMs) / LATENCY_MEMORY_MS);
   }
 
   get failingUntilMs(): number {
@@ -68,6 +131,7 @@ export class Target {
 
   /** Records the outcome of a request that began at `sinceMs`. Returns whether that started or ended an ejection. */
   heard(outcome: Outcome, sinceMs: number, nowMs: number, latencyMs: number): boolean {
+    this.#counted(ERRORS[outcome], nowMs);
     switch (outcome) {
       case 'began':
         if (!this.isFailing(nowMs)) this.#failures = 0;
@@ -75,7 +139,9 @@ export class Target {
       case 'answered':
         this.#measured(latencyMs, nowMs);
         return this.#recovered(sinceMs, nowMs);
+      case 'redirected':
       case 'refused':
+      case 'throttled':
         this.#measuredNoFaster(latencyMs, nowMs);
         return this.#recovered(sinceMs, nowMs);
       case 'unclear':
@@ -86,15 +152,28 @@ export class Target {
         this.#measured(nowMs - sinceMs, nowMs);
         return false;
       case 'broken':
-        if (++this.#broken < FAILURES_IN_ROW) return false;
-        return this.#leaveOut(`${this.#broken} broken responses in a row`, nowMs);
+        return this.#failed(++this.#broken, 'broken responses', nowMs);
       case 'failed':
-        if (++this.#failures < FAILURES_IN_ROW) return false;
-        return this.#leaveOut(`${this.#failures} failures in a row`, nowMs);
+        return this.#failed(++this.#failures, 'failures', nowMs);
       case 'unreachable':
+      case 'absent':
         this.#failures++;
-        return this.#leaveOut('no connection', nowMs);
+        return this.#leaveOut(outcome === 'absent' ? 'it was not at its address' : 'no connection', nowMs);
     }
+  }
+
+  #counted(error: number | undefined, nowMs: number): void {
+    if (error === undefined) return;
+    this.#errorRate += (error - this.#errorRate) * ERROR_WEIGHT;
+    if (error === 0) return;
+    this.#lastError.rate = this.#errorRate;
+    this.#lastError.atMs = nowMs;
+  }
+
+  #failed(inRow: number, what: string, nowMs: number): boolean {
+    if (inRow >= FAILURES_IN_ROW) return this.#leaveOut(`${inRow} ${what} in a row`, nowMs);
+    if (this.#errorRate < ERROR_RATE.ejected) return false;
+    return this.#leaveOut(`errors in ${Math.round(this.#errorRate * 100)} % of its recent calls`, nowMs);
   }
 
   #recovered(sinceMs: number, nowMs: number): boolean {
@@ -108,6 +187,7 @@ export class Target {
   #leaveOut(trouble: string, nowMs: number): boolean {
     if (this.isFailing(nowMs)) return false;
     this.trouble = trouble;
+    this.#lastError.rate = Math.max(this.#lastError.rate, ERROR_RATE.ejected);
     this.#leftOutAtMs = nowMs;
     this.#leftOutUntilMs = nowMs + Math.min(LEFT_OUT.firstMs * 2 ** this.#timesLeftOut++, LEFT_OUT.maxMs);
     return true;

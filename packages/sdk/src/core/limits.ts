@@ -61,7 +61,7 @@ export const REGISTER_BACKOFF = { firstMs: 100, maxMs: 10_000 } as const;
 export const REPAIR_CALM_MS = 30_000;
 /** A registration remembers this many of its lease ids, to recognize its own late puts. */
 export const OWN_LEASES_MAX = 16;
-/** The first put waits this long for the first health check. */
+/** The first put waits this long for the first health check, and then registers the instance as `starting`. */
 export const FIRST_HEALTH_MS = 1_000;
 /** The server-side timeout of a registration. It bounds how late an abandoned put can still be applied. */
 export const REGISTER_TIMEOUT_MS = 3_000;
@@ -101,12 +101,20 @@ export const WAIT_REPEAT_MS = 60_000;
 export const PROBE_TIMEOUT_MS = 1_000;
 
 /**
- * If at least `MASS_LOSS_MIN` instances, and more than this fraction of a service, expire within the window, they are
- * kept as suspects.
+ * If at least this many instances, and more than this fraction of a service, expire within the window, a view lists them
+ * as suspects.
  */
+export const MASS_LOSS_MIN = 3;
 export const MASS_LOSS_PART = 0.5;
 export const MASS_LOSS_WINDOW_MS = 10_000;
 export const SUSPECT_MAX_MS = 60_000;
+/** A caller connects to each expired instance that it retains about this often, and to so many at a time. */
+export const PROBE_EVERY_MS = 15_000;
+export const PROBES_AT_ONCE = 32;
+/** A retained instance is dropped after this many unanswered probes in a row. */
+export const PROBES_MISSED_MAX = 4;
+/** A caller remembers at most this many URLs of a service at which it has seen a process end. */
+export const VACANT_URLS_MAX = 1_024;
 
 /** The default ttl of a lock, which bounds how long a dead holder blocks others. */
 export const LOCK_TTL_MS = 15_000;
@@ -131,12 +139,23 @@ export const LOCK_WAITERS_MAX = 10_000;
 /** The backoff before rejoining a lock's queue after a failure. */
 export const QUEUE_BACKOFF = { firstMs: 100, maxMs: 5_000 } as const;
 
-/** The time constant with which a latency measurement decays. */
+/** The time constant with which a measured latency or error rate decays. */
 export const LATENCY_MEMORY_MS = 10_000;
 /** An instance counts as slower than another only when it takes more than this many times as long. */
 export const LATENCY_TOLERANCE = 2;
 /** An instance is ejected after this many consecutive failures, or after one failure to connect. */
 export const FAILURES_IN_ROW = 5;
+/** The weight of one request in an instance's error rate. */
+export const ERROR_WEIGHT = 0.1;
+/**
+ * An instance is avoided if its error rate exceeds that of a `reliable` one by `tolerated`, which two recent errors do.
+ * It is ejected at the rate `ejected`.
+ */
+export const ERROR_RATE = { tolerated: 0.15, reliable: 0.25, ejected: 0.45 } as const;
+/** A status from 400 to 499 counts as this fraction of an error, because it is usually the request's fault. */
+export const REFUSAL_PART = 0.2;
+/** An instance is stalled if so many requests wait, and it has been silent for `ms` and for `latencies` times its latency. */
+export const STALL = { requests: 3, ms: 250, latencies: 4 } as const;
 /** A streamed response or a WebSocket that has lasted this long is a success, however it ends. */
 export const STREAM_SOUND_MS = 5_000;
 const LEFT_OUT_FIRST_MS = 30_000;
@@ -151,8 +170,18 @@ export const RETRY_MEMORY_MS = 10_000;
 export const RETRY_RESERVE = { most: 100, perSecond: 10 } as const;
 /** A streamed request body can be retried only if no more than this has been read from it. */
 export const REPEATABLE_BODY_BYTES_MAX = 64 * 1024;
-/** If connecting takes longer than this, the request goes to another instance. */
+/** A request that was sent is retried at most this often. */
+export const RETRIES_MAX = 2;
+/** A request tries at most this many ejected instances. */
+export const EJECTED_TRIED_MAX = 10;
+/** If connecting takes longer than this, the request also connects to another instance. RFC 8305 recommends this delay. */
+export const CONNECT_PATIENCE_MS = 250;
+/** An instance that accepts no connection within this time is unreachable. */
 export const INSTANCE_CONNECT_TIMEOUT_MS = 3_000;
+/** A new view waits this long for the registry before it starts with the instances of the `cacheFile`. */
+export const CACHE_PATIENCE_MS = 500;
+/** The `cacheFile` is written at most this often. */
+export const CACHE_WRITE_MS = 1_000;
 /** Calls by name track at most this many services, and evict the least recently used one. */
 export const NAMES_IN_VIEW_MAX = 4_096;
 /**

@@ -1,22 +1,17 @@
 import { type Clock, type Deferred, deferred, type Timer } from '@muster/base';
-import {
-  type InstanceStatus,
-  MASS_LOSS_MIN,
-  type ServiceEvent,
-  type Instance as WireInstance,
-} from '@muster/contract';
+import type { InstanceStatus, ServiceEvent, Instance as WireInstance } from '@muster/contract';
 import type { Connection } from './connection.ts';
 import { abortedError, closedError, MusterError } from './errors.ts';
 import { instanceIdentity, SERVICE_SHAPE } from './kv-shape.ts';
-import { MASS_LOSS_PART, MASS_LOSS_WINDOW_MS, SUSPECT_MAX_MS } from './limits.ts';
+import { MASS_LOSS_MIN, MASS_LOSS_PART, MASS_LOSS_WINDOW_MS, SUSPECT_MAX_MS } from './limits.ts';
 import { checkEvent, checkOptions } from './options.ts';
 import { Listeners, type Logger, type Off } from './status.ts';
 import { Subscription } from './subscription.ts';
 import type { SessionBatch, SessionStatus } from './watch-session.ts';
 
 /**
- * An instance of a service. It is `suspect` if it expired together with most of its service, which suggests a problem
- * of the registry rather than of the instances. Use a suspect only as a last resort.
+ * An instance of a service. It is `suspect` if its registration has expired although it may still run, as when most of
+ * a service expires at once.
  */
 export type Instance = WireInstance & { readonly suspect?: true };
 
@@ -71,6 +66,9 @@ export interface ServiceView extends AsyncDisposable {
   close(): Promise<void>;
 }
 
+/** A view that also tells the platform which store its `revision` belongs to. */
+export type OwnView = ServiceView & { readonly epoch: string };
+
 type ServiceViewOptions = {
   readonly connection: Connection;
   readonly clock: Clock;
@@ -96,7 +94,7 @@ export async function discover(
   name: string,
   wanted: DiscoverOptions,
   options: ServiceViewOptions,
-): Promise<ServiceView> {
+): Promise<OwnView> {
   checkName(name);
   checkOptions('discover', wanted, { status: 1, zone: 1, tag: 1, version: 1, calls: 1, signal: 1 });
   const { signal, ...filter } = wanted;
@@ -116,7 +114,8 @@ export function checkName(name: unknown): void {
   throw new MusterError('BAD_REQUEST', `name: expected a service such as orders; got ${name}`);
 }
 
-export class LiveServiceView implements ServiceView {
+export class LiveServiceView implements OwnView {
+  epoch = '';
   readonly #clock: Clock;
   readonly #live = new Map<string, Instance>();
   readonly #suspects = new Map<string, Suspect>();
@@ -232,6 +231,7 @@ export class LiveServiceView implements ServiceView {
     }
     this.#guard(diff);
     this.#revision = batch.at.rev;
+    this.epoch = batch.at.epoch;
     this.#subscription.consumed(batch);
     if (batch.synced) {
       this.#setStale(undefined);

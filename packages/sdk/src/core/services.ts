@@ -9,7 +9,7 @@ import { checkEvent, checkOptions, checkWatchable, definedOf } from './options.t
 import { pause } from './pause.ts';
 import { type Health, Reconciler, type RegistrarOptions, type RegistrationEvent } from './registration.ts';
 import type { RegistrationState } from './registration-session.ts';
-import { checkName, type DiscoverOptions, discover, type ServiceView } from './service-view.ts';
+import { checkName, type DiscoverOptions, discover, type OwnView, type ServiceView } from './service-view.ts';
 import type { Off } from './status.ts';
 import { CONSOLE, type Waits } from './waits.ts';
 
@@ -42,7 +42,7 @@ export type RegisterOptions = InstanceDescription & {
   readonly ttl?: Duration;
   /**
    * Called periodically; the result is published when it changes. If it throws or takes longer than the ttl, the health
-   * is `critical`.
+   * is `critical`. The instance is `starting` until the first result.
    */
   readonly health?: () => Health | Promise<Health>;
   /** The time between health checks. Default: a third of the ttl. */
@@ -93,6 +93,7 @@ export interface OwnServices extends Services {
     options: RegisterOptions,
     begun?: (registration: OwnRegistration) => void,
   ): Promise<OwnRegistration>;
+  discover(name: string, options?: DiscoverOptions): Promise<OwnView>;
 }
 
 type ServicesOptions = RegistrarOptions & {
@@ -142,9 +143,9 @@ export function createServices(options: ServicesOptions): OwnServices {
 /** Calls by name have no `stale` to look at. A lost connection has its own warning. */
 function warnIfStale(
   name: string,
-  view: ServiceView,
+  view: OwnView,
   { clock, connection, warnings = CONSOLE }: ServicesOptions,
-): ServiceView {
+): OwnView {
   let timer: Timer | undefined;
   let wasOpen = true;
   const check = () => {

@@ -8,6 +8,7 @@ import { checkOptions } from '../core/options.ts';
 import { randomId } from '../core/random.ts';
 import type { Instance } from '../core/service-view.ts';
 import { CONSOLE } from '../core/waits.ts';
+import { CacheFile } from './calls/cache-file.ts';
 import { withCalls } from './calls/calls.ts';
 import { type InstanceTls, tlsOfInstances } from './calls/instance-tls.ts';
 import { authOf, type Tls, tlsOf } from './environment.ts';
@@ -31,6 +32,11 @@ export type ConnectOptions = CommonOptions & {
   readonly instanceTls?: InstanceTls | ((instance: Instance) => InstanceTls | undefined);
   /** The zone that this program runs in. Calls by name prefer instances in this zone while those have capacity. */
   readonly zone?: string;
+  /**
+   * A file in which the client keeps the last known instances of the services that it follows. If the registry does not
+   * respond when the program starts, views and calls by name use them. A damaged file is ignored with a warning.
+   */
+  readonly cacheFile?: string | URL;
 };
 
 /**
@@ -42,14 +48,16 @@ export function connect(options: ConnectOptions = {}): Client {
   if (typeof options === 'string') {
     throw new MusterError('BAD_REQUEST', `expected connect({ endpoints: '${options}' }), got a string`);
   }
-  const { zone, instanceTls, ...common } = options;
-  checkConnectOptions(options, { zone: 1, instanceTls: 1 });
-  const calls = { zone, tlsOf: tlsOfInstances(instanceTls) };
+  const { zone, instanceTls, cacheFile, ...common } = options;
+  checkConnectOptions(options, { zone: 1, instanceTls: 1, cacheFile: 1 });
+  const { logger = CONSOLE, clientName: self = programName(), namespace } = options;
+  const cache = cacheFile === undefined ? undefined : new CacheFile(cacheFile, namespace, logger);
+  const calls = { zone, namespace, cache, tlsOf: tlsOfInstances(instanceTls) };
   if (options.tls) checkOptions('tls', options.tls, { ca: 1, cert: 1, key: 1 });
   const isNamed = options.endpoints !== undefined;
   const env = isNamed ? {} : process.env;
   const registry = isNamed ? undefined : registryOf(env);
-  if (registry?.notice) (options.logger ?? CONSOLE).warn(`Muster: ${registry.notice}`);
+  if (registry?.notice) logger.warn(`Muster: ${registry.notice}`);
   const auth = options.auth ?? authOf(env);
   const tls = options.tls ?? tlsOf(env);
   const prng = new Prng(String(randomId()));
@@ -76,9 +84,8 @@ export function connect(options: ConnectOptions = {}): Client {
     caller = made;
   });
   Object.assign(client, { kv: withRelisting(client.kv) });
-  const { logger = CONSOLE, clientName: self = programName() } = options;
   const parts = { caller: caller as unknown as RestCaller, prng, logger };
-  return withLocks(withCalls(client, { ...parts, ...calls, namespace: options.namespace }), {
+  return withLocks(withCalls(client, { ...parts, ...calls }), {
     ...parts,
     randomId,
     self,

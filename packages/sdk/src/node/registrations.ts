@@ -13,6 +13,8 @@ import {
   REGISTER_OPTIONS,
 } from '../core/services.ts';
 import type { Logger } from '../core/status.ts';
+import { qualifiedName, serveName } from './calls/misdirected.ts';
+import { portOf } from './calls/probe.ts';
 import { Departure, type DrainOptions, type DrainReport, type Work } from './departure.ts';
 import { healthAt, type NodeServer, OwnServer } from './own-server.ts';
 import { ResolverKey, type ResolverKeyParts } from './resolver-key.ts';
@@ -51,7 +53,8 @@ export type Check = {
 export type RegisterOptions = CommonOptions & {
   /**
    * The instance's server, from `node:http`, Express, Fastify, Hono or Nest. The URL is derived from it once it
-   * listens. A shutdown signal or `server.close()` drains the instance before the server stops.
+   * listens. A shutdown signal or `server.close()` drains the instance before the server stops. The server responds
+   * with 421 to calls by name that are meant for another service.
    */
   readonly server?: NodeServer;
   /** An alternative to `health`. */
@@ -86,14 +89,16 @@ export function registrar(services: OwnServices, caller: RestCaller, parts: Reso
       own && what.url === undefined
         ? new ServerUrl(own, what, { ...parts, endpoints: caller.endpoints })
         : undefined;
-    const url = what.url ?? (derived && (await derived.first()));
     let departure: Departure | undefined;
-    const registration = await services.register(
-      { ...common, ...(url !== undefined && { url }), ...(check && checked(check, what, own)) },
-      (begun) => {
+    const begin = async (served: (begun: OwnRegistration) => void) => {
+      const url = what.url ?? (derived && (await derived.first()));
+      const all = { ...common, ...(url !== undefined && { url }), ...(check && checked(check, what, own)) };
+      return services.register(all, (begun) => {
+        served(begun);
         departure = departing(begun, { caller, shutdown, leaving, own });
-      },
-    );
+      });
+    };
+    const registration = await serving(what, parts.namespace, begin);
     warnOfLoss(registration, logger);
     const resolverKey = new ResolverKey(registration, parts);
     resolverKey.follow(what.etcdNaming);
@@ -109,6 +114,24 @@ export function registrar(services: OwnServices, caller: RestCaller, parts: Reso
       drain: (options?: DrainOptions) => (departure as Departure).drain(options),
     });
   };
+}
+
+/** Lets the server accept calls for the name while `register` runs, and for as long as the registration lasts. */
+async function serving(
+  { name, server, url = '', port }: RegisterOptions,
+  namespace: string | undefined,
+  register: (served: (begun: OwnRegistration) => void) => Promise<OwnRegistration>,
+): Promise<OwnRegistration> {
+  const end = serveName(qualifiedName(namespace, name), server, port ?? portOf(url));
+  let hasBegun = false;
+  return register((begun) => {
+    hasBegun = true;
+    let isDraining = false;
+    begun.on('state', ({ state }) => {
+      if (state === 'gone') end(isDraining);
+      isDraining = state === 'draining';
+    });
+  }).finally(() => hasBegun || end(false));
 }
 
 /** Warns if the instance is gone without being deregistered, or stays lost. A loss that is repaired at once is no news. */

@@ -36,13 +36,13 @@ test('callers can tell a deletion from an expiry, and learn of an instance that 
   await server.ask(at('b'), { method: 'DELETE' });
   await server.ask(at('a'), putJson({ zone: 'b' }));
   const seen = [];
-  while (seen.length < 4) {
+  while (seen.length < 5) {
     const [event] = (await watcher.find('ev')).events as readonly ServiceEvent[];
     seen.push(
       event?.type === 'put' ? event.instance.status : `${event?.id} ${event?.filtered ? 'filtered' : 'gone'}`,
     );
   }
-  assert.deepEqual(seen, ['draining', 'a gone', 'b gone', 'a filtered']);
+  assert.deepEqual(seen, ['draining', 'a gone', 'draining', 'b gone', 'a filtered']);
 });
 
 test('a filtered view loses an instance that one revision moves into the filter and deletes', async (t) => {

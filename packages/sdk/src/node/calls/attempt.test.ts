@@ -10,7 +10,14 @@ import { Attempt } from './attempt.ts';
 function isLeftOutAfter(code: string, name = 'Error'): boolean {
   const target = new Target({ service: 'orders', id: 'a' } as Instance);
   const balancer = new Balancer({ clock: nodeClock, prng: new Prng(1) });
-  new Attempt(balancer, target, { hasBodyFailed: false, sendAgain: () => false, settled() {} }).failed(
+  const owner = {
+    hasBodyFailed: false,
+    isBodyWhole: true,
+    connected: () => true,
+    goesOn: () => false,
+    settled() {},
+  };
+  new Attempt({ clock: nodeClock, heard: balancer.heard.bind(balancer) }, target, owner).failed(
     { code, name },
     false,
     false,

@@ -1,7 +1,10 @@
 import type { Socket } from 'node:net';
+import type { Clock } from '@muster/base';
 import type { Balancer } from '../../balancer/balancer.ts';
 import type { Outcome, Target } from '../../balancer/target.ts';
-import { nodeClock } from '../node-clock.ts';
+import { MusterError } from '../../core/errors.ts';
+import { STALL } from '../../core/limits.ts';
+import type { Instance } from '../../core/service-view.ts';
 import type { Decoding } from './decoding.ts';
 import { type Ending, type ResponseHeaders, ResponseProgress } from './response-progress.ts';
 
@@ -21,58 +24,96 @@ const OWN_TROUBLE: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 'ENOBUFS'
 /** The codes of undici's `bodyTimeout`, and of the timeouts of libraries such as axios. */
 const TIMEOUTS: ReadonlySet<unknown> = new Set(['UND_ERR_BODY_TIMEOUT', 'ETIMEDOUT']);
 
+/** Returns the code of an error. A name with several addresses counts as refused only if all of them refuse. */
+export function codeOf(error: unknown): unknown {
+  const { code, errors } = (error ?? {}) as { code?: unknown; errors?: unknown };
+  const codes = Array.isArray(errors) ? errors.map(codeOf) : [];
+  return codes.find((one) => one !== 'ECONNREFUSED' && one !== 'EADDRNOTAVAIL') ?? code;
+}
+
 /** The call that an attempt belongs to. */
 type Owner = {
   /** The source of the request's body has failed, for example because it is an upload that was abandoned. */
   readonly hasBodyFailed: boolean;
+  /** The body can be sent again from its start. */
+  readonly isBodyWhole: boolean;
+  /** Called when the attempt has a connection. Returns whether it may send the request. */
+  connected(attempt: Attempt): boolean;
   /**
-   * Called after a failure without a response. Returns whether the request was retried, in which case the error is not
-   * reported.
+   * Called after a failure without a response. Returns whether the request goes on at another instance, in which case
+   * the error is not reported.
    */
-  sendAgain(failed: Target, wasSent: boolean): boolean;
+  goesOn(failed: Attempt, retry: 'unsent' | 'sent' | 'never'): boolean;
   /** Called when no further attempt can follow. */
   settled(): void;
 };
 
+/** The service that an attempt reports to. */
+type Service = { readonly clock: Pick<Clock, 'nowMs'> } & Pick<Balancer, 'heard'>;
+
 /** One request to one instance. It reports its outcome to the balancer. */
 export class Attempt {
-  readonly #balancer: Balancer;
-  readonly #target: Target;
+  readonly target: Target;
+  readonly #service: Service;
   readonly #owner: Owner;
   readonly #decoding: Decoding | undefined;
-  readonly #sinceMs = nodeClock.nowMs();
-  #wasSent = false;
+  readonly #sinceMs: number;
+  #state: 'connecting' | 'overtaken' | 'sent' | 'misdirected' = 'connecting';
   #response: ResponseProgress | undefined;
 
-  constructor(balancer: Balancer, target: Target, owner: Owner, decoding?: Decoding) {
-    this.#balancer = balancer;
-    this.#target = target;
+  constructor(service: Service, target: Target, owner: Owner, decoding?: Decoding) {
+    this.target = target;
+    this.#service = service;
     this.#owner = owner;
     this.#decoding = decoding;
+    this.#sinceMs = service.clock.nowMs();
     target.inFlight++;
+    target.asked(this.#sinceMs);
   }
 
-  /** Records that the request is being written to a connection. */
+  /**
+   * Called before the request is written. Throws if another attempt has connected sooner. Unlike an abort, that leaves
+   * the new connection in undici's pool.
+   */
+  connected(): void {
+    if (this.#owner.connected(this)) return;
+    this.#state = 'overtaken';
+    throw new Error('the request went to another instance');
+  }
+
+  /** Records that the request is being written, because the caller has not aborted it meanwhile. */
   sent(): void {
-    this.#wasSent = true;
+    this.#state = 'sent';
   }
 
+  /** Throws if the response is not fit to be passed on. The pool then fails the request. */
   answered(status: number, headers: ResponseHeaders): void {
     // An informational response is followed by the final one.
     if (this.#response || (status < 200 && status !== 101)) return;
-    this.#response = new ResponseProgress(status, headers, this.#sinceMs, nodeClock.nowMs());
-    this.#balancer.heard(this.#target, status < 500 ? 'began' : 'failed', this.#sinceMs);
+    const nowMs = this.#service.clock.nowMs();
+    const response = new ResponseProgress(status, headers, this.#sinceMs, nowMs);
+    if (response.isMisdirected) {
+      this.#state = 'misdirected';
+      // If the body is gone, the 421 is passed on, and `fetch` repeats the request if it still has the body.
+      if (this.#owner.isBodyWhole) throw misdirected(this.target.instance);
+    }
+    this.#response = response;
+    this.target.waited(true, nowMs);
+    this.#heard(
+      this.#state === 'misdirected' ? 'absent' : status < 500 ? 'began' : 'failed',
+      response.latencyMs,
+    );
     this.#owner.settled();
   }
 
   /** Records that a part of the body has arrived. */
   received(): void {
-    this.#response?.received(nodeClock.nowMs());
+    this.#response?.received(this.#service.clock.nowMs());
   }
 
   /** Records that the response is complete. */
   finished(): void {
-    this.#target.inFlight--;
+    this.target.inFlight--;
     this.#ended(this.#response?.complete);
   }
 
@@ -97,39 +138,55 @@ export class Attempt {
 
   /**
    * Called instead of `finished`. `isPaused` means that the caller was not reading the body. Returns whether the request
-   * was retried on another instance.
+   * goes on at another instance.
    */
   failed(error: unknown, isAborted: boolean, isPaused: boolean): boolean {
-    this.#target.inFlight--;
-    const { code, name } = (error ?? {}) as { code?: unknown; name?: unknown };
+    this.target.inFlight--;
+    const nowMs = this.#service.clock.nowMs();
+    const code = codeOf(error);
+    const { name } = (error ?? {}) as { name?: unknown };
+    const wasSent = this.#state === 'sent';
     // Every failure to connect has a code. A `URIError` comes from encoding the query.
-    const isMalformed = this.#wasSent
+    const isMalformed = wasSent
       ? !this.#response && BODY_MISTAKES.has(name)
-      : code === undefined || name === 'URIError';
+      : this.#state === 'connecting' && (code === undefined || name === 'URIError');
     const isOwn = isAborted || isMalformed || OWN_MISTAKES.has(code) || this.#owner.hasBodyFailed;
+    const isTimeout = name === 'TimeoutError' || TIMEOUTS.has(code);
     if (this.#response) {
-      const isTimeout = name === 'TimeoutError' || TIMEOUTS.has(code);
       const ending: Ending = isTimeout ? 'timeout' : isOwn || OWN_TROUBLE.has(code) ? 'cancelled' : 'cut';
-      this.#ended(this.#response.incomplete(ending, isPaused, nodeClock.nowMs()));
+      this.#ended(this.#response.incomplete(ending, isPaused, nowMs));
       return false;
     }
-    if (isAborted) this.#balancer.heard(this.#target, 'aborted', this.#sinceMs);
-    if (!isOwn && !OWN_TROUBLE.has(code)) {
-      this.#balancer.heard(this.#target, this.#wasSent ? 'failed' : 'unreachable', this.#sinceMs);
-    }
-    if (!isOwn && this.#owner.sendAgain(this.#target, this.#wasSent)) return true;
-    this.#owner.settled();
-    return false;
+    this.target.waited(false, nowMs);
+    if (this.#state === 'overtaken') this.#heard('aborted');
+    else if (isAborted) this.#heard(wasSent && (isTimeout || this.#isOverdue(nowMs)) ? 'failed' : 'aborted');
+    else if (this.#state === 'misdirected' || (!wasSent && code === 'ECONNREFUSED')) this.#heard('absent');
+    else if (!isOwn && !OWN_TROUBLE.has(code)) this.#heard(wasSent ? 'failed' : 'unreachable');
+    return this.#owner.goesOn(this, isOwn ? 'never' : wasSent ? 'sent' : 'unsent');
+  }
+
+  /** Many timeouts are plain aborts. One counts as a timeout if the instance usually responds sooner. */
+  #isOverdue(nowMs: number): boolean {
+    return nowMs - this.#sinceMs >= Math.max(STALL.ms, this.target.latencyMs(nowMs) ?? 0);
+  }
+
+  #heard(outcome: Outcome, latencyMs?: number): void {
+    this.#service.heard(this.target, outcome, this.#sinceMs, latencyMs);
   }
 
   #ended(outcome: Outcome | undefined): void {
-    // A status of 500 or above has been counted already.
-    if (!outcome || !this.#response || this.#response.status >= 500) return;
+    // A status of 500 or above, or a misdirected request, has been counted already.
+    if (!outcome || !this.#response || this.#response.status >= 500 || this.#state === 'misdirected') return;
     const { latencyMs, status } = this.#response;
-    const tell = (heard: Outcome) => this.#balancer.heard(this.#target, heard, this.#sinceMs, latencyMs);
     // After a redirect, the body that `fetch` returns is not this one.
     if (this.#decoding && outcome !== 'broken' && status < 300 && this.#response.isEncoded) {
-      void this.#decoding().then((isCorrupt) => tell(isCorrupt ? 'broken' : outcome));
-    } else tell(outcome);
+      void this.#decoding().then((isCorrupt) => this.#heard(isCorrupt ? 'broken' : outcome, latencyMs));
+    } else this.#heard(outcome, latencyMs);
   }
+}
+
+function misdirected({ service, id, url }: Instance): MusterError {
+  const text = `no instance of ${service} can be called: the server at ${url}, where ${id} was, is not registered as ${service}`;
+  const remedy = 'If it does serve that name, register the name in its own process';
+  return new MusterError('NO_INSTANCE', `${text}. ${remedy}`, { retryable: true });
 }

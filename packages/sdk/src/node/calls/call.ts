@@ -1,10 +1,14 @@
+import type { Timer } from '@muster/base';
+import { isServing } from '@muster/contract';
 import type { Dispatcher } from 'undici';
 import type { Scheme } from '../../balancer/balancer.ts';
 import type { Target } from '../../balancer/target.ts';
 import { errorOf, MusterError } from '../../core/errors.ts';
+import { CONNECT_PATIENCE_MS, EJECTED_TRIED_MAX, RETRIES_MAX } from '../../core/limits.ts';
 import { Attempt } from './attempt.ts';
 import { underBasePath } from './base-path.ts';
 import { DECODING, type Decoded } from './decoding.ts';
+import { SERVICE_HEADER } from './misdirected.ts';
 import { fail, relay } from './relay.ts';
 import { RepeatableBody } from './repeatable-body.ts';
 import { hasIdempotencyKey, headerList } from './request-headers.ts';
@@ -21,40 +25,47 @@ const IDEMPOTENT: ReadonlySet<string> = new Set([
   'QUERY',
 ]);
 
-/** One request to a service. If the first instance fails and a retry is safe, the request goes to a second one. */
+/**
+ * One request to a service. It goes from instance to instance until one has received it, and further only if a retry is
+ * safe. Several attempts may be connecting at a time, but only the first that connects sends the request.
+ */
 export class Call {
   readonly #service: ServiceCalls;
   readonly #options: CallOptions;
   readonly #handler: Dispatcher.DispatchHandler;
   readonly #headers: string[];
-  readonly #mayRepeat: boolean;
   readonly #body: RepeatableBody;
-  #isSecond = false;
+  #tried: Target[] = [];
+  /** The attempts that may still send the request or are doing so. */
+  #attempts: Attempt[] = [];
+  #retries = 0;
+  #ejectedTried = 0;
+  #patience: Timer | undefined;
 
   constructor(service: ServiceCalls, options: CallOptions, handler: Dispatcher.DispatchHandler) {
     this.#service = service;
     this.#options = options;
     this.#handler = handler;
     this.#headers = headerList(options.headers);
-    this.#mayRepeat =
-      options.idempotent ?? (IDEMPOTENT.has(options.method) || hasIdempotencyKey(this.#headers));
-    this.#body = new RepeatableBody(options.body, this.#mayRepeat);
+    this.#body = new RepeatableBody(options.body);
   }
 
   send(target: Target): void {
+    this.#tried.push(target);
     try {
       this.#send(target);
     } catch (error) {
       // The instance's URL or TLS settings are unusable, but another instance may work.
-      if (!this.sendAgain(target, false)) fail(this.#handler, errorOf(error));
+      if (this.#attempts.length === 0 && !this.#sendAgain(false)) fail(this.#handler, errorOf(error));
     }
   }
 
   #send(target: Target): void {
-    const { origin, prefix, pool } = this.#service.connectionsTo(target);
+    const { origin, prefix, pool, serviceHeader } = this.#service.connectionsTo(target);
     const path = underBasePath(prefix, this.#options.path);
     // The request itself is wrong, so it is not retried.
     if (path instanceof MusterError) {
+      this.#attempts = [];
       this.settled();
       fail(this.#handler, path);
       return;
@@ -62,11 +73,18 @@ export class Call {
     if (schemeOf(this.#options) === 'https' && !origin.startsWith('https:')) {
       throw notEncrypted(this.#options, target);
     }
+    const headers = [...this.#headers, SERVICE_HEADER, serviceHeader];
     // The copy keeps the shape of the original, because adding a property to a spread object is slow in V8.
-    const options = { ...this.#options, origin, path, headers: this.#headers };
+    const options = { ...this.#options, origin, path, headers };
     if (options.servername) options.servername = undefined;
     if (options.body) options.body = this.#body.forAttempt() ?? null;
-    const attempt = new Attempt(this.#service.balancer, target, this, (this.#handler as Decoded)[DECODING]);
+    const attempt = new Attempt(this.#service, target, this, (this.#handler as Decoded)[DECODING]);
+    this.#attempts.push(attempt);
+    this.#stopWaiting();
+    if (this.#body.isWhole)
+      this.#patience = this.#service.clock.schedule(CONNECT_PATIENCE_MS, () =>
+        this.#connectToAnother(target),
+      );
     pool.dispatch(options as Dispatcher.DispatchOptions, relay(this.#handler, attempt, prefix));
   }
 
@@ -74,22 +92,67 @@ export class Call {
     return this.#body.hasFailed;
   }
 
+  get isBodyWhole(): boolean {
+    return this.#body.isWhole;
+  }
+
+  connected(attempt: Attempt): boolean {
+    if (!this.#attempts.includes(attempt)) return false;
+    this.#stopWaiting();
+    if (this.#attempts.length === 1) return true;
+    // The instances that were only slower remain candidates for a retry.
+    const slower = this.#attempts.filter((other) => other !== attempt).map(({ target }) => target);
+    this.#tried = this.#tried.filter((target) => !slower.includes(target));
+    this.#attempts = [attempt];
+    return true;
+  }
+
+  goesOn(failed: Attempt, retry: 'unsent' | 'sent' | 'never'): boolean {
+    if (!this.#attempts.includes(failed)) return true;
+    this.#attempts = retry === 'never' ? [] : this.#attempts.filter((other) => other !== failed);
+    if ((retry !== 'never' && this.#sendAgain(retry === 'sent')) || this.#attempts.length > 0) return true;
+    this.settled();
+    return false;
+  }
+
   settled(): void {
+    this.#stopWaiting();
     this.#body.release();
   }
 
-  sendAgain(failed: Target, wasSent: boolean): boolean {
-    if (this.#isSecond || (wasSent && !(this.#mayRepeat && this.#body.isWhole))) return false;
-    const next = this.#service.choose({
-      scheme: schemeOf(this.#options),
-      affinity: this.#options.affinity,
-      not: failed,
-    });
+  #sendAgain(wasSent: boolean): boolean {
+    if (wasSent && !(this.#retries++ < RETRIES_MAX && this.#body.isWhole && this.#isIdempotent()))
+      return false;
+    const next = this.#next();
     // A request that was not sent has put no load on the service.
     if (!next || (wasSent && !this.#service.budget.spend())) return false;
-    this.#isSecond = true;
     this.send(next);
     return true;
+  }
+
+  /** A host that is gone ignores attempts to connect. A slow connection is no reason for a last resort, though. */
+  #connectToAnother(slow: Target): void {
+    const next = this.#next();
+    if (!next || !isServing(next.instance)) return;
+    // The budget spares a service that is slow to accept connections, which an ejected instance does not show.
+    if (slow.isFailing(this.#service.clock.nowMs()) || this.#service.budget.spend()) this.send(next);
+  }
+
+  #next(): Target | undefined {
+    const { affinity } = this.#options;
+    const next = this.#service.choose({ scheme: schemeOf(this.#options), affinity, not: this.#tried });
+    const isEjected = next?.isFailing(this.#service.clock.nowMs());
+    return isEjected && this.#ejectedTried++ >= EJECTED_TRIED_MAX ? undefined : next;
+  }
+
+  #isIdempotent(): boolean {
+    const { idempotent, method } = this.#options;
+    return idempotent ?? (IDEMPOTENT.has(method) || hasIdempotencyKey(this.#headers));
+  }
+
+  #stopWaiting(): void {
+    if (this.#patience) this.#service.clock.cancel(this.#patience);
+    this.#patience = undefined;
   }
 }
 

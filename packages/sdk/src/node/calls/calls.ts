@@ -1,24 +1,29 @@
 /** Adds calls by name to a client: `fetch`, the dispatcher, and load balancing on views. */
 import type { Chance } from '@muster/base';
-import type { Dispatcher } from 'undici';
+import { type Dispatcher, Pool } from 'undici';
 import type { Explanation } from '../../balancer/balancer.ts';
 import type { RestCaller } from '../../core/caller.ts';
 import type { Client as CommonClient, OwnClient } from '../../core/client.ts';
 import type { StandardSchema } from '../../core/codec.ts';
 import { MusterError } from '../../core/errors.ts';
+import { INSTANCE_CONNECT_TIMEOUT_MS } from '../../core/limits.ts';
+import { checkEvent } from '../../core/options.ts';
 import type { ServiceView as CommonView, DiscoverOptions, Instance } from '../../core/service-view.ts';
 import type { Services as CommonServices } from '../../core/services.ts';
 import type { Logger, Off } from '../../core/status.ts';
 import { type LiveConfig, liveConfig } from '../live-config.ts';
+import { nodeClock } from '../node-clock.ts';
 import { type RegisterOptions, type Registration, registrar } from '../registrations.ts';
 import { interruptible } from '../shutdown.ts';
+import type { CacheFile } from './cache-file.ts';
 import { CallsByName, serviceIn } from './calls-by-name.ts';
 import { DECODING, type Decoded, isCorrupt } from './decoding.ts';
+import { FollowedServices } from './followed-services.ts';
 import { installDispatch } from './global-dispatcher.ts';
 import type { TlsOfInstance } from './instance-tls.ts';
 import { ServiceNames } from './nobody-to-call.ts';
-import { type CallOptions, ServiceCalls, type ServiceCallsOptions } from './service-calls.ts';
-import { SharedView } from './shared-view.ts';
+import { tcpProbe } from './probe.ts';
+import type { CallOptions, ServiceCalls } from './service-calls.ts';
 
 export type Affinity = {
   /**
@@ -42,6 +47,12 @@ export interface ServiceView extends CommonView {
   pick(options?: Affinity): Instance;
   /** Explains which instances get requests and why, and where the last request went. */
   explain(): Explanation;
+  /**
+   * `suspects` lists the expired instances that this client may still call, whenever a probe or a call has changed that.
+   * Listen to it besides `change` if you keep a copy of `explain()`.
+   */
+  readonly on: CommonView['on'] &
+    ((event: 'suspects', listener: (suspects: readonly Instance[]) => void) => Off);
 }
 
 export interface Services extends Omit<CommonServices, 'register'> {
@@ -82,29 +93,21 @@ type Options = {
   readonly zone: string | undefined;
   readonly tlsOf: TlsOfInstance;
   readonly namespace: string | undefined;
+  readonly cache: CacheFile | undefined;
   readonly logger: Logger;
 };
 
 /** Extends a client and its views with calls to services. */
-export function withCalls(
-  client: OwnClient,
-  { caller, prng, zone, tlsOf, namespace, logger }: Options,
-): Client {
-  const options: ServiceCallsOptions = { prng, zone, tlsOf, names: new ServiceNames(caller) };
-  const { discover } = client.services;
+export function withCalls(client: OwnClient, options: Options): Client {
+  const { caller, tlsOf, namespace, logger } = options;
+  const names = new ServiceNames(caller);
+  const followed = new FollowedServices(
+    { ...options, discover: client.services.discover },
+    { ...options, clock: nodeClock, openPool: poolsWith(tlsOf), probe: tcpProbe(), names },
+  );
   const open = async (name: string, signal: AbortSignal) =>
-    new ServiceCalls(name, await discover(name, { signal, calls: true }), options);
-  let all: Promise<SharedView> | undefined;
-  const openShared = async (name: string, signal: AbortSignal) => {
-    all ??= discover('*', { signal, calls: true }).then((view) => new SharedView(view));
-    const opened = all;
-    const shared = await opened.catch((error) => {
-      if (all === opened) all = undefined;
-      throw error;
-    });
-    await shared.catchUp(name, caller);
-    return new ServiceCalls(name, shared.of(name), options);
-  };
+    (await followed.open(name, { signal, calls: true })).calls;
+  const openShared = (name: string, signal: AbortSignal) => followed.openShared(name, signal);
   const trouble = () => {
     const status = client.status();
     return 'cause' in status ? `: ${status.cause}` : '';
@@ -117,10 +120,13 @@ export function withCalls(
   const services: Services = {
     register: (what) =>
       what?.shutdown === false ? register(what) : interruptible('register', register(what)),
-    names: () => options.names.ask(),
+    names: () => names.ask(),
     discover: async (name, how) => {
-      const view = await interruptible('discover', discover(name, { calls: name !== '*', ...how }));
-      return callable(view, name, new ServiceCalls(name, view, options), byName);
+      const { view, calls } = await interruptible(
+        'discover',
+        followed.open(name, { calls: name !== '*', ...how }),
+      );
+      return callable(view, name, calls, byName);
     },
   };
   const called = Object.assign(client as Omit<OwnClient, 'services'>, {
@@ -141,10 +147,18 @@ export function withCalls(
       await close();
       for (const off of installed) off();
       made?.end();
+      await followed.close();
     },
   });
   // The dispatcher is created on first use, because it captures the global dispatcher at that moment.
   return Object.defineProperty(called, 'dispatcher', { get: byName, enumerable: true }) as Client;
+}
+
+function poolsWith(tlsOf: TlsOfInstance) {
+  return (origin: string, instance: Instance) => {
+    const tls: object | undefined = origin.startsWith('https:') ? tlsOf(instance) : undefined;
+    return new Pool(origin, { connect: { ...tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS } });
+  };
 }
 
 const isByName = (origin: unknown) => serviceIn(origin) !== undefined;
@@ -168,7 +182,13 @@ function callable(
     const expected = `expected a path, such as /orders/7; muster.fetch takes whole URLs`;
     throw new MusterError('BAD_REQUEST', `${name}: ${origin} is not this service: ${expected}`);
   };
+  const on = view.on.bind(view);
   return Object.assign(view, {
+    on: (event: string, listener: (value: never) => void) => {
+      checkEvent('a view', event, 'change', 'stale', 'suspects');
+      const own = listener as (value: unknown) => void;
+      return event === 'suspects' ? calls.suspects.add(own) : on(event as 'change', own);
+    },
     fetch: fetchThrough(toUrl, dispatch),
     pick: (affinity: Affinity = {}) => calls.pick(affinity),
     explain: () => calls.explain(),

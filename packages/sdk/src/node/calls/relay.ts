@@ -50,8 +50,9 @@ class Relay implements Handler {
   }
 
   onRequestStart(controller: Controller, context: unknown): void {
-    this.#attempt.sent();
+    this.#attempt.connected();
     this.#to.onRequestStart?.(controller, context);
+    this.#attempt.sent();
   }
 
   onRequestUpgrade(
@@ -127,12 +128,13 @@ class OldRelay implements OldHandler {
   }
 
   onConnect(abort: (reason?: Error) => void, context?: unknown): void {
-    this.#attempt.sent();
+    this.#attempt.connected();
     const own = (reason?: Error) => {
       this.#isAborted = true;
       abort(reason);
     };
     this.#to.onConnect(own, context);
+    this.#attempt.sent();
   }
 
   onResponseStarted(): void {

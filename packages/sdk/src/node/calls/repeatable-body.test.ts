@@ -11,7 +11,7 @@ function bodyOf(...sizes: (number | Promise<number>)[]): RepeatableBody {
   async function* chunks() {
     for (const size of sizes) yield new Uint8Array(await size);
   }
-  return new RepeatableBody(chunks() as never, true);
+  return new RepeatableBody(chunks() as never);
 }
 
 const readerOf = (body: unknown) => (body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
@@ -55,5 +55,5 @@ test('a body beyond the limit is sent whole, but only once', async () => {
 
 test('a body that can be read twice is whole without a recording', () => {
   for (const body of [new ArrayBuffer(1), new Blob(['a']), new FormData()])
-    assert.equal(new RepeatableBody(body as never, true).isWhole, true);
+    assert.equal(new RepeatableBody(body as never).isWhole, true);
 });

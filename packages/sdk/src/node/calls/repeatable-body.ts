@@ -6,21 +6,20 @@ import { REPEATABLE_BODY_BYTES_MAX } from '../../core/limits.ts';
 type Body = Dispatcher.DispatchOptions['body'];
 type Source = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
-/** The body of a request that may have to be sent to a second instance. */
+/** The body of a request that may have to be sent to another instance. */
 export class RepeatableBody {
   readonly #body: Body;
   readonly #recording: Recording | undefined;
   readonly #isInMemory: boolean;
   #hasStreamFailed = false;
 
-  /** `fetch` passes every body as an iterable, which is recorded if the request may be retried. A Node stream is not. */
-  constructor(body: Body, mayRetry: boolean) {
+  /** `fetch` passes every body as an iterable, whose beginning is recorded. A Node stream is not. */
+  constructor(body: Body) {
     this.#body = body;
     this.#isInMemory = isInMemory(body);
     if (this.#isInMemory) return;
     if (isNodeStream(body)) this.#observe(body);
-    else if (isIterable(body))
-      this.#recording = new Recording(body, mayRetry ? REPEATABLE_BODY_BYTES_MAX : 0);
+    else if (isIterable(body)) this.#recording = new Recording(body);
   }
 
   /** Whether the source has failed. undici reports that like a failure of the connection. */
@@ -74,15 +73,14 @@ class Recording {
   /** This is taken at the first read, because it locks a web stream. */
   #chunks: AsyncIterator<Uint8Array> | Iterator<Uint8Array> | undefined;
   #head: Link | undefined = {};
-  #bytesLeft: number;
-  #readers = 0;
+  #bytesLeft = REPEATABLE_BODY_BYTES_MAX;
+  #lastReader: object | undefined;
   #isReleased = false;
   #hasLastReaderQuit = false;
   hasFailed = false;
 
-  constructor(source: Source, bytesMax: number) {
+  constructor(source: Source) {
     this.#source = source;
-    this.#bytesLeft = bytesMax;
   }
 
   get isWhole(): boolean {
@@ -92,8 +90,6 @@ class Recording {
   replay(): AsyncIterable<Uint8Array> {
     assert(this.#head !== undefined, 'only a whole recording is replayed');
     let link = this.#head;
-    const reader = ++this.#readers;
-    this.#hasLastReaderQuit = false;
     const chunks: AsyncIterator<Uint8Array> = {
       next: () => {
         link.chunk ??= this.#read();
@@ -103,12 +99,19 @@ class Recording {
         return chunk;
       },
       return: async () => {
-        if (reader === this.#readers) this.#hasLastReaderQuit = true;
+        if (chunks === this.#lastReader) this.#hasLastReaderQuit = true;
         this.#closeIfUnused();
         return { done: true, value: undefined };
       },
     };
-    return { [Symbol.asyncIterator]: () => chunks };
+    // An earlier attempt may connect first, and is then the one that reads.
+    const begin = () => {
+      this.#lastReader = chunks;
+      this.#hasLastReaderQuit = false;
+      return chunks;
+    };
+    begin();
+    return { [Symbol.asyncIterator]: begin };
   }
 
   release(): void {

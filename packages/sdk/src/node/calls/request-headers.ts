@@ -1,15 +1,18 @@
 import { type Dispatcher, errors } from 'undici';
+import { SERVICE_HEADER } from './misdirected.ts';
 
 type Given = Dispatcher.DispatchOptions['headers'];
 
 /**
  * Copies a request's headers into a list of alternating names and values, which every attempt can read. `Host` is left
- * out, because undici would expect that name in the instance's certificate.
+ * out, because undici would expect that name in the instance's certificate. So is the name of the service, which a proxy
+ * may have copied from its own request.
  */
 export function headerList(headers: Given): string[] {
   const list: unknown[] = [];
   const add = (name: unknown, value: unknown) => {
-    if (String(name).toLowerCase() !== 'host') list.push(name, value);
+    const lower = String(name).toLowerCase();
+    if (lower !== 'host' && lower !== SERVICE_HEADER) list.push(name, value);
   };
   if (Array.isArray(headers) && !Array.isArray(headers[0])) {
     if (headers.length % 2 !== 0) throw malformed();

@@ -36,5 +36,5 @@ for (const [what, [headers, dataMs, endMs, how, expected]] of Object.entries(CAS
 
 test('a quick redirect does not make an instance count as fast', () => {
   const outcomes = [200, 302, 304, 308, 404].map((status) => new ResponseProgress(status, {}, 0, 1).complete);
-  assert.deepEqual(outcomes, ['answered', 'refused', 'answered', 'refused', 'refused']);
+  assert.deepEqual(outcomes, ['answered', 'redirected', 'answered', 'redirected', 'refused']);
 });

@@ -1,5 +1,6 @@
 import type { Outcome } from '../../balancer/target.ts';
 import { STREAM_SOUND_MS } from '../../core/limits.ts';
+import { MISDIRECTED, SERVICE_HEADER } from './misdirected.ts';
 
 /** Headers as either kind of handler gets them: by lowercase name, or as a list of alternating names and values. */
 export type ResponseHeaders = Readonly<Record<string, unknown>> | readonly unknown[] | null;
@@ -53,7 +54,13 @@ export class ResponseProgress {
   }
 
   get complete(): Outcome {
-    return this.status < 300 || this.status === 304 ? 'answered' : 'refused';
+    if (this.status < 300 || this.status === 304) return 'answered';
+    return this.status < 400 ? 'redirected' : this.status === 429 ? 'throttled' : 'refused';
+  }
+
+  /** Whether a server of another service has refused the request unread. */
+  get isMisdirected(): boolean {
+    return this.status === MISDIRECTED && this.#header(SERVICE_HEADER) !== undefined;
   }
 
   get isEncoded(): boolean {

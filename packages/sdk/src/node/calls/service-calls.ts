@@ -1,19 +1,17 @@
-import type { Chance } from '@muster/base';
-import { type Dispatcher, Pool } from 'undici';
+import type { Chance, Clock } from '@muster/base';
+import type { Dispatcher } from 'undici';
 import { Balancer, type ChoiceOptions, type Explanation } from '../../balancer/balancer.ts';
+import { type Candidate, type Probe, RetainedView, type Shown } from '../../balancer/retained-view.ts';
 import { RetryBudget } from '../../balancer/retry-budget.ts';
-import type { Target } from '../../balancer/target.ts';
+import type { Outcome, Target } from '../../balancer/target.ts';
 import { closedError, MusterError } from '../../core/errors.ts';
 import { instanceIdentity } from '../../core/kv-shape.ts';
-import { INSTANCE_CONNECT_TIMEOUT_MS } from '../../core/limits.ts';
 import type { Instance } from '../../core/service-view.ts';
-import type { Off } from '../../core/status.ts';
-import { nodeClock } from '../node-clock.ts';
+import { Listeners, type Logger, type Off } from '../../core/status.ts';
 import { Call, schemeOf } from './call.ts';
-import type { TlsOfInstance } from './instance-tls.ts';
+import { qualifiedName } from './misdirected.ts';
 import { nobodyToCall, type ServiceNames } from './nobody-to-call.ts';
 import { fail } from './relay.ts';
-import type { Shown } from './shared-view.ts';
 
 export type CallOptions = Dispatcher.DispatchOptions & {
   /** Requests with the same key go to the same instance while it is serving. */
@@ -27,38 +25,57 @@ type Connections = {
   readonly origin: string;
   /** The path of the instance's URL, without a trailing slash. */
   readonly prefix: string;
+  readonly serviceHeader: string;
   readonly pool: Pool;
 };
 
+type Pool = Pick<Dispatcher, 'dispatch'> & { close(): unknown };
+
+/** Time, chance and the network come in here, so that `test/sim/calls` can run the calls on virtual time. */
 export type ServiceCallsOptions = {
+  readonly clock: Clock;
   readonly prng: Chance;
+  readonly openPool: (origin: string, instance: Instance) => Pool;
+  readonly probe: Probe;
   readonly zone: string | undefined;
-  readonly names: ServiceNames;
-  readonly tlsOf: TlsOfInstance;
+  readonly namespace: string | undefined;
+  readonly names: Pick<ServiceNames, 'list'>;
+  readonly logger: Logger;
 };
+
+/** Asks for a `RetainedView`. */
+export type Retention = { readonly unfiltered?: (() => Promise<Shown>) | undefined };
 
 /** Sends calls to the instances of a view, and holds the connections to them. */
 export class ServiceCalls {
-  readonly balancer: Balancer;
-  readonly budget = new RetryBudget(nodeClock);
+  readonly clock: Clock;
+  readonly budget: RetryBudget;
+  /** Reports the expired instances that may be called, whenever probes or calls have changed that. */
+  readonly suspects = new Listeners<readonly Instance[]>();
+  readonly ended = new Listeners<void>();
   readonly #name: string;
   readonly #view: Shown;
-  readonly #names: ServiceNames;
-  readonly #tlsOf: TlsOfInstance;
+  readonly #retained: RetainedView | undefined;
+  readonly #options: ServiceCallsOptions;
+  readonly #balancer: Balancer;
   /** The connection pools, by instance identity. */
   readonly #connections = new Map<string, Connections>();
   readonly #off: Off;
+  #isTrusting = false;
   #isEnded = false;
 
-  constructor(name: string, view: Shown, { prng, zone, names, tlsOf }: ServiceCallsOptions) {
-    this.balancer = new Balancer({ clock: nodeClock, prng, zone });
+  constructor(name: string, view: Shown, options: ServiceCallsOptions, retention?: Retention) {
+    this.clock = options.clock;
+    this.budget = new RetryBudget(options.clock);
     this.#name = name;
     this.#view = view;
-    this.#names = names;
-    this.#tlsOf = tlsOf;
+    this.#options = options;
+    this.#balancer = new Balancer(options);
+    this.#retained = retention && new RetainedView(view, { ...options, ...retention });
+    this.#retained?.changes.add(() => this.#onSuspects());
     this.#off = view.on('change', ({ changed, removed }) => {
-      for (const { instance } of removed) this.#leave(instance);
-      for (const { after } of changed) if (after.status !== 'up') this.#leave(after);
+      for (const { instance } of removed) this.#leave(instanceIdentity(instance));
+      for (const { after } of changed) if (after.status !== 'up') this.#leave(instanceIdentity(after));
     });
     const closeView = view.close.bind(view);
     // Closing the client and `await using` both end up here.
@@ -68,8 +85,34 @@ export class ServiceCalls {
     };
   }
 
+  /** The instances of the view, and those that are retained. */
+  get instances(): readonly Candidate[] {
+    return (this.#retained ?? this.#view).all;
+  }
+
   choose(options: ChoiceOptions): Target | undefined {
-    return this.balancer.choose(this.#view.all, options);
+    return this.#balancer.choose(this.instances, options);
+  }
+
+  /** Records an outcome, as `Balancer.heard` does. */
+  heard(target: Target, outcome: Outcome, sinceMs: number, latencyMs?: number): void {
+    this.#balancer.heard(target, outcome, sinceMs, latencyMs);
+    if (outcome === 'absent') this.#retained?.ended(target.instance);
+  }
+
+  #onSuspects(): void {
+    const { instances } = this;
+    const known = new Set(instances.map(instanceIdentity));
+    for (const identity of this.#connections.keys()) if (!known.has(identity)) this.#leave(identity);
+    const isTrusting = instances.some(({ trusted }) => trusted);
+    if (isTrusting && !this.#isTrusting) {
+      const what = `most instances of ${this.#name} have expired in the registry but still accept connections`;
+      this.#options.logger.warn(
+        `Muster: ${what}, so they keep getting calls. Check that they can reach the registry.`,
+      );
+    }
+    this.#isTrusting = isTrusting;
+    this.suspects.emit(instances.filter(({ suspect }) => suspect));
   }
 
   dispatch(options: CallOptions, handler: Dispatcher.DispatchHandler): boolean {
@@ -81,7 +124,7 @@ export class ServiceCalls {
     this.budget.earn();
     if (target) this.#begin(target, options, handler);
     else {
-      const named = this.#view.all.length > 0 ? Promise.resolve(undefined) : this.#names.list();
+      const named = this.instances.length > 0 ? Promise.resolve(undefined) : this.#options.names.list();
       void named.then((names) => fail(handler, nobodyToCall(this.#name, this.explain(), names)));
     }
     return true;
@@ -105,7 +148,7 @@ export class ServiceCalls {
   }
 
   explain(): Explanation {
-    return this.balancer.explain(this.#view.all);
+    return this.#balancer.explain(this.instances);
   }
 
   connectionsTo(target: Target): Connections {
@@ -113,23 +156,29 @@ export class ServiceCalls {
     const url = instance.url as string;
     const known = this.#connections.get(identity);
     if (known?.url === url) return known;
-    this.#leave(instance);
+    this.#leave(identity);
     if (!/^https?:/i.test(url)) throw notHttp(instance);
     try {
       const opened = this.#open(instance, url);
       this.#connections.set(identity, opened);
       return opened;
     } catch (error) {
-      this.balancer.heard(target, 'unreachable', nodeClock.nowMs());
+      this.heard(target, 'unreachable', this.clock.nowMs());
       throw error;
     }
   }
 
   #open(instance: Instance, url: string): Connections {
-    const { origin, pathname } = new URL(url);
-    const tls: object | undefined = origin.startsWith('https:') ? this.#tlsOf(instance) : undefined;
-    const connect = { ...tls, timeout: INSTANCE_CONNECT_TIMEOUT_MS };
-    return { url, origin, prefix: pathname.replace(/\/+$/, ''), pool: new Pool(origin, { connect }) };
+    const { origin, host, pathname } = new URL(url);
+    const { namespace, openPool } = this.#options;
+    const serviceHeader = `${qualifiedName(namespace, instance.service)}@${host}`;
+    return {
+      url,
+      origin,
+      prefix: pathname.replace(/\/+$/, ''),
+      serviceHeader,
+      pool: openPool(origin, instance),
+    };
   }
 
   close(): void {
@@ -140,13 +189,14 @@ export class ServiceCalls {
   #end(): void {
     this.#isEnded = true;
     this.#off();
+    this.#retained?.end();
+    this.ended.emit();
     for (const { pool } of this.#connections.values()) void pool.close();
     this.#connections.clear();
   }
 
   /** Closes the instance's connections once they are idle. */
-  #leave(instance: Instance): void {
-    const identity = instanceIdentity(instance);
+  #leave(identity: string): void {
     void this.#connections.get(identity)?.pool.close();
     this.#connections.delete(identity);
   }

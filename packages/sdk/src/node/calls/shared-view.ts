@@ -1,17 +1,10 @@
 import type { InstanceList } from '@muster/contract';
+import type { Change, Shown } from '../../balancer/retained-view.ts';
 import { jsonOf, type RestCaller } from '../../core/caller.ts';
 import { NAME_CHECK_MS } from '../../core/limits.ts';
 import { pause } from '../../core/pause.ts';
 import type { Diff, Instance, ServiceView } from '../../core/service-view.ts';
-import type { Off } from '../../core/status.ts';
 import { nodeClock } from '../node-clock.ts';
-
-type Change = Pick<Diff, 'changed' | 'removed'>;
-
-/** The part of a service view that calls need. */
-export type Shown = Pick<ServiceView, 'all' | 'close'> & {
-  on(event: 'change', listener: (change: Change) => void): Off;
-};
 
 /**
  * Splits the view of all services into one view per service, for clients that call more services than they can
@@ -23,9 +16,9 @@ export class SharedView {
 
   constructor(view: Pick<ServiceView, 'all' | 'on'>) {
     this.#view = view;
-    for (const instance of view.all) this.#partOf(instance.service).put(instance);
+    for (const instance of view.all) this.#partOf(instance.service).add(instance);
     view.on('change', ({ added, changed, removed }) => {
-      for (const instance of added) this.#partOf(instance.service).put(instance);
+      for (const instance of added) this.#partOf(instance.service).add(instance);
       for (const one of changed) this.#partOf(one.after.service).change(one);
       for (const one of removed) {
         this.#partOf(one.instance.service).remove(one);
@@ -91,19 +84,23 @@ class Part {
     return this.#all;
   }
 
-  put(instance: Instance): void {
+  add(instance: Instance): void {
     this.#instances.set(instance.id, instance);
-    this.#all = undefined;
+    this.#changed({ added: [instance], changed: [], removed: [] });
   }
 
   change(one: Diff['changed'][number]): void {
-    this.put(one.after);
-    for (const listener of this.listeners) listener({ changed: [one], removed: [] });
+    this.#instances.set(one.after.id, one.after);
+    this.#changed({ added: [], changed: [one], removed: [] });
   }
 
   remove(one: Diff['removed'][number]): void {
     this.#instances.delete(one.instance.id);
+    this.#changed({ added: [], changed: [], removed: [one] });
+  }
+
+  #changed(change: Change): void {
     this.#all = undefined;
-    for (const listener of this.listeners) listener({ changed: [], removed: [one] });
+    for (const listener of this.listeners) listener(change);
   }
 }

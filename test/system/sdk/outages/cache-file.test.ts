@@ -1,0 +1,118 @@
+/** A caller starts while the registry is down. */
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { describe, type TestContext, test } from 'node:test';
+import { connect } from '@muster/sdk';
+import { temporaryDirectory } from '../../../support/at-exit.ts';
+import { until } from '../../../support/until.ts';
+import { count, keysOf, portOf, rig } from './rig.ts';
+
+const ORDERS = 'http://orders.muster/';
+
+/** Registers `a` and `b`, and lets an earlier run of the caller save them. */
+async function saved(t: TestContext) {
+  const world = await rig(t);
+  const register = async (id: string) => {
+    const server = await world.listen((_, response) => response.end(id));
+    await world.rest('PUT', id, { url: `http://127.0.0.1:${portOf(server)}`, tags: [id] });
+  };
+  for (const id of ['a', 'b']) await register(id);
+  const cacheFile = join(temporaryDirectory('cache'), 'new folder', 'muster.json');
+  const earlier = world.client({ cacheFile });
+  await earlier.fetch(ORDERS);
+  await earlier.services.discover('orders', { tag: ['b'] });
+  await earlier.close();
+  return { ...world, register, cacheFile };
+}
+
+describe('with a cacheFile', { concurrency: 4 }, () => {
+  for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
+    test(`calls succeed although the only member has had ${signal}`, async (t) => {
+      const { member, client, cacheFile, warnings } = await saved(t);
+      assert.deepEqual(readdirSync(dirname(cacheFile)), ['muster.json']);
+      assert.equal(statSync(cacheFile).mode & 0o777, 0o600);
+      member.process?.kill(signal);
+      const muster = client({ cacheFile });
+      assert.deepEqual(keysOf(await count(200, () => muster.fetch(ORDERS), 10)), ['a', 'b']);
+      const view = await muster.services.discover('orders', { tag: ['b'] });
+      assert.deepEqual(await count(10, () => view.fetch('/')), { b: 10 });
+      assert.match(view.stale ? view.stale.cause : '', /saved in .*muster.json/);
+      assert.ok(warnings.some((line) => /the instances saved at .* are used/.test(line)));
+      const elsewhere = client({ cacheFile, namespace: 'staging' });
+      await assert.rejects(elsewhere.services.discover('orders', { signal: AbortSignal.timeout(1000) }), {
+        code: 'ABORTED',
+      });
+      member.process?.kill('SIGCONT');
+    });
+  }
+
+  test('the registry takes over when it is back, with what has changed meanwhile', async (t) => {
+    const { member, client, cacheFile, rest, register } = await saved(t);
+    for (const id of ['a', 'b']) await rest('DELETE', id);
+    await register('c');
+    await member.stop();
+    const view = await client({ cacheFile }).services.discover('orders');
+    const diff = new Promise((resolve) =>
+      view.on('change', ({ added, removed }) =>
+        resolve([added.map(({ id }) => id), removed.map(({ reason }) => reason)]),
+      ),
+    );
+    await member.start();
+    assert.deepEqual(await diff, [['c'], ['deregistered', 'deregistered']]);
+    assert.equal(view.stale, false);
+    assert.deepEqual(await count(50, () => view.fetch('/')), { c: 50 });
+    await until(() => readFileSync(cacheFile, 'utf8').includes('"id":"c"'));
+  });
+
+  test('the saved instances outlast a registry that comes back empty, and another restart', async (t) => {
+    const { member, client, cacheFile, startEmpty } = await saved(t);
+    await member.stop();
+    const first = client({ cacheFile });
+    const view = await first.services.discover('orders');
+    await startEmpty();
+    await until(
+      () => view.explain().instances.filter(({ why }) => /kept as a suspect/.test(why)).length === 2,
+    );
+    await first.close();
+    await member.stop();
+    const second = client({ cacheFile });
+    assert.deepEqual(keysOf(await count(200, () => second.fetch(ORDERS), 10)), ['a', 'b']);
+  });
+
+  test('programs that share the file keep the services of each other', async (t) => {
+    const { member, client, cacheFile, instance } = await saved(t);
+    await instance('x', { name: 'billing' });
+    const other = client({ cacheFile });
+    await other.fetch('http://billing.muster/');
+    await other.close();
+    await member.stop();
+    for (const name of ['orders', 'billing'])
+      assert.ok((await client({ cacheFile }).fetch(`http://${name}.muster/`)).ok);
+  });
+
+  test('damage causes a warning, and the file is replaced', async (t) => {
+    const { client, cacheFile, warnings } = await saved(t);
+    const sound = readFileSync(cacheFile, 'utf8');
+    for (const text of ['', 'null', sound.slice(0, 100), sound.replaceAll('"weight":1', '"weight":"1"')]) {
+      writeFileSync(cacheFile, text);
+      const muster = client({ cacheFile });
+      assert.ok((await muster.fetch(ORDERS)).ok);
+      await muster.close();
+      assert.match(warnings.splice(0).join(), /the cacheFile .* is damaged or unreadable/);
+      assert.match(readFileSync(cacheFile, 'utf8'), /"weight":1/);
+    }
+  });
+
+  test('a path that cannot be written causes a warning, and no failure', async (t) => {
+    const { client, cacheFile, warnings } = await saved(t);
+    const muster = client({ cacheFile: join(cacheFile, 'below a file') });
+    assert.ok((await muster.fetch(ORDERS)).ok);
+    await muster.close();
+    assert.match(warnings.join(), /cannot be written/);
+    assert.ok(existsSync(cacheFile));
+    assert.throws(() => connect({ cacheFile: true as never }), {
+      message: /cacheFile: expected the path of a file/,
+    });
+  });
+});

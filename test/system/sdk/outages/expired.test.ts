@@ -1,0 +1,125 @@
+/** Instances lose the registry, but their callers do not. */
+import assert from 'node:assert/strict';
+import { describe, type TestContext, test } from 'node:test';
+import type { DiscoverOptions, ServiceView } from '@muster/sdk';
+import { until } from '../../../support/until.ts';
+import { count, keysOf, kill, portOf, rig } from './rig.ts';
+
+const untilKept = (view: ServiceView, size: number) =>
+  until(() => view.explain().instances.filter(({ why }) => /kept as a suspect/.test(why)).length === size);
+
+/** Starts `size` instances, of which the first `lost` expire behind a cut relay. */
+async function cutOff(t: TestContext, lost: number, size: number, filter?: DiscoverOptions) {
+  const world = await rig(t);
+  const ids = Array.from({ length: size }, (_, i) => `i${i}`);
+  const instances = await Promise.all(
+    ids.map((id, i) =>
+      world.instance(id, { version: '1.0.0', ...(i < lost && { by: world.relayed, ttl: '2s' }) }),
+    ),
+  );
+  const caller = world.client();
+  const view = await caller.services.discover('orders', filter);
+  await caller.fetch('http://orders.muster/');
+  world.cut();
+  await until(() => view.all.filter(({ suspect }) => !suspect).length === size - lost);
+  return { ...world, ids, instances, caller, view };
+}
+
+describe('when instances expire but keep serving', { concurrency: 4 }, () => {
+  for (const [lost, size] of [
+    [1, 1],
+    [2, 2],
+    [3, 3],
+    [9, 10],
+  ] as const) {
+    test(`${lost} of ${size} keep their share of the calls`, async (t) => {
+      const { caller, view, ids, warnings, heal } = await cutOff(t, lost, size);
+      await untilKept(view, lost);
+      await until(
+        () => warnings.filter((line) => /most instances of orders have expired/.test(line)).length === 2,
+      );
+      assert.deepEqual(keysOf(await count(600, () => caller.fetch('http://orders.muster/'), 10)), ids);
+      assert.equal(new Set(Array.from({ length: 500 }, () => view.pick().id)).size, size);
+      heal();
+      await until(() => view.explain().instances.every(({ why }) => !/expired/.test(why)));
+    });
+  }
+
+  test('a minority is called only when the registered ones fail', async (t) => {
+    const { view, instances } = await cutOff(t, 1, 3);
+    assert.deepEqual(keysOf(await count(200, () => view.fetch('/'), 10)), ['i1', 'i2']);
+    for (const { server } of instances.slice(1)) kill(server);
+    assert.deepEqual(await count(20, () => view.fetch('/')), { i0: 20 });
+  });
+
+  test('those that stop are dropped', async (t) => {
+    const { view, instances } = await cutOff(t, 2, 2);
+    await untilKept(view, 2);
+    for (const { server } of instances) kill(server);
+    await assert.rejects(view.fetch('/'));
+    await assert.rejects(view.fetch('/'), { code: 'NO_INSTANCE' });
+  });
+
+  test('one that drains without the registry gets no more calls, although it listens', async (t) => {
+    const { view, instances } = await cutOff(t, 2, 2);
+    await untilKept(view, 2);
+    await instances[0]?.registration.drain();
+    assert.deepEqual(await count(50, () => view.fetch('/', { method: 'POST', body: 'x' })), { i1: 50 });
+  });
+
+  for (const [what, document, filter] of [
+    ['in maintenance', { status: 'maintenance' }, undefined],
+    ['outside the filter of the view', { version: '2.0.0' }, { version: '^1' }],
+  ] as const) {
+    test(`a new instance at the same URL replaces one, also ${what}`, async (t) => {
+      const { view, instances, rest } = await cutOff(t, 1, 1, filter);
+      await untilKept(view, 1);
+      await rest('PUT', 'successor', { url: `http://127.0.0.1:${instances[0]?.port}`, ...document });
+      await untilKept(view, 0);
+      await assert.rejects(view.fetch('/'), { code: 'NO_INSTANCE' });
+    });
+  }
+});
+
+test('calls go on when the registry comes back empty', async (t) => {
+  const { rest, listen, client, member, startEmpty } = await rig(t);
+  for (const id of ['a', 'b']) {
+    const server = await listen((_, response) => response.end(id));
+    await rest('PUT', id, { url: `http://127.0.0.1:${portOf(server)}` });
+  }
+  const view = await client().services.discover('orders');
+  await member.stop('SIGKILL');
+  await startEmpty();
+  await untilKept(view, 2);
+  assert.deepEqual(keysOf(await count(200, () => view.fetch('/'), 10)), ['a', 'b']);
+});
+
+test('the only instance gets no call after it has been deregistered, or has died and expired', async (t) => {
+  const { rest, listen, client } = await rig(t);
+  const server = await listen((_, response) => response.end());
+  const url = `http://127.0.0.1:${portOf(server)}`;
+  const view = await client().services.discover('orders');
+  await rest('PUT', 'a', { url });
+  await until(() => view.all.length === 1);
+  await rest('DELETE', 'a');
+  await until(() => view.all.length === 0);
+  await assert.rejects(view.fetch('/'), { code: 'NO_INSTANCE' });
+  kill(server);
+  const removed = new Promise((resolve) => view.on('change', (diff) => diff.removed[0] && resolve(diff)));
+  await rest('PUT', 'b', { url, ttl: 2 });
+  await removed;
+  await until(() => view.explain().instances.length === 0);
+});
+
+test('a dead instance is not kept because an unregistered program has taken its port', async (t) => {
+  const { rest, listen, client } = await rig(t);
+  const server = await listen((_, response) => response.end());
+  const port = portOf(server);
+  kill(server);
+  await rest('PUT', 'a', { url: `http://127.0.0.1:${port}`, ttl: 3 });
+  const view = await client().services.discover('orders');
+  await assert.rejects(view.fetch('/'), { message: 'fetch failed' });
+  await listen((_, response) => response.end('stranger'), port);
+  await until(() => view.all.length === 0);
+  await assert.rejects(view.fetch('/'), { code: 'NO_INSTANCE' });
+});
