@@ -33,6 +33,7 @@ const PROGRAMS = {
   neighbours: 'test/neighbours/main.ts',
   fuzz: 'test/fuzz/main.ts',
   sim: 'test/sim/main.ts',
+  'sim:calls': 'test/sim/calls/main.ts',
   planted: 'test/planted/main.ts',
   chaos: 'test/chaos/main.ts',
   soak: 'test/soak/main.ts',
