@@ -15,13 +15,7 @@ export const CALL_BUGS = [
     'retention &&',
     'undefined &&',
   ),
-  bug(
-    'call-does-not-name-its-service',
-    'misdirected',
-    'node/calls/call.ts',
-    ', SERVICE_HEADER, serviceHeader]',
-    ']',
-  ),
+  bug('call-does-not-name-its-service', 'misdirected', 'node/calls/call.ts', '= serviceHeader;', "= '';"),
   bug(
     'timeout-is-no-failure',
     'unbounded',
@@ -40,9 +34,9 @@ export const CALL_BUGS = [
   bug(
     'call-waits-for-a-vanished-host',
     'unsent',
-    'node/calls/call.ts',
-    'schedule(CONNECT_PATIENCE_MS',
-    'schedule(1e9',
+    'node/calls/connect-timer.ts',
+    'wait.call.connectToAnother();',
+    '',
   ),
   bug('error-rate-is-ignored', 'unbounded', 'balancer/target.ts', '* ERROR_WEIGHT', '* 0'),
 ];

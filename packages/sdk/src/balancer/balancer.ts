@@ -62,15 +62,19 @@ export class Balancer {
   }
 
   /** Chooses among all instances of a view. Returns `undefined` if none can be called, even as a last resort. */
-  choose(instances: readonly Candidate[], { scheme, affinity, not }: ChoiceOptions = {}): Target | undefined {
-    const nowMs = this.#options.clock.nowMs();
+  choose(
+    instances: readonly Candidate[],
+    { scheme, affinity, not }: ChoiceOptions = {},
+    nowMs = this.#options.clock.nowMs(),
+  ): Target | undefined {
     this.#scheme = scheme;
     const plan = this.#planOf(instances, nowMs, scheme);
-    const [group, draw] = (not ? drawForRetry(plan, not, nowMs) : firstDraw(plan)) ?? [];
-    if (!group || !draw) return undefined;
+    const among = not ? drawForRetry(plan, not, nowMs) : plan.first;
+    if (!among) return undefined;
+    const { group, draw } = among;
     if (affinity !== undefined) return this.#owner(affinity, draw, plan, group, nowMs);
     const usual = group === 'serving' && !not ? this.#nearOrFar(plan) : draw;
-    const target = this.#lessBusy(usual, among(group), nowMs);
+    const target = this.#lessBusy(usual, remarkOn(group), nowMs);
     if (not || target.errorRate(nowMs) <= ERROR_RATE.tolerated) return target;
     const better = reliableOf([usual, plan.groups.get('serving'), plan.groups.get('suspect')], target, nowMs);
     return better
@@ -79,8 +83,13 @@ export class Balancer {
   }
 
   /** Records the outcome of a request that began at `sinceMs`. `latencyMs` is the time until its headers, if they came earlier. */
-  heard(target: Target, outcome: Outcome, sinceMs: number, latencyMs?: number): void {
-    const nowMs = this.#options.clock.nowMs();
+  heard(
+    target: Target,
+    outcome: Outcome,
+    sinceMs: number,
+    latencyMs?: number,
+    nowMs = this.#options.clock.nowMs(),
+  ): void {
     if (target.heard(outcome, sinceMs, nowMs, latencyMs ?? nowMs - sinceMs)) this.#plans.clear();
   }
 
@@ -89,7 +98,7 @@ export class Balancer {
     const plan = this.#planOf(instances, nowMs, this.#scheme);
     const groups = new Map<Target, Group>();
     for (const [group, { targets }] of plan.groups) for (const target of targets) groups.set(target, group);
-    const [first] = firstDraw(plan) ?? [];
+    const first = plan.first?.group;
     return {
       instances: [...this.#targets.values()].map((target) => ({
         instance: target.instance,
@@ -141,7 +150,7 @@ export class Balancer {
       ? reliableOf([draw, plan.groups.get('suspect')], first, nowMs)
       : undefined;
     const target = better ? (ownerOf(affinity, better.targets) as Target) : first;
-    this.#last = { target, why: () => `affinity ${JSON.stringify(affinity)}${among(group)}` };
+    this.#last = { target, why: () => `affinity ${JSON.stringify(affinity)}${remarkOn(group)}` };
     return target;
   }
 
@@ -153,8 +162,10 @@ export class Balancer {
     }
     const weight = draw.total / draw.targets.length;
     const isSecond = isSooner(second, first, weight, nowMs);
-    const [target, other] = isSecond ? [second, first] : [first, second];
-    const [busy, otherBusy] = [target.inFlight, other.inFlight];
+    const target = isSecond ? second : first;
+    const other = isSecond ? first : second;
+    const busy = target.inFlight;
+    const otherBusy = other.inFlight;
     const why = () =>
       `the less loaded of two drawn by weight${remark}, with ${busy} calls in flight; ${other.instance.id} had ${otherBusy}`;
     this.#last = { target, why };
@@ -180,20 +191,15 @@ export class Balancer {
   }
 }
 
-function firstDraw({ groups }: Plan): [Group, Draw] | undefined {
-  const group = GROUPS.find((one) => groups.has(one));
-  return group && [group, groups.get(group) as Draw];
-}
-
 /** A retry prefers any instance that neither fails nor is stalled. */
-function drawForRetry({ groups }: Plan, tried: readonly Target[], nowMs: number): [Group, Draw] | undefined {
+function drawForRetry({ groups }: Plan, tried: readonly Target[], nowMs: number): Plan['first'] {
   const failed = new Set(tried);
   for (const mayFail of [false, true]) {
     for (const group of GROUPS) {
       const others = groups
         .get(group)
         ?.targets.filter((one) => !failed.has(one) && (mayFail || one.errorRate(nowMs) < 1));
-      if (others?.length) return [group, new Draw(others)];
+      if (others?.length) return { group, draw: new Draw(others) };
     }
   }
   return undefined;
@@ -216,13 +222,14 @@ function expiry({ suspect, trusted }: Candidate): string {
   return trusted ? kept : '; it has expired in the registry';
 }
 
-const among = (group: Group) => (group === 'serving' ? '' : `, all of them ${group}`);
+const remarkOn = (group: Group) => (group === 'serving' ? '' : `, all of them ${group}`);
 
 /** Returns whether `one` is expected to respond before `other`. `weight` is the average weight of all candidates. */
 function isSooner(one: Target, other: Target, weight: number, nowMs: number): boolean {
   if (one.isFailing(nowMs) !== other.isFailing(nowMs)) return other.isFailing(nowMs);
   const work = ({ inFlight, instance }: Target) => (inFlight * weight) / instance.weight + 1;
-  const [latency, otherLatency] = [one.latencyMs(nowMs), other.latencyMs(nowMs)];
+  const latency = one.latencyMs(nowMs);
+  const otherLatency = other.latencyMs(nowMs);
   // Adding 1 makes differences below a millisecond irrelevant.
   const ratio = latency === undefined || otherLatency === undefined ? 1 : (latency + 1) / (otherLatency + 1);
   const isAlike = ratio <= LATENCY_TOLERANCE && ratio >= 1 / LATENCY_TOLERANCE;

@@ -11,6 +11,8 @@ export type Group = (typeof GROUPS)[number];
 
 export type Plan = {
   readonly groups: ReadonlyMap<Group, Draw>;
+  /** The most preferred group that has instances. */
+  readonly first: { readonly group: Group; readonly draw: Draw } | undefined;
   /** `near` holds the serving instances in the client's zone, and `far` holds the other serving instances. */
   readonly near: Draw | undefined;
   readonly far: Draw | undefined;
@@ -42,8 +44,11 @@ export function planOf(targets: readonly Target[], zone: string | undefined, now
   const serving = members.get('serving') ?? [];
   // If more fail than can be left out, the weights of the zones no longer tell where requests succeed.
   const heedsZone = !serving.some((target) => target.isFailing(nowMs));
+  const groups = new Map([...members].map(([group, them]) => [group, new Draw(them)]));
+  const group = GROUPS.find((one) => groups.has(one));
   return {
-    groups: new Map([...members].map(([group, them]) => [group, new Draw(them)])),
+    groups,
+    first: group && { group, draw: groups.get(group) as Draw },
     ...zonesOf(serving, callable, heedsZone ? zone : undefined),
     untilMs: Math.min(...callable.filter((t) => t.isFailing(nowMs)).map((t) => t.failingUntilMs)),
   };

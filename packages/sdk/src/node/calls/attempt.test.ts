@@ -17,7 +17,7 @@ function isLeftOutAfter(code: string, name = 'Error'): boolean {
     goesOn: () => false,
     settled() {},
   };
-  new Attempt({ clock: nodeClock, heard: balancer.heard.bind(balancer) }, target, owner).failed(
+  new Attempt({ clock: nodeClock, heard: balancer.heard.bind(balancer) }, target, owner, 0).failed(
     { code, name },
     false,
     false,

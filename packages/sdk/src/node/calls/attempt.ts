@@ -54,21 +54,21 @@ type Service = { readonly clock: Pick<Clock, 'nowMs'> } & Pick<Balancer, 'heard'
 /** One request to one instance. It reports its outcome to the balancer. */
 export class Attempt {
   readonly target: Target;
+  readonly sinceMs: number;
   readonly #service: Service;
   readonly #owner: Owner;
   readonly #decoding: Decoding | undefined;
-  readonly #sinceMs: number;
   #state: 'connecting' | 'overtaken' | 'sent' | 'misdirected' = 'connecting';
   #response: ResponseProgress | undefined;
 
-  constructor(service: Service, target: Target, owner: Owner, decoding?: Decoding) {
+  constructor(service: Service, target: Target, owner: Owner, sinceMs: number, decoding?: Decoding) {
     this.target = target;
     this.#service = service;
     this.#owner = owner;
     this.#decoding = decoding;
-    this.#sinceMs = service.clock.nowMs();
+    this.sinceMs = sinceMs;
     target.inFlight++;
-    target.asked(this.#sinceMs);
+    target.asked(this.sinceMs);
   }
 
   /**
@@ -91,7 +91,7 @@ export class Attempt {
     // An informational response is followed by the final one.
     if (this.#response || (status < 200 && status !== 101)) return;
     const nowMs = this.#service.clock.nowMs();
-    const response = new ResponseProgress(status, headers, this.#sinceMs, nowMs);
+    const response = new ResponseProgress(status, headers, this.sinceMs, nowMs);
     if (response.isMisdirected) {
       this.#state = 'misdirected';
       // If the body is gone, the 421 is passed on, and `fetch` repeats the request if it still has the body.
@@ -102,6 +102,7 @@ export class Attempt {
     this.#heard(
       this.#state === 'misdirected' ? 'absent' : status < 500 ? 'began' : 'failed',
       response.latencyMs,
+      nowMs,
     );
     this.#owner.settled();
   }
@@ -114,7 +115,7 @@ export class Attempt {
   /** Records that the response is complete. */
   finished(): void {
     this.target.inFlight--;
-    this.#ended(this.#response?.complete);
+    this.#ended(this.#response?.complete, this.#response?.heardMs);
   }
 
   /** An upgraded connection counts as a request in flight until it closes. */
@@ -132,7 +133,10 @@ export class Attempt {
       const isOneWay = socket.bytesRead === read || socket.bytesWritten === written;
       if (this.#response?.isWebSocket && isOneWay && (isEndedByInstance || isReset))
         this.failed(null, false, false);
-      else this.finished();
+      else {
+        this.received();
+        this.finished();
+      }
     });
   }
 
@@ -167,21 +171,21 @@ export class Attempt {
 
   /** Many timeouts are plain aborts. One counts as a timeout if the instance usually responds sooner. */
   #isOverdue(nowMs: number): boolean {
-    return nowMs - this.#sinceMs >= Math.max(STALL.ms, this.target.latencyMs(nowMs) ?? 0);
+    return nowMs - this.sinceMs >= Math.max(STALL.ms, this.target.latencyMs(nowMs) ?? 0);
   }
 
-  #heard(outcome: Outcome, latencyMs?: number): void {
-    this.#service.heard(this.target, outcome, this.#sinceMs, latencyMs);
+  #heard(outcome: Outcome, latencyMs?: number, nowMs?: number): void {
+    this.#service.heard(this.target, outcome, this.sinceMs, latencyMs, nowMs);
   }
 
-  #ended(outcome: Outcome | undefined): void {
+  #ended(outcome: Outcome | undefined, nowMs?: number): void {
     // A status of 500 or above, or a misdirected request, has been counted already.
     if (!outcome || !this.#response || this.#response.status >= 500 || this.#state === 'misdirected') return;
     const { latencyMs, status } = this.#response;
     // After a redirect, the body that `fetch` returns is not this one.
     if (this.#decoding && outcome !== 'broken' && status < 300 && this.#response.isEncoded) {
       void this.#decoding().then((isCorrupt) => this.#heard(isCorrupt ? 'broken' : outcome, latencyMs));
-    } else this.#heard(outcome, latencyMs);
+    } else this.#heard(outcome, latencyMs, nowMs);
   }
 }
 

@@ -8,7 +8,7 @@ const DOT_SEGMENT = /[/\\](\.|%2e){1,2}($|[/\\#])/i;
  */
 export function underBasePath(prefix: string, target: string): string | MusterError {
   // A server takes the host of an absolute URL instead of `Host`.
-  if (prefix === '' && !/^https?:\/\//i.test(target)) return target;
+  if (prefix === '' && (target[0] === '/' || !/^https?:\/\//i.test(target))) return target;
   const end = target.includes('?') ? target.indexOf('?') : target.length;
   let path = target.slice(0, end);
   if (path.startsWith('/')) {

@@ -1,14 +1,13 @@
-import type { Timer } from '@muster/base';
 import { isServing } from '@muster/contract';
 import type { Dispatcher } from 'undici';
 import type { Scheme } from '../../balancer/balancer.ts';
 import type { Target } from '../../balancer/target.ts';
 import { errorOf, MusterError } from '../../core/errors.ts';
-import { CONNECT_PATIENCE_MS, EJECTED_TRIED_MAX, RETRIES_MAX } from '../../core/limits.ts';
+import { EJECTED_TRIED_MAX, RETRIES_MAX } from '../../core/limits.ts';
 import { Attempt } from './attempt.ts';
 import { underBasePath } from './base-path.ts';
+import type { Wait } from './connect-timer.ts';
 import { DECODING, type Decoded } from './decoding.ts';
-import { SERVICE_HEADER } from './misdirected.ts';
 import { fail, relay } from './relay.ts';
 import { RepeatableBody } from './repeatable-body.ts';
 import { hasIdempotencyKey, headerList } from './request-headers.ts';
@@ -25,6 +24,11 @@ const IDEMPOTENT: ReadonlySet<string> = new Set([
   'QUERY',
 ]);
 
+const NONE = [] as const;
+/** Nearly all calls have one attempt, and `push` would make room for 17. */
+const withLast = <T>(list: readonly T[], last: T): readonly T[] =>
+  list.length === 0 ? [last] : [...list, last];
+
 /**
  * One request to a service. It goes from instance to instance until one has received it, and further only if a retry is
  * safe. Several attempts may be connecting at a time, but only the first that connects sends the request.
@@ -33,34 +37,42 @@ export class Call {
   readonly #service: ServiceCalls;
   readonly #options: CallOptions;
   readonly #handler: Dispatcher.DispatchHandler;
+  readonly #scheme: Scheme;
+  /** The last value names the service and the instance's host. undici copies the list, so attempts can share it. */
   readonly #headers: string[];
   readonly #body: RepeatableBody;
-  #tried: Target[] = [];
+  #tried: readonly Target[] = NONE;
   /** The attempts that may still send the request or are doing so. */
-  #attempts: Attempt[] = [];
+  #attempts: readonly Attempt[] = NONE;
   #retries = 0;
   #ejectedTried = 0;
-  #patience: Timer | undefined;
+  #wait: Wait | undefined;
 
-  constructor(service: ServiceCalls, options: CallOptions, handler: Dispatcher.DispatchHandler) {
+  constructor(
+    service: ServiceCalls,
+    scheme: Scheme,
+    options: CallOptions,
+    handler: Dispatcher.DispatchHandler,
+  ) {
     this.#service = service;
     this.#options = options;
     this.#handler = handler;
+    this.#scheme = scheme;
     this.#headers = headerList(options.headers);
     this.#body = new RepeatableBody(options.body);
   }
 
-  send(target: Target): void {
-    this.#tried.push(target);
+  send(target: Target, nowMs = this.#service.clock.nowMs()): void {
+    this.#tried = withLast(this.#tried, target);
     try {
-      this.#send(target);
+      this.#send(target, nowMs);
     } catch (error) {
       // The instance's URL or TLS settings are unusable, but another instance may work.
       if (this.#attempts.length === 0 && !this.#sendAgain(false)) fail(this.#handler, errorOf(error));
     }
   }
 
-  #send(target: Target): void {
+  #send(target: Target, nowMs: number): void {
     const { origin, prefix, pool, serviceHeader } = this.#service.connectionsTo(target);
     const path = underBasePath(prefix, this.#options.path);
     // The request itself is wrong, so it is not retried.
@@ -70,21 +82,19 @@ export class Call {
       fail(this.#handler, path);
       return;
     }
-    if (schemeOf(this.#options) === 'https' && !origin.startsWith('https:')) {
+    if (this.#scheme === 'https' && !origin.startsWith('https:')) {
       throw notEncrypted(this.#options, target);
     }
-    const headers = [...this.#headers, SERVICE_HEADER, serviceHeader];
+    const headers = this.#headers;
+    headers[headers.length - 1] = serviceHeader;
     // The copy keeps the shape of the original, because adding a property to a spread object is slow in V8.
     const options = { ...this.#options, origin, path, headers };
     if (options.servername) options.servername = undefined;
     if (options.body) options.body = this.#body.forAttempt() ?? null;
-    const attempt = new Attempt(this.#service, target, this, (this.#handler as Decoded)[DECODING]);
-    this.#attempts.push(attempt);
-    this.#stopWaiting();
-    if (this.#body.isWhole)
-      this.#patience = this.#service.clock.schedule(CONNECT_PATIENCE_MS, () =>
-        this.#connectToAnother(target),
-      );
+    const attempt = new Attempt(this.#service, target, this, nowMs, (this.#handler as Decoded)[DECODING]);
+    this.#attempts = withLast(this.#attempts, attempt);
+    this.#wait?.end();
+    if (this.#body.isWhole) this.#wait = this.#service.connectTimer.start(this, attempt.sinceMs);
     pool.dispatch(options as Dispatcher.DispatchOptions, relay(this.#handler, attempt, prefix));
   }
 
@@ -98,7 +108,7 @@ export class Call {
 
   connected(attempt: Attempt): boolean {
     if (!this.#attempts.includes(attempt)) return false;
-    this.#stopWaiting();
+    this.#wait?.end();
     if (this.#attempts.length === 1) return true;
     // The instances that were only slower remain candidates for a retry.
     const slower = this.#attempts.filter((other) => other !== attempt).map(({ target }) => target);
@@ -116,7 +126,7 @@ export class Call {
   }
 
   settled(): void {
-    this.#stopWaiting();
+    this.#wait?.end();
     this.#body.release();
   }
 
@@ -131,7 +141,8 @@ export class Call {
   }
 
   /** A host that is gone ignores attempts to connect. A slow connection is no reason for a last resort, though. */
-  #connectToAnother(slow: Target): void {
+  connectToAnother(): void {
+    const slow = this.#tried.at(-1) as Target;
     const next = this.#next();
     if (!next || !isServing(next.instance)) return;
     // The budget spares a service that is slow to accept connections, which an ejected instance does not show.
@@ -140,7 +151,7 @@ export class Call {
 
   #next(): Target | undefined {
     const { affinity } = this.#options;
-    const next = this.#service.choose({ scheme: schemeOf(this.#options), affinity, not: this.#tried });
+    const next = this.#service.choose({ scheme: this.#scheme, affinity, not: this.#tried });
     const isEjected = next?.isFailing(this.#service.clock.nowMs());
     return isEjected && this.#ejectedTried++ >= EJECTED_TRIED_MAX ? undefined : next;
   }
@@ -149,15 +160,10 @@ export class Call {
     const { idempotent, method } = this.#options;
     return idempotent ?? (IDEMPOTENT.has(method) || hasIdempotencyKey(this.#headers));
   }
-
-  #stopWaiting(): void {
-    if (this.#patience) this.#service.clock.cancel(this.#patience);
-    this.#patience = undefined;
-  }
 }
 
-export const schemeOf = ({ origin }: CallOptions): Scheme =>
-  /^https:/i.test(String(origin)) ? 'https' : 'http';
+/** The origin is known to begin with `http:` or `https:`, in any case. */
+export const schemeOf = ({ origin }: CallOptions): Scheme => (String(origin)[4] === ':' ? 'http' : 'https');
 
 function notEncrypted({ origin }: CallOptions, { instance }: Target): MusterError {
   const { service, id, url } = instance;

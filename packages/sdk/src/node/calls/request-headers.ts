@@ -5,10 +5,11 @@ type Given = Dispatcher.DispatchOptions['headers'];
 
 /**
  * Copies a request's headers into a list of alternating names and values, which every attempt can read. `Host` is left
- * out, because undici would expect that name in the instance's certificate. So is the name of the service, which a proxy
- * may have copied from its own request.
+ * out, because undici would expect that name in the instance's certificate. The list ends with the header for the service,
+ * whose value is still empty. It replaces any that a proxy has copied from its own request.
  */
 export function headerList(headers: Given): string[] {
+  if (!headers) return [SERVICE_HEADER, ''];
   const list: unknown[] = [];
   const add = (name: unknown, value: unknown) => {
     const lower = String(name).toLowerCase();
@@ -17,13 +18,14 @@ export function headerList(headers: Given): string[] {
   if (Array.isArray(headers) && !Array.isArray(headers[0])) {
     if (headers.length % 2 !== 0) throw malformed();
     for (let i = 0; i < headers.length; i += 2) add(headers[i], headers[i + 1]);
-  } else if (headers) {
+  } else {
     const pairs = Symbol.iterator in headers ? headers : Object.entries(headers);
     for (const pair of pairs as Iterable<unknown>) {
       if (!Array.isArray(pair) || pair.length !== 2) throw malformed();
       add(pair[0], pair[1]);
     }
   }
+  list.push(SERVICE_HEADER, '');
   return list as string[];
 }
 

@@ -17,16 +17,21 @@ const CODINGS_MAX = 2;
 /** Throws if the head of a response that is no upgrade is not fit to be passed on. The pool then fails the request. */
 export function checkHead(status: number, headers: ResponseHeaders): void {
   if (status === 101) throw new Error('the instance switched protocols although no upgrade took place');
-  const codings = valuesOf(headers, 'content-encoding').join().split(',').length;
+  const codings = headerOf(headers, 'content-encoding')?.split(',').length ?? 0;
   if (codings > CODINGS_MAX)
     throw new Error(
       `the instance's response has ${codings} content codings; expected at most ${CODINGS_MAX}`,
     );
 }
 
-function valuesOf(headers: ResponseHeaders, name: string): readonly unknown[] {
-  if (!Array.isArray(headers)) return [(headers as Record<string, unknown> | null)?.[name]];
-  return headers.filter((_, i) => i % 2 === 1 && isNamed(headers[i - 1], name));
+/** Returns the values of a header, joined by commas. */
+function headerOf(headers: ResponseHeaders, name: string): string | undefined {
+  if (!Array.isArray(headers)) return (headers as Record<string, unknown> | null)?.[name]?.toString();
+  let values: string | undefined;
+  for (let i = 0; i < headers.length; i += 2)
+    if (isNamed(headers[i], name))
+      values = values === undefined ? `${headers[i + 1]}` : `${values},${headers[i + 1]}`;
+  return values;
 }
 
 /** Comparing the lengths first spares decoding most names. */
@@ -40,17 +45,18 @@ export class ResponseProgress {
   readonly latencyMs: number;
   readonly #headers: ResponseHeaders;
   readonly #beganMs: number;
-  #heardMs: number;
+  /** The time at which the last part arrived. */
+  heardMs: number;
 
   constructor(status: number, headers: ResponseHeaders, sinceMs: number, nowMs: number) {
     this.status = status;
     this.latencyMs = nowMs - sinceMs;
     this.#headers = headers;
-    this.#beganMs = this.#heardMs = nowMs;
+    this.#beganMs = this.heardMs = nowMs;
   }
 
   received(nowMs: number): void {
-    this.#heardMs = nowMs;
+    this.heardMs = nowMs;
   }
 
   get complete(): Outcome {
@@ -74,8 +80,8 @@ export class ResponseProgress {
   /** `isPaused` means that the caller was not reading, so that the instance could not send more. */
   incomplete(ending: Ending, isPaused: boolean, nowMs: number): Outcome {
     const hasLength = this.#header('content-length') !== undefined;
-    const flowedMs = this.#heardMs - this.#beganMs;
-    const silentMs = nowMs - this.#heardMs;
+    const flowedMs = this.heardMs - this.#beganMs;
+    const silentMs = nowMs - this.heardMs;
     const isLabelled = this.isWebSocket || STREAM_TYPES.test(this.#header('content-type') ?? '');
     const isStream = !hasLength && (isLabelled || flowedMs >= STREAM_SOUND_MS);
     // Every stream ends somehow, and proxies often cut those that have lasted.
@@ -90,6 +96,6 @@ export class ResponseProgress {
   }
 
   #header(name: string): string | undefined {
-    return valuesOf(this.#headers, name)[0]?.toString();
+    return headerOf(this.#headers, name);
   }
 }

@@ -1,6 +1,6 @@
 import type { Chance, Clock } from '@muster/base';
 import type { Dispatcher } from 'undici';
-import { Balancer, type ChoiceOptions, type Explanation } from '../../balancer/balancer.ts';
+import { Balancer, type ChoiceOptions, type Explanation, type Scheme } from '../../balancer/balancer.ts';
 import { type Candidate, type Probe, RetainedView, type Shown } from '../../balancer/retained-view.ts';
 import { RetryBudget } from '../../balancer/retry-budget.ts';
 import type { Outcome, Target } from '../../balancer/target.ts';
@@ -9,6 +9,7 @@ import { instanceIdentity } from '../../core/kv-shape.ts';
 import type { Instance } from '../../core/service-view.ts';
 import { Listeners, type Logger, type Off } from '../../core/status.ts';
 import { Call, schemeOf } from './call.ts';
+import { ConnectTimer } from './connect-timer.ts';
 import { qualifiedName } from './misdirected.ts';
 import { nobodyToCall, type ServiceNames } from './nobody-to-call.ts';
 import { fail } from './relay.ts';
@@ -50,6 +51,7 @@ export type Retention = { readonly unfiltered?: (() => Promise<Shown>) | undefin
 export class ServiceCalls {
   readonly clock: Clock;
   readonly budget: RetryBudget;
+  readonly connectTimer: ConnectTimer;
   /** Reports the expired instances that may be called, whenever probes or calls have changed that. */
   readonly suspects = new Listeners<readonly Instance[]>();
   readonly ended = new Listeners<void>();
@@ -67,6 +69,7 @@ export class ServiceCalls {
   constructor(name: string, view: Shown, options: ServiceCallsOptions, retention?: Retention) {
     this.clock = options.clock;
     this.budget = new RetryBudget(options.clock);
+    this.connectTimer = new ConnectTimer(options.clock);
     this.#name = name;
     this.#view = view;
     this.#options = options;
@@ -95,8 +98,8 @@ export class ServiceCalls {
   }
 
   /** Records an outcome, as `Balancer.heard` does. */
-  heard(target: Target, outcome: Outcome, sinceMs: number, latencyMs?: number): void {
-    this.#balancer.heard(target, outcome, sinceMs, latencyMs);
+  heard(target: Target, outcome: Outcome, sinceMs: number, latencyMs?: number, nowMs?: number): void {
+    this.#balancer.heard(target, outcome, sinceMs, latencyMs, nowMs);
     if (outcome === 'absent') this.#retained?.ended(target.instance);
   }
 
@@ -120,9 +123,11 @@ export class ServiceCalls {
       queueMicrotask(() => fail(handler, closedError('the view')));
       return true;
     }
-    const target = this.choose({ scheme: schemeOf(options), affinity: options.affinity });
+    const scheme = schemeOf(options);
+    const nowMs = this.clock.nowMs();
+    const target = this.#balancer.choose(this.instances, { scheme, affinity: options.affinity }, nowMs);
     this.budget.earn();
-    if (target) this.#begin(target, options, handler);
+    if (target) this.#begin(scheme, options, handler)?.send(target, nowMs);
     else {
       const named = this.instances.length > 0 ? Promise.resolve(undefined) : this.#options.names.list();
       void named.then((names) => fail(handler, nobodyToCall(this.#name, this.explain(), names)));
@@ -130,15 +135,13 @@ export class ServiceCalls {
     return true;
   }
 
-  #begin(target: Target, options: CallOptions, handler: Dispatcher.DispatchHandler): void {
-    let call: Call;
+  #begin(scheme: Scheme, options: CallOptions, handler: Dispatcher.DispatchHandler): Call | undefined {
     try {
-      call = new Call(this, options, handler);
+      return new Call(this, scheme, options, handler);
     } catch (error) {
       // The headers are malformed.
-      return fail(handler, error as Error);
+      return void fail(handler, error as Error);
     }
-    call.send(target);
   }
 
   pick(options: { readonly affinity?: string | undefined }): Instance {
@@ -190,6 +193,7 @@ export class ServiceCalls {
     this.#isEnded = true;
     this.#off();
     this.#retained?.end();
+    this.connectTimer.close();
     this.ended.emit();
     for (const { pool } of this.#connections.values()) void pool.close();
     this.#connections.clear();
