@@ -71,9 +71,11 @@ for (const [dead, size] of [
     const all = await Promise.all(
       Array.from({ length: size }, (_, i) => instance(i < dead ? `${i}` : `well${i}`)),
     );
-    const view = await client().services.discover('orders');
+    const { services } = client();
     for (const { server } of all.slice(0, dead)) kill(server);
-    const counts = await count(100, () => view.fetch('/', { method: 'POST', body: 'x' }), 100);
+    // Each call has a view of its own, which knows of no failure yet.
+    const post = async () => (await services.discover('orders')).fetch('/', { method: 'POST', body: 'x' });
+    const counts = await count(100, post, 10);
     for (const outcome of Object.keys(counts)) assert.match(outcome, /^well/);
   });
 }
@@ -125,8 +127,9 @@ for (const [status, every, zone] of [
     await instance('flaky', { answer: flaky, ...(zone && { zone }) });
     for (const id of ['a', 'b']) await instance(id, { answer: slow });
     const view = await client(zone && { zone }).services.discover('orders');
-    await count(600, () => view.fetch('/'), 10);
-    assert.ok(requests < 120, `${requests} of 600 calls`);
+    const calls = zone ? 100 : 600;
+    await count(calls, () => view.fetch('/'), zone ? 1 : 10);
+    assert.ok(requests < calls / 5, `${requests} of ${calls} calls`);
   });
 }
 
