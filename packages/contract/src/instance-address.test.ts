@@ -73,3 +73,15 @@ test('wildcard and loopback addresses are recognised in any spelling', () => {
   assert.deepEqual(all.filter(isWildcard), wildcard);
   assert.deepEqual(all.filter(isLoopback), loopback);
 });
+
+test('a plain host is recognised as wildcard or loopback without a URL parser', (t) => {
+  const parser = t.mock.method(globalThis, 'URL');
+  const wildcard = ['0.0.0.0', 'http://0.0.0.0:80/'];
+  const loopback = ['127.1.2.3', 'localhost', 'https://a.localhost', 'http://127.0.0.1:8080'];
+  const all = [...wildcard, ...loopback, '10.0.0.0', 'localhost.example', 'http://a:127/'];
+  assert.deepEqual(all.filter(isWildcard), wildcard);
+  assert.deepEqual(all.filter(isLoopback), loopback);
+  assert.equal(parser.mock.callCount(), 0);
+  assert.ok(isLoopback('0x7f.0.0.1'));
+  assert.ok(parser.mock.callCount() > 0);
+});

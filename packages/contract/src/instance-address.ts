@@ -17,7 +17,7 @@ const OCTET = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
 const LABEL = '(?!xn--)[a-z][a-z\\d-]{0,39}';
 const HOST = `(?:(?:${OCTET}\\.){3}${OCTET}|(?:${LABEL}\\.){0,5}${LABEL})`;
 const PLAIN_HOST = /* @__PURE__ */ new RegExp(`^${HOST}$`);
-const PLAIN_URL = /* @__PURE__ */ new RegExp(`^https?://${HOST}(?::[1-5]?\\d{1,4})?/?$`);
+const PLAIN_URL = /* @__PURE__ */ new RegExp(`^https?://(${HOST})(?::[1-5]?\\d{1,4})?/?$`);
 
 export function isInstanceUrl(url: string): boolean {
   if (PLAIN_URL.test(url)) return true;
@@ -41,6 +41,8 @@ export function isInstanceHost(address: string): boolean {
 
 /** Returns the host of a URL, or a bare host, in the one spelling that an HTTP URL gives it. */
 function canonicalHost(place: string): string {
+  const plain = PLAIN_HOST.test(place) ? place : PLAIN_URL.exec(place)?.[1];
+  if (plain !== undefined) return plain;
   const bare = place.replace(/%.*/, '');
   const host = URL_BEGINS.test(place) ? parseUrl(place)?.hostname : bare.includes(':') ? `[${bare}]` : bare;
   return parseUrl(`http://${host}`)?.hostname ?? '';
