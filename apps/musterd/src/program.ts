@@ -37,9 +37,12 @@ export class Program {
    * sent while a server `isFinishing` its requests, because many give up at a second one. Returns whether SIGKILL was needed.
    */
   async endRest(isFinishing: () => Promise<boolean>): Promise<boolean> {
-    if (await this.#endsWithin(TERM_AFTER_MS, isFinishing)) return false;
+    // A stream never finishes, so both waits share one deadline.
+    const killAtMs = performance.now() + TERM_AFTER_MS + KILL_AFTER_MS;
+    const leftMs = () => killAtMs - performance.now();
+    if (await this.#endsWithin(TERM_AFTER_MS, async () => leftMs() > 0 && isFinishing())) return false;
     this.#signalGroup('SIGTERM');
-    return !(await this.#endsWithin(KILL_AFTER_MS, isFinishing)) && this.#signalGroup('SIGKILL');
+    return !(await this.#endsWithin(leftMs(), async () => false)) && this.#signalGroup('SIGKILL');
   }
 
   async #endsWithin(ms: number, isFinishing: () => Promise<boolean>): Promise<boolean> {

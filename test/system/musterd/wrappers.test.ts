@@ -16,7 +16,7 @@ const server = require('node:http').createServer((_, response) => {
   process.once(process.argv[2], () => {
     server.close();
     if (process.connected) process.disconnect();
-    setTimeout(() => response.end('finished'), 6000);
+    if (process.argv[3] !== 'endless') setTimeout(() => response.end('finished'), 6000);
   });
 }).listen(process.env.PORT);
 `;
@@ -62,4 +62,17 @@ describe('a long request finishes', { concurrency: true, timeout: 90_000 }, () =
       assert.doesNotMatch(run.output, /killed/);
     });
   }
+
+  it('but an endless one does not keep the program running', async (t) => {
+    const env = { MUSTER_ENDPOINTS: cluster.endpoints.join() };
+    const command = [process.execPath, 'wrapper.cjs', 'SIGTERM', 'endless'];
+    const run = new Child(process.execPath, [MUSTERD, 'run', 'orders', '--', ...command], { cwd, env });
+    t.after(() => run.stop('SIGKILL'));
+    const response = await fetch(
+      await until(() => /is registered at (\S+)\n/.exec(run.output)?.[1] ?? false),
+    );
+    run.process.kill('SIGTERM');
+    await assert.rejects(response.text());
+    await run.exited;
+  });
 });
