@@ -855,6 +855,38 @@ paths:
         "503": { $ref: "#/components/responses/Problem" }
         "504": { $ref: "#/components/responses/Problem" }
         "507": { $ref: "#/components/responses/Problem" }
+  /v1/instances:
+    get:
+      operationId: findInstances
+      tags: [services]
+      summary: Find the instances of any service at some addresses
+      description: |
+        Compares only the hosts and ports of URLs, and takes `localhost`, 127.0.0.1 and ::1 for one. It needs the permission to read all
+        services of the namespace.
+      parameters:
+        - $ref: "#/components/parameters/ns"
+        - name: url
+          in: query
+          required: true
+          description: A URL such as `http://10.0.0.7:8080`. The parameter may be repeated.
+          schema: { type: array, items: { type: string, minLength: 1, maxLength: 2048 }, maxItems: 64 }
+        - $ref: "#/components/parameters/consistency"
+        - $ref: "#/components/parameters/namespace"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: At most 16 instances for each address
+          headers:
+            X-Store-Revision: { $ref: "#/components/headers/X-Store-Revision" }
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/InstancesAtUrls" } }
+        "400": { $ref: "#/components/responses/Problem" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/Problem" }
+        "422": { $ref: "#/components/responses/Problem" }
+        "429": { $ref: "#/components/responses/Problem" }
+        "503": { $ref: "#/components/responses/Problem" }
+        "504": { $ref: "#/components/responses/Problem" }
   /v1/overrides:
     get:
       operationId: listOverrides
@@ -1765,6 +1797,12 @@ components:
         cursor: { $ref: "#/components/schemas/Cursor" }
         instances: { type: array, items: { $ref: "#/components/schemas/Instance" } }
         more: { type: boolean, description: Present if `limit` has left out instances that match the filters }
+    InstancesAtUrls:
+      type: object
+      required: [revision, instances]
+      properties:
+        revision: { type: integer }
+        instances: { type: array, items: { $ref: "#/components/schemas/Instance" } }
     OverrideList:
       type: object
       required: [revision, overrides]

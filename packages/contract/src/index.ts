@@ -25,7 +25,14 @@ export {
 } from './errors.ts';
 export { etcdEndpoint, namingTarget } from './etcd-naming.ts';
 export { parseAnyNames, parseExactJson } from './exact-json.ts';
-export { isInstanceHost, isInstanceUrl, isLoopback, isWildcard } from './instance-address.ts';
+export {
+  isInstanceHost,
+  isInstanceUrl,
+  isLoopback,
+  isWildcard,
+  portOf,
+  socketAddress,
+} from './instance-address.ts';
 export {
   applying,
   DOCUMENT_BOUNDS,
@@ -62,6 +69,7 @@ export type {
   InstancePatch,
   InstancePut,
   InstanceStatus,
+  InstancesAtUrls,
   KeepAliveRequest,
   KeepAliveResult,
   KeptAlive,

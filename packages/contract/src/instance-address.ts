@@ -17,7 +17,7 @@ const OCTET = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
 const LABEL = '(?!xn--)[a-z][a-z\\d-]{0,39}';
 const HOST = `(?:(?:${OCTET}\\.){3}${OCTET}|(?:${LABEL}\\.){0,5}${LABEL})`;
 const PLAIN_HOST = /* @__PURE__ */ new RegExp(`^${HOST}$`);
-const PLAIN_URL = /* @__PURE__ */ new RegExp(`^https?://(${HOST})(?::[1-5]?\\d{1,4})?/?$`);
+const PLAIN_URL = /* @__PURE__ */ new RegExp(`^https?://(${HOST})(?::([1-5]?\\d{1,4}))?/?$`);
 
 export function isInstanceUrl(url: string): boolean {
   if (PLAIN_URL.test(url)) return true;
@@ -46,6 +46,20 @@ function canonicalHost(place: string): string {
   const bare = place.replace(/%.*/, '');
   const host = URL_BEGINS.test(place) ? parseUrl(place)?.hostname : bare.includes(':') ? `[${bare}]` : bare;
   return parseUrl(`http://${host}`)?.hostname ?? '';
+}
+
+/** Returns the port that a URL gives, or the default of a web scheme. */
+export function portOf(url: string): number | undefined {
+  const { port, protocol = '' } = parseUrl(url) ?? {};
+  return port ? Number(port) : { 'http:': 80, 'ws:': 80, 'https:': 443, 'wss:': 443 }[protocol];
+}
+
+/** Returns `host:port` of a URL, with `localhost` for 127.0.0.1 and ::1, or `undefined` if it has no port. */
+export function socketAddress(url: string): string | undefined {
+  const port = Number(PLAIN_URL.exec(url)?.[2]) || portOf(url);
+  if (!port) return undefined;
+  const host = canonicalHost(url);
+  return `${/^(127\.0\.0\.1|\[::1\])$/.test(host) ? 'localhost' : host}:${port}`;
 }
 
 /** Whether a URL or a host has the wildcard address, which a server can listen on but which names no machine. */

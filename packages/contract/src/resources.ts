@@ -31,6 +31,7 @@ export type InstanceOverride = Schemas['InstanceOverride'];
 export type Instance = Schemas['Instance'];
 export type InstanceList = Schemas['InstanceList'];
 export type Heartbeat = Schemas['Heartbeat'];
+export type InstancesAtUrls = Schemas['InstancesAtUrls'];
 export type OverrideList = Schemas['OverrideList'];
 export type Observer = Schemas['Observer'];
 export type ObserverList = Schemas['ObserverList'];

@@ -345,6 +345,27 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/instances": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Find the instances of any service at some addresses
+         * @description Compares only the hosts and ports of URLs, and takes `localhost`, 127.0.0.1 and ::1 for one. It needs the permission to read all
+         *     services of the namespace.
+         */
+        get: operations["findInstances"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/overrides": {
         parameters: {
             query?: never;
@@ -853,6 +874,10 @@ export interface components {
             instances: components["schemas"]["Instance"][];
             /** @description Present if `limit` has left out instances that match the filters */
             more?: boolean;
+        };
+        InstancesAtUrls: {
+            revision: number;
+            instances: components["schemas"]["Instance"][];
         };
         OverrideList: {
             revision: number;
@@ -2403,6 +2428,46 @@ export interface operations {
             503: components["responses"]["Problem"];
             504: components["responses"]["Problem"];
             507: components["responses"]["Problem"];
+        };
+    };
+    findInstances: {
+        parameters: {
+            query: {
+                /** @description Namespace of services. */
+                ns?: components["parameters"]["ns"];
+                /** @description A URL such as `http://10.0.0.7:8080`. The parameter may be repeated. */
+                url: string[];
+                /** @description `serializable` reads the member's local state, which may be stale. */
+                consistency?: components["parameters"]["consistency"];
+            };
+            header?: {
+                /** @description The same as `ns`, which takes precedence. */
+                "X-Namespace"?: components["parameters"]["namespace"];
+                /** @description How long the request may take (up to 60s). */
+                "X-Timeout"?: components["parameters"]["timeout"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description At most 16 instances for each address */
+            200: {
+                headers: {
+                    "X-Store-Revision": components["headers"]["X-Store-Revision"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["InstancesAtUrls"];
+                };
+            };
+            400: components["responses"]["Problem"];
+            401: components["responses"]["Unauthenticated"];
+            403: components["responses"]["Problem"];
+            422: components["responses"]["Problem"];
+            429: components["responses"]["Problem"];
+            503: components["responses"]["Problem"];
+            504: components["responses"]["Problem"];
         };
     };
     listOverrides: {

@@ -47,6 +47,7 @@ describe('a server where everybody has to say who they are', () => {
     ['DELETE', '/v1/leases/1'],
     ['POST', '/v1/leases/1/keepalive'],
     ['GET', '/v1/services'],
+    ['GET', '/v1/instances?url=http://10.0.0.1'],
     ['GET', '/v1/services/s/instances'],
     ['PUT', '/v1/services/s/instances/i', { address: '10.0.0.1', port: 80 }],
     ['POST', '/v1/services/s/instances/i', { address: '10.0.0.1', port: 80 }],

@@ -31,6 +31,7 @@ import { ObserversRoute } from './routes/observers.ts';
 import {
   deleteInstance,
   deleteOverride,
+  findInstances,
   getInstance,
   heartbeatInstance,
   listInstances,
@@ -161,6 +162,7 @@ function addServices(router: V1Router, context: V1Context, registry: RegistryWri
     .on('patchInstance', (request) => patchInstance(context, registry, request))
     .on('deleteInstance', (request) => deleteInstance(context, registry, request))
     .on('deleteOverride', (request) => deleteOverride(context, registry, request))
+    .on('findInstances', (request) => findInstances(context, request))
     .on('listOverrides', (request) => listOverrides(context, request))
     .on('heartbeatInstance', (request) => heartbeatInstance(context, registry, request))
     .on('pickInstance', (request) => pickInstance(context, request));

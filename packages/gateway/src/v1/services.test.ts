@@ -818,3 +818,26 @@ test("an escaped name in metadata is not confused with a name in another client'
   const { metadata } = await json<Instance>(ask('/v1/services/orders/instances/b'));
   assert.deepEqual(metadata, { rare: '', 'owner/name': 'b' });
 });
+
+test('instances of all services are found by host and port', async () => {
+  const { ask } = registry();
+  const urls = {
+    'a/instances/1': 'http://127.0.0.1:8080/api',
+    'b/instances/2': 'grpc://LOCALHOST:8080',
+    'b/instances/3': 'https://10.0.0.7',
+  };
+  for (const [path, url] of Object.entries(urls)) await ask(`/v1/services/${path}`, putJson({ url }));
+  const at = async (query: string) =>
+    (await json<InstanceList>(ask(`/v1/instances?${query}`))).instances.map(({ id }) => id);
+  assert.deepEqual(await at('url=http://[::1]:8080&url=tcp://10.0.0.7:443&url=http://10.0.0.7'), [
+    '1',
+    '2',
+    '3',
+  ]);
+  await ask('/v1/services/a/instances/1', putJson({ url: 'http://10.0.0.7' }));
+  await ask('/v1/services/b/instances/3', { method: 'DELETE' });
+  assert.deepEqual(await at('url=http://localhost:8080&url=tcp://10.0.0.7:443'), ['2']);
+  assert.deepEqual(await at('url=http://10.0.0.7:80'), ['1']);
+  assert.deepEqual(await at('url=http://10.0.0.7:80&ns=staging'), []);
+  for (const query of ['', 'url=10.0.0.7']) assert.equal((await ask(`/v1/instances?${query}`)).status, 400);
+});

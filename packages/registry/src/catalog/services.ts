@@ -9,6 +9,7 @@ import {
 } from '@muster/contract';
 import type { Event, KeyValue } from '@muster/kv';
 import { changedInstance, instanceName, instanceOf, overrideName } from '../instances.ts';
+import { AddressIndex, INDEX_BYTES } from './addresses.ts';
 import type { Entry } from './listing.ts';
 import { ANSWERS_FACTOR, type KeptOverride, type ServiceState, Snapshot } from './snapshot.ts';
 import { SortedList } from './sorted.ts';
@@ -31,6 +32,7 @@ export class Services {
   readonly #ns: string;
   readonly #prefixBytes: number;
   readonly #services = new SortedList<Service>(({ name }) => name);
+  readonly #addresses = new AddressIndex();
   #keys = 0;
   #changedAt = 0;
   #snapshot: Snapshot | undefined;
@@ -42,7 +44,10 @@ export class Services {
 
   snapshot(name: string): Snapshot {
     if (name !== '*') return this.#services.get(name)?.snapshot ?? NOTHING;
-    return (this.#snapshot ??= new Snapshot(this.#services.items.map(({ state }) => state)));
+    return (this.#snapshot ??= new Snapshot(
+      this.#services.items.map(({ state }) => state),
+      this.#addresses,
+    ));
   }
 
   /** Counts as the store does, so also the keys that are neither instances nor overrides. */
@@ -80,8 +85,12 @@ export class Services {
     this.bytes -= service.bytes;
     service.touch(kv.modRevision, addedKeys);
     const id = (instance ?? instanceName(kv.key, this.#ns))?.id;
-    if (id !== undefined) service.setInstance(id, instance && entryOf(instance, kv));
-    else {
+    if (id !== undefined) {
+      const entry = instance && entryOf(instance, kv);
+      const former = service.setInstance(id, entry);
+      if (former) this.#addresses.delete(former);
+      if (entry) this.#addresses.add(entry);
+    } else {
       const id = overrideName(kv.key, this.#ns)?.id;
       if (id !== undefined)
         service.setOverride(
@@ -164,10 +173,12 @@ class Service {
     this.#state = this.#snapshot = undefined;
   }
 
-  setInstance(id: string, entry: Entry<Instance> | undefined): void {
+  /** Returns the entry that this replaces. */
+  setInstance(id: string, entry: Entry<Instance> | undefined): Entry<Instance> | undefined {
     const former = this.#instances.set(id, entry);
     if (former) this.#count(former, -1);
     if (entry) this.#count(entry, 1);
+    return former;
   }
 
   setOverride(id: string, entry: Entry<KeptOverride> | undefined): void {
@@ -180,7 +191,7 @@ class Service {
       this.#counts[word] = (this.#counts[word] ?? 0) + sign;
     this.#checksum = (this.#checksum + sign * entry.checksum) | 0;
     this.#instanceBytes += sign * entry.bytes;
-    this.bytes += sign * memoryOf(entry);
+    this.bytes += sign * (memoryOf(entry) + INDEX_BYTES);
   }
 
   #counted(words: readonly string[]): Record<string, number> {

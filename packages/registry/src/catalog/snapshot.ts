@@ -8,6 +8,7 @@ import {
   type ServiceSummary,
 } from '@muster/contract';
 import { type InstanceFilter, isSameOverride, matchesFilter } from '../instances.ts';
+import type { AddressIndex } from './addresses.ts';
 import { type Entry, Listing } from './listing.ts';
 import { lowerBound } from './sorted.ts';
 
@@ -25,6 +26,7 @@ export type ServiceState = {
 /** The instances that get calls, each with the sum of the weights up to its own. */
 type Choices = { readonly entries: readonly Entry<Instance>[]; readonly upTo: readonly number[] };
 
+const AT_ADDRESS_MAX = 16;
 /** One step of a query looks at this much. */
 const STEP_BYTES = 128 * 1024;
 /** The kept answers may take this many times the size of the instances, which the catalog's limit allows for. */
@@ -36,11 +38,13 @@ const REFERENCE_BYTES = 16;
 /** One service, or all of a namespace. The methods that return `Steps` yield the bytes that they add to their memory. */
 export class Snapshot {
   readonly #services: readonly ServiceState[];
+  readonly #addresses: AddressIndex | undefined;
   #summaries: Listing<ServiceSummary> | undefined;
   readonly #answers = new Map<string, Listing<Instance> | Choices>();
   #answerBytes = 0;
 
-  constructor(services: readonly ServiceState[]) {
+  constructor(services: readonly ServiceState[], addresses?: AddressIndex) {
+    this.#addresses = addresses;
     this.#services = services;
   }
 
@@ -58,6 +62,16 @@ export class Snapshot {
     const found = yield* this.#select((instance) => matchesFilter(instance, filter), limit + 1);
     const listing = new Listing(found.slice(0, limit), found.length > limit);
     return this.#keep(query, listing, listing.bytes);
+  }
+
+  /**
+   * Lists some of the instances at each address that `socketAddress` has returned. Only the snapshot of a namespace finds
+   * any. Unlike the other answers, this one includes changes that came after the snapshot.
+   */
+  at(addresses: ReadonlySet<string>): Listing<Instance> {
+    return new Listing(
+      [...addresses].flatMap((address) => this.#addresses?.at(address, AT_ADDRESS_MAX) ?? []),
+    );
   }
 
   /** Chooses by weight among the serving instances that pass the filter. `draw` is uniform in [0, 1). */

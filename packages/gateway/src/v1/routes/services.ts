@@ -4,6 +4,7 @@ import {
   DEFAULT_NAMESPACE,
   type InstanceList,
   type InstancePut,
+  type InstancesAtUrls,
   idToHex,
   isInstanceHost,
   isInstanceUrl,
@@ -16,6 +17,7 @@ import {
   parseUrl,
   type RegistrationResult,
   type ServiceList,
+  socketAddress,
   VERSION_FILTER_EXPECTED,
 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
@@ -263,6 +265,23 @@ export async function deleteInstance(
     request.call,
   );
   return emptyReply(204, storeHeaders(context, header));
+}
+
+export async function findInstances(context: V1Context, request: V1Request<'findInstances'>): Promise<Reply> {
+  const addresses = (request.query.url ?? ['']).map((url) => {
+    const address = socketAddress(url);
+    if (address === undefined) throw badRequest('query /url: a URL such as http://10.0.0.7:8080 expected');
+    return address;
+  });
+  const { header, snapshot } = await readCatalog(context, request, '*');
+  const body: InstancesAtUrls = { revision: revisionOf(header), instances: [] };
+  return jsonOfListing(
+    context,
+    request.hono,
+    body,
+    snapshot.at(new Set(addresses)),
+    storeHeaders(context, header),
+  );
 }
 
 export async function listOverrides(context: V1Context, request: V1Request<'listOverrides'>): Promise<Reply> {
