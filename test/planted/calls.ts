@@ -20,8 +20,8 @@ export const CALL_BUGS = [
     'timeout-is-no-failure',
     'unbounded',
     'node/calls/attempt.ts',
-    "? 'failed' : 'aborted'",
-    "? 'aborted' : 'aborted'",
+    "isTimeout ? 'failed' : 'aborted'",
+    "'unclear'",
   ),
   bug('stall-goes-unnoticed', 'unbounded', 'balancer/target.ts', ' || this.isStalled(nowMs)', ''),
   bug(

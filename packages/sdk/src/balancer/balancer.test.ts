@@ -377,3 +377,34 @@ test('the explanation is for the scheme of the last request', () => {
     [true, 'serving'],
   ]);
 });
+
+test('aborts count as timeouts only if they come one after another, after the same wait', () => {
+  const isEjectedAfter = (waitsMs: readonly number[], pauseMs: number) => {
+    const { balancer, clock, choose } = balancerWith();
+    const target = choose(many(1));
+    for (const waitedMs of waitsMs) {
+      clock.advance(pauseMs);
+      balancer.heard(target, 'aborted', clock.nowMs() - waitedMs);
+    }
+    return target.isFailing(clock.nowMs());
+  };
+  assert.equal(isEjectedAfter([200, 203, 201, 206, 200, 202], 200), true);
+  assert.equal(isEjectedAfter([1000, 1900, 1300, 1700, 1100, 1500, 2000], 2000), false);
+  assert.equal(isEjectedAfter(Array(10).fill(1000), 0), false);
+  assert.equal(isEjectedAfter(Array(10).fill(5), 200), false);
+});
+
+test('long polls keep other calls out of their zone only until one has been answered', () => {
+  const view = [instance('home', { zone: 'a' }), instance('away', { zone: 'b' })];
+  const { clock, choose, spread } = balancerWith('a');
+  const home = choose(view);
+  for (let i = 0; i < 3; i++) home.asked(clock.nowMs());
+  clock.advance(500);
+  assert.deepEqual(spread(view), { away: 2000 });
+  clock.advance(1000);
+  assert.equal(choose(view), home);
+  home.asked(clock.nowMs());
+  home.responded();
+  clock.advance(500);
+  assert.deepEqual(spread(view), { home: 2000 });
+});

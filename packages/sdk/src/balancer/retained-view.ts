@@ -34,15 +34,14 @@ type Retained = {
   readonly instance: Instance;
   /** The number of unanswered probes in a row. Until the first answer, one more is enough to drop the instance. */
   missed: number;
-  isTrusted: boolean;
   /** Cancels the probe, or the wait for the next one. */
   cancel: Off;
 };
 
 /**
  * Adds the expired instances that still accept connections to the view of one service. An expiry shows only that an
- * instance has lost the registry. If such instances come to outnumber the registered ones, the registry is more likely
- * wrong than they are, so they are trusted from then on. Envoy likewise keeps a host that has left service discovery
+ * instance has lost the registry. While such instances outnumber the registered ones, the registry is more likely
+ * wrong than they are, so they are trusted. Envoy likewise keeps a host that has left service discovery
  * while its health check passes.
  */
 export class RetainedView {
@@ -65,7 +64,7 @@ export class RetainedView {
     this.#view = view;
     this.#options = options;
     this.#off = view.on('change', (change) => this.#onChange(change));
-    for (const instance of view.all) if (instance.suspect) this.#retain(instance);
+    for (const instance of view.all) if (instance.suspect) this.retain(instance);
   }
 
   /** The registered instances, and then the retained ones as suspects. Each change creates a new array. */
@@ -101,20 +100,21 @@ export class RetainedView {
     for (const { instance, reason } of removed) {
       if (reason === 'deregistered') this.ended(instance);
       // The view's own suspects have expired when they are marked, and not when they are removed.
-      else if (reason === 'expired' && !instance.suspect) this.#retain(instance);
+      else if (reason === 'expired' && !instance.suspect) this.retain(instance);
     }
-    for (const { after } of changed) if (after.suspect) this.#retain(after);
+    for (const { after } of changed) if (after.suspect) this.retain(after);
     const written = [...added, ...changed.map(({ after }) => after)];
     for (const { url = '', suspect } of written) if (!suspect) this.#vacant.delete(url);
     this.#supersede(written);
   }
 
-  #retain(instance: Instance): void {
+  /** Retains an instance that is missing from the view, if it was serving. */
+  retain({ trusted: _, ...instance }: Candidate): void {
     const { url } = instance;
     if (url === undefined || !isServing(instance)) return;
     if ((this.#vacant.get(url) ?? Number.NEGATIVE_INFINITY) > this.#options.clock.nowMs()) return;
     this.#dropAt(url);
-    const retained: Retained = { instance, missed: PROBES_MISSED_MAX - 1, isTrusted: false, cancel() {} };
+    const retained: Retained = { instance, missed: PROBES_MISSED_MAX - 1, cancel() {} };
     this.#retained.set(url, retained);
     this.#urls.set(instanceIdentity(instance), url);
     this.#merged = undefined;
@@ -184,10 +184,9 @@ export class RetainedView {
     this.#supersede(registered);
     const retained = [...this.#retained.values()];
     const answering = retained.filter(({ missed }) => missed === 0);
-    if (answering.length > 0 && answering.length > registered.filter(isServing).length)
-      for (const one of answering) one.isTrusted = true;
+    const isTrusted = answering.length > registered.filter(isServing).length;
     const suspects = retained.map(
-      ({ instance, missed, isTrusted }): Candidate => ({
+      ({ instance, missed }): Candidate => ({
         ...instance,
         suspect: true,
         ...(isTrusted && missed === 0 && { trusted: true }),

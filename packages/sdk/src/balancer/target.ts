@@ -7,6 +7,7 @@ import {
   LEFT_OUT,
   REFUSAL_PART,
   STALL,
+  TIMED_ABORT,
 } from '../core/limits.ts';
 import { hashOf } from './rendezvous.ts';
 import type { Candidate } from './retained-view.ts';
@@ -57,10 +58,11 @@ export class Target {
   inFlight = 0;
   /** The reason for the last ejection. */
   trouble = '';
-  /** The number of requests in flight that have no response yet. */
-  #waiting = 0;
-  /** The time of the last response, or of the request that ended a pause. */
-  #silentSinceMs = 0;
+  /** The number of requests since the last response, and the times of the first and the last of them. */
+  #unanswered = 0;
+  #firstAskedMs = 0;
+  #lastAskedMs = 0;
+  #lastAbort = { waitedMs: 0, atMs: 0 };
   /** The moving average of errors per request, now and at the last error. */
   #errorRate = 0;
   readonly #lastError = { rate: 0, atMs: 0 };
@@ -90,20 +92,25 @@ export class Target {
 
   /** Records that a request begins to wait for its response. */
   asked(nowMs: number): void {
-    if (this.#waiting++ === 0) this.#silentSinceMs = nowMs;
+    if (this.inFlight++ === 0) this.#unanswered = 0;
+    if (this.#unanswered++ === 0) this.#firstAskedMs = nowMs;
+    this.#lastAskedMs = nowMs;
   }
 
-  /** Records that a request has stopped waiting, with a response or without. */
-  waited(hasResponse: boolean, nowMs: number): void {
-    this.#waiting--;
-    if (hasResponse) this.#silentSinceMs = nowMs;
+  /** Records that a response has begun, so that the requests which still wait are merely slow. */
+  responded(): void {
+    this.#unanswered = 0;
   }
 
   /** Whether requests pile up without a response. After an ejection, one request at a time has to prove the instance. */
   isStalled(nowMs: number): boolean {
-    if (this.#timesLeftOut > 0) return this.#waiting > 0;
-    if (this.#waiting < STALL.requests) return false;
-    return nowMs - this.#silentSinceMs > Math.max(STALL.ms, STALL.latencies * (this.#latencyMs ?? 0));
+    const isOnTrial = this.#timesLeftOut > 0;
+    if (this.inFlight === 0 || this.#unanswered < (isOnTrial ? 1 : STALL.requests)) return false;
+    // The requests may be long polls, which only a further request can show.
+    if (nowMs - this.#lastAskedMs > STALL.trialMs + this.#lastAskedMs - this.#firstAskedMs) return false;
+    return (
+      isOnTrial || nowMs - this.#firstAskedMs >= Math.max(STALL.ms, STALL.latencies * (this.#latencyMs ?? 0))
+    );
   }
 
   /**
@@ -148,6 +155,7 @@ export class Target {
         this.#measuredNoFaster(latencyMs, nowMs);
         return false;
       case 'aborted':
+        if (this.#isTimeout(nowMs - sinceMs, nowMs)) return this.heard('failed', sinceMs, nowMs, latencyMs);
         // An aborted request gives a lower bound for the latency.
         this.#measured(nowMs - sinceMs, nowMs);
         return false;
@@ -160,6 +168,18 @@ export class Target {
         this.#failures++;
         return this.#leaveOut(outcome === 'absent' ? 'it was not at its address' : 'no connection', nowMs);
     }
+  }
+
+  /** A timeout that is made of a timer and a plain abort looks like a user who cancels, except that it always takes as long. */
+  #isTimeout(waitedMs: number, atMs: number): boolean {
+    const last = this.#lastAbort;
+    this.#lastAbort = { waitedMs, atMs };
+    const { leastMs, part, apartMs } = TIMED_ABORT;
+    return (
+      waitedMs >= leastMs &&
+      Math.abs(waitedMs - last.waitedMs) <= part * waitedMs &&
+      atMs - last.atMs >= apartMs
+    );
   }
 
   #counted(error: number | undefined, nowMs: number): void {

@@ -113,6 +113,11 @@ export const PROBE_EVERY_MS = 15_000;
 export const PROBES_AT_ONCE = 32;
 /** A retained instance is dropped after this many unanswered probes in a row. */
 export const PROBES_MISSED_MAX = 4;
+/**
+ * A caller asks who else is registered at so many URLs in one request, and pauses between rounds. The names of one server
+ * register within `siblingMs` of each other.
+ */
+export const SUCCESSOR_CHECK = { urls: 32, pauseMs: 1_000, siblingMs: 1_000 } as const;
 /** A caller remembers at most this many URLs of a service at which it has seen a process end. */
 export const VACANT_URLS_MAX = 1_024;
 
@@ -154,8 +159,13 @@ export const ERROR_WEIGHT = 0.1;
 export const ERROR_RATE = { tolerated: 0.15, reliable: 0.25, ejected: 0.45 } as const;
 /** A status from 400 to 499 counts as this fraction of an error, because it is usually the request's fault. */
 export const REFUSAL_PART = 0.2;
-/** An instance is stalled if so many requests wait, and it has been silent for `ms` and for `latencies` times its latency. */
-export const STALL = { requests: 3, ms: 250, latencies: 4 } as const;
+/**
+ * An instance is stalled if it has not responded to so many requests, for `ms` and for `latencies` times its latency. It gets
+ * another request after `trialMs`, and further ones after doubling pauses.
+ */
+export const STALL = { requests: 3, ms: 250, latencies: 4, trialMs: 1_000 } as const;
+/** Two aborts come from a timer if they waited at least `leastMs`, equally long within `part`, and ended `apartMs` apart. */
+export const TIMED_ABORT = { leastMs: 50, part: 0.1, apartMs: 10 } as const;
 /** A streamed response or a WebSocket that has lasted this long is a success, however it ends. */
 export const STREAM_SOUND_MS = 5_000;
 const LEFT_OUT_FIRST_MS = 30_000;

@@ -1,3 +1,4 @@
+import { portOf } from '@muster/contract';
 import type { RestCaller } from '../core/caller.ts';
 import type { Duration } from '../core/duration.ts';
 import { MusterError } from '../core/errors.ts';
@@ -14,7 +15,6 @@ import {
 } from '../core/services.ts';
 import type { Logger } from '../core/status.ts';
 import { qualifiedName, serveName } from './calls/misdirected.ts';
-import { portOf } from './calls/probe.ts';
 import { Departure, type DrainOptions, type DrainReport, type Work } from './departure.ts';
 import { healthAt, type NodeServer, OwnServer } from './own-server.ts';
 import { ResolverKey, type ResolverKeyParts } from './resolver-key.ts';

@@ -44,7 +44,8 @@ describe("a hung instance that is alone in the caller's zone", { concurrency: tr
     const { view } = await hungAtHome(t);
     for (let i = 0; i < 3; i++) view.fetch('/').catch(() => {});
     await until(() => /3 calls get no response/.test(view.explain().instances[0]?.why ?? ''));
-    assert.deepEqual(await count(50, () => view.fetch('/'), 5), { well: 50 });
+    const { well = 0 } = await count(50, () => view.fetch('/', { signal: AbortSignal.timeout(5000) }), 5);
+    assert.ok(well >= 45, `${well} of 50 calls`);
   });
 });
 

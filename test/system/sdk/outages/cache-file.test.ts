@@ -80,6 +80,33 @@ describe('with a cacheFile', { concurrency: 4 }, () => {
     assert.deepEqual(keysOf(await count(200, () => second.fetch(ORDERS), 10)), ['a', 'b']);
   });
 
+  test('a caller that starts after the registry has come back empty calls the saved instances', async (t) => {
+    const { member, client, cacheFile, startEmpty } = await saved(t);
+    await member.stop();
+    await startEmpty();
+    const muster = client({ cacheFile });
+    assert.deepEqual(keysOf(await count(200, () => muster.fetch(ORDERS), 10)), ['a', 'b']);
+  });
+
+  test('saved instances that have expired meanwhile are called while they answer', async (t) => {
+    const { member, client, cacheFile } = await saved(t);
+    await client().kv.delete('/muster/default/services/orders/a');
+    await client().kv.delete('/muster/default/services/orders/b');
+    await member.stop();
+    const view = await client({ cacheFile }).services.discover('orders');
+    await member.start();
+    await until(() => view.stale === false);
+    assert.deepEqual(keysOf(await count(200, () => view.fetch('/'), 10)), ['a', 'b']);
+  });
+
+  test('programs that start together all get their services into the file', async (t) => {
+    const { client, cacheFile, instance } = await saved(t);
+    const names = ['w', 'x', 'y', 'z'];
+    for (const name of names) await instance(name, { name });
+    await Promise.all(names.map((name) => client({ cacheFile }).services.discover(name)));
+    await until(() => names.every((name) => readFileSync(cacheFile, 'utf8').includes(`"service":"${name}"`)));
+  });
+
   test('programs that share the file keep the services of each other', async (t) => {
     const { member, client, cacheFile, instance } = await saved(t);
     await instance('x', { name: 'billing' });

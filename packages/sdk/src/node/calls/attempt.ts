@@ -3,7 +3,6 @@ import type { Clock } from '@muster/base';
 import type { Balancer } from '../../balancer/balancer.ts';
 import type { Outcome, Target } from '../../balancer/target.ts';
 import { MusterError } from '../../core/errors.ts';
-import { STALL } from '../../core/limits.ts';
 import type { Instance } from '../../core/service-view.ts';
 import type { Decoding } from './decoding.ts';
 import { type Ending, type ResponseHeaders, ResponseProgress } from './response-progress.ts';
@@ -67,7 +66,6 @@ export class Attempt {
     this.#owner = owner;
     this.#decoding = decoding;
     this.sinceMs = sinceMs;
-    target.inFlight++;
     target.asked(this.sinceMs);
   }
 
@@ -98,7 +96,7 @@ export class Attempt {
       if (this.#owner.isBodyWhole) throw misdirected(this.target.instance);
     }
     this.#response = response;
-    this.target.waited(true, nowMs);
+    this.target.responded();
     this.#heard(
       this.#state === 'misdirected' ? 'absent' : status < 500 ? 'began' : 'failed',
       response.latencyMs,
@@ -161,17 +159,11 @@ export class Attempt {
       this.#ended(this.#response.incomplete(ending, isPaused, nowMs));
       return false;
     }
-    this.target.waited(false, nowMs);
-    if (this.#state === 'overtaken') this.#heard('aborted');
-    else if (isAborted) this.#heard(wasSent && (isTimeout || this.#isOverdue(nowMs)) ? 'failed' : 'aborted');
+    if (this.#state === 'overtaken' || (isAborted && !wasSent)) this.#heard('unclear');
+    else if (isAborted) this.#heard(isTimeout ? 'failed' : 'aborted');
     else if (this.#state === 'misdirected' || (!wasSent && code === 'ECONNREFUSED')) this.#heard('absent');
     else if (!isOwn && !OWN_TROUBLE.has(code)) this.#heard(wasSent ? 'failed' : 'unreachable');
     return this.#owner.goesOn(this, isOwn ? 'never' : wasSent ? 'sent' : 'unsent');
-  }
-
-  /** Many timeouts are plain aborts. One counts as a timeout if the instance usually responds sooner. */
-  #isOverdue(nowMs: number): boolean {
-    return nowMs - this.sinceMs >= Math.max(STALL.ms, this.target.latencyMs(nowMs) ?? 0);
   }
 
   #heard(outcome: Outcome, latencyMs?: number, nowMs?: number): void {

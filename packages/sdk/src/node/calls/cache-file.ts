@@ -3,6 +3,7 @@ import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { DEFAULT_NAMESPACE } from '@muster/contract';
+import type { Candidate } from '../../balancer/retained-view.ts';
 import { MusterError } from '../../core/errors.ts';
 import { CACHE_WRITE_MS, NAMES_IN_VIEW_MAX } from '../../core/limits.ts';
 import { pause } from '../../core/pause.ts';
@@ -15,7 +16,7 @@ export type Saved = {
   readonly savedAt: number;
   readonly epoch: string;
   readonly revision: number;
-  readonly instances: readonly Instance[];
+  readonly instances: readonly Candidate[];
 };
 
 const FORMAT = 'muster-cache-1';
@@ -88,11 +89,17 @@ export class CacheFile {
         views.delete(key);
         if (saved.instances.length > 0) views.set(key, saved);
       }
+      const written = [...this.#changed].filter(([key]) => views.has(key));
       this.#changed.clear();
       const text = JSON.stringify({ format: FORMAT, views: [...views].slice(-NAMES_IN_VIEW_MAX) });
       const restMs = Math.max(CACHE_WRITE_MS, REST * (nodeClock.nowMs() - sinceMs));
       await this.#replace(text);
-      await pause(nodeClock, restMs, this.#closed.signal);
+      // The pause differs between processes that started together, and may just have overwritten each other's views.
+      await pause(nodeClock, restMs * (1 + Math.random() / 2), this.#closed.signal);
+      if (this.#closed.signal.aborted) continue;
+      const kept = await this.#read();
+      for (const [key, current] of written)
+        if (kept.size > 0 && kept.size < NAMES_IN_VIEW_MAX && !kept.has(key)) this.#changed.set(key, current);
     }
     this.#writing = undefined;
   }

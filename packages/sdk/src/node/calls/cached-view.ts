@@ -43,6 +43,16 @@ export function withCache(discover: Discover, cache: CacheFile, logger: Logger):
   };
 }
 
+/** Whether the view shows the store that the instances were saved from, and not one that was wiped or restored since. */
+export const isSameStore = (view: OwnView, { epoch, revision }: Saved): boolean =>
+  view.epoch === epoch && view.revision >= revision;
+
+/** Returns the saved instances that the view lacks. */
+export function missingFrom(view: OwnView, saved: Saved): readonly Instance[] {
+  const shown = new Set(view.all.map(instanceIdentity));
+  return saved.instances.filter((instance) => !shown.has(instanceIdentity(instance)));
+}
+
 /** Shows saved instances as a stale view until the live view has loaded, and is that view from then on. */
 class CachedView implements OwnView {
   readonly #closed: AbortController;
@@ -50,16 +60,11 @@ class CachedView implements OwnView {
   readonly #staleness = new Listeners<Stale>();
   #shown: Pick<OwnView, 'instances' | 'all' | 'stale' | 'revision' | 'epoch'>;
   #live: OwnView | undefined;
-  /** The suspects among the saved instances. The file is the only reason to call them, as it is for the others. */
-  readonly #expired: ReadonlySet<string>;
+  readonly #saved: Saved;
 
-  constructor(
-    { savedAt, epoch, revision, instances }: Saved,
-    path: string,
-    anyStatus: boolean,
-    closed: AbortController,
-  ) {
-    const all = instances.map(({ suspect: _, ...instance }) => instance);
+  constructor(saved: Saved, path: string, anyStatus: boolean, closed: AbortController) {
+    const { savedAt, epoch, revision, instances } = saved;
+    const all = instances.map(({ suspect: _, trusted: __, ...instance }) => instance);
     const stale = { since: new Date(savedAt), cause: `the instances are those saved in ${path}` };
     this.#shown = {
       all,
@@ -68,7 +73,7 @@ class CachedView implements OwnView {
       revision,
       epoch,
     };
-    this.#expired = new Set(instances.filter(({ suspect }) => suspect).map(instanceIdentity));
+    this.#saved = saved;
     this.#closed = closed;
   }
 
@@ -126,22 +131,21 @@ class CachedView implements OwnView {
   }
 
   #switchTo(live: OwnView): void {
-    const { all, epoch, revision } = this.#shown;
-    // A store that was wiped or restored does not know the instances, and has not removed them.
-    const isSameStore = live.epoch === epoch && live.revision >= revision;
-    const gone = new Map(all.map((instance) => [instanceIdentity(instance), instance]));
-    const added: Instance[] = [];
-    const changed: Diff['changed'][number][] = [];
-    for (const after of live.all) {
-      const before = gone.get(instanceIdentity(after));
-      gone.delete(instanceIdentity(after));
-      if (!before) added.push(after);
-      else if (!isSameStore || before.modRevision !== after.modRevision) changed.push({ before, after });
-    }
-    const removed = [...gone].map(([identity, instance]) => {
-      const reason = isSameStore && !this.#expired.has(identity) ? 'deregistered' : 'expired';
-      return { instance, reason } as const;
+    const saved = this.#saved;
+    const before = new Map(this.all.map((instance) => [instanceIdentity(instance), instance]));
+    const added = live.all.filter((instance) => !before.has(instanceIdentity(instance)));
+    const changed = live.all.flatMap((after) => {
+      const known = before.get(instanceIdentity(after));
+      return known && (!isSameStore(live, saved) || known.modRevision !== after.modRevision)
+        ? [{ before: known, after }]
+        : [];
     });
+    // The registry does not say why an instance is gone. Newcomers suggest a deployment rather than an outage.
+    const isReplaced = isSameStore(live, saved) && added.length > 0;
+    const removed = missingFrom(live, saved).map((gone) => ({
+      instance: before.get(instanceIdentity(gone)) as Instance,
+      reason: isReplaced && !gone.suspect ? ('deregistered' as const) : ('expired' as const),
+    }));
     this.#shown = this.#live = live;
     live.on('change', (diff) => this.#changes.emit(diff));
     live.on('stale', (stale) => this.#staleness.emit(stale));

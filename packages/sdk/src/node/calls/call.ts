@@ -145,8 +145,8 @@ export class Call {
     const slow = this.#tried.at(-1) as Target;
     const next = this.#next();
     if (!next || !isServing(next.instance)) return;
-    // The budget spares a service that is slow to accept connections, which an ejected instance does not show.
-    if (slow.isFailing(this.#service.clock.nowMs()) || this.#service.budget.spend()) this.send(next);
+    // The budget spares a service that is slow to accept connections, which an ejected or stalled instance does not show.
+    if (slow.errorRate(this.#service.clock.nowMs()) === 1 || this.#service.budget.spend()) this.send(next);
   }
 
   #next(): Target | undefined {

@@ -51,7 +51,7 @@ export class ConnectTimer {
     const nowMs = this.#clock.nowMs();
     for (let wait = this.#ring.next; wait.call; wait = this.#ring.next) {
       const leftMs = wait.sinceMs + CONNECT_PATIENCE_MS - nowMs;
-      if (leftMs >= 1) {
+      if (leftMs > 0.001) {
         this.#timer = this.#clock.schedule(leftMs, this.#fire);
         return;
       }

@@ -3,9 +3,10 @@ import type { RestCaller } from '../../core/caller.ts';
 import type { DiscoverOptions, InstanceFilter, OwnView } from '../../core/service-view.ts';
 import type { Logger } from '../../core/status.ts';
 import type { CacheFile } from './cache-file.ts';
-import { type Discover, withCache } from './cached-view.ts';
+import { type Discover, isSameStore, missingFrom, withCache } from './cached-view.ts';
 import { type Retention, ServiceCalls, type ServiceCallsOptions } from './service-calls.ts';
 import { SharedView } from './shared-view.ts';
+import { watchSuccessors } from './successors.ts';
 
 type Parts = {
   readonly discover: Discover;
@@ -32,9 +33,13 @@ export class FollowedServices {
   async open(name: string, how: DiscoverOptions): Promise<{ view: OwnView; calls: ServiceCalls }> {
     const view = await this.#discover(name, how);
     const { signal: _, calls: isCalled, ...filter } = how;
+    const saved = await this.#parts.cache?.load(name, filter);
     const hasFilter = Object.values(filter).some((value) => value !== undefined);
     const unfiltered = hasFilter ? () => this.#parts.discover(name, { calls: false }) : undefined;
     const calls = this.#callsOf(name, view, isCalled && name !== '*' ? { unfiltered } : undefined);
+    // The registry has not removed instances that it does not know, or that had expired before.
+    if (saved)
+      calls.retain(missingFrom(view, saved).filter(({ suspect }) => suspect || !isSameStore(view, saved)));
     this.#keepSaved(name, filter, view, calls);
     return { view, calls };
   }
@@ -63,6 +68,7 @@ export class FollowedServices {
   #callsOf(name: string, view: Shown, retention: Retention | undefined): ServiceCalls {
     const calls = new ServiceCalls(name, view, this.#options, retention);
     this.#open.add(calls);
+    if (retention) watchSuccessors(calls, this.#parts.caller);
     calls.ended.add(() => this.#open.delete(calls));
     return calls;
   }
@@ -74,9 +80,7 @@ export class FollowedServices {
       savedAt: view.stale ? view.stale.since.getTime() : Date.now(),
       epoch: view.epoch,
       revision: view.revision,
-      instances: (calls?.instances ?? view.all.map((one) => ({ ...one, trusted: one.suspect })))
-        .filter(({ suspect, trusted }) => !suspect || trusted)
-        .map(({ trusted: _, ...instance }) => instance),
+      instances: calls?.instances ?? view.all,
     });
     const save = () => cache.save(name, filter, current);
     view.on('change', save);

@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
 import { FairTurns } from '@muster/base';
-import { parseUrl } from '@muster/contract';
+import { parseUrl, portOf } from '@muster/contract';
 import type { Probe, ProbeResult } from '../../balancer/retained-view.ts';
 import { INSTANCE_CONNECT_TIMEOUT_MS, PROBES_AT_ONCE } from '../../core/limits.ts';
 import { codeOf } from './attempt.ts';
@@ -17,12 +17,6 @@ export function tcpProbe(): Probe {
     });
     return () => cancelled.abort();
   };
-}
-
-/** Returns the port that a URL gives, or the default of a web scheme. */
-export function portOf(url: string): number | undefined {
-  const { port, protocol = '' } = parseUrl(url) ?? {};
-  return port ? Number(port) : { 'http:': 80, 'ws:': 80, 'https:': 443, 'wss:': 443 }[protocol];
 }
 
 async function connectTo(url: string, signal: AbortSignal): Promise<ProbeResult> {

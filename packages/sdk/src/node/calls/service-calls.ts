@@ -103,6 +103,16 @@ export class ServiceCalls {
     if (outcome === 'absent') this.#retained?.ended(target.instance);
   }
 
+  /** Treats instances that were known before this view as if they had just expired. */
+  retain(instances: readonly Instance[]): void {
+    for (const instance of instances) this.#retained?.retain(instance);
+  }
+
+  /** Drops a suspect, because another instance has its address. */
+  replaced(suspect: Instance): void {
+    this.#retained?.ended(suspect);
+  }
+
   #onSuspects(): void {
     const { instances } = this;
     const known = new Set(instances.map(instanceIdentity));

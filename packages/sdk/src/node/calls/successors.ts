@@ -1,0 +1,63 @@
+import type { Timer } from '@muster/base';
+import { type InstancesAtUrls, socketAddress } from '@muster/contract';
+import { jsonOf, type RestCaller } from '../../core/caller.ts';
+import { PROBE_EVERY_MS, SUCCESSOR_CHECK } from '../../core/limits.ts';
+import type { Instance } from '../../core/service-view.ts';
+import { nodeClock } from '../node-clock.ts';
+import type { ServiceCalls } from './service-calls.ts';
+
+/**
+ * Asks the registry whether another instance has the address of a suspect, and ends the suspect if so. A probe cannot
+ * tell, because the successor accepts connections too. If the registry does not respond or refuses, the suspects stay.
+ */
+export function watchSuccessors(calls: ServiceCalls, caller: RestCaller): void {
+  /** The URLs that were asked for, with the time and whether an instance was registered there. */
+  let asked = new Map<string, { readonly atMs: number; readonly wasShared: boolean }>();
+  let suspects: readonly Instance[] = [];
+  let timer: Timer | undefined;
+  let isBusy = false;
+  const check = async () => {
+    isBusy = true;
+    const atMs = nodeClock.nowMs();
+    const urls = new Set(suspects.map(({ url }) => url));
+    asked = new Map([...asked].filter(([url]) => urls.has(url)));
+    const isDue = ({ url = '' }: Instance) =>
+      atMs - (asked.get(url)?.atMs ?? -PROBE_EVERY_MS) >= PROBE_EVERY_MS;
+    for (const due = suspects.filter(isDue); due.length > 0; ) {
+      const some = due.splice(0, SUCCESSOR_CHECK.urls);
+      const registered = await registeredAt(some, caller);
+      for (const suspect of some) {
+        const { url = '' } = suspect;
+        const others = registered.filter((one) => socketAddress(one.url ?? '') === socketAddress(url));
+        // Another name of the same server was registered at about the same time, and will have expired by the next check.
+        if (others.some((other) => asked.get(url)?.wasShared || isLater(other, suspect)))
+          calls.replaced(suspect);
+        asked.set(url, { atMs, wasShared: others.length > 0 });
+      }
+    }
+    timer = suspects.length > 0 ? nodeClock.schedule(SUCCESSOR_CHECK.pauseMs, check) : undefined;
+    isBusy = timer !== undefined;
+    if (!isBusy) asked.clear();
+  };
+  calls.suspects.add((now) => {
+    suspects = now;
+    if (!isBusy && now.length > 0) void check();
+  });
+  calls.ended.add(() => {
+    suspects = [];
+    if (timer) nodeClock.cancel(timer);
+  });
+}
+
+const isLater = ({ registeredAt = '' }: Instance, suspect: Instance): boolean =>
+  Date.parse(registeredAt) - Date.parse(suspect.registeredAt ?? '') > SUCCESSOR_CHECK.siblingMs;
+
+async function registeredAt(suspects: readonly Instance[], caller: RestCaller): Promise<readonly Instance[]> {
+  const query = suspects.map(({ url = '' }) => `url=${encodeURIComponent(`tcp://${socketAddress(url)}`)}`);
+  try {
+    const path = `/v1/instances?${query.join('&')}`;
+    return jsonOf<InstancesAtUrls>(await caller.call({ method: 'GET', path, repeat: 'safe' })).instances;
+  } catch {
+    return [];
+  }
+}
