@@ -12,6 +12,7 @@ import { startEtcdCluster } from '../../support/etcd-cluster.ts';
 import { startMuster } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { SEED } from '../../support/stress.ts';
+import { until } from '../../support/until.ts';
 
 const program = debianProgram('etcd');
 const skip = program === undefined ? 'the etcd-server package of Debian is missing' : false;
@@ -297,4 +298,34 @@ test('nobody there: a clear refusal after the dial timeout, a deadline before it
   await rejects('CANCELED', remote.api.range({ key: utf8('a') }));
   assert.throws(() => connectEtcd({ endpoints: ['ftp://x'] }), /expected http/);
   assert.throws(() => connectEtcd({ endpoints: [] }), /at least one/);
+});
+
+test('a new watch avoids a frozen member at which an older one is still open', {
+  timeout: 60_000,
+}, async (t) => {
+  const cluster = await startMuster(3);
+  const leader = await cluster.leader();
+  const followers = cluster.members.filter((_, i) => i !== leader);
+  // Without pings, nothing ends the stream to the frozen member.
+  const endpoints = followers.map(({ clientUrl }) => clientUrl);
+  const remote = connectEtcd({ endpoints, balance: 'sticky', keepaliveTimeMs: 0 });
+  t.after(async () => {
+    remote.close();
+    for (const { process } of followers) process?.kill('SIGCONT');
+    await cluster.close();
+  });
+  const key = utf8('frozen');
+  const newer = new Seen();
+  const { header } = await new Promise<WatchResponse>((resolve) =>
+    remote.api.watch({ key }, (response) => {
+      resolve(response);
+      return true;
+    }),
+  );
+  const first = await remote.direct(endpoints[0] as string).status();
+  followers[first.header.memberId === header.memberId ? 0 : 1]?.process?.kill('SIGSTOP');
+  await until(() => remote.api.range({ key }, { timeoutMs: 1000 }));
+  remote.api.watch({ key }, newer.sink);
+  await newer.until(() => newer.types.length > 0);
+  assert.deepEqual(newer.types, ['created']);
 });

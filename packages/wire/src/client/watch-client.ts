@@ -132,7 +132,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
   readonly #all = new Map<RemoteWatch, SharedWatchStream | undefined>();
   /** Those made by `duplicate`. They count against no address, because the watches that they serve do. */
   readonly #copies = new Set<RemoteWatch>();
-  readonly #streams = new Set<SharedWatchStream>();
+  readonly #streams = new Map<SharedWatchStream, EndpointChannel>();
   readonly #waiting = new Set<RemoteWatch>();
   readonly #abort = new AbortController();
   #opening = false;
@@ -193,13 +193,15 @@ class WatchGroup implements WatchOwner, WatchStreams {
   close(): void {
     this.#abort.abort();
     if (this.#timer) this.#sender.clock.cancel(this.#timer);
-    for (const stream of this.#streams) stream.close();
+    for (const stream of this.#streams.keys()) stream.close();
     for (const watch of [...this.#all.keys()]) this.#finish(watch, ERRORS.CANCELED.text);
   }
 
   attach(watch: RemoteWatch): void {
-    for (const stream of this.#streams) {
+    for (const [stream, channel] of this.#streams) {
       if (stream.stale || stream.size >= CLIENT_LIMITS.watchesPerStream) continue;
+      // A stream to a frozen member stays open until a ping goes unanswered, long after calls have left that member.
+      if (!channel.healthy && this.#sender.balancer.channels.some(({ healthy }) => healthy)) continue;
       return this.#add(watch, stream);
     }
     this.#waiting.add(watch);
@@ -365,7 +367,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
       },
     );
     if (this.#options.requireLeader === 'lasting') stream.overlaps = this.#settings.watchesOverlap;
-    this.#streams.add(stream);
+    this.#streams.set(stream, channel);
     for (const watch of this.#waiting) {
       if (stream.size >= CLIENT_LIMITS.watchesPerStream) break;
       this.#waiting.delete(watch);
