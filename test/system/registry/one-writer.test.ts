@@ -81,6 +81,17 @@ test('neither registers a wildcard address', async () => {
   await assert.rejects(ctl('register', 'nowhere', '--address=0.0.0.0'), /is a wildcard address/);
 });
 
+test('musterctl refuses the namespaces and metadata that REST refuses', async () => {
+  const register = (...flags: string[]) => ctl('register', 'odd', '--address=10.0.0.1', ...flags);
+  for (const namespace of ['', 'a/b', 'A b'])
+    await assert.rejects(register(`--namespace=${namespace}`), /a namespace begins with/);
+  for (const pairs of [[`a=${'x'.repeat(4097)}`], Array.from({ length: 65 }, (_, i) => `${i}=x`)])
+    await assert.rejects(
+      register(...pairs.map((pair) => `--meta=${pair}`)),
+      /--meta: expected at most 64 names/,
+    );
+});
+
 test('a loopback address draws one warning if the cluster has a member on another host', async (t) => {
   const warnings: string[] = [];
   const logger = { info() {}, warn: (text: string) => warnings.push(text) };

@@ -19,9 +19,11 @@ import { guard } from '../queue.ts';
 import { openSession } from '../session.ts';
 import type { DRAIN_FLAGS, REGISTER_FLAGS, SERVICE_FLAGS } from '../tree/service.ts';
 
-/** The REST API's rules for service names and instance ids. */
+/** The REST API's rules for names, ids and metadata. */
+const NAMESPACE = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 const SERVICE = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
 const INSTANCE = /^[A-Za-z0-9][A-Za-z0-9._:@-]{0,127}$/;
+const METADATA = { pairs: 64, length: 4096 };
 const TTL_SECONDS = { min: 2, max: 86_400 };
 /** The pause between attempts to restore a lost registration. */
 const RETRY_MS = 1000;
@@ -33,6 +35,10 @@ export const serviceRegister: Run<typeof REGISTER_FLAGS> = async (call) => {
   const service = onlyArg(call.args, 'service register command needs a service as its argument');
   const { id = '' } = call.flags;
   const name = { ns: call.flags.namespace, service, id: id === '' ? randomBytes(8).toString('hex') : id };
+  if (!NAMESPACE.test(name.ns))
+    throw badArgs(
+      `--namespace ${JSON.stringify(name.ns)}: a namespace begins with a letter or a digit, and has up to 64 of those and '._-'`,
+    );
   if (!SERVICE.test(service))
     throw badArgs(
       `${service}: a service's name begins with a letter or a digit, and has up to 128 of those and '._-'`,
@@ -96,6 +102,13 @@ function registrationOf(flags: RegisterCall['flags']): Registration {
       return [pair.slice(0, equals), pair.slice(equals + 1)];
     }),
   );
+  if (
+    Object.keys(metadata).length > METADATA.pairs ||
+    Object.values(metadata).some((value) => [...value].length > METADATA.length)
+  )
+    throw badArgs(
+      `--meta: expected at most ${METADATA.pairs} names, with values of up to ${METADATA.length} characters`,
+    );
   const put = { address, ...(port !== 0 && { port }), ...(flags.meta.length > 0 && { metadata }) };
   return { put, ttlSeconds: ttl };
 }
