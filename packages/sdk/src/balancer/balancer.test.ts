@@ -77,9 +77,19 @@ test('a balancer gives a slow instance less', () => {
   const two = many(2);
   const { choose, hear, targetOf } = balancerWith();
   const slow = targetOf(two, 'i-0');
-  hear(slow, 'answered', 500);
-  hear(targetOf(two, 'i-1'), 'answered', 5);
-  assert.equal(choose(two).instance.id, 'i-1');
+  const quick = targetOf(two, 'i-1');
+  for (let i = 0; i < 2; i++) {
+    hear(slow, 'answered', 500);
+    hear(quick, 'answered', 5);
+  }
+  for (let i = 0; i < 20; i++) assert.equal(choose(two), quick);
+});
+
+test('a slow first request does not starve an instance', () => {
+  const two = many(2);
+  const { choose, hear, spread } = balancerWith();
+  for (let i = 0; i < 50; i++) hear(choose(two), 'answered', i === 0 ? 100 : 1);
+  near(spread(two)['i-0'], 1_000);
 });
 
 test('an instance that turns to quick refusals does not attract calls', () => {
@@ -100,8 +110,8 @@ test('an instance that turns to quick refusals does not attract calls', () => {
 test('a balancer tries one that was slow again after a while', () => {
   const view = many(2);
   const { clock, choose, hear, targetOf } = balancerWith();
-  hear(targetOf(view, 'i-0'), 'answered', 500);
-  hear(targetOf(view, 'i-1'), 'answered', 5);
+  const [slow, quick] = [targetOf(view, 'i-0'), targetOf(view, 'i-1')];
+  for (const target of [slow, slow, quick, quick]) hear(target, 'answered', target === slow ? 500 : 5);
   let last = '';
   for (let i = 0; i < 60 && last !== 'i-0'; i++) {
     clock.advance(1_000);

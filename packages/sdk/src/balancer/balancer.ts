@@ -228,8 +228,8 @@ const remarkOn = (group: Group) => (group === 'serving' ? '' : `, all of them ${
 function isSooner(one: Target, other: Target, weight: number, nowMs: number): boolean {
   if (one.isFailing(nowMs) !== other.isFailing(nowMs)) return other.isFailing(nowMs);
   const work = ({ inFlight, instance }: Target) => (inFlight * weight) / instance.weight + 1;
-  const latency = one.latencyMs(nowMs);
-  const otherLatency = other.latencyMs(nowMs);
+  const latency = one.isMeasured ? one.latencyMs(nowMs) : undefined;
+  const otherLatency = other.isMeasured ? other.latencyMs(nowMs) : undefined;
   // Adding 1 makes differences below a millisecond irrelevant.
   const ratio = latency === undefined || otherLatency === undefined ? 1 : (latency + 1) / (otherLatency + 1);
   const isAlike = ratio <= LATENCY_TOLERANCE && ratio >= 1 / LATENCY_TOLERANCE;

@@ -74,6 +74,7 @@ export class Target {
   #broken = 0;
   #latencyMs: number | undefined;
   #latencyAtMs = 0;
+  #samples = 0;
 
   constructor(instance: Candidate) {
     this.instance = instance;
@@ -134,6 +135,11 @@ export class Target {
   /** Returns the average time until response headers. It decays, so that a slow instance is eventually tried again. */
   latencyMs(nowMs: number): number | undefined {
     return this.#latencyMs === undefined ? undefined : this.#latencyMs * this.#kept(nowMs);
+  }
+
+  /** Whether `latencyMs` rests on more than the first request. */
+  get isMeasured(): boolean {
+    return this.#samples > 1;
   }
 
   /** Records the outcome of a request that began at `sinceMs`. Returns whether that started or ended an ejection. */
@@ -221,7 +227,8 @@ export class Target {
   }
 
   #measured(tookMs: number, nowMs: number): void {
-    const kept = this.#latencyMs === undefined ? 0 : this.#kept(nowMs);
+    // The second sample replaces the first, which includes connecting and code that runs for the first time.
+    const kept = ++this.#samples <= 2 ? 0 : this.#kept(nowMs);
     this.#latencyMs = (this.#latencyMs ?? 0) * kept + tookMs * (1 - kept);
     this.#latencyAtMs = nowMs;
   }
