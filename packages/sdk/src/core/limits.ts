@@ -117,7 +117,7 @@ export const PROBES_MISSED_MAX = 4;
  * A caller asks who else is registered at so many URLs in one request, and pauses between rounds. The names of one server
  * register within `siblingMs` of each other.
  */
-export const SUCCESSOR_CHECK = { urls: 32, pauseMs: 1_000, siblingMs: 1_000 } as const;
+export const SUCCESSOR_CHECK = { urls: 32, pauseMs: 1_000, siblingMs: 250 } as const;
 /** A caller remembers at most this many URLs of a service at which it has seen a process end. */
 export const VACANT_URLS_MAX = 1_024;
 

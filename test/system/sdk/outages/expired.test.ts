@@ -1,9 +1,7 @@
 /** Instances lose the registry, but their callers do not. */
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { DiscoverOptions, ServiceView } from '@muster/sdk';
-import { SUCCESSOR_CHECK } from '../../../../packages/sdk/src/core/limits.ts';
 import { until } from '../../../support/until.ts';
 import { count, keysOf, kill, portOf, rig } from './rig.ts';
 
@@ -132,8 +130,6 @@ test('a dead instance is not kept when another service has registered its addres
   await rest('PUT', 'a', { url: `http://127.0.0.1:${port}/api`, ttl: 4 });
   const muster = client();
   const view = await muster.services.discover('orders');
-  // The names of one server register at about the same time, so a successor has to come later.
-  await sleep(SUCCESSOR_CHECK.siblingMs + 100);
   await muster.services.register({ name: 'billing', url: `http://localhost:${port}`, shutdown: false });
   await until(() => view.all.length === 0 && view.explain().instances.length === 0);
   await assert.rejects(view.fetch('/'), { code: 'NO_INSTANCE' });

@@ -1,7 +1,7 @@
 import type { Timer } from '@muster/base';
 import { type InstancesAtUrls, socketAddress } from '@muster/contract';
 import { jsonOf, type RestCaller } from '../../core/caller.ts';
-import { PROBE_EVERY_MS, SUCCESSOR_CHECK } from '../../core/limits.ts';
+import { PROBE_EVERY_MS, RENEW_AFTER, SUCCESSOR_CHECK } from '../../core/limits.ts';
 import type { Instance } from '../../core/service-view.ts';
 import { nodeClock } from '../node-clock.ts';
 import type { ServiceCalls } from './service-calls.ts';
@@ -11,8 +11,8 @@ import type { ServiceCalls } from './service-calls.ts';
  * tell, because the successor accepts connections too. If the registry does not respond or refuses, the suspects stay.
  */
 export function watchSuccessors(calls: ServiceCalls, caller: RestCaller): void {
-  /** The URLs that were asked for, with the time and whether an instance was registered there. */
-  let asked = new Map<string, { readonly atMs: number; readonly wasShared: boolean }>();
+  /** The URLs that were asked for, with the time of that, and since when another instance has been seen there. */
+  let asked = new Map<string, { readonly atMs: number; readonly sharedSinceMs: number | undefined }>();
   let suspects: readonly Instance[] = [];
   let timer: Timer | undefined;
   let isBusy = false;
@@ -21,18 +21,20 @@ export function watchSuccessors(calls: ServiceCalls, caller: RestCaller): void {
     const atMs = nodeClock.nowMs();
     const urls = new Set(suspects.map(({ url }) => url));
     asked = new Map([...asked].filter(([url]) => urls.has(url)));
-    const isDue = ({ url = '' }: Instance) =>
-      atMs - (asked.get(url)?.atMs ?? -PROBE_EVERY_MS) >= PROBE_EVERY_MS;
+    const isDue = ({ url = '' }: Instance) => {
+      const last = asked.get(url);
+      return !last || last.sharedSinceMs !== undefined || atMs - last.atMs >= PROBE_EVERY_MS;
+    };
     for (const due = suspects.filter(isDue); due.length > 0; ) {
       const some = due.splice(0, SUCCESSOR_CHECK.urls);
       const registered = await registeredAt(some, caller);
       for (const suspect of some) {
         const { url = '' } = suspect;
         const others = registered.filter((one) => socketAddress(one.url ?? '') === socketAddress(url));
-        // Another name of the same server was registered at about the same time, and will have expired by the next check.
-        if (others.some((other) => asked.get(url)?.wasShared || isLater(other, suspect)))
+        const sharedSinceMs = asked.get(url)?.sharedSinceMs ?? atMs;
+        if (others.some((other) => isSuccessor(other, suspect, atMs - sharedSinceMs)))
           calls.replaced(suspect);
-        asked.set(url, { atMs, wasShared: others.length > 0 });
+        asked.set(url, { atMs, sharedSinceMs: others.length > 0 ? sharedSinceMs : undefined });
       }
     }
     timer = suspects.length > 0 ? nodeClock.schedule(SUCCESSOR_CHECK.pauseMs, check) : undefined;
@@ -49,8 +51,13 @@ export function watchSuccessors(calls: ServiceCalls, caller: RestCaller): void {
   });
 }
 
-const isLater = ({ registeredAt = '' }: Instance, suspect: Instance): boolean =>
-  Date.parse(registeredAt) - Date.parse(suspect.registeredAt ?? '') > SUCCESSOR_CHECK.siblingMs;
+/** Another name of the suspect's own server was registered at about the same time, and expires soon after it. */
+function isSuccessor(other: Instance, { registeredAt = '', ttl = 0 }: Instance, outlivedMs: number): boolean {
+  if (Date.parse(other.registeredAt ?? '') - Date.parse(registeredAt) > SUCCESSOR_CHECK.siblingMs)
+    return true;
+  const longerSeconds = Math.max(0, (other.ttl ?? 0) - ttl);
+  return outlivedMs > (longerSeconds + ttl * RENEW_AFTER) * 1000;
+}
 
 async function registeredAt(suspects: readonly Instance[], caller: RestCaller): Promise<readonly Instance[]> {
   const query = suspects.map(({ url = '' }) => `url=${encodeURIComponent(`tcp://${socketAddress(url)}`)}`);
