@@ -27,7 +27,14 @@ function silentClient(
   };
   const inTurn: EndpointChannel['inTurn'] = (_method, _request, sending, send) =>
     sending.caller ? turns.run(sending.caller, () => send(sending)) : send(sending);
-  const channel = { duplex, inTurn, succeeded() {}, failed() {}, unary: () => new Promise(() => {}) };
+  const channel = {
+    healthy: true,
+    duplex,
+    inTurn,
+    succeeded() {},
+    failed() {},
+    unary: () => new Promise(() => {}),
+  };
   const sender = {
     prng: new Prng('watches'),
     clock,
