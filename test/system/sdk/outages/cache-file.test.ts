@@ -99,6 +99,12 @@ describe('with a cacheFile', { concurrency: 4 }, () => {
     assert.deepEqual(keysOf(await count(200, () => view.fetch('/'), 10)), ['a', 'b']);
   });
 
+  test('instances that were saved from another cluster are not called', async (t) => {
+    const { cacheFile } = await saved(t);
+    const { client } = await rig(t);
+    await assert.rejects(client({ cacheFile }).fetch(ORDERS), { code: 'NO_INSTANCE' });
+  });
+
   test('programs that start together all get their services into the file', async (t) => {
     const { client, cacheFile, instance } = await saved(t);
     const names = ['w', 'x', 'y', 'z'];

@@ -14,6 +14,8 @@ import { nodeClock } from '../node-clock.ts';
 /** What a view held at some time. `savedAt` is in milliseconds since 1970, and `epoch` and `revision` are the store's. */
 export type Saved = {
   readonly savedAt: number;
+  /** The members that the client was configured with. */
+  readonly endpoints: readonly string[];
   readonly epoch: string;
   readonly revision: number;
   readonly instances: readonly Candidate[];
@@ -135,8 +137,12 @@ export class CacheFile {
   }
 }
 
-function isEntry([key, { savedAt, epoch, revision, instances }]: [string, Saved]): boolean {
-  return areAll('string', key, epoch) && areAll('number', savedAt, revision) && instances.every(isInstance);
+function isEntry([key, { savedAt, endpoints, epoch, revision, instances }]: [string, Saved]): boolean {
+  return (
+    areAll('string', key, epoch, ...endpoints) &&
+    areAll('number', savedAt, revision) &&
+    instances.every(isInstance)
+  );
 }
 
 function isInstance({ service, id, status, health, url = '', weight, tags, metadata }: Instance): boolean {

@@ -1,3 +1,4 @@
+import type { Endpoints } from '../../core/endpoints.ts';
 import { errorOf } from '../../core/errors.ts';
 import { instanceIdentity } from '../../core/kv-shape.ts';
 import { CACHE_PATIENCE_MS, CONFIG_RETRY_MS } from '../../core/limits.ts';
@@ -11,7 +12,12 @@ import type { CacheFile, Saved } from './cache-file.ts';
 export type Discover = (name: string, options: DiscoverOptions) => Promise<OwnView>;
 
 /** Returns a `discover` that starts from the file if the registry does not list the instances soon. */
-export function withCache(discover: Discover, cache: CacheFile, logger: Logger): Discover {
+export function withCache(
+  discover: Discover,
+  cache: CacheFile,
+  endpoints: Endpoints,
+  logger: Logger,
+): Discover {
   /** While a view waits for the registry, further ones need not find that out again. */
   let waiting = 0;
   return async (name, { signal, ...filter }) => {
@@ -32,7 +38,13 @@ export function withCache(discover: Discover, cache: CacheFile, logger: Logger):
       },
     );
     if (!('savedAt' in first)) return first;
-    const view = new CachedView(first, cache.path, filter.status !== undefined, closed);
+    const view = new CachedView(
+      first,
+      cache.path,
+      filter.status !== undefined,
+      isSameCluster(endpoints, first),
+      closed,
+    );
     const saved = new Date(first.savedAt).toISOString();
     logger.warn(
       `Muster: the registry has not listed ${name} yet, so the instances saved at ${saved} in ${cache.path} are used`,
@@ -46,6 +58,10 @@ export function withCache(discover: Discover, cache: CacheFile, logger: Logger):
 /** Whether the view shows the store that the instances were saved from, and not one that was wiped or restored since. */
 export const isSameStore = (view: OwnView, { epoch, revision }: Saved): boolean =>
   view.epoch === epoch && view.revision >= revision;
+
+/** A wiped store and another cluster, such as that of staging, differ only in their addresses. */
+export const isSameCluster = ({ urls }: Endpoints, { endpoints }: Saved): boolean =>
+  urls.some((url) => endpoints.includes(url));
 
 /** Returns the saved instances that the view lacks. */
 export function missingFrom(view: OwnView, saved: Saved): readonly Instance[] {
@@ -61,8 +77,15 @@ class CachedView implements OwnView {
   #shown: Pick<OwnView, 'instances' | 'all' | 'stale' | 'revision' | 'epoch'>;
   #live: OwnView | undefined;
   readonly #saved: Saved;
+  readonly #isOwnCluster: boolean;
 
-  constructor(saved: Saved, path: string, anyStatus: boolean, closed: AbortController) {
+  constructor(
+    saved: Saved,
+    path: string,
+    anyStatus: boolean,
+    isOwnCluster: boolean,
+    closed: AbortController,
+  ) {
     const { savedAt, epoch, revision, instances } = saved;
     const all = instances.map(({ suspect: _, trusted: __, ...instance }) => instance);
     const stale = { since: new Date(savedAt), cause: `the instances are those saved in ${path}` };
@@ -74,6 +97,7 @@ class CachedView implements OwnView {
       epoch,
     };
     this.#saved = saved;
+    this.#isOwnCluster = isOwnCluster;
     this.#closed = closed;
   }
 
@@ -144,7 +168,10 @@ class CachedView implements OwnView {
     const isReplaced = isSameStore(live, saved) && added.length > 0;
     const removed = missingFrom(live, saved).map((gone) => ({
       instance: before.get(instanceIdentity(gone)) as Instance,
-      reason: isReplaced && !gone.suspect ? ('deregistered' as const) : ('expired' as const),
+      reason:
+        !this.#isOwnCluster || (isReplaced && !gone.suspect)
+          ? ('deregistered' as const)
+          : ('expired' as const),
     }));
     this.#shown = this.#live = live;
     live.on('change', (diff) => this.#changes.emit(diff));

@@ -3,7 +3,7 @@ import type { RestCaller } from '../../core/caller.ts';
 import type { DiscoverOptions, InstanceFilter, OwnView } from '../../core/service-view.ts';
 import type { Logger } from '../../core/status.ts';
 import type { CacheFile } from './cache-file.ts';
-import { type Discover, isSameStore, missingFrom, withCache } from './cached-view.ts';
+import { type Discover, isSameCluster, isSameStore, missingFrom, withCache } from './cached-view.ts';
 import { type Retention, ServiceCalls, type ServiceCallsOptions } from './service-calls.ts';
 import { SharedView } from './shared-view.ts';
 import { watchSuccessors } from './successors.ts';
@@ -26,7 +26,9 @@ export class FollowedServices {
   constructor(parts: Parts, options: ServiceCallsOptions) {
     this.#parts = parts;
     this.#options = options;
-    this.#discover = parts.cache ? withCache(parts.discover, parts.cache, parts.logger) : parts.discover;
+    this.#discover = parts.cache
+      ? withCache(parts.discover, parts.cache, parts.caller.endpoints, parts.logger)
+      : parts.discover;
   }
 
   /** Resolves when the instances are known. */
@@ -38,7 +40,7 @@ export class FollowedServices {
     const unfiltered = hasFilter ? () => this.#parts.discover(name, { calls: false }) : undefined;
     const calls = this.#callsOf(name, view, isCalled && name !== '*' ? { unfiltered } : undefined);
     // The registry has not removed instances that it does not know, or that had expired before.
-    if (saved)
+    if (saved && isSameCluster(this.#parts.caller.endpoints, saved))
       calls.retain(missingFrom(view, saved).filter(({ suspect }) => suspect || !isSameStore(view, saved)));
     this.#keepSaved(name, filter, view, calls);
     return { view, calls };
@@ -78,6 +80,7 @@ export class FollowedServices {
     if (!cache) return;
     const current = () => ({
       savedAt: view.stale ? view.stale.since.getTime() : Date.now(),
+      endpoints: this.#parts.caller.endpoints.urls,
       epoch: view.epoch,
       revision: view.revision,
       instances: calls?.instances ?? view.all,
