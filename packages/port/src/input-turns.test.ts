@@ -303,3 +303,20 @@ test('a request that was paused when its client finished is read to its end, and
   req.on('error', () => {}).resume();
   await pump(() => req.complete && socket.destroyed);
 });
+
+test('a reader that takes over with the last piece still gets the end', async () => {
+  const events: string[] = [];
+  const { clock, open, settle } = openInputs((address, _piece, socket) => {
+    if (address === 'costly') return void (clock.workedMs += 50);
+    // This is what `node:http` does when the short way passes a connection on.
+    socket.on('data', () => {}).resume();
+    socket.on('end', () => events.push('end'));
+    events.push('data');
+  });
+  open('costly').push('first');
+  const socket = open('one');
+  socket.push('last');
+  socket.push(null);
+  await settle(() => events.length === 2);
+  assert.deepEqual(events, ['data', 'end']);
+});

@@ -299,12 +299,15 @@ class PacedInput {
   }
 
   #read(): void {
+    // A reader that resumes the socket meanwhile, as a new listener for `data` does, must not get the end before its piece.
+    this.#waiting = true;
     for (let bytes = FIRST_BYTES; this.#rest.length > 0 && this.#isWanted; bytes *= 2) {
       const beganMs = this.#pacing.clock.nowMs();
       this.#give(this.#next(bytes));
       // Let the work that this piece started run first.
       if (this.#pacing.clock.nowMs() - beganMs > CHEAP_MS) break;
     }
+    this.#waiting = false;
     this.#goOn();
   }
 
