@@ -91,6 +91,7 @@ export class RetainedView {
   /** Stops following the view and probing. The view stays open. */
   end(): void {
     this.#off();
+    this.changes.clear();
     for (const { cancel } of this.#retained.values()) cancel();
     if (this.#report) this.#options.clock.cancel(this.#report);
     this.#closeUnfiltered();
