@@ -7,7 +7,7 @@ import type { Snapshot } from './snapshot.ts';
 import { View } from './view.ts';
 
 export type CatalogLimits = ScanLimits & {
-  /** The estimated memory of all instances that are kept, with their encoded answers. One takes about 1.6 kB. */
+  /** The estimated memory of all instances that are kept, with their encoded answers. One takes about 1.7 kB. */
   readonly catalogBytes: number;
   /** The namespaces and single services that are kept, each of which has a watch. */
   readonly catalogViews: number;
