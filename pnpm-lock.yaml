@@ -41,12 +41,12 @@ importers:
       '@muster/etcd':
         specifier: workspace:*
         version: link:../../packages/etcd
+      '@muster/http-server':
+        specifier: workspace:*
+        version: link:../../packages/http-server
       '@muster/kv':
         specifier: workspace:*
         version: link:../../packages/kv
-      '@muster/port':
-        specifier: workspace:*
-        version: link:../../packages/port
       '@muster/registry':
         specifier: workspace:*
         version: link:../../packages/registry
@@ -120,12 +120,12 @@ importers:
       '@muster/gateway':
         specifier: workspace:*
         version: link:../../packages/gateway
+      '@muster/http-server':
+        specifier: workspace:*
+        version: link:../../packages/http-server
       '@muster/kv':
         specifier: workspace:*
         version: link:../../packages/kv
-      '@muster/port':
-        specifier: workspace:*
-        version: link:../../packages/port
       '@muster/wire':
         specifier: workspace:*
         version: link:../../packages/wire
@@ -181,15 +181,15 @@ importers:
       '@muster/gateway':
         specifier: workspace:*
         version: link:../../packages/gateway
+      '@muster/http-server':
+        specifier: workspace:*
+        version: link:../../packages/http-server
       '@muster/kv':
         specifier: workspace:*
         version: link:../../packages/kv
       '@muster/member':
         specifier: workspace:*
         version: link:../../packages/member
-      '@muster/port':
-        specifier: workspace:*
-        version: link:../../packages/port
       '@muster/raft':
         specifier: workspace:*
         version: link:../../packages/raft
@@ -237,9 +237,9 @@ importers:
       '@muster/gateway':
         specifier: workspace:*
         version: link:../gateway
-      '@muster/port':
+      '@muster/http-server':
         specifier: workspace:*
-        version: link:../port
+        version: link:../http-server
       pino:
         specifier: ^10.4.0
         version: 10.4.0
@@ -336,7 +336,7 @@ importers:
         specifier: ^8.13.1
         version: 8.13.1(@types/ioredis-mock@8.2.8(ioredis@5.11.1))(ioredis@5.11.1)
 
-  packages/grpc:
+  packages/grpc-resolver:
     dependencies:
       '@muster/sdk':
         specifier: workspace:*
@@ -345,6 +345,12 @@ importers:
       '@grpc/grpc-js':
         specifier: ^1.14.7
         version: 1.14.7
+
+  packages/http-server:
+    dependencies:
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
 
   packages/kv:
     dependencies:
@@ -369,12 +375,6 @@ importers:
       '@muster/raft':
         specifier: workspace:*
         version: link:../raft
-
-  packages/port:
-    dependencies:
-      '@muster/base':
-        specifier: workspace:*
-        version: link:../base
 
   packages/raft:
     dependencies:
@@ -423,15 +423,15 @@ importers:
       '@muster/etcd':
         specifier: workspace:*
         version: link:../etcd
+      '@muster/http-server':
+        specifier: workspace:*
+        version: link:../http-server
       '@muster/kv':
         specifier: workspace:*
         version: link:../kv
       '@muster/member':
         specifier: workspace:*
         version: link:../member
-      '@muster/port':
-        specifier: workspace:*
-        version: link:../port
       '@muster/raft':
         specifier: workspace:*
         version: link:../raft
@@ -456,18 +456,18 @@ importers:
       '@muster/gateway':
         specifier: workspace:*
         version: link:../packages/gateway
-      '@muster/grpc':
+      '@muster/grpc-resolver':
         specifier: workspace:*
-        version: link:../packages/grpc
+        version: link:../packages/grpc-resolver
+      '@muster/http-server':
+        specifier: workspace:*
+        version: link:../packages/http-server
       '@muster/kv':
         specifier: workspace:*
         version: link:../packages/kv
       '@muster/member':
         specifier: workspace:*
         version: link:../packages/member
-      '@muster/port':
-        specifier: workspace:*
-        version: link:../packages/port
       '@muster/raft':
         specifier: workspace:*
         version: link:../packages/raft

@@ -18,7 +18,7 @@ import {
   type ServiceError,
   status,
 } from '@grpc/grpc-js';
-import { type MusterEndpoint, registerResolver } from '@muster/grpc';
+import { type MusterEndpoint, registerResolver } from '@muster/grpc-resolver';
 import { connect, type Client as Muster, type Registration } from '@muster/sdk';
 import { CertificateAuthority } from '../support/certificates.ts';
 import { until } from '../support/until.ts';

@@ -50,18 +50,21 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
   'packages/member': { values: ['base', 'contract', 'raft', 'kv'], types: [] },
   'packages/disk': { values: ['base', 'contract'], types: ['raft', 'kv', 'member'] },
   'packages/etcd': { values: ['base', 'contract'], types: ['kv'] },
-  'packages/port': { values: ['base'], types: [] },
-  'packages/daemon': { values: ['base', 'port', 'gateway'], types: [] },
-  'packages/wire': { values: ['port', 'base', 'contract', 'etcd'], types: ['raft', 'kv', 'member'] },
+  'packages/http-server': { values: ['base'], types: [] },
+  'packages/daemon': { values: ['base', 'http-server', 'gateway'], types: [] },
+  'packages/wire': { values: ['http-server', 'base', 'contract', 'etcd'], types: ['raft', 'kv', 'member'] },
   'packages/registry': { values: ['base', 'contract', 'etcd'], types: ['kv'] },
   'packages/gateway': { values: ['base', 'contract', 'etcd', 'registry'], types: ['kv'] },
   'packages/sdk': { values: ['base', 'contract'], types: [] },
-  'packages/grpc': { values: [], types: ['sdk'] },
+  'packages/grpc-resolver': { values: [], types: ['sdk'] },
   'apps/server': {
-    values: ['base', 'contract', 'raft', 'kv', 'member', 'disk', 'wire', 'gateway', 'port', 'daemon'],
+    values: ['base', 'contract', 'raft', 'kv', 'member', 'disk', 'wire', 'gateway', 'http-server', 'daemon'],
     types: [],
   },
-  'apps/gateway': { values: ['base', 'contract', 'kv', 'wire', 'gateway', 'port', 'daemon'], types: [] },
+  'apps/gateway': {
+    values: ['base', 'contract', 'kv', 'wire', 'gateway', 'http-server', 'daemon'],
+    types: [],
+  },
   'apps/musterd': { values: ['base', 'cli', 'contract', 'gateway-app', 'sdk', 'server'], types: [] },
   'apps/demo': { values: ['base', 'contract', 'sdk'], types: [] },
   'apps/dev': { values: [], types: [] },
@@ -81,7 +84,7 @@ const EXCEPTIONS = new Set([
   'packages/disk member:RAFT_META_KEY',
   'packages/disk member:decodeRaftMeta',
   'packages/disk member:encodeRaftMeta',
-  'apps/cli port:NodeClock', // the registry's writer needs a clock
+  'apps/cli http-server:NodeClock', // the registry's writer needs a clock
   'apps/cli sdk:Balancer', // says which instances the SDK would call, and why
 ]);
 

@@ -10,9 +10,9 @@ import {
   gatewayLimits,
   withUpstreamTurns,
 } from '@muster/gateway';
+import { ClientPort, TlsIdentity } from '@muster/http-server';
+import { fitHeapEvenly } from '@muster/http-server/heap';
 import { createConcurrency } from '@muster/kv';
-import { ClientPort, TlsIdentity } from '@muster/port';
-import { fitHeapEvenly } from '@muster/port/heap';
 import { type FlagValues, misused } from './flags.ts';
 import { countsFor, Upstream } from './upstream.ts';
 

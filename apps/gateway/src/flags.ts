@@ -15,7 +15,7 @@ import {
   type ValuesOf,
   withoutPassword,
 } from '@muster/daemon/flags';
-import { StartRefused } from '@muster/port/start-refused';
+import { StartRefused } from '@muster/http-server/start-refused';
 
 /** A mistake on the command line ends the program with status 2. */
 export const misused = (message: string) => new StartRefused(message, { exitCode: 2 });

@@ -5,9 +5,9 @@ import type { Clock, Timer } from '@muster/base';
 import { asksForRights } from '@muster/contract';
 import type { Logger } from '@muster/daemon/logger';
 import { turnsAtMember, type VersionInfo } from '@muster/gateway';
-import { tlsReason } from '@muster/port';
-import { fitHeap, fitHeapSteeply, heapMib } from '@muster/port/heap';
-import { StartRefused } from '@muster/port/start-refused';
+import { tlsReason } from '@muster/http-server';
+import { fitHeap, fitHeapSteeply, heapMib } from '@muster/http-server/heap';
+import { StartRefused } from '@muster/http-server/start-refused';
 import {
   CLIENT_LIMITS,
   type ClientTls,

@@ -5,7 +5,7 @@ import { limitBufferPool } from '@muster/daemon/buffer-pool';
 import { limitHeapGrowth } from '@muster/daemon/heap-growth';
 import { failStart, Lifecycle } from '@muster/daemon/lifecycle';
 import { createLogger, type Logger } from '@muster/daemon/logger';
-import { StartRefused } from '@muster/port/start-refused';
+import { StartRefused } from '@muster/http-server/start-refused';
 import { refuseEtcdData } from './bootstrap/etcd-data.ts';
 import { LostMember } from './bootstrap/lost-member.ts';
 import type { Server } from './compose/server.ts';

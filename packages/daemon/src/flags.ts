@@ -6,7 +6,7 @@ import {
   listensOnLoopback,
   normalOrigin,
 } from '@muster/gateway';
-import { fitHeap } from '@muster/port/heap';
+import { fitHeap } from '@muster/http-server/heap';
 
 /** A flag's value is invalid. The message is the part after `invalid value "x" for flag -y: `. */
 export class BadValue extends Error {

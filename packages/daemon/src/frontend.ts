@@ -9,8 +9,8 @@ import {
   PageGuard,
   type V1Deps,
 } from '@muster/gateway';
-import { connectionsThatFit, descriptorLimit, Places } from '@muster/port';
-import { NodeClock } from '@muster/port/clock';
+import { connectionsThatFit, descriptorLimit, Places } from '@muster/http-server';
+import { NodeClock } from '@muster/http-server/clock';
 import type { ClientPolicy } from './flags.ts';
 import type { Logger } from './logger.ts';
 import { failingReadiness } from './readiness-gate.ts';

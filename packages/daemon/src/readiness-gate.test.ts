@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { it } from 'node:test';
 import { createMetrics, gatewayLimits } from '@muster/gateway';
-import { ClientPort } from '@muster/port';
+import { ClientPort } from '@muster/http-server';
 import { StoreApi } from '../../gateway/test/store-api.ts';
 import { createConcurrency } from '../../kv/src/index.ts';
 import { createRuntime, openFrontend } from './frontend.ts';

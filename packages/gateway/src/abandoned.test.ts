@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { deferred, ManualClock } from '@muster/base';
 import { collectGarbage } from '../../../test/support/garbage.ts';
-import { ClientPort, Places } from '../../port/src/index.ts';
+import { ClientPort, Places } from '../../http-server/src/index.ts';
 import { testGateway } from '../test/gateway-harness.ts';
 
 /** Every turn is used up at once, and the next one never comes. */

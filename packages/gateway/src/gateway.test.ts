@@ -7,7 +7,7 @@ import { ManualClock, Prng } from '@muster/base';
 import type { CallOptions, RangeRequest } from '@muster/kv';
 import { WebSocket } from 'ws';
 import { RealClock } from '../../../test/support/real-clock.ts';
-import { ClientPort, Places } from '../../port/src/index.ts';
+import { ClientPort, Places } from '../../http-server/src/index.ts';
 import { ask, startServer, type TestServer, testGateway } from '../test/gateway-harness.ts';
 import { StoreApi } from '../test/store-api.ts';
 import { gatewayLimits } from './limits.ts';

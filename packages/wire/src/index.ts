@@ -1,4 +1,4 @@
-export { NodeClock } from '@muster/port/clock';
+export { NodeClock } from '@muster/http-server/clock';
 export { CLIENT_LIMITS } from './client/limits.ts';
 export type { ClientCredentials, ClientLog, ClientTls, ConnectOptions } from './client/options.ts';
 export { connectEtcd, type RemoteEtcd } from './client/remote-etcd.ts';

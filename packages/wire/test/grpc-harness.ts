@@ -7,9 +7,9 @@ import {
 } from 'node:http2';
 import { ByteBudget, type Clock, deferred } from '@muster/base';
 import { type Codec, encodeFramed, type GrpcObserver, type Method } from '@muster/etcd';
+import { ClientPort, Places } from '@muster/http-server';
+import { NodeClock } from '@muster/http-server/clock';
 import { type ConcurrencyApi, createConcurrency } from '@muster/kv';
-import { ClientPort, Places } from '@muster/port';
-import { NodeClock } from '@muster/port/clock';
 import { StoreApi } from '../../gateway/test/store-api.ts';
 import type { GrpcLimits } from '../src/grpc/grpc-limits.ts';
 import { GrpcServer, type GrpcServerOptions } from '../src/grpc/grpc-server.ts';

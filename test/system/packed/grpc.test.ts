@@ -15,7 +15,7 @@ import { packed } from '../../support/packed.ts';
 
 const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
-const [EXAMPLE = ''] = examplesOf(readFileSync(join(ROOT, 'packages/grpc/README.md'), 'utf8'));
+const [EXAMPLE = ''] = examplesOf(readFileSync(join(ROOT, 'packages/grpc-resolver/README.md'), 'utf8'));
 /** The ends of the range that the package asks for. */
 const VERSIONS = ['1.14.0', '1.14'] as const;
 

@@ -1,8 +1,8 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { Prng } from '@muster/base';
 import { isInstanceHost, isWildcard, KvError, parseSeconds } from '@muster/contract';
+import { NodeClock } from '@muster/http-server/clock';
 import type { CallOptions } from '@muster/kv';
-import { NodeClock } from '@muster/port/clock';
 import {
   Catalog,
   type InstanceId,

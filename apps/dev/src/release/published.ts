@@ -1,7 +1,7 @@
 /** The published packages. Their names are kept in one place, because the npm scope may have to change. */
 export const NAMES = {
   sdk: '@muster/sdk',
-  grpc: '@muster/grpc',
+  grpc: '@muster/grpc-resolver',
   musterd: 'musterd',
   test: '@muster/test',
 } as const;
@@ -64,7 +64,7 @@ export const PUBLISHED: readonly Published[] = [
     description:
       'gRPC clients of Node call services by the names that they have in the Muster service registry',
     keywords: ['grpc', 'service-discovery', 'service-registry', 'load-balancing', 'resolver', 'etcd'],
-    from: 'packages/grpc',
+    from: 'packages/grpc-resolver',
     node: '^20.19.0 || >=22.12.0',
     entries: { index: 'src/index.ts' },
     exports: { '.': built('index'), './package.json': './package.json' },

@@ -1,8 +1,8 @@
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { KvError } from '@muster/contract';
+import { StartRefused } from '@muster/http-server/start-refused';
 import type { SignedTokens, TokenClaims } from '@muster/member';
-import { StartRefused } from '@muster/port/start-refused';
 import { errors, jwtVerify, SignJWT } from 'jose';
 import type { SignMethod, TokenOptions } from './token-options.ts';
 

@@ -1,5 +1,5 @@
 import { goDurationMs } from '@muster/base';
-import { StartRefused } from '@muster/port/start-refused';
+import { StartRefused } from '@muster/http-server/start-refused';
 
 /** The parsed value of `--auth-token`. */
 export type TokenOptions =

@@ -2,8 +2,8 @@
 
 import { idText } from '@muster/base';
 import { clusterIdOf, memberIdOf } from '@muster/disk/member-ids';
+import { StartRefused } from '@muster/http-server/start-refused';
 import type { MemberInfo } from '@muster/kv';
-import { StartRefused } from '@muster/port/start-refused';
 import { peerAddressOf } from '@muster/wire/server';
 import type { Config } from '../config/config.ts';
 import { type AskMember, joinedCluster } from './join.ts';

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { StartRefused } from '@muster/port/start-refused';
+import { StartRefused } from '@muster/http-server/start-refused';
 
 /** Refuses a data directory that etcd has used. Muster cannot read its files and would start empty beside them. */
 export function refuseEtcdData(dataDir: string): void {

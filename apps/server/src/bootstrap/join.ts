@@ -1,8 +1,8 @@
 /** Asks a running cluster for its members, and finds this member among them. */
 
 import { idText } from '@muster/base';
+import { StartRefused } from '@muster/http-server/start-refused';
 import type { MemberInfo } from '@muster/kv';
-import { StartRefused } from '@muster/port/start-refused';
 import type { ClusterInfo } from '@muster/wire';
 import { speaksWith } from '@muster/wire/server';
 import type { Config } from '../config/config.ts';

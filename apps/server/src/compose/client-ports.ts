@@ -1,7 +1,13 @@
 /** Listens on a member's client URLs, HTTP-only URLs and metrics URLs. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ByteBudget } from '@muster/base';
-import { ClientPort, type GrpcHandler, type HttpHandler, Places, type TlsIdentity } from '@muster/port';
+import {
+  ClientPort,
+  type GrpcHandler,
+  type HttpHandler,
+  Places,
+  type TlsIdentity,
+} from '@muster/http-server';
 import type { Config } from '../config/config.ts';
 
 type ClientPortsOptions = {

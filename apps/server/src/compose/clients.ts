@@ -1,8 +1,8 @@
 import { KvError } from '@muster/contract';
 import { openFrontend } from '@muster/daemon/frontend';
 import type { RateLimit } from '@muster/gateway';
+import type { TlsIdentity } from '@muster/http-server';
 import { createConcurrency, txnItemsMax } from '@muster/kv';
-import type { TlsIdentity } from '@muster/port';
 import type { GrpcServerOptions } from '@muster/wire';
 import { ENVELOPE_BYTES, GrpcServer } from '@muster/wire/server';
 import { dashboardDirOf } from '../config/config.ts';

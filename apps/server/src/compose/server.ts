@@ -4,7 +4,7 @@ import { idText } from '@muster/base';
 import { createRuntime } from '@muster/daemon/frontend';
 import { logLoweredLimits } from '@muster/daemon/lowered-limits';
 import { createMetrics, type V1 } from '@muster/gateway';
-import { NodeClock } from '@muster/port/clock';
+import { NodeClock } from '@muster/http-server/clock';
 import { addMemberMetrics } from '../monitoring/member-metrics.ts';
 import { warnBeforeQuota } from '../monitoring/quota-warning.ts';
 import { slowCallLog } from '../monitoring/slow-calls.ts';

@@ -16,9 +16,9 @@ import {
   placeOf,
   type StraysFile,
 } from '@muster/disk';
+import { StartRefused } from '@muster/http-server/start-refused';
 import type { Engine } from '@muster/kv';
 import type { ImageStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
-import { StartRefused } from '@muster/port/start-refused';
 import type { ImageFiles } from '@muster/wire';
 import type { Identity } from '../bootstrap/bootstrap.ts';
 import { ETCD_BACKUP_VERSION } from '../version.ts';

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Logger } from '@muster/daemon/logger';
-import { selfSigned, TlsIdentity } from '@muster/port';
+import { selfSigned, TlsIdentity } from '@muster/http-server';
 import type { Config } from '../config/config.ts';
 import type { TlsConfig } from '../config/config-tls.ts';
 

@@ -2,7 +2,7 @@
 
 import { nearest } from '@muster/base';
 import { BadBoolean, BadValue, withoutPassword } from '@muster/daemon/flags';
-import { StartRefused } from '@muster/port/start-refused';
+import { StartRefused } from '@muster/http-server/start-refused';
 import { readConfigFile } from './config-file.ts';
 import { FLAGS, type FlagName, type FlagValues, FORMER_NAMES, type MemberFlag } from './flag-table.ts';
 import { envOf, helpText, IDLE, IDLE_BOOLEANS, knownNames, PROGRAM, REFUSED } from './flags.ts';

@@ -1,6 +1,6 @@
 /** Reads `--config-file`. Its YAML keys are flag names, except for etcd's two TLS sections. */
 import { readFileSync } from 'node:fs';
-import { StartRefused } from '@muster/port/start-refused';
+import { StartRefused } from '@muster/http-server/start-refused';
 import { parseDocument } from 'yaml';
 import { FLAGS, type FlagName } from './flag-table.ts';
 import { parseDuration, parsePositiveDuration } from './flag-values.ts';

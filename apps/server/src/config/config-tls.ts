@@ -1,6 +1,6 @@
 /** Derives the TLS settings of the client port or the peer port from the flags. */
-import type { TlsIdentityOptions } from '@muster/port';
-import { StartRefused } from '@muster/port/start-refused';
+import type { TlsIdentityOptions } from '@muster/http-server';
+import { StartRefused } from '@muster/http-server/start-refused';
 import { flagsRefused } from './command-line.ts';
 import type { FlagValues } from './flag-table.ts';
 

@@ -1,6 +1,6 @@
 /** Implements `--discovery-srv`, which reads a new cluster's members from DNS. */
 import { lookup, resolveSrv } from 'node:dns/promises';
-import { StartRefused } from '@muster/port/start-refused';
+import { StartRefused } from '@muster/http-server/start-refused';
 import type { Config } from './config.ts';
 
 /** The DNS queries that discovery needs. */

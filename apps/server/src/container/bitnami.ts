@@ -1,7 +1,7 @@
 /** Supports the variables and the volume of Bitnami's etcd image, so that existing deployments work. */
 import { readFileSync } from 'node:fs';
 import { PASSWORD_BYTES_MAX, passwordOf } from '@muster/base';
-import { StartRefused } from '@muster/port/start-refused';
+import { StartRefused } from '@muster/http-server/start-refused';
 
 type Environment = Record<string, string | undefined>;
 

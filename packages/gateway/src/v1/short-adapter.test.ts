@@ -6,7 +6,7 @@ import { ByteBudget, ManualClock, Prng, utf8 } from '@muster/base';
 import { RateLimiterMemory } from 'rate-limiter-flexible';
 import { RealClock } from '../../../../test/support/real-clock.ts';
 import { until } from '../../../../test/support/until.ts';
-import { ClientPort, Places } from '../../../port/src/index.ts';
+import { ClientPort, Places } from '../../../http-server/src/index.ts';
 import { testGateway } from '../../test/gateway-harness.ts';
 import { StoreApi } from '../../test/store-api.ts';
 import { gatewayLimits } from '../limits.ts';

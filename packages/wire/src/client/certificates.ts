@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import tls, { createSecureContext, rootCertificates } from 'node:tls';
 import { type ChannelCredentials, experimental } from '@grpc/grpc-js';
-import { checkHost } from '@muster/port/host-check';
+import { checkHost } from '@muster/http-server/host-check';
 import type { ClientTls } from './options.ts';
 
 type CaListener = Parameters<experimental.CertificateProvider['addCaCertificateListener']>[0];

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { NodeClock } from '@muster/port/clock';
+import { NodeClock } from '@muster/http-server/clock';
 import { ReadTurns } from './read-turns.ts';
 
 test('messages that have piled up are handled over several turns, in order, and no stream waits for another', async () => {

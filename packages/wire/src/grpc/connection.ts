@@ -1,6 +1,6 @@
 import type { TLSSocket } from 'node:tls';
 import type { Clock, Holder, Timer } from '@muster/base';
-import { Http2Code, type Http2Connection } from '@muster/port';
+import { Http2Code, type Http2Connection } from '@muster/http-server';
 import type { GrpcLimits } from './grpc-limits.ts';
 
 /** This many early pings are tolerated, as in other gRPC servers. */

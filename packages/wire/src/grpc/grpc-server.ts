@@ -10,8 +10,8 @@ import {
   statusOf,
   tooManyRequests,
 } from '@muster/etcd';
+import type { GrpcHandler, Http2Connection, RequestHeaders, ServerStream } from '@muster/http-server';
 import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
-import type { GrpcHandler, Http2Connection, RequestHeaders, ServerStream } from '@muster/port';
 import { GrpcConnection } from './connection.ts';
 import { GRPC_LIMITS, type GrpcLimits } from './grpc-limits.ts';
 import { Gunzipper } from './gunzipper.ts';

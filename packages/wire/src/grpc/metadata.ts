@@ -1,8 +1,8 @@
 /** Reads a call's gRPC metadata from its HTTP/2 headers. */
 import { GrpcCode } from '@muster/contract';
 import { GrpcStatus, TIMEOUT_UNIT_MS } from '@muster/etcd';
+import type { RequestHeaders } from '@muster/http-server';
 import type { CallOptions } from '@muster/kv';
-import type { RequestHeaders } from '@muster/port';
 
 /** Returns whether requests can be compressed. Only gzip is supported, as in etcd since 3.5. */
 export function takesGzip(headers: RequestHeaders): boolean {

@@ -1,7 +1,7 @@
 /** Writes gRPC responses to an HTTP/2 stream. */
 import { abridged } from '@muster/base';
 import type { GrpcStatus } from '@muster/etcd';
-import { encodeFields, type ServerStream } from '@muster/port';
+import { encodeFields, type ServerStream } from '@muster/http-server';
 import { EPOCH_METADATA } from './metadata.ts';
 
 const HEADERS = [':status', '200', 'content-type', 'application/grpc'];

@@ -1,8 +1,8 @@
 import type { BudgetShare, ByteBudget, Clock, LoopTurns, Shares, Timer } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import { evicted, FRAME_BYTES, type GrpcObserver, GrpcStatus, type Method, statusOf } from '@muster/etcd';
+import { Http2Code, type ServerStream, type StreamListener } from '@muster/http-server';
 import type { Caller, CallOptions } from '@muster/kv';
-import { Http2Code, type ServerStream, type StreamListener } from '@muster/port';
 import type { GrpcConnection } from './connection.ts';
 import type { GrpcLimits } from './grpc-limits.ts';
 import type { Gunzipper } from './gunzipper.ts';

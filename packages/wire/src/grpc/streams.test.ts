@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { deferred, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { encodeFramed, METHODS, type RangePart } from '@muster/etcd';
+import { NodeClock } from '@muster/http-server/clock';
 import type { CallOptions, RangeRequest, SnapshotChunk } from '@muster/kv';
-import { NodeClock } from '@muster/port/clock';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { RawCall, startGrpc } from '../../test/grpc-harness.ts';
 

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Clock, Log, Prng } from '@muster/base';
+import type { TlsIdentity } from '@muster/http-server';
 import type { PeerEvent } from '@muster/member';
-import type { TlsIdentity } from '@muster/port';
 import type { NodeId } from '@muster/raft';
 import type { Self } from './handshake.ts';
 import type { ImageFiles } from './image-files.ts';

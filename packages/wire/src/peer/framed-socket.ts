@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Clock, Timer } from '@muster/base';
-import { tlsReason } from '@muster/port';
+import { tlsReason } from '@muster/http-server';
 import { FRAME, type Frame, FrameReader, MalformedFrame } from './frames.ts';
 import { decodeGoodbye, encodeGoodbye, type Goodbye } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';

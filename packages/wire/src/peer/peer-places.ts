@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { Places } from '@muster/port';
+import { Places } from '@muster/http-server';
 import type { PeerEnv } from './env.ts';
 
 /**

@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
 import { connect as connectTls } from 'node:tls';
-import type { TlsIdentityOptions } from '@muster/port';
+import type { TlsIdentityOptions } from '@muster/http-server';
 import { temporaryDirectory } from '../../../../test/support/at-exit.ts';
 import { CertificateAuthority, type KeyPair } from '../../../../test/support/certificates.ts';
 import { until } from '../../../../test/support/until.ts';
