@@ -41,6 +41,9 @@ importers:
       '@muster/etcd':
         specifier: workspace:*
         version: link:../../packages/etcd
+      '@muster/etcd-client':
+        specifier: workspace:*
+        version: link:../../packages/etcd-client
       '@muster/http-server':
         specifier: workspace:*
         version: link:../../packages/http-server
@@ -53,9 +56,6 @@ importers:
       '@muster/sdk':
         specifier: workspace:*
         version: link:../../packages/sdk
-      '@muster/wire':
-        specifier: workspace:*
-        version: link:../../packages/wire
 
   apps/dashboard:
     dependencies:
@@ -117,6 +117,9 @@ importers:
       '@muster/daemon':
         specifier: workspace:*
         version: link:../../packages/daemon
+      '@muster/etcd-client':
+        specifier: workspace:*
+        version: link:../../packages/etcd-client
       '@muster/gateway':
         specifier: workspace:*
         version: link:../../packages/gateway
@@ -126,9 +129,6 @@ importers:
       '@muster/kv':
         specifier: workspace:*
         version: link:../../packages/kv
-      '@muster/wire':
-        specifier: workspace:*
-        version: link:../../packages/wire
 
   apps/musterd:
     dependencies:
@@ -178,6 +178,12 @@ importers:
       '@muster/disk':
         specifier: workspace:*
         version: link:../../packages/disk
+      '@muster/etcd':
+        specifier: workspace:*
+        version: link:../../packages/etcd
+      '@muster/etcd-client':
+        specifier: workspace:*
+        version: link:../../packages/etcd-client
       '@muster/gateway':
         specifier: workspace:*
         version: link:../../packages/gateway
@@ -190,12 +196,12 @@ importers:
       '@muster/member':
         specifier: workspace:*
         version: link:../../packages/member
+      '@muster/peer':
+        specifier: workspace:*
+        version: link:../../packages/peer
       '@muster/raft':
         specifier: workspace:*
         version: link:../../packages/raft
-      '@muster/wire':
-        specifier: workspace:*
-        version: link:../../packages/wire
       '@node-rs/bcrypt':
         specifier: ^2.0.0
         version: 2.0.0
@@ -279,6 +285,9 @@ importers:
       '@muster/contract':
         specifier: workspace:*
         version: link:../contract
+      '@muster/http-server':
+        specifier: workspace:*
+        version: link:../http-server
       '@muster/kv':
         specifier: workspace:*
         version: link:../kv
@@ -289,6 +298,27 @@ importers:
       '@bufbuild/protoc-gen-es':
         specifier: ^2.17.0
         version: 2.17.0(@bufbuild/protobuf@2.17.0)
+
+  packages/etcd-client:
+    dependencies:
+      '@grpc/grpc-js':
+        specifier: ^1.14.7
+        version: 1.14.7
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
+      '@muster/contract':
+        specifier: workspace:*
+        version: link:../contract
+      '@muster/etcd':
+        specifier: workspace:*
+        version: link:../etcd
+      '@muster/http-server':
+        specifier: workspace:*
+        version: link:../http-server
+      '@muster/kv':
+        specifier: workspace:*
+        version: link:../kv
 
   packages/gateway:
     dependencies:
@@ -376,6 +406,24 @@ importers:
         specifier: workspace:*
         version: link:../raft
 
+  packages/peer:
+    dependencies:
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
+      '@muster/http-server':
+        specifier: workspace:*
+        version: link:../http-server
+      '@muster/kv':
+        specifier: workspace:*
+        version: link:../kv
+      '@muster/member':
+        specifier: workspace:*
+        version: link:../member
+      '@muster/raft':
+        specifier: workspace:*
+        version: link:../raft
+
   packages/raft:
     dependencies:
       '@muster/base':
@@ -409,33 +457,6 @@ importers:
         specifier: ^7.30.5
         version: 7.30.5
 
-  packages/wire:
-    dependencies:
-      '@grpc/grpc-js':
-        specifier: ^1.14.7
-        version: 1.14.7
-      '@muster/base':
-        specifier: workspace:*
-        version: link:../base
-      '@muster/contract':
-        specifier: workspace:*
-        version: link:../contract
-      '@muster/etcd':
-        specifier: workspace:*
-        version: link:../etcd
-      '@muster/http-server':
-        specifier: workspace:*
-        version: link:../http-server
-      '@muster/kv':
-        specifier: workspace:*
-        version: link:../kv
-      '@muster/member':
-        specifier: workspace:*
-        version: link:../member
-      '@muster/raft':
-        specifier: workspace:*
-        version: link:../raft
-
   test:
     dependencies:
       '@muster/base':
@@ -453,6 +474,9 @@ importers:
       '@muster/etcd':
         specifier: workspace:*
         version: link:../packages/etcd
+      '@muster/etcd-client':
+        specifier: workspace:*
+        version: link:../packages/etcd-client
       '@muster/gateway':
         specifier: workspace:*
         version: link:../packages/gateway
@@ -477,9 +501,6 @@ importers:
       '@muster/server':
         specifier: workspace:*
         version: link:../apps/server
-      '@muster/wire':
-        specifier: workspace:*
-        version: link:../packages/wire
       fast-check:
         specifier: ^4.10.2
         version: 4.10.2

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Prng } from '@muster/base';
-import { connectEtcd, type RemoteEtcd } from '@muster/wire';
+import { connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import { request } from 'undici';
 import { judgeHistory } from '../linearizability/judge.ts';
 import { putKey } from '../support/etcd-json.ts';

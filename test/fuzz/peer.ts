@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Prng } from '@muster/base';
 import { ByteReader, ByteWriter } from '@muster/base';
-import { decodePeerMessage, encodePeerMessage } from '../../packages/wire/src/peer/codec.ts';
+import { decodePeerMessage, encodePeerMessage } from '../../packages/peer/src/codec.ts';
 import {
   batchMessages,
   FRAME,
@@ -11,8 +11,8 @@ import {
   FrameReader,
   frameOf,
   MalformedFrame,
-} from '../../packages/wire/src/peer/frames.ts';
-import { decodeHello, encodeHello, PROTOCOL_VERSION } from '../../packages/wire/src/peer/handshake.ts';
+} from '../../packages/peer/src/frames.ts';
+import { decodeHello, encodeHello, PROTOCOL_VERSION } from '../../packages/peer/src/handshake.ts';
 import { KnownPeer } from './known-peer.ts';
 import { joined, mutateBytes, randomBytes } from './mutate.ts';
 import { peerMessage } from './peer-messages.ts';

@@ -1,8 +1,8 @@
 /** `musterctl import` beside clients that switch, leases that end, and interruptions. Each test has its own prefix. */
 import assert from 'node:assert/strict';
 import { after, before, describe, type TestContext, test } from 'node:test';
+import { connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import type { EtcdApi, RequestOp } from '@muster/kv';
-import { connectEtcd, type RemoteEtcd } from '@muster/wire';
 import { Child } from '../support/child.ts';
 import { MUSTERCTL } from '../support/programs.ts';
 import { canRun, type Servers, startServers } from './servers.ts';

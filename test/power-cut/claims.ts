@@ -1,6 +1,6 @@
 /** What a member had told others at a moment of its recording, and so must not have forgotten. */
-import { decodePeerMessage } from '../../packages/wire/src/peer/codec.ts';
-import { batchMessages, FRAME, FrameReader } from '../../packages/wire/src/peer/frames.ts';
+import { decodePeerMessage } from '../../packages/peer/src/codec.ts';
+import { batchMessages, FRAME, FrameReader } from '../../packages/peer/src/frames.ts';
 import type { Sent } from './recording.ts';
 
 export type Claims = {

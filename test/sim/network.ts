@@ -1,7 +1,7 @@
 import type { Prng } from '@muster/base';
 import { ByteWriter } from '@muster/base';
 import type { PeerEvent, PeerMessage } from '@muster/member';
-import { decodePeerMessage, encodePeerMessage } from '../../packages/wire/src/peer/codec.ts';
+import { decodePeerMessage, encodePeerMessage } from '../../packages/peer/src/codec.ts';
 import type { Scheduler } from './scheduler.ts';
 import type { SimTransport } from './transport.ts';
 

@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises';
+import type { ClientCredentials, RemoteEtcd } from '@muster/etcd-client';
 import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
-import type { ClientCredentials } from '@muster/wire';
-import type { RemoteEtcd } from '@muster/wire/client';
 import { badArgs, Exit, Failure } from './failure.ts';
 import { callTimeoutMs, type Globals } from './globals.ts';
 import type { Io } from './io.ts';
@@ -53,7 +52,7 @@ export async function specOf(globals: Globals, io: Io): Promise<ConnectSpec> {
 }
 
 export async function connectTo(spec: ConnectSpec, globals: Globals, io: Io): Promise<EtcdClient> {
-  const [{ connectEtcd }, tls] = await Promise.all([import('@muster/wire/client'), tlsOf(spec)]);
+  const [{ connectEtcd }, tls] = await Promise.all([import('@muster/etcd-client'), tlsOf(spec)]);
   let remote: ReturnType<typeof connectEtcd>;
   try {
     remote = connectEtcd({

@@ -4,17 +4,17 @@ import { readFileSync } from 'node:fs';
 import type { Clock, Timer } from '@muster/base';
 import { asksForRights } from '@muster/contract';
 import type { Logger } from '@muster/daemon/logger';
-import { turnsAtMember, type VersionInfo } from '@muster/gateway';
-import { tlsReason } from '@muster/http-server';
-import { fitHeap, fitHeapSteeply, heapMib } from '@muster/http-server/heap';
-import { StartRefused } from '@muster/http-server/start-refused';
 import {
   CLIENT_LIMITS,
   type ClientTls,
   type ConnectOptions,
   connectEtcd,
   type RemoteEtcd,
-} from '@muster/wire';
+} from '@muster/etcd-client';
+import { turnsAtMember, type VersionInfo } from '@muster/gateway';
+import { tlsReason } from '@muster/http-server';
+import { fitHeap, fitHeapSteeply, heapMib } from '@muster/http-server/heap';
+import { StartRefused } from '@muster/http-server/start-refused';
 import { type FlagValues, misused } from './flags.ts';
 
 /** The interval between status requests to the cluster. */

@@ -14,3 +14,10 @@ export function epochOf({
 }): string {
   return epoch ?? idToHex(clusterId);
 }
+
+/**
+ * Muster's own metadata, which etcd's clients do not send and other servers ignore. A client that sends it gets the
+ * store's epoch (`epochOf`) back under the same name. If its value is an epoch, only that store accepts the call.
+ */
+export const EPOCH_METADATA = 'muster-epoch';
+export const ANY_EPOCH = '?';

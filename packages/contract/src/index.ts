@@ -10,7 +10,7 @@ export {
   isConfigName,
 } from './config-keys.ts';
 export { DURATION_EXPECTED, parseDurationMs, parseSeconds } from './durations.ts';
-export { epochOf } from './epoch.ts';
+export { ANY_EPOCH, EPOCH_METADATA, epochOf } from './epoch.ts';
 export {
   DISK_FULL_PREFIX,
   ERRORS,

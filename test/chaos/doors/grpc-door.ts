@@ -1,6 +1,6 @@
 /** etcd's gRPC, by the client of remote clusters. */
 import { KvError } from '@muster/contract';
-import { connectEtcd, type RemoteEtcd } from '@muster/wire';
+import { connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import { ask, type Call } from '../../model/ask.ts';
 import { CALL_TIMEOUT_MS, type Door, isWithoutEffect, type Outcome } from './door.ts';
 

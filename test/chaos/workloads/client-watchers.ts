@@ -1,8 +1,8 @@
 /** Watchers of the clients that resume by themselves: gRPC's and the SDK's. */
 import { prefixEnd, utf8, utf8Text } from '@muster/base';
+import { connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import type { Event, WatchHandle, WatchResponse } from '@muster/kv';
 import { type Client, connect, type Watch } from '@muster/sdk';
-import { connectEtcd, type RemoteEtcd } from '@muster/wire';
 import type { WatcherOptions } from './v1-watchers.ts';
 import { type WatchedEvent, type Watcher, WatchRecord } from './watch-record.ts';
 

@@ -1,4 +1,4 @@
-import { connectEtcd } from '@muster/wire';
+import { connectEtcd } from '@muster/etcd-client';
 import type { Target } from '../suite.ts';
 
 type Store = { readonly endpoints: readonly string[]; stop(): Promise<void> };

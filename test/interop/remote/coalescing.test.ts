@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { prefixEnd, utf8 } from '@muster/base';
+import { connectEtcd } from '@muster/etcd-client';
 import { connect } from '@muster/sdk';
-import { connectEtcd } from '@muster/wire';
 import { startEtcd } from '../../support/etcd.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { goProgram } from '../../support/go.ts';

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { utf8 } from '@muster/base';
 import { WATCH_PROTOCOL } from '@muster/contract';
-import { connectEtcd } from '@muster/wire';
+import { connectEtcd } from '@muster/etcd-client';
 import { Agent, fetch as tlsFetch } from 'undici';
 import { WebSocket } from 'ws';
 import { CertificateAuthority } from '../../support/certificates.ts';

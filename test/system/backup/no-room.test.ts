@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { utf8 } from '@muster/base';
-import { connectEtcd } from '@muster/wire';
+import { connectEtcd } from '@muster/etcd-client';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { makeMember } from '../../support/muster.ts';
 import { freePorts } from '../../support/ports.ts';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { utf8, utf8Text } from '@muster/base';
 import { openEngine } from '@muster/disk';
+import { connectEtcd } from '@muster/etcd-client';
 import type { EtcdApi } from '@muster/kv';
-import { connectEtcd } from '@muster/wire';
 import { type MusterMember, startMuster } from '../../support/muster.ts';
 import { until } from '../../support/until.ts';
 

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { utf8 } from '@muster/base';
-import { connectEtcd } from '../../../packages/wire/src/client/remote-etcd.ts';
+import { connectEtcd } from '../../../packages/etcd-client/src/remote-etcd.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { Child } from '../../support/child.ts';

@@ -4,8 +4,8 @@ import { appendFileSync, cpSync, renameSync, rmSync, writeFileSync } from 'node:
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { parseInitialCluster, restoreSnapshot } from '@muster/disk';
+import { connectEtcd } from '@muster/etcd-client';
 import { connect } from '@muster/sdk';
-import { connectEtcd } from '@muster/wire';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { makeGateway } from '../../support/gateway.ts';
 import { type MusterMember, startMuster } from '../../support/muster.ts';

@@ -5,7 +5,7 @@ import { appendFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { parseInitialCluster, restoreSnapshot } from '@muster/disk';
-import { connectEtcd } from '@muster/wire';
+import { connectEtcd } from '@muster/etcd-client';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { type MusterMember, startMuster } from '../../support/muster.ts';
 

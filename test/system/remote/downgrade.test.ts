@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { utf8 } from '@muster/base';
-import { connectEtcd } from '@muster/wire';
+import { connectEtcd } from '@muster/etcd-client';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { Child } from '../../support/child.ts';

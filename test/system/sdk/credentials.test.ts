@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { utf8 } from '@muster/base';
 import { type Client, connect } from '@muster/sdk';
-import { connectEtcd } from '../../../packages/wire/src/client/remote-etcd.ts';
+import { connectEtcd } from '../../../packages/etcd-client/src/remote-etcd.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';

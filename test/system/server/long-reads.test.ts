@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { utf8 } from '@muster/base';
+import { connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import type { RequestOp } from '@muster/kv';
-import { connectEtcd, type RemoteEtcd } from '@muster/wire';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 
 const KEYS = 3000;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { utf8 } from '@muster/base';
-import { connectEtcd, type RemoteEtcd } from '@muster/wire';
+import { connectEtcd, type RemoteEtcd } from '@muster/etcd-client';
 import { type MusterCluster, startMuster } from '../../support/muster.ts';
 
 /** By name, with the type that it has in etcd. */

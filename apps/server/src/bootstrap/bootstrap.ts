@@ -4,7 +4,7 @@ import { idText } from '@muster/base';
 import { clusterIdOf, memberIdOf } from '@muster/disk/member-ids';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { MemberInfo } from '@muster/kv';
-import { peerAddressOf } from '@muster/wire/server';
+import { peerAddressOf } from '@muster/peer';
 import type { Config } from '../config/config.ts';
 import { type AskMember, joinedCluster } from './join.ts';
 import { resolved, sameTexts } from './peer-urls.ts';

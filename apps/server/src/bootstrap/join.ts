@@ -3,8 +3,8 @@
 import { idText } from '@muster/base';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { MemberInfo } from '@muster/kv';
-import type { ClusterInfo } from '@muster/wire';
-import { speaksWith } from '@muster/wire/server';
+import type { ClusterInfo } from '@muster/peer';
+import { speaksWith } from '@muster/peer';
 import type { Config } from '../config/config.ts';
 import { LostMember } from './lost-member.ts';
 import { sameUrls } from './peer-urls.ts';

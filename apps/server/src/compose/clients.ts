@@ -1,10 +1,10 @@
 import { KvError } from '@muster/contract';
 import { openFrontend } from '@muster/daemon/frontend';
+import type { GrpcServerOptions } from '@muster/etcd/grpc-server';
+import { ENVELOPE_BYTES, GrpcServer } from '@muster/etcd/grpc-server';
 import type { RateLimit } from '@muster/gateway';
 import type { TlsIdentity } from '@muster/http-server';
 import { createConcurrency, txnItemsMax } from '@muster/kv';
-import type { GrpcServerOptions } from '@muster/wire';
-import { ENVELOPE_BYTES, GrpcServer } from '@muster/wire/server';
 import { dashboardDirOf } from '../config/config.ts';
 import { ETCD_CLUSTER_VERSION, ETCD_STORAGE_VERSION, ETCD_VERSION } from '../version.ts';
 import { ClientPorts } from './client-ports.ts';

@@ -1,6 +1,6 @@
 import type { Logger } from '@muster/daemon/logger';
 import { isUnfilled } from '@muster/member';
-import { fetchClusterInfo } from '@muster/wire/server';
+import { fetchClusterInfo } from '@muster/peer';
 import { identify, join } from '../bootstrap/bootstrap.ts';
 import type { Startup } from './startup.ts';
 import type { OpenParts } from './storage.ts';

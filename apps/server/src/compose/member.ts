@@ -6,7 +6,7 @@ import { memberIdOf } from '@muster/disk/member-ids';
 import { bindRefusal, tcpAddress } from '@muster/http-server';
 import { StartRefused } from '@muster/http-server/start-refused';
 import { CorruptionMonitor, localApi, Member, type MemberLog, type MemberOptions } from '@muster/member';
-import { TcpPeerTransport } from '@muster/wire/server';
+import { TcpPeerTransport } from '@muster/peer';
 import { openAuthPorts } from '../auth/auth-ports.ts';
 import { checkEnvironment } from '../bootstrap/environment.ts';
 import { OBSERVED } from '../monitoring/member-metrics.ts';

@@ -1,6 +1,6 @@
 import type { V1Deps } from '@muster/gateway';
 import type { Member } from '@muster/member';
-import type { TcpPeerTransport } from '@muster/wire';
+import type { TcpPeerTransport } from '@muster/peer';
 
 /** The timeout is short: members answer from memory, and the client waits about a second. */
 const ANSWER_MS = 500;

@@ -19,7 +19,7 @@ import {
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { Engine } from '@muster/kv';
 import type { ImageStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
-import type { ImageFiles } from '@muster/wire';
+import type { ImageFiles } from '@muster/peer';
 import type { Identity } from '../bootstrap/bootstrap.ts';
 import { ETCD_BACKUP_VERSION } from '../version.ts';
 

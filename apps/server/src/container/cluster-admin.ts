@@ -1,7 +1,7 @@
 /** Changes the membership through the running members, as root if authentication is enabled. */
 import { readFileSync } from 'node:fs';
+import { connectEtcd } from '@muster/etcd-client';
 import type { MemberInfo } from '@muster/kv';
-import { connectEtcd } from '@muster/wire/client';
 
 const TIMEOUT_MS = 5_000;
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Logger } from '@muster/daemon/logger';
-import type { ClusterInfo } from '@muster/wire';
+import type { ClusterInfo } from '@muster/peer';
 import { readCommandLine } from '../config/command-line.ts';
 import { configOf } from '../config/config.ts';
 import type { ClusterAdmin } from './cluster-admin.ts';

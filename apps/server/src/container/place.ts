@@ -3,7 +3,7 @@
 import { idText } from '@muster/base';
 import type { Logger } from '@muster/daemon/logger';
 import type { MemberInfo } from '@muster/kv';
-import type { ClusterInfo } from '@muster/wire';
+import type { ClusterInfo } from '@muster/peer';
 import type { AskMember } from '../bootstrap/join.ts';
 import { sameUrls } from '../bootstrap/peer-urls.ts';
 import type { Config } from '../config/config.ts';

@@ -2,8 +2,8 @@
 import { KvError } from '@muster/contract';
 import { MemoryEngine } from '@muster/kv';
 import type { ImageStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
+import type { ImageFiles } from '@muster/peer';
 import { type HardState, MemoryLog } from '@muster/raft';
-import type { ImageFiles } from '@muster/wire';
 import type { Identity } from '../bootstrap/bootstrap.ts';
 import type { OpenStorage } from '../compose/storage.ts';
 

@@ -1,0 +1,490 @@
+import { isIP } from 'node:net';
+import {
+  type ChannelOptions,
+  Client,
+  type ClientDuplexStream,
+  type ClientReadableStream,
+  connectivityState,
+  credentials,
+  type CallOptions as GrpcCallOptions,
+  Metadata,
+} from '@grpc/grpc-js';
+import { type Clock, deferred, type Steps, slicesOf, type Timer, whileWanted } from '@muster/base';
+import { ANY_EPOCH, EPOCH_METADATA, GrpcCode, KvError } from '@muster/contract';
+import { type Codec, encode, METHODS, type Method } from '@muster/etcd';
+import type { Caller, RangeRequest, ResponseHeader, TxnRequest } from '@muster/kv';
+import type { Certificates } from './certificates.ts';
+import type { Endpoint } from './endpoint.ts';
+import { CallFailure, failureOf } from './failure.ts';
+import { CLIENT_LIMITS } from './limits.ts';
+
+/** grpc-js always sends a server name in its TLS hello, and Node 26 refuses to send an IP address as one. */
+const NO_SERVER_NAME = 'unnamed.muster.invalid';
+/** Other calls that may be repeated, such as a defragmentation, can take long and belong to one member. */
+const KV_PATH = '/etcdserverpb.KV/';
+
+/** The cheapest linearizable read. */
+export const PROBE = { key: Uint8Array.of(0), countOnly: true } as const;
+
+/** The metadata, deadline and signal of one attempt at a call. */
+export type Sending = {
+  readonly token: string | undefined;
+  readonly requireLeader: boolean;
+  /** If set, only the store with this epoch accepts the call. */
+  readonly epoch?: string | undefined;
+  /** The deadline in milliseconds from now, if there is one. */
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** The client that is charged while a long response is decoded. */
+  readonly caller?: Caller | undefined;
+};
+
+/** A unary call or a renewal that is under way. */
+type OpenCall = {
+  readonly mayMove: boolean;
+  readonly needsLeader: boolean;
+  readonly isUnwanted: (() => boolean) | undefined;
+  /** Rejects the call and cancels it at the member. */
+  giveUp(failure: CallFailure): void;
+};
+
+/** Runs `send` when it is the call's turn, with what is left of its timeout. Throws a `KvError` if it gives up before. */
+export type CallTurns = <A>(
+  method: Method,
+  request: unknown,
+  sending: Sending,
+  send: (sending: Sending) => Promise<A>,
+) => Promise<A>;
+
+export type ChannelSettings = {
+  readonly turns?: (() => CallTurns) | undefined;
+  readonly onConnection?: (() => void) | undefined;
+  readonly clock: Clock;
+  readonly certificates: Certificates;
+  /** The name that the servers' certificates are checked against, instead of the endpoint's own. */
+  readonly serverName: string | undefined;
+  readonly keepaliveTimeMs: number;
+  readonly keepaliveTimeoutMs: number;
+};
+
+/** etcd's own clients send this metadata, and servers count requests by it. */
+const CLIENT_API_VERSION = '3.5';
+/** grpc-js needs an interval even when pings are off. */
+const NEVER_MS = 2 ** 31 - 1;
+/** Ten years. A client chooses its timeout, and the header `grpc-timeout` has only eight digits for it. */
+const TIMEOUT_MS_MAX = 10 * 365 * 24 * 3_600_000;
+/** A response of this length takes about a millisecond to decode, at worst. */
+const LONG_RESPONSE_BYTES = 16 * 1024;
+
+/** The connection to one member. It reconnects by itself and tracks the member's health. */
+export class EndpointChannel {
+  readonly endpoint: Endpoint;
+  readonly #client: Client;
+  readonly #clock: Clock;
+  readonly #onChange: () => void;
+  readonly #onConnection: ChannelSettings['onConnection'];
+  readonly #turns: CallTurns | undefined;
+  /** How often the reads have been abandoned. */
+  #abandoned = 0;
+  #ready = false;
+  #closed = false;
+  #hasFailed = false;
+  #hasFailedToConnect = false;
+  #connection = 0;
+  /** The open streams that carry watches and renewals. */
+  readonly #streams = new Set<{ destroy(error: Error): void }>();
+  readonly #calls = new Set<OpenCall>();
+  #silence: Timer | undefined;
+  #hasAnswered = false;
+  #isSilent = false;
+  #stall: Timer | undefined;
+  #isStalled = false;
+  #isDoubted = false;
+  #progress = 0;
+  #hasEpoch = false;
+
+  constructor(endpoint: Endpoint, settings: ChannelSettings, onChange: () => void) {
+    this.endpoint = endpoint;
+    this.#clock = settings.clock;
+    this.#onChange = onChange;
+    this.#onConnection = settings.onConnection;
+    this.#turns = settings.turns?.();
+    const name = settings.serverName ?? endpoint.host ?? '';
+    const address = endpoint.secure && isIP(name) !== 0 ? name : undefined;
+    this.#client = new Client(
+      endpoint.target,
+      endpoint.secure ? settings.certificates.credentials(address) : credentials.createInsecure(),
+      { ...channelOptions(settings), ...(address && { 'grpc.ssl_target_name_override': NO_SERVER_NAME }) },
+    );
+    this.#follow();
+  }
+
+  /** True while the connection is known to be open. */
+  get ready(): boolean {
+    return this.#ready;
+  }
+
+  /** Counts the connections that have been opened. Each may lead to another server. */
+  get connection(): number {
+    return this.#connection;
+  }
+
+  /** True once an attempt to connect has failed. */
+  get hasFailedToConnect(): boolean {
+    return this.#hasFailedToConnect;
+  }
+
+  /** True while the connection is open and the latest call on it has not failed. */
+  get healthy(): boolean {
+    return this.#ready && !this.#hasFailed;
+  }
+
+  /** Counts the successful calls that needed the leader. A member that is cut off still answers others. */
+  get progress(): number {
+    return this.#progress;
+  }
+
+  /** True once a response on this connection has named an epoch, which only Muster's members do. */
+  get hasEpoch(): boolean {
+    return this.#hasEpoch;
+  }
+
+  /** Records that the member responded, even if with an error. */
+  succeeded(): void {
+    this.#hasFailed = false;
+  }
+
+  /** Records a failure that another member might not have. */
+  failed(): void {
+    if (this.#hasFailed) return;
+    this.#hasFailed = true;
+    this.#onChange();
+  }
+
+  /** Records a failure that may be the caller's own doing, so that the member is checked. */
+  doubt(): void {
+    this.#isDoubted = true;
+    this.#onChange();
+  }
+
+  /** Whether `doubt` has been called since this was last asked. */
+  takeDoubt(): boolean {
+    const isDoubted = this.#isDoubted;
+    this.#isDoubted = false;
+    return isDoubted;
+  }
+
+  /** Ends the open streams like a lost connection, so that their watches move to another endpoint. */
+  endStreams(): void {
+    const details = 'Connection dropped';
+    for (const stream of this.#streams)
+      stream.destroy(Object.assign(new Error(details), { code: GrpcCode.UNAVAILABLE, details }));
+  }
+
+  /** Whether calls have waited in silence since this was last asked. */
+  takeSilence(): boolean {
+    const isSilent = this.#isSilent;
+    this.#isSilent = false;
+    return isSilent;
+  }
+
+  /** Returns whether calls that need the leader have waited without `progress` since this was last asked. */
+  takeStall(): boolean {
+    const isStalled = this.#isStalled;
+    this.#isStalled = false;
+    return isStalled;
+  }
+
+  /** Fails reads of keys, renewals and the calls that wait for their turns, so that they move to another endpoint. */
+  abandonReads(): void {
+    this.#abandoned++;
+    for (const call of this.#calls) {
+      if (!call.mayMove) continue;
+      call.giveUp(new CallFailure(GrpcCode.UNAVAILABLE, `${this.endpoint.url} does not answer`, false));
+    }
+  }
+
+  /** Counts a renewal on a shared stream as a waiting call, so that it too notices a frozen member and leaves it. */
+  awaitRenewal<A>(answer: Promise<A>): Promise<A> {
+    const { promise, resolve, reject } = deferred<A>();
+    const open: OpenCall = { mayMove: true, needsLeader: true, isUnwanted: undefined, giveUp: reject };
+    this.#add(open);
+    answer.then((renewal) => {
+      this.#hasAnswered = true;
+      this.#progress++;
+      resolve(renewal);
+    }, reject);
+    return promise.finally(() => this.#calls.delete(open));
+  }
+
+  #add(call: OpenCall): void {
+    this.#calls.add(call);
+    this.#listen();
+    if (call.needsLeader) this.#expectProgress();
+  }
+
+  #expectProgress(): void {
+    if (this.#stall || this.#closed) return;
+    const before = this.#progress;
+    this.#stall = this.#clock.schedule(CLIENT_LIMITS.stallMs, () => {
+      this.#stall = undefined;
+      if (![...this.#calls].some((call) => call.needsLeader)) return;
+      this.#expectProgress();
+      if (this.#progress !== before) return;
+      this.#isStalled = true;
+      this.#onChange();
+    });
+  }
+
+  #listen(): void {
+    if (this.#silence || this.#closed) return;
+    this.#hasAnswered = false;
+    this.#silence = this.#clock.schedule(CLIENT_LIMITS.silenceMs, () => {
+      this.#silence = undefined;
+      if (this.#calls.size === 0) return;
+      this.#isSilent = !this.#hasAnswered;
+      this.#cancelUnwanted();
+      this.#listen();
+      if (this.#isSilent) this.#onChange();
+    });
+  }
+
+  /** A client's departure is a flag and not an event, so it has to be looked for. */
+  #cancelUnwanted(): void {
+    const unwanted = [...this.#calls].filter((call) => call.isUnwanted?.());
+    const failure = canceled();
+    for (const call of unwanted.slice(0, CLIENT_LIMITS.cancelsMax)) call.giveUp(failure);
+  }
+
+  close(): void {
+    if (this.#silence) this.#clock.cancel(this.#silence);
+    if (this.#stall) this.#clock.cancel(this.#stall);
+    this.#closed = true;
+    this.#ready = false;
+    this.#client.close();
+  }
+
+  /** Rejects with a `CallFailure`. Once `isUnwanted` is true, the call is not sent, or is canceled soon. */
+  unary<Q, A>(method: Method<Q, A>, request: Q, sending: Sending, isUnwanted?: () => boolean): Promise<A> {
+    return this.inTurn(method, request, sending, (left) => this.#send(method, request, left, isUnwanted));
+  }
+
+  /** Runs `call` in its caller's turn at this member. Rejects with a `CallFailure`. */
+  inTurn<A>(
+    method: Method,
+    request: unknown,
+    sending: Sending,
+    call: (left: Sending) => Promise<A>,
+  ): Promise<A> {
+    if (this.#turns === undefined || sending.caller === undefined) return call(sending);
+    const abandoned = this.#abandoned;
+    const connection = this.#connection;
+    const send = async (left: Sending): Promise<A> => {
+      // A new connection may lead to another cluster, which the balancer has to check first.
+      if (!this.#ready || connection !== this.#connection || abandoned !== this.#abandoned)
+        throw new CallFailure(GrpcCode.UNAVAILABLE, `${this.endpoint.url} does not answer`, true);
+      return call(left);
+    };
+    return this.#turns(method, request, sending, send).catch((thrown) => {
+      throw thrown instanceof KvError ? new CallFailure(thrown.row.grpc, thrown.message, true) : thrown;
+    });
+  }
+
+  #send<Q, A>(method: Method<Q, A>, request: Q, sending: Sending, isUnwanted?: () => boolean): Promise<A> {
+    return new Promise((resolve, reject) => {
+      const { signal } = sending;
+      if (signal?.aborted || isUnwanted?.()) return reject(canceled());
+      const answers = new ResponseDecoder(method.response);
+      const call = this.#client.makeUnaryRequest(
+        method.path,
+        (value: Q) => encode(method.request, value),
+        (bytes: Buffer) => bytes,
+        request,
+        metadataOf(sending),
+        optionsOf(sending),
+        (error, bytes) => {
+          signal?.removeEventListener('abort', abort);
+          this.#calls.delete(open);
+          // A call that was given up here says nothing about the member.
+          this.#hasAnswered ||=
+            error?.code !== GrpcCode.CANCELLED && error?.code !== GrpcCode.DEADLINE_EXCEEDED;
+          this.#hasEpoch ||= answers.hasEpoch;
+          if (!error && open.needsLeader) this.#progress++;
+          if (error) reject(signal?.aborted ? canceled() : failureOf(error));
+          else resolve(answers.decodeInSlices(bytes as Buffer, this.#clock, sending.caller));
+        },
+      );
+      answers.of(call);
+      const abort = () => call.cancel();
+      signal?.addEventListener('abort', abort, { once: true });
+      const open: OpenCall = {
+        mayMove: method.path.startsWith(KV_PATH) && method.onlyReads(request),
+        needsLeader: needsLeader(method, request),
+        isUnwanted,
+        giveUp(failure) {
+          reject(failure);
+          abort();
+        },
+      };
+      this.#add(open);
+    });
+  }
+
+  serverStream<Q, A>(method: Method<Q, A>, request: Q, sending: Sending): ClientReadableStream<A> {
+    const answers = new ResponseDecoder(method.response);
+    const call = this.#client.makeServerStreamRequest(
+      method.path,
+      (value: Q) => encode(method.request, value),
+      answers.decode,
+      request,
+      metadataOf(sending),
+      optionsOf(sending),
+    );
+    return answers.of(call);
+  }
+
+  duplex<Q, A>(method: Method<Q, A>, sending: Sending): ClientDuplexStream<Q, A> {
+    const answers = new ResponseDecoder(method.response);
+    const call = this.#client.makeBidiStreamRequest(
+      method.path,
+      (value: Q) => encode(method.request, value),
+      answers.decode,
+      metadataOf(sending),
+      optionsOf(sending),
+    );
+    this.#streams.add(call);
+    call.once('status', () => this.#streams.delete(call));
+    return answers.of(call);
+  }
+
+  /** Keeps grpc-js connecting, and updates `ready` at each change of state. */
+  #follow(): void {
+    if (this.#closed) return;
+    const channel = this.#client.getChannel();
+    const state = channel.getConnectivityState(true);
+    const ready = state === connectivityState.READY;
+    if (ready && !this.#ready) {
+      this.#connection++;
+      this.#onConnection?.();
+      this.#hasEpoch = false;
+      this.succeeded();
+    }
+    const isRefused = state === connectivityState.TRANSIENT_FAILURE;
+    const changed = ready !== this.#ready || isRefused;
+    this.#hasFailedToConnect ||= isRefused;
+    this.#ready = ready;
+    if (changed) this.#onChange();
+    channel.watchConnectivityState(state, Number.POSITIVE_INFINITY, () => this.#follow());
+  }
+}
+
+const canceled = () => new CallFailure(GrpcCode.CANCELLED, 'context canceled');
+
+/** True for the short calls that no member answers alone. Locks are left out, because they wait by design. */
+function needsLeader<Q, A>(method: Method<Q, A>, request: Q): boolean {
+  // Otherwise the checks of one endpoint would set off those of the others.
+  if (request === PROBE) return false;
+  const { path } = method;
+  if (path === METHODS.range.path) return !(request as RangeRequest).serializable;
+  if (path === METHODS.txn.path && method.onlyReads(request)) {
+    const { success, failure } = request as TxnRequest;
+    return [...success, ...failure].some((op) => op.type === 'range' && !op.range.serializable);
+  }
+  const { put, deleteRange, txn, leaseGrant, leaseRevoke, leaseKeepAlive } = METHODS;
+  return [put, deleteRange, txn, leaseGrant, leaseRevoke, leaseKeepAlive].some((one) => one.path === path);
+}
+
+/** A long response is charged to its caller, as a member charges what it reads. */
+function* holding<T>(bytes: number, steps: Steps<T>): Steps<T> {
+  yield bytes;
+  return yield* steps;
+}
+
+/**
+ * Decodes one call's responses. A Muster server sends its epoch as metadata, which is copied into each response header.
+ */
+class ResponseDecoder<A> {
+  readonly #codec: Codec<A>;
+  #epoch: string | undefined;
+
+  constructor(codec: Codec<A>) {
+    this.#codec = codec;
+  }
+
+  /** Listens for the call's response metadata. */
+  of<C extends { on(event: 'metadata', listener: (metadata: Metadata) => void): unknown }>(call: C): C {
+    call.on('metadata', (metadata) => {
+      this.#epoch = metadata.get(EPOCH_METADATA)[0]?.toString();
+    });
+    return call;
+  }
+
+  get hasEpoch(): boolean {
+    return this.#epoch !== undefined;
+  }
+
+  readonly decode = (bytes: Buffer): A => this.#withEpoch(this.#codec.read(plain(bytes)));
+
+  /** Rejects with a `CallFailure`. */
+  async decodeInSlices(bytes: Buffer, clock: Clock, caller: Caller | undefined): Promise<A> {
+    try {
+      const steps: Steps<A> | undefined =
+        bytes.length < LONG_RESPONSE_BYTES ? undefined : this.#codec.readInSteps?.(plain(bytes));
+      if (steps === undefined) return this.decode(bytes);
+      const charged = whileWanted(holding(bytes.length, steps), caller, canceled);
+      return this.#withEpoch(await slicesOf(clock).run(charged, caller));
+    } catch (thrown) {
+      if (thrown instanceof CallFailure) throw thrown;
+      throw new CallFailure(
+        GrpcCode.INTERNAL,
+        `the response cannot be decoded: ${(thrown as Error).message}`,
+      );
+    }
+  }
+
+  #withEpoch(answer: A): A {
+    const { header } = answer as { header?: ResponseHeader };
+    if (this.#epoch === undefined || header === undefined) return answer;
+    return { ...answer, header: { ...header, epoch: this.#epoch } };
+  }
+}
+
+/** Byte fields are slices of the input, and callers expect plain Uint8Arrays, not Buffers. */
+const plain = (bytes: Buffer) => new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+
+function metadataOf({ token, requireLeader, epoch = ANY_EPOCH }: Sending): Metadata {
+  const metadata = new Metadata();
+  metadata.set('client-api-version', CLIENT_API_VERSION);
+  metadata.set(EPOCH_METADATA, epoch);
+  if (token !== undefined && token !== '') metadata.set('token', token);
+  if (requireLeader) metadata.set('hasleader', 'true');
+  return metadata;
+}
+
+function optionsOf({ timeoutMs }: Sending): GrpcCallOptions {
+  return timeoutMs === undefined ? {} : { deadline: Date.now() + Math.min(timeoutMs, TIMEOUT_MS_MAX) };
+}
+
+function channelOptions({
+  serverName,
+  keepaliveTimeMs,
+  keepaliveTimeoutMs,
+}: ChannelSettings): ChannelOptions {
+  const pings = keepaliveTimeMs > 0;
+  return {
+    'grpc.max_receive_message_length': -1,
+    'grpc.max_send_message_length': -1,
+    'grpc.keepalive_time_ms': pings ? keepaliveTimeMs : NEVER_MS,
+    ...(pings ? { 'grpc.keepalive_timeout_ms': keepaliveTimeoutMs } : {}),
+    'grpc.initial_reconnect_backoff_ms': CLIENT_LIMITS.reconnectFirstMs,
+    'grpc.max_reconnect_backoff_ms': CLIENT_LIMITS.reconnectMaxMs,
+    'grpc.enable_retries': 0,
+    'grpc.enable_http_proxy': 0,
+    'grpc.service_config_disable_resolution': 1,
+    'grpc.use_local_subchannel_pool': 1,
+    'grpc.enable_channelz': 0,
+    ...(serverName === undefined
+      ? {}
+      : { 'grpc.ssl_target_name_override': serverName, 'grpc.default_authority': serverName }),
+  };
+}

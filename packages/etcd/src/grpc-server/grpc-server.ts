@@ -1,0 +1,176 @@
+import type { Socket } from 'node:net';
+import { ByteBudget, type Clock, headerCharge, LoopTurns, Shares } from '@muster/base';
+import { EPOCH_METADATA, GrpcCode } from '@muster/contract';
+import type { GrpcHandler, Http2Connection, RequestHeaders, ServerStream } from '@muster/http-server';
+import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
+import { PROTOBUF_FRAMES } from '../encoding.ts';
+import type { GrpcObserver } from '../observer.ts';
+import { createRoutes, type Route } from '../routes.ts';
+import { GrpcStatus, statusOf, tooManyRequests } from '../status.ts';
+import { GrpcConnection } from './connection.ts';
+import { GRPC_LIMITS, type GrpcLimits } from './grpc-limits.ts';
+import { Gunzipper } from './gunzipper.ts';
+import { type HealthSource, healthRoutes } from './health.ts';
+import { callOptionsOf, takesGzip } from './metadata.ts';
+import { refuse } from './reply.ts';
+import type { CallHost } from './server-call.ts';
+import { StreamCall } from './stream-call.ts';
+import { UnaryCall } from './unary-call.ts';
+
+export type GrpcServerOptions = {
+  readonly api: EtcdApi;
+  readonly concurrency: ConcurrencyApi;
+  readonly clock: Clock;
+  /** Supplies the status for gRPC's health service. Default: serving. */
+  readonly health?: HealthSource;
+  /** Returns the reason to refuse a call that might come from a web page. Default: none is refused. */
+  readonly refuse?: (headers: RequestHeaders, socket: Socket) => string | undefined;
+  /**
+   * Returns false if the client has exceeded its rate limit, or a test that a unary call's request must pass. Default:
+   * there is no limit.
+   */
+  readonly admit?: (caller: CallOptions, path: string) => boolean | ((request: unknown) => boolean);
+  readonly limits?: Partial<GrpcLimits>;
+  /** Accounts for the memory held for clients. Share it with the port. Default: a new budget. */
+  readonly budget?: ByteBudget;
+  readonly observer?: GrpcObserver;
+  /** Returns the store's epoch, which gateways ask for; see `EPOCH_METADATA`. */
+  readonly epoch?: () => string | undefined;
+  readonly log?: { warn(fields: Readonly<Record<string, unknown>>, message: string): void };
+};
+
+/** Further watches on one stream are refused. */
+const WATCHES_MAX = 100_000;
+
+/** Serves etcd's gRPC services. It opens no port, but takes its calls from a `ClientPort`. */
+export class GrpcServer implements GrpcHandler {
+  readonly concurrentStreams: number;
+  readonly #host: CallHost;
+  readonly #routes: ReadonlyMap<string, Route<Uint8Array, Buffer>>;
+  readonly #services: ReadonlySet<string>;
+  readonly #connections = new WeakMap<Http2Connection, GrpcConnection>();
+  readonly #refuse: GrpcServerOptions['refuse'];
+  readonly #admit: GrpcServerOptions['admit'];
+  #closing = false;
+
+  constructor(options: GrpcServerOptions) {
+    const { api, concurrency, clock, health, limits, budget, observer, log } = options;
+    this.#refuse = options.refuse;
+    this.#admit = options.admit;
+    const all: GrpcLimits = { ...GRPC_LIMITS, ...limits };
+    this.#host = {
+      clock,
+      limits: all,
+      budget: budget ?? new ByteBudget(),
+      gunzipper: new Gunzipper(all.messageBytes, clock),
+      observer,
+      epoch: options.epoch ?? (() => undefined),
+      calls: new Set(),
+      shares: new Shares(all.calls),
+      expiries: new LoopTurns(clock),
+      onFault: (error, call) => log?.warn({ call, error: reasonOf(error) }, 'a gRPC call failed'),
+    };
+    const backend = {
+      api,
+      concurrency,
+      clock,
+      watchesPerStream: WATCHES_MAX,
+      fragmentBytes: all.messageBytes,
+    };
+    const routes = [...createRoutes(backend, PROTOBUF_FRAMES), ...healthRoutes(health ?? (() => 'serving'))];
+    this.#routes = new Map(routes.map((route) => [route.method.path, route]));
+    this.#services = new Set(routes.map((route) => route.method.service));
+    this.concurrentStreams = all.concurrentStreams;
+  }
+
+  /** The number of open calls. */
+  get calls(): number {
+    return this.#host.calls.size;
+  }
+
+  /** Ends streaming calls with UNAVAILABLE, now and from now on. Unary calls are still served and connections stay open. */
+  endStreams(): void {
+    this.#closing = true;
+    for (const call of [...this.#host.calls]) call.stop();
+  }
+
+  /** Starts a call, or refuses it with a status. */
+  serve(stream: ServerStream): void {
+    const { headers } = stream;
+    if (headers[':method'] !== 'POST') {
+      const text = `Received a HEADERS frame with :method ${JSON.stringify(headers[':method'])} which should be POST`;
+      return refuse(stream, new GrpcStatus(GrpcCode.INTERNAL, text), 405);
+    }
+    const type = headers['content-type'] ?? '';
+    if (!GRPC_TYPE.test(type)) {
+      const text = `invalid gRPC request content-type ${JSON.stringify(type)}`;
+      return refuse(stream, new GrpcStatus(GrpcCode.INVALID_ARGUMENT, text), 415);
+    }
+    const connection = this.#connectionOf(stream.connection);
+    const charge = headerCharge(stream.rawHeaders);
+    if (charge > 0) stream.charge(charge);
+    if (stream.closed) return;
+    try {
+      if (!this.#host.shares.hasRoom(connection.source)) {
+        throw new GrpcStatus(GrpcCode.RESOURCE_EXHAUSTED, 'grpc: too many calls are open');
+      }
+      const refusal = this.#refuse?.(headers, stream.connection.socket);
+      if (refusal !== undefined) throw new GrpcStatus(GrpcCode.PERMISSION_DENIED, refusal);
+      const named = this.#routeOf(headers[':path'] ?? '');
+      const options = callOptionsOf(headers, connection.certificateName, connection.source);
+      const route = this.#admitted(named, options);
+      const clientVersion = headers['client-api-version'];
+      const wantsEpoch = headers[EPOCH_METADATA] !== undefined;
+      const start = { stream, connection, options, clientVersion, wantsEpoch, gzip: takesGzip(headers) };
+      const call =
+        route.type === 'unary'
+          ? new UnaryCall(this.#host, route, start)
+          : new StreamCall(this.#host, route, start);
+      if (this.#closing) call.stop();
+    } catch (thrown) {
+      refuse(stream, statusOf(thrown));
+    }
+  }
+
+  #admitted(route: Route<Uint8Array, Buffer>, caller: CallOptions): Route<Uint8Array, Buffer> {
+    const verdict = this.#admit?.(caller, route.method.path) ?? true;
+    if (verdict === true) return route;
+    if (verdict === false || route.type !== 'unary') throw tooManyRequests();
+    return {
+      ...route,
+      call: (request, options) =>
+        verdict(request) ? route.call(request, options) : Promise.reject(tooManyRequests()),
+    };
+  }
+
+  #connectionOf(http2: Http2Connection): GrpcConnection {
+    const known = this.#connections.get(http2);
+    if (known !== undefined) return known;
+    const connection = new GrpcConnection(http2, this.#host.clock, this.#host.limits);
+    this.#connections.set(http2, connection);
+    return connection;
+  }
+
+  #routeOf(path: string): Route<Uint8Array, Buffer> {
+    const route = this.#routes.get(path);
+    if (route !== undefined) return route;
+    const slash = path.lastIndexOf('/');
+    if (slash <= 0) {
+      throw new GrpcStatus(GrpcCode.UNIMPLEMENTED, `malformed method name: ${JSON.stringify(path)}`);
+    }
+    const service = path.slice(1, slash);
+    const text = this.#services.has(service)
+      ? `unknown method ${path.slice(slash + 1)} for service ${service}`
+      : `unknown service ${service}`;
+    throw new GrpcStatus(GrpcCode.UNIMPLEMENTED, text);
+  }
+}
+
+/** As in etcd, any subtype is read as protobuf. gRPC-Web is another protocol, which expects its status in the body. */
+const GRPC_TYPE = /^application\/grpc(?:$|[+;])/;
+
+const reasonOf = (error: unknown): string => {
+  const cause = error instanceof Error ? error.cause : undefined;
+  if (cause instanceof Error) return cause.message;
+  return error instanceof Error ? error.message : String(error);
+};

@@ -1,0 +1,49 @@
+/** Implements gRPC's health service. It knows only the empty service name, which means the whole server. */
+import { GrpcCode } from '@muster/contract';
+import { METHODS } from '../methods.ts';
+import { encodeFramed } from '../protobuf/codec.ts';
+import type { Route } from '../routes.ts';
+import { GrpcStatus } from '../status.ts';
+import type { CallStream, StreamSession } from '../streams/session.ts';
+
+/** Returns the server's current health. If it throws, the check fails with that error. */
+export type HealthSource = () => 'serving' | 'notServing';
+
+export function healthRoutes(health: HealthSource): Route<Uint8Array, Buffer>[] {
+  return [
+    {
+      type: 'unary',
+      method: METHODS.healthCheck,
+      async call({ service }: { readonly service: string }) {
+        if (service !== '') throw new GrpcStatus(GrpcCode.NOT_FOUND, 'unknown service');
+        return { status: health() };
+      },
+    },
+    { type: 'stream', method: METHODS.healthWatch, open: (stream) => new HealthWatch(stream, health) },
+  ];
+}
+
+/** Sends the current status once, then stays open until the server stops. */
+class HealthWatch implements StreamSession<Uint8Array> {
+  readonly ready = true;
+  readonly #stream: CallStream<Buffer>;
+  readonly #health: HealthSource;
+  #asked = false;
+
+  constructor(stream: CallStream<Buffer>, health: HealthSource) {
+    this.#stream = stream;
+    this.#health = health;
+  }
+
+  message(bytes: Uint8Array): void {
+    if (this.#asked) return;
+    this.#asked = true;
+    const { service } = METHODS.healthWatch.request.read(bytes);
+    const status = service === '' ? this.#health() : 'serviceUnknown';
+    this.#stream.send(encodeFramed(METHODS.healthWatch.response, { status }));
+  }
+
+  inputEnded(): void {}
+  room(): void {}
+  close(): void {}
+}

@@ -1,0 +1,62 @@
+/** Reads a call's gRPC metadata from its HTTP/2 headers. */
+import { ANY_EPOCH, EPOCH_METADATA, GrpcCode } from '@muster/contract';
+import type { RequestHeaders } from '@muster/http-server';
+import type { CallOptions } from '@muster/kv';
+import { GrpcStatus, TIMEOUT_UNIT_MS } from '../status.ts';
+
+/** Returns whether requests can be compressed. Only gzip is supported, as in etcd since 3.5. */
+export function takesGzip(headers: RequestHeaders): boolean {
+  const encoding = headers['grpc-encoding'];
+  if (encoding === undefined || encoding === 'identity') return false;
+  if (encoding === 'gzip') return true;
+  const text = `grpc: Decompressor is not installed for grpc-encoding ${JSON.stringify(encoding)}`;
+  throw new GrpcStatus(GrpcCode.UNIMPLEMENTED, text);
+}
+
+/** Throws `GrpcStatus` for malformed metadata. */
+export function callOptionsOf(
+  headers: RequestHeaders,
+  certificateName: string | undefined,
+  source: string | undefined,
+): { -readonly [K in keyof CallOptions]: CallOptions[K] } {
+  const options: { -readonly [K in keyof CallOptions]: CallOptions[K] } = {};
+  const timeout = headers['grpc-timeout'];
+  if (timeout !== undefined) options.timeoutMs = timeoutMsOf(timeout);
+  const token = tokenOf(headers);
+  if (token !== undefined) options.token = token;
+  if (headers.hasleader === 'true') options.requireLeader = true;
+  const epoch = headers[EPOCH_METADATA];
+  if (epoch !== undefined && epoch !== ANY_EPOCH) options.epoch = epoch;
+  if (certificateName !== undefined) options.certificateName = certificateName;
+  if (source !== undefined) options.source = source;
+  const version = headers['client-api-version'];
+  if (version !== undefined && !isUtf8(version)) {
+    throw new GrpcStatus(GrpcCode.INVALID_ARGUMENT, 'etcdserver: invalid client api version');
+  }
+  return options;
+}
+
+/** Clients of etcd send the token bare, under either name; web clients put a scheme before it. */
+function tokenOf(headers: RequestHeaders): string | undefined {
+  return (headers.token ?? headers.authorization)?.replace(/^Bearer +/i, '');
+}
+
+function timeoutMsOf(text: string): number {
+  const match = /^(\d{1,8})([HMSmun])$/.exec(text);
+  if (match === null)
+    throw new GrpcStatus(GrpcCode.INTERNAL, `malformed grpc-timeout: ${JSON.stringify(text)}`);
+  return Number(match[1]) * (TIMEOUT_UNIT_MS[match[2] as string] as number);
+}
+
+/** Header bytes arrive as Latin-1 text. */
+function isUtf8(header: string): boolean {
+  if (ASCII.test(header)) return true;
+  try {
+    strict.decode(Buffer.from(header, 'latin1'));
+    return true;
+  } catch {
+    return false;
+  }
+}
+const ASCII = /^[\x20-\x7e]*$/;
+const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
