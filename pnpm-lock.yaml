@@ -166,6 +166,9 @@ importers:
 
   apps/server:
     dependencies:
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../../packages/admission
       '@muster/base':
         specifier: workspace:*
         version: link:../../packages/base
@@ -227,6 +230,12 @@ importers:
         specifier: ^2.9.1
         version: 2.9.1
 
+  packages/admission:
+    dependencies:
+      '@muster/base':
+        specifier: workspace:*
+        version: link:../base
+
   packages/base: {}
 
   packages/contract:
@@ -237,6 +246,9 @@ importers:
 
   packages/daemon:
     dependencies:
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../admission
       '@muster/base':
         specifier: workspace:*
         version: link:../base
@@ -279,6 +291,9 @@ importers:
       '@bufbuild/protobuf':
         specifier: ^2.17.0
         version: 2.17.0
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../admission
       '@muster/base':
         specifier: workspace:*
         version: link:../base
@@ -304,6 +319,9 @@ importers:
       '@grpc/grpc-js':
         specifier: ^1.14.7
         version: 1.14.7
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../admission
       '@muster/base':
         specifier: workspace:*
         version: link:../base
@@ -325,6 +343,9 @@ importers:
       '@hono/node-server':
         specifier: ^2.2.0
         version: 2.2.0(hono@4.13.28)
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../admission
       '@muster/base':
         specifier: workspace:*
         version: link:../base
@@ -378,12 +399,18 @@ importers:
 
   packages/http-server:
     dependencies:
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../admission
       '@muster/base':
         specifier: workspace:*
         version: link:../base
 
   packages/kv:
     dependencies:
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../admission
       '@muster/base':
         specifier: workspace:*
         version: link:../base
@@ -393,6 +420,9 @@ importers:
 
   packages/member:
     dependencies:
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../admission
       '@muster/base':
         specifier: workspace:*
         version: link:../base
@@ -432,6 +462,9 @@ importers:
 
   packages/registry:
     dependencies:
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../admission
       '@muster/base':
         specifier: workspace:*
         version: link:../base
@@ -447,6 +480,9 @@ importers:
 
   packages/sdk:
     dependencies:
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../admission
       '@muster/base':
         specifier: workspace:*
         version: link:../base
@@ -459,6 +495,9 @@ importers:
 
   test:
     dependencies:
+      '@muster/admission':
+        specifier: workspace:*
+        version: link:../packages/admission
       '@muster/base':
         specifier: workspace:*
         version: link:../packages/base

@@ -45,22 +45,24 @@ const workspace = (path: string) => /^(packages|apps)\/[^/]+/.exec(path)?.[0];
 const ARROWS: Record<string, { readonly values: readonly string[]; readonly types: readonly string[] }> = {
   'packages/base': { values: [], types: [] },
   'packages/contract': { values: ['base'], types: [] },
+  'packages/admission': { values: ['base'], types: [] },
   'packages/raft': { values: ['base'], types: [] },
-  'packages/kv': { values: ['base', 'contract'], types: [] },
-  'packages/member': { values: ['base', 'contract', 'raft', 'kv'], types: [] },
+  'packages/kv': { values: ['base', 'admission', 'contract'], types: [] },
+  'packages/member': { values: ['base', 'admission', 'contract', 'raft', 'kv'], types: [] },
   'packages/disk': { values: ['base', 'contract'], types: ['raft', 'kv', 'member'] },
-  'packages/etcd': { values: ['base', 'contract', 'http-server'], types: ['kv'] },
-  'packages/http-server': { values: ['base'], types: [] },
-  'packages/daemon': { values: ['base', 'http-server', 'gateway'], types: [] },
-  'packages/etcd-client': { values: ['base', 'contract', 'etcd', 'http-server'], types: ['kv'] },
-  'packages/peer': { values: ['base', 'http-server'], types: ['raft', 'kv', 'member'] },
-  'packages/registry': { values: ['base', 'contract', 'etcd'], types: ['kv'] },
-  'packages/gateway': { values: ['base', 'contract', 'etcd', 'registry'], types: ['kv'] },
-  'packages/sdk': { values: ['base', 'contract'], types: [] },
+  'packages/etcd': { values: ['base', 'admission', 'contract', 'http-server'], types: ['kv'] },
+  'packages/http-server': { values: ['base', 'admission'], types: [] },
+  'packages/daemon': { values: ['base', 'admission', 'http-server', 'gateway'], types: [] },
+  'packages/etcd-client': { values: ['base', 'admission', 'contract', 'etcd', 'http-server'], types: ['kv'] },
+  'packages/peer': { values: ['base', 'admission', 'http-server'], types: ['raft', 'kv', 'member'] },
+  'packages/registry': { values: ['base', 'admission', 'contract', 'etcd'], types: ['kv'] },
+  'packages/gateway': { values: ['base', 'admission', 'contract', 'etcd', 'registry'], types: ['kv'] },
+  'packages/sdk': { values: ['base', 'admission', 'contract'], types: [] },
   'packages/grpc-resolver': { values: [], types: ['sdk'] },
   'apps/server': {
     values: [
       'base',
+      'admission',
       'contract',
       'raft',
       'kv',
@@ -76,14 +78,17 @@ const ARROWS: Record<string, { readonly values: readonly string[]; readonly type
     types: [],
   },
   'apps/gateway': {
-    values: ['base', 'contract', 'kv', 'etcd-client', 'gateway', 'http-server', 'daemon'],
+    values: ['base', 'admission', 'contract', 'kv', 'etcd-client', 'gateway', 'http-server', 'daemon'],
     types: [],
   },
   'apps/musterd': { values: ['base', 'cli', 'contract', 'gateway-app', 'sdk', 'server'], types: [] },
   'apps/demo': { values: ['base', 'contract', 'sdk'], types: [] },
   'apps/dev': { values: [], types: [] },
   // Of disk: what a snapshot file says, and a data directory made of one; both work without a server.
-  'apps/cli': { values: ['base', 'contract', 'etcd', 'etcd-client', 'disk', 'registry'], types: ['kv'] },
+  'apps/cli': {
+    values: ['base', 'admission', 'contract', 'etcd', 'etcd-client', 'disk', 'registry'],
+    types: ['kv'],
+  },
   'apps/dashboard': { values: ['sdk', 'contract'], types: [] },
 };
 
@@ -143,7 +148,7 @@ test('raft, kv and member know no clock, no randomness, no timers and nothing of
     /\bDate\b|Math\.random|\bset(Timeout|Interval|Immediate)\b|\bqueueMicrotask\b|\bperformance\b|\bprocess\.|\bBuffer\b|['"]node:/;
   const wrong: string[] = [];
   for (const { path, text } of sources) {
-    if (!/^packages\/(base|raft|kv|member)\/src\//.test(path) || isTest(path)) continue;
+    if (!/^packages\/(base|admission|raft|kv|member)\/src\//.test(path) || isTest(path)) continue;
     withoutComments(text)
       .split('\n')
       .forEach((line, i) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ByteBudget } from './byte-budget.ts';
+import { MemoryBudget } from '../../admission/src/memory-budget.ts';
 import { utf8, utf8Text } from './bytes.ts';
 import { Collector } from './collector.ts';
 
@@ -38,7 +38,7 @@ test('what is dropped does not stay for the sake of a short rest', () => {
 });
 
 test('the budget knows of the buffer, not of what was announced, and gets all of it back', () => {
-  const budget = new ByteBudget(1_000_000);
+  const budget = new MemoryBudget(1_000_000);
   const share = budget.share({ address: '', connection: {} }, () => {});
   const collector = new Collector(100_000, share);
   for (let i = 0; i < 90; i++) collector.push(new Uint8Array(1000));

@@ -1,5 +1,7 @@
-import type { BudgetShare } from './byte-budget.ts';
 import { EMPTY_BYTES } from './bytes.ts';
+
+/** Is told the buffer's size, and returns false if that is too much. A share of the memory budget is one. */
+type Account = { hold(bytes: number): boolean };
 
 /** The initial buffer is small, so a client that merely announces a large message costs little memory. */
 const FIRST_BYTES = 4096;
@@ -9,7 +11,7 @@ const FIRST_BYTES = 4096;
  * splits them. A message that arrives in a single chunk is not copied.
  */
 export class Collector {
-  readonly #share: BudgetShare | undefined;
+  readonly #share: Account | undefined;
   readonly #maxBytes: number;
   #bytes: Uint8Array = EMPTY_BYTES;
   #length = 0;
@@ -19,7 +21,7 @@ export class Collector {
   copied = 0;
 
   /** No buffer is made larger than `maxBytes` unless more than that is pushed. */
-  constructor(maxBytes = Number.POSITIVE_INFINITY, share?: BudgetShare) {
+  constructor(maxBytes = Number.POSITIVE_INFINITY, share?: Account) {
     this.#maxBytes = maxBytes;
     this.#share = share;
   }

@@ -1,7 +1,6 @@
 export { AssertionFailed, assert, assertNever } from './assert.ts';
 export { type BackoffOptions, backoffDelayMs } from './backoff.ts';
 export { pickByWeight } from './by-weight.ts';
-export { type BudgetShare, ByteBudget, type Holder } from './byte-budget.ts';
 export { ByteReader, ByteWriter } from './byte-codec.ts';
 export {
   binaryString,
@@ -18,31 +17,23 @@ export {
   utf8Text,
   utf8TextOrUndefined,
 } from './bytes.ts';
-export { headerCharge, keyCharge } from './charges.ts';
 export { type Clock, longTimers, ManualClock, type Timer } from './clock.ts';
 export { Collector } from './collector.ts';
 export { crc32c } from './crc32c.ts';
 export { type Deferred, deferred } from './deferred.ts';
-export { FairQueue, type Owner, OwnerQueue } from './fair-queue.ts';
-export { FairTurns } from './fair-turns.ts';
 export { goDurationMs } from './go-duration.ts';
 export { InFlightMap } from './in-flight-map.ts';
 export { IntegerMap } from './integer-map.ts';
 export { notedPayloadBytes, notePayloadBytes } from './list-sizes.ts';
 export { type Log, LogThrottle } from './log.ts';
-export { longStepsOf } from './long-steps.ts';
-export { LoopTurns } from './loop-turns.ts';
 export { expectMarks, listenToMarks, mark } from './marks.ts';
-export { objectOf, setMember } from './members.ts';
 export { nearest } from './nearest.ts';
 export { networkOf, withDefaultHost } from './network.ts';
 export { credentialsFrom, PASSWORD_BYTES_MAX, passwordOf, reloading } from './password.ts';
 export { abridged, printable, printableLines } from './printable.ts';
 export { type Chance, Prng } from './prng.ts';
-export { type RefusalReason, Refusals } from './refusals.ts';
-export { Shares, UNDIVIDED_RESERVE, withheldFrom } from './shares.ts';
+export { objectOf, setMember } from './safe-object.ts';
 export { SAME_SIGNAL_MS } from './signals.ts';
-export { runSteps, Slices, type Steps, slicesOf, whileWanted } from './slices.ts';
 export { Sorter, sortInSteps } from './sorter.ts';
+export { runSteps, type Steps } from './steps.ts';
 export { HASHED_CHARS_MAX, TextMap } from './text-map.ts';
-export { WaitingLine } from './waiting-line.ts';

@@ -1,4 +1,4 @@
-import type { Steps } from './slices.ts';
+import type { Steps } from './steps.ts';
 
 /** Items sorted at a time: a fraction of a millisecond. */
 const RUN = 512;

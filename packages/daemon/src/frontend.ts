@@ -1,5 +1,5 @@
 /** Builds the HTTP API on an `EtcdApi`, which is a local member's or a remote cluster's. */
-import { ByteBudget, Refusals } from '@muster/base';
+import { MemoryBudget, Refusals } from '@muster/admission';
 import {
   createGateway,
   createV1,
@@ -22,7 +22,7 @@ export type Runtime = Readonly<ReturnType<typeof createRuntime>>;
 export function createRuntime(policy: ClientPolicy, log: Logger, metrics: Metrics) {
   const clock = new NodeClock();
   const refusals = new Refusals(clock, log);
-  const budget = new ByteBudget(policy.clientBytes, refusals);
+  const budget = new MemoryBudget(policy.clientBytes, refusals);
   metrics.addRefusals(() => refusals.totals);
   metrics.addGauge(
     'muster_client_bytes',

@@ -9,7 +9,8 @@ import {
   type CallOptions as GrpcCallOptions,
   Metadata,
 } from '@grpc/grpc-js';
-import { type Clock, deferred, type Steps, slicesOf, type Timer, whileWanted } from '@muster/base';
+import { schedulerOf, whileWanted } from '@muster/admission';
+import { type Clock, deferred, type Steps, type Timer } from '@muster/base';
 import { ANY_EPOCH, EPOCH_METADATA, GrpcCode, KvError } from '@muster/contract';
 import { type Codec, encode, METHODS, type Method } from '@muster/etcd';
 import type { Caller, RangeRequest, ResponseHeader, TxnRequest } from '@muster/kv';
@@ -432,7 +433,7 @@ class ResponseDecoder<A> {
         bytes.length < LONG_RESPONSE_BYTES ? undefined : this.#codec.readInSteps?.(plain(bytes));
       if (steps === undefined) return this.decode(bytes);
       const charged = whileWanted(holding(bytes.length, steps), caller, canceled);
-      return this.#withEpoch(await slicesOf(clock).run(charged, caller));
+      return this.#withEpoch(await schedulerOf(clock).run(charged, caller));
     } catch (thrown) {
       if (thrown instanceof CallFailure) throw thrown;
       throw new CallFailure(

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ByteBudget, ManualClock, utf8 } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { ManualClock, utf8 } from '@muster/base';
 import type { Event, WatchRequest, WatchResponse } from '@muster/kv';
 import { CLIENT_LIMITS } from './limits.ts';
 import { RemoteWatch } from './remote-watch.ts';
@@ -19,7 +20,7 @@ const event = (modRevision: number, value = ''): Event => ({
 });
 
 /** A watch with a sink that notes what it gets, and what the watch asked of its owner. */
-function rig(request: Partial<WatchRequest> = {}, budget = new ByteBudget()) {
+function rig(request: Partial<WatchRequest> = {}, budget = new MemoryBudget()) {
   const clock = new ManualClock();
   const told: string[] = [];
   const asked: string[] = [];
@@ -192,7 +193,7 @@ test('an answer about progress that overtakes events, as old servers send it, co
 });
 
 test('many full sinks together hold no more than the budget, and lose no event', () => {
-  const budget = new ByteBudget(100_000);
+  const budget = new MemoryBudget(100_000);
   const rigs = Array.from({ length: 20 }, () => rig({}, budget));
   const send = ({ watch }: (typeof rigs)[number]): void => {
     watch.created(header(10));
@@ -216,7 +217,7 @@ test('many full sinks together hold no more than the budget, and lose no event',
 });
 
 test('a watch whose held events are dropped keeps its end, and reports no progress beyond them', () => {
-  const budget = new ByteBudget(100_000);
+  const budget = new MemoryBudget(100_000);
   const { watch, told, asked, state, clock } = rig({ progressNotify: true }, budget);
   state.room = false;
   watch.created(header(10));

@@ -1,4 +1,5 @@
-import type { BudgetShare, ByteBudget, Clock } from '@muster/base';
+import type { BudgetShare, MemoryBudget } from '@muster/admission';
+import type { Clock } from '@muster/base';
 import { epochOf } from '@muster/contract';
 import type {
   CallOptions,
@@ -14,7 +15,7 @@ import { CLIENT_LIMITS } from './limits.ts';
 /** The object that assigns a watch to a stream. */
 export type WatchOwner = {
   /** Bounds what all watches together hold for full sinks. */
-  readonly budget: ByteBudget;
+  readonly budget: MemoryBudget;
   /** Puts the watch on a stream, starting at its `startRevision`. */
   attach(watch: RemoteWatch): void;
   /** Takes the watch off its stream, permanently or until it is attached again. */

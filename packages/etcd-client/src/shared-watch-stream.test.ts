@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
 import { test } from 'node:test';
-import { ByteBudget, ManualClock, utf8 } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { ManualClock, utf8 } from '@muster/base';
 import { NO_HEADER, type WatchStreamRequest } from '@muster/etcd';
 import type { WatchResponse } from '@muster/kv';
 import { CLIENT_LIMITS } from './limits.ts';
@@ -18,7 +19,7 @@ test('a request for progress follows a response soon, unless that response was o
     onCreated() {},
   } as never);
   stream.progressTrusted = true;
-  const owner = { budget: new ByteBudget(), wantProgress: () => stream.requestProgress() };
+  const owner = { budget: new MemoryBudget(), wantProgress: () => stream.requestProgress() };
   const watch = new RemoteWatch({ key: utf8('k') }, () => true, undefined, owner as never, clock);
   stream.add(watch);
   server.emit('data', { header: { ...NO_HEADER, revision: 5 }, watchId: 0n, created: true });
@@ -41,7 +42,7 @@ test("a progress response that etcd made before a watch existed does not skip th
   const open = (watchId: bigint, startRevision: number) => {
     const seen: string[] = [];
     const sink = ({ type }: WatchResponse) => seen.push(type) > 0;
-    const owner = { budget: new ByteBudget(), wantProgress: () => stream.requestProgress() };
+    const owner = { budget: new MemoryBudget(), wantProgress: () => stream.requestProgress() };
     const watch = new RemoteWatch({ key: utf8('k'), startRevision }, sink, undefined, owner as never, clock);
     stream.add(watch);
     server.emit('data', { header, watchId, created: true });

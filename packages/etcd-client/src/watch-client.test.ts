@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
 import { test } from 'node:test';
-import { FairTurns, ManualClock, Prng, utf8 } from '@muster/base';
+import { Limiter } from '@muster/admission';
+import { ManualClock, Prng, utf8 } from '@muster/base';
 import { ERRORS } from '@muster/contract';
 import { NO_HEADER, type WatchStreamRequest } from '@muster/etcd';
 import type { WatchRequest } from '@muster/kv';
@@ -13,10 +14,7 @@ import { SharedWatchStream } from './shared-watch-stream.ts';
 import { WatchClient } from './watch-client.ts';
 
 /** A client whose server answers only through `streams`. `ends` collects the reasons of the watches that have ended. */
-function silentClient(
-  turns = new FairTurns(Number.POSITIVE_INFINITY),
-  options: Partial<ConnectOptions> = {},
-) {
+function silentClient(turns = new Limiter(Number.POSITIVE_INFINITY), options: Partial<ConnectOptions> = {}) {
   const clock = new ManualClock();
   const streams: (EventEmitter & { readonly sent: WatchStreamRequest[] })[] = [];
   const duplex = () => {
@@ -147,7 +145,7 @@ test('after the loss of a member, a watch is not created behind all those of ano
 });
 
 test('a stream keeps its turn until its token has proved valid or the stream is over', async () => {
-  const { watch, streams } = silentClient(new FairTurns(1));
+  const { watch, streams } = silentClient(new Limiter(1));
   const opened = async (): Promise<number> => {
     await new Promise(setImmediate);
     return streams.length;

@@ -1,12 +1,5 @@
-import {
-  ByteBudget,
-  backoffDelayMs,
-  keyCharge,
-  networkOf,
-  OwnerQueue,
-  Shares,
-  type Timer,
-} from '@muster/base';
+import { keyCharge, MemoryBudget, OwnerQueue, Shares } from '@muster/admission';
+import { backoffDelayMs, networkOf, type Timer } from '@muster/base';
 import { ERRORS, GrpcCode } from '@muster/contract';
 import { METHODS, NO_HEADER, type WatchMessage } from '@muster/etcd';
 import type { Caller, CallOptions, WatchHandle, WatchRequest, WatchSink } from '@muster/kv';
@@ -36,7 +29,7 @@ export class WatchClient {
   readonly #groups = new Map<string, WatchGroup>();
   readonly #turns: ReadTurns;
   readonly #crowded: CrowdedRanges;
-  readonly #budget = new ByteBudget(CLIENT_LIMITS.heldBytesTotal);
+  readonly #budget = new MemoryBudget(CLIENT_LIMITS.heldBytesTotal);
   /** A group counts against the address of its first watch. */
   readonly #groupShares: Shares;
   readonly #watchShares: Shares;
@@ -117,7 +110,7 @@ export class WatchClient {
 
 /** Spreads the watches of one credential over as many streams as they need, and reopens lost streams. */
 class WatchGroup implements WatchOwner, WatchStreams {
-  readonly budget: ByteBudget;
+  readonly budget: MemoryBudget;
   readonly #sender: CallSender;
   readonly #turns: ReadTurns;
   readonly #crowded: CrowdedRanges;
@@ -149,7 +142,7 @@ class WatchGroup implements WatchOwner, WatchStreams {
     turns: ReadTurns,
     crowded: CrowdedRanges,
     coalescer: WatchCoalescer | undefined,
-    budget: ByteBudget,
+    budget: MemoryBudget,
     shares: Shares,
     options: CallOptions | undefined,
     settings: WatchSettings,

@@ -1,6 +1,7 @@
 /** Lets equal watches share one watch at the server (docs/internals/decisions/0036-equal-watches-are-coalesced.md). */
 import { createHash } from 'node:crypto';
-import { type BudgetShare, type ByteBudget, EMPTY_BYTES } from '@muster/base';
+import type { BudgetShare, MemoryBudget } from '@muster/admission';
+import { EMPTY_BYTES } from '@muster/base';
 import type { ResponseHeader, WatchResponse, WatchSink } from '@muster/kv';
 import type { CallFailure } from './failure.ts';
 import { CLIENT_LIMITS } from './limits.ts';
@@ -31,12 +32,12 @@ type EqualWatches = {
  * the broadcast of its equals, it subscribes to that and gives up its own. If the broadcast ends, each begins anew.
  */
 export class WatchCoalescer {
-  readonly #budget: ByteBudget;
+  readonly #budget: MemoryBudget;
   readonly #byKey = new Map<string, EqualWatches>();
   /** This includes the broadcasts' sources. */
   readonly #byWatch = new Map<RemoteWatch, EqualWatches>();
 
-  constructor(budget: ByteBudget) {
+  constructor(budget: MemoryBudget) {
     this.#budget = budget;
   }
 
@@ -139,7 +140,7 @@ class Broadcast {
   #recentBytes = 0;
   readonly #share: BudgetShare;
 
-  constructor(source: RemoteWatch, budget: ByteBudget) {
+  constructor(source: RemoteWatch, budget: MemoryBudget) {
     this.source = source;
     const address = source.options?.caller?.address ?? '';
     this.#share = budget.share({ address, connection: this }, () => this.forgetRecent());

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ByteBudget, deferred, utf8 } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { deferred, utf8 } from '@muster/base';
 import type { RequestOp, TxnRequest } from '@muster/kv';
 import { chargedRoute } from './charged-route.ts';
 import { METHODS } from './methods.ts';
@@ -9,7 +10,7 @@ const READ: RequestOp = { type: 'range', range: { key: utf8('a') } };
 const txnOf = (success: RequestOp[]): TxnRequest => ({ compare: [], success, failure: [] });
 
 function waitingStore() {
-  const budget = new ByteBudget(16 * 1024 * 1024);
+  const budget = new MemoryBudget(16 * 1024 * 1024);
   const answer = deferred<void>();
   const route = { type: 'unary', method: METHODS.txn, call: () => answer.promise } as const;
   const send = (txn: TxnRequest, length: number, address = 'a') =>

@@ -1,4 +1,4 @@
-import { type ByteBudget, type Holder, keyCharge } from '@muster/base';
+import { type Holder, keyCharge, type MemoryBudget } from '@muster/admission';
 import type { UnaryRoute } from './routes.ts';
 import { tooManyRequests } from './status.ts';
 
@@ -9,7 +9,7 @@ export const FREE_BYTES = 16 * 1024;
 export function chargedRoute(
   route: UnaryRoute,
   length: number,
-  budget: ByteBudget,
+  budget: MemoryBudget,
   holder: Holder,
 ): UnaryRoute {
   if (route.method.duration === 'blocking') {
@@ -21,7 +21,12 @@ export function chargedRoute(
 }
 
 /** A wait for a lock or an election can last forever, and aborting it frees its request. */
-function evictable(route: UnaryRoute, bytes: number, budget: ByteBudget, holder: Holder): UnaryRoute['call'] {
+function evictable(
+  route: UnaryRoute,
+  bytes: number,
+  budget: MemoryBudget,
+  holder: Holder,
+): UnaryRoute['call'] {
   return async (request, options) => {
     const evicted = new AbortController();
     const share = budget.share(holder, () => evicted.abort());
@@ -38,7 +43,12 @@ function evictable(route: UnaryRoute, bytes: number, budget: ByteBudget, holder:
 }
 
 /** A queued read or a proposed write cannot be taken back, so it is refused before it starts or not at all. */
-function reserved(route: UnaryRoute, length: number, budget: ByteBudget, holder: Holder): UnaryRoute['call'] {
+function reserved(
+  route: UnaryRoute,
+  length: number,
+  budget: MemoryBudget,
+  holder: Holder,
+): UnaryRoute['call'] {
   return async (request, options) => {
     const bytes = length + (route.method.decodedBytes?.(request) ?? 0);
     if (bytes <= FREE_BYTES) return await route.call(request, options);

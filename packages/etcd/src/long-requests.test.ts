@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { ManualClock, Slices, type Steps } from '@muster/base';
+import { Scheduler } from '@muster/admission';
+import { ManualClock, type Steps } from '@muster/base';
 import type { TxnRequest } from '@muster/kv';
 import { parseFirstInSteps, txnFromJsonInSteps } from './json/requests.ts';
 import { callWhenDecoded } from './long-requests.ts';
@@ -50,7 +51,7 @@ async function decode(leavesIn?: number) {
   }
   let outcome: string | undefined;
   const call = async (request: string) => `${request} served`;
-  callWhenDecoded(new Slices(clock, 0), { steps: steps(), length: 1000 }, caller, call).then(
+  callWhenDecoded(new Scheduler(clock, 0), { steps: steps(), length: 1000 }, caller, call).then(
     (answer) => (outcome = answer),
     (error) => (outcome = error.code),
   );

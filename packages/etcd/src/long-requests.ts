@@ -1,5 +1,6 @@
 /** Decodes large requests in slices, because one request can consist of a hundred thousand operations. */
-import type { Slices, Steps } from '@muster/base';
+import type { Scheduler } from '@muster/admission';
+import type { Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Caller } from '@muster/kv';
 import { ITEM_BYTES } from './sizes.ts';
@@ -37,7 +38,7 @@ export class ItemCount {
  * what the steps yield are charged to the caller. If the caller is gone or evicted, `call` is never called.
  */
 export async function callWhenDecoded<T, R>(
-  slices: Slices,
+  slices: Scheduler,
   { steps, length }: { readonly steps: Steps<T>; readonly length: number },
   caller: Caller | undefined,
   call: (request: T) => Promise<R>,

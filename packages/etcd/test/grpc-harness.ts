@@ -5,7 +5,8 @@ import {
   connect,
   type IncomingHttpHeaders,
 } from 'node:http2';
-import { ByteBudget, type Clock, deferred } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { type Clock, deferred } from '@muster/base';
 import { type Codec, encodeFramed, type GrpcObserver, type Method } from '@muster/etcd';
 import { ClientPort, Places } from '@muster/http-server';
 import { NodeClock } from '@muster/http-server/clock';
@@ -16,9 +17,9 @@ import { GrpcServer, type GrpcServerOptions } from '../src/grpc-server/grpc-serv
 
 type Options = {
   readonly limits?: Partial<GrpcLimits>;
-  readonly budget?: ByteBudget;
+  readonly budget?: MemoryBudget;
   /** For the port's own buffers. Default: `budget`. */
-  readonly portBudget?: ByteBudget;
+  readonly portBudget?: MemoryBudget;
   readonly health?: () => 'serving' | 'notServing';
   readonly observer?: GrpcObserver;
   readonly refuse?: GrpcServerOptions['refuse'];
@@ -31,7 +32,7 @@ type Options = {
 export type Rig = {
   readonly api: StoreApi;
   readonly server: GrpcServer;
-  readonly budget: ByteBudget;
+  readonly budget: MemoryBudget;
   readonly session: ClientHttp2Session;
   readonly port: number;
   readonly clientPort: ClientPort;
@@ -42,7 +43,7 @@ export type Rig = {
 export async function startGrpc(options: Options = {}): Promise<Rig> {
   const clock = new NodeClock();
   const api = options.api ?? new StoreApi(clock);
-  const budget = options.budget ?? new ByteBudget();
+  const budget = options.budget ?? new MemoryBudget();
   const server = new GrpcServer({
     api,
     budget,

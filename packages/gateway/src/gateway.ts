@@ -2,7 +2,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { getRequestListener } from '@hono/node-server';
-import { ByteBudget, type Clock, LoopTurns, type Prng } from '@muster/base';
+import { LoopTurns, MemoryBudget } from '@muster/admission';
+import type { Clock, Prng } from '@muster/base';
 import type { ConcurrencyApi, EtcdApi } from '@muster/kv';
 import { Hono } from 'hono';
 import { EtcdJson } from './etcd-json/etcd-json.ts';
@@ -62,7 +63,7 @@ export type GatewayOptions = {
   readonly prng: Prng;
   readonly limits: GatewayLimits;
   /** Accounts for the memory held for clients. Share it with `createV1` and the gRPC server. Default: a new budget. */
-  readonly budget?: ByteBudget;
+  readonly budget?: MemoryBudget;
   /** Decides which origins and host names are accepted. Default: the server's own pages, under any host name. */
   readonly pages?: PageGuard;
   /** The rate limit per client. Default: none. */
@@ -104,7 +105,7 @@ export type Gateway = {
 };
 
 export function createGateway(given: GatewayOptions): Gateway {
-  const budget = given.budget ?? new ByteBudget();
+  const budget = given.budget ?? new MemoryBudget();
   const options = { ...given, budget };
   const { api, limits, log, v1 } = options;
   const json = new EtcdJson({
@@ -266,7 +267,7 @@ function makeShort(
 }
 
 function makeListener(
-  options: GatewayOptions & { readonly budget: ByteBudget },
+  options: GatewayOptions & { readonly budget: MemoryBudget },
   json: EtcdJson,
   app: Hono,
   cors: Cors,

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { ByteBudget } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
 import { WATCH_PROTOCOL } from '@muster/contract';
 import { WebSocket } from 'ws';
 import { ask, startServer } from '../test/gateway-harness.ts';
@@ -23,7 +23,7 @@ for (const [name, request] of Object.entries({
   'the key of a JSON watch': head('POST /v3/watch', `Content-Length: ${CREATE.length}\r\n`) + CREATE,
 })) {
   test(`a client is charged for ${name} until it leaves`, async (t) => {
-    const budget = new ByteBudget();
+    const budget = new MemoryBudget();
     const server = await startServer({ budget });
     t.after(() => server.stop());
     const socket = connect(server.port, '127.0.0.1');
@@ -37,7 +37,7 @@ for (const [name, request] of Object.entries({
 }
 
 test('requests that do not fit into the budget are refused', async (t) => {
-  const budget = new ByteBudget(3000);
+  const budget = new MemoryBudget(3000);
   const server = await startServer({ budget });
   t.after(() => server.stop());
   const stream = await ask(server.port, `/v1/watch?prefix=${'k'.repeat(1000)}`, { method: 'GET' });
@@ -48,7 +48,7 @@ test('requests that do not fit into the budget are refused', async (t) => {
 });
 
 test('frames that wait for the welcome must fit into the budget', async (t) => {
-  const server = await startServer({ budget: new ByteBudget(1000) });
+  const server = await startServer({ budget: new MemoryBudget(1000) });
   t.after(() => server.stop());
   t.mock.method(server.api, 'status', () => new Promise(() => {}));
   const ws = new WebSocket(`ws://127.0.0.1:${server.port}/v1/watch`, WATCH_PROTOCOL);

@@ -1,4 +1,5 @@
-import { binaryString, type Clock, deferred, FairTurns, networkOf, TextMap } from '@muster/base';
+import { Limiter } from '@muster/admission';
+import { binaryString, type Clock, deferred, networkOf, TextMap } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { METHODS, type Method } from '@muster/etcd';
 import type {
@@ -54,7 +55,7 @@ type Call<T, O = CallOptions> = (options: O) => Promise<T>;
 
 /** Returns a function that runs a call when its name has a free turn. The wait counts against the call's timeout. */
 export function turnsByName(atOnce: number, clock: Clock) {
-  const named = new TextMap<{ readonly turns: FairTurns; calls: number }>();
+  const named = new TextMap<{ readonly turns: Limiter; calls: number }>();
   return async <T, O extends Waiting>(name: string, options: O, call: Call<T, O>): Promise<T> => {
     const { caller, timeoutMs } = options;
     if (caller === undefined) return call(options);
@@ -63,7 +64,7 @@ export function turnsByName(atOnce: number, clock: Clock) {
     };
     const begin = (leftMs: number) =>
       call(timeoutMs === undefined ? options : { ...options, timeoutMs: leftMs });
-    const own = named.get(name) ?? { turns: new FairTurns(atOnce), calls: 0 };
+    const own = named.get(name) ?? { turns: new Limiter(atOnce), calls: 0 };
     named.set(name, own);
     own.calls++;
     try {

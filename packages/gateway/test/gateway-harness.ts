@@ -1,7 +1,8 @@
 /** The whole gateway over a store in memory, on a port of its own, for tests. */
 import { createServer, request as httpRequest, type IncomingHttpHeaders, type Server } from 'node:http';
 import { type AddressInfo, connect, type Socket } from 'node:net';
-import { ByteBudget, Prng } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { Prng } from '@muster/base';
 import { createConcurrency, type EtcdApi } from '@muster/kv';
 import { RealClock } from '../../../test/support/real-clock.ts';
 import { createGateway, type Gateway, type GatewayOptions } from '../src/gateway.ts';
@@ -33,7 +34,7 @@ export function testGateway(options: Partial<GatewayOptions> = {}): {
   const errors: object[] = [];
   const limits = options.limits ?? gatewayLimits();
   const prng = new Prng('gateway test');
-  const budget = options.budget ?? new ByteBudget();
+  const budget = options.budget ?? new MemoryBudget();
   const log = { debug() {}, info() {}, warn() {}, error: (fields: object) => errors.push(fields) };
   const gateway = createGateway({
     api,

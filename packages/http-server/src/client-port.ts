@@ -9,7 +9,8 @@ import { createServer as createHttpsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { assert, ByteBudget } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { assert } from '@muster/base';
 import { bind, bindAddress } from './bind.ts';
 import { closeServers, takeWaiting } from './close-servers.ts';
 import { Http2Connection, type ServerStream } from './http2/connection.ts';
@@ -61,7 +62,7 @@ type ListenOptions = {
   /** Limits the open connections. Several ports can share it. */
   readonly places: Places;
   /** Limits unparsed input, HTTP/2's buffers, and open HTTP/2 requests other than gRPC. Default: a new budget. */
-  readonly budget?: ByteBudget | undefined;
+  readonly budget?: MemoryBudget | undefined;
   readonly limits: {
     readonly headerBytes: number;
     readonly headersTimeoutMs: number;
@@ -91,13 +92,13 @@ export class ClientPort {
   /** The connections whose protocol is not known yet. */
   readonly #undecided = new Set<Socket>();
   readonly #options: ListenOptions;
-  readonly #budget: ByteBudget;
+  readonly #budget: MemoryBudget;
   readonly #inputs: InputTurns;
   #closing = false;
 
   private constructor(options: ListenOptions) {
     this.#options = options;
-    this.#budget = options.budget ?? new ByteBudget();
+    this.#budget = options.budget ?? new MemoryBudget();
     this.#inputs = new InputTurns(new NodeClock(), this.#budget);
   }
 

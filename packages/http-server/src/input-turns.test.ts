@@ -5,7 +5,8 @@ import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { ByteBudget, ManualClock } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { ManualClock } from '@muster/base';
 import { InputTurns } from './input-turns.ts';
 
 const KIB = 1024;
@@ -23,7 +24,7 @@ class WorkClock extends ManualClock {
 /** Connections as far as their input goes; `read` is called with each piece. */
 function openInputs(
   read: (address: string, piece: Buffer, socket: Socket) => void,
-  budget: ByteBudget = new ByteBudget(),
+  budget: MemoryBudget = new MemoryBudget(),
 ) {
   const clock = new WorkClock();
   const inputs = new InputTurns(clock, budget);
@@ -141,7 +142,7 @@ test('who takes a connection over gets what was not read', async () => {
 });
 
 test('what waits to be read counts for its client, who goes when it is too much', async () => {
-  const budget = new ByteBudget(100 * KIB);
+  const budget = new MemoryBudget(100 * KIB);
   const { open, settle } = openInputs(
     (_, piece, socket) => void (piece.length > KIB && socket.pause()),
     budget,
@@ -257,7 +258,7 @@ test('connections that are reset are cleaned up as fast as their address begins 
 });
 
 test('input that Node buffers for a paused socket is charged for each of its segments', async () => {
-  const budget = new ByteBudget();
+  const budget = new MemoryBudget();
   let received = 0;
   const { open, settle } = openInputs((_, piece) => (received += piece.length), budget);
   const socket = open('a').pause();
@@ -270,7 +271,7 @@ test('input that Node buffers for a paused socket is charged for each of its seg
 
 for (const ending of ['reads', 'leaves']) {
   test(`tiny writes are charged one by one until their client ${ending}`, async () => {
-    const budget = new ByteBudget();
+    const budget = new MemoryBudget();
     const waiting: (() => void)[] = [];
     const socket = new Duplex({ read() {}, writev: (_, done) => waiting.push(done) });
     new InputTurns(new ManualClock(), budget).serve(socket as Socket, () => {});

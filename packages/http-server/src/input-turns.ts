@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
-import { type BudgetShare, type ByteBudget, type Clock, LoopTurns } from '@muster/base';
+import { type BudgetShare, LoopTurns, type MemoryBudget } from '@muster/admission';
+import type { Clock } from '@muster/base';
 import { fitHeap } from './heap.ts';
 import { chargeUnread, chargeUnsent } from './queue-charges.ts';
 
@@ -60,12 +61,12 @@ class Pacing {
  */
 export class InputTurns {
   readonly #pacing: Pacing;
-  readonly #budget: ByteBudget | undefined;
+  readonly #budget: MemoryBudget | undefined;
   readonly #known = new WeakMap<Socket, PacedInput>();
   /** Sockets that their clients have reset. They are not `destroyed` until their turn. */
   readonly #reset = new WeakSet<Socket>();
 
-  constructor(clock: Clock, budget?: ByteBudget) {
+  constructor(clock: Clock, budget?: MemoryBudget) {
     this.#budget = budget;
     this.#pacing = new Pacing(clock);
   }

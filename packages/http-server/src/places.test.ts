@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
-import { ManualClock, Refusals } from '@muster/base';
+import { Refusals } from '@muster/admission';
+import { ManualClock } from '@muster/base';
 import { connectionsThatFit, descriptorLimit } from './descriptors.ts';
 import { Places } from './places.ts';
 

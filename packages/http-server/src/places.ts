@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
-import { networkOf, type Refusals, UNDIVIDED_RESERVE, withheldFrom } from '@muster/base';
+import { type Refusals, UNDIVIDED_RESERVE, withheldFrom } from '@muster/admission';
+import { networkOf } from '@muster/base';
 import { connectionCame } from './arrivals.ts';
 
 /** This share of the places is a reserve for addresses that hold few. */

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { ByteBudget, deferred, Prng } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { deferred, Prng } from '@muster/base';
 import { until } from '../../../test/support/until.ts';
 import { ClientPort } from './client-port.ts';
 import { Places } from './places.ts';
@@ -20,7 +21,7 @@ function answer(res: ShortResponse, text: string): true {
 
 const echo: ShortHandler = (_, body, res) => answer(res, `<short ${body}>`);
 
-async function open(t: TestContext, short: ShortHandler | undefined, budget?: ByteBudget) {
+async function open(t: TestContext, short: ShortHandler | undefined, budget?: MemoryBudget) {
   const parsed: object[] = [];
   const port = await ClientPort.open({
     urls: ['http://127.0.0.1:0'],
@@ -216,7 +217,7 @@ test('a request that is sent before the last response has left waits for it', as
 });
 
 test('a long response is chunked, counts against the budget while unread, and ends with its client', async (t) => {
-  const budget = new ByteBudget();
+  const budget = new MemoryBudget();
   const asked = deferred<ShortResponse>();
   const { dial } = await open(
     t,

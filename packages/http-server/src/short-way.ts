@@ -6,7 +6,7 @@
 import { EventEmitter } from 'node:events';
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
-import type { BudgetShare, ByteBudget } from '@muster/base';
+import type { BudgetShare, MemoryBudget } from '@muster/admission';
 import type { Place } from './places.ts';
 import { type ShortHead, ShortHeadParser } from './short-head.ts';
 
@@ -25,7 +25,7 @@ export type ShortWayOptions = {
   readonly isClosing: () => boolean;
   /** The connections that use the short way. Each adds and removes itself. */
   readonly all: Set<ShortConnection>;
-  readonly budget: ByteBudget;
+  readonly budget: MemoryBudget;
   readonly headerBytes: number;
   /** A connection that sends nothing for this long at first is passed on, so that Node's deadline applies to it. */
   readonly firstMs: number;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ByteBudget } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../test/support/http2-frames.ts';
 import { type ConnectionOptions, Http2Connection, type ServerStream } from '../src/http2/connection.ts';
 import { Flag, type Frame, FrameType, uint32s } from '../src/http2/protocol.ts';
@@ -32,7 +32,7 @@ export class RawClient {
   readonly served: Served[] = [];
   readonly socket: Duplex;
   readonly connection: Http2Connection;
-  readonly budget: ByteBudget;
+  readonly budget: MemoryBudget;
   /** The number of writes that the server has made. */
   writes = 0;
   #isReading = true;
@@ -40,7 +40,7 @@ export class RawClient {
 
   /** By default, streams are only recorded in `served`. */
   constructor(options: Partial<ConnectionOptions> = {}) {
-    this.budget = options.budget ?? new ByteBudget();
+    this.budget = options.budget ?? new MemoryBudget();
     const write = (chunk: Buffer, _: string, done: () => void): void => {
       const take = (): void => {
         this.#record(chunk);

@@ -1,4 +1,5 @@
-import { assert, type Clock, mark, type Owner, Prng, Shares } from '@muster/base';
+import { type Owner, Shares } from '@muster/admission';
+import { assert, type Clock, mark, Prng } from '@muster/base';
 import { ERRORS, type ErrorCode } from '@muster/contract';
 import type { ResponseHeader, WatchHandle, WatchRequest, WatchResponse, WatchSink } from './api.ts';
 import type { Audience } from './audience.ts';

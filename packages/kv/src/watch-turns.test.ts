@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { OwnerQueue } from '@muster/base';
+import { OwnerQueue } from '@muster/admission';
 import { WorkQueue } from './watch-turns.ts';
 import type { Watcher } from './watcher.ts';
 

@@ -1,5 +1,7 @@
 /** Shares the watch hub's time between revisions that are being published, and between watchers that lag. */
-import { type Clock, OwnerQueue } from '@muster/base';
+
+import { OwnerQueue } from '@muster/admission';
+import type { Clock } from '@muster/base';
 import type { WatchLimits } from './watch-limits.ts';
 import type { Watcher } from './watcher.ts';
 

@@ -1,4 +1,5 @@
-import { assert, type Owner } from '@muster/base';
+import type { Owner } from '@muster/admission';
+import { assert } from '@muster/base';
 import type { WatchHandle, WatchSink } from './api.ts';
 import type { Origin } from './auth/auth-checks.ts';
 import type { WatchGroup } from './watch-groups.ts';

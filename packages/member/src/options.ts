@@ -1,4 +1,5 @@
-import type { Clock, Prng, Slices } from '@muster/base';
+import type { Scheduler } from '@muster/admission';
+import type { Clock, Prng } from '@muster/base';
 import type { Engine, MemberInfo, WatchLimits } from '@muster/kv';
 import type { NodeId } from '@muster/raft';
 import type { MemberLimits } from './limits.ts';
@@ -41,7 +42,7 @@ export type MemberOptions = {
   readonly limits?: Partial<MemberLimits>;
   readonly clock: Clock;
   /** The scheduler for long work. By default all users of `clock` share one. */
-  readonly slices?: Slices;
+  readonly slices?: Scheduler;
   readonly prng: Prng;
   readonly engine: Engine;
   readonly wal: Wal;

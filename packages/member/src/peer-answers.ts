@@ -1,4 +1,5 @@
-import { mark, Shares } from '@muster/base';
+import { Shares } from '@muster/admission';
+import { mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { checkLease, checkUser, type HashKvResult, publishedMemberOf } from '@muster/kv';
 import type { NodeId } from '@muster/raft';

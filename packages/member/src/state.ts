@@ -1,4 +1,5 @@
-import { type Clock, type Slices, slicesOf } from '@muster/base';
+import { type Scheduler, schedulerOf } from '@muster/admission';
+import type { Clock } from '@muster/base';
 import { type Engine, type ResponseHeader, type StateMachine, WatchHub } from '@muster/kv';
 import {
   type HardState,
@@ -37,7 +38,7 @@ export abstract class MemberState {
   readonly clock: Clock;
   readonly engine: Engine;
   /** Runs long work in slices, so that it does not block the event loop. */
-  readonly slices: Slices;
+  readonly slices: Scheduler;
   readonly raft: RaftNode;
   /** The durable entries that raft may still need. */
   readonly memoryLog: MemoryLog;
@@ -68,7 +69,7 @@ export abstract class MemberState {
     this.id = options.id;
     this.clock = options.clock;
     this.engine = options.engine;
-    this.slices = options.slices ?? slicesOf(options.clock);
+    this.slices = options.slices ?? schedulerOf(options.clock);
     this.memoryLog = log;
     this.soft = { role: 'follower', leader: NONE, term: hardState.term };
     this.hardState = hardState;

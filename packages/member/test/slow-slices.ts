@@ -1,8 +1,9 @@
-import { type Clock, Slices } from '@muster/base';
+import { Scheduler } from '@muster/admission';
+import type { Clock } from '@muster/base';
 
 /** Returns a scheduler that runs one step per slice, with pauses in which other things happen. */
-export function slowSlices(clock: Clock, turnMs: number): Slices {
-  return new Slices(
+export function slowSlices(clock: Clock, turnMs: number): Scheduler {
+  return new Scheduler(
     {
       nowMs: () => clock.nowMs(),
       wallMs: () => clock.wallMs(),

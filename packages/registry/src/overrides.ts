@@ -1,5 +1,6 @@
 /** Overrides are an operator's settings for an instance. Their keys have no lease and outlive the registration. */
-import { slicesOf, sortInSteps, utf8Text } from '@muster/base';
+import { schedulerOf } from '@muster/admission';
+import { sortInSteps, utf8Text } from '@muster/base';
 import { decodeOverride, type InstanceOverride, ifAbsent, ifModRevision, KvError } from '@muster/contract';
 import type { CallOptions, Compare, RequestOp, ResponseHeader } from '@muster/kv';
 import type { Catalog } from './catalog/catalog.ts';
@@ -82,7 +83,7 @@ export async function pruneOverrides(
   { ns, service }: InstanceId,
   call: CallOptions,
 ): Promise<void> {
-  const slices = slicesOf(context.clock);
+  const slices = schedulerOf(context.clock);
   try {
     const { snapshot } = await catalog.read({ ns, service }, call);
     const { entries } = await slices.run(snapshot.overrides(), call.caller);

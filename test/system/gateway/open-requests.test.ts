@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterEach, test } from 'node:test';
-import { ByteBudget, Refusals } from '@muster/base';
+import { MemoryBudget, Refusals } from '@muster/admission';
 import { ask, startServer, type TestServer } from '../../../packages/gateway/test/gateway-harness.ts';
 import { RealClock } from '../../support/real-clock.ts';
 import { until } from '../../support/until.ts';
@@ -18,7 +18,7 @@ afterEach(async () => {
 const b64 = (text: string): string => Buffer.from(text).toString('base64');
 const KEYS = 12;
 
-async function startWith(budget: ByteBudget): Promise<void> {
+async function startWith(budget: MemoryBudget): Promise<void> {
   server = await startServer({ budget });
   const value = b64('x'.repeat(1_000_000));
   for (let i = 0; i < KEYS; i++) {
@@ -42,7 +42,7 @@ function send(request: string): Socket {
 const PAGE = 'GET /v1/kv?prefix=k HTTP/1.1\r\nHost: test\r\n\r\n';
 
 test('answers that are not read are counted, and forgotten with their client', async () => {
-  const budget = new ByteBudget();
+  const budget = new MemoryBudget();
   await startWith(budget);
   const socket = send(PAGE + PAGE);
   await until(() => budget.used > 1_000_000);
@@ -52,7 +52,7 @@ test('answers that are not read are counted, and forgotten with their client', a
 
 test('who reads nothing is cut when there is no room, and who reads is answered', async () => {
   const refusals = new Refusals(new RealClock(), { warn() {} });
-  await startWith(new ByteBudget(2_000_000, refusals));
+  await startWith(new MemoryBudget(2_000_000, refusals));
   // A page of `/v1` would be refused while it is collected, before there is a response to cut.
   const body = JSON.stringify({ key: b64('k'), range_end: b64('l') });
   const range = `POST /v3/kv/range HTTP/1.1\r\nHost: test\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
@@ -70,7 +70,7 @@ test('who reads nothing is cut when there is no room, and who reads is answered'
 test('a client that has gone is not read to its end, whatever it sent before in chunks of a byte', {
   timeout: 30_000,
 }, async () => {
-  await startWith(new ByteBudget());
+  await startWith(new MemoryBudget());
   const connected = once(server.server, 'connection') as Promise<[Socket]>;
   const socket = send('POST /v3/kv/put HTTP/1.1\r\nHost: test\r\nTransfer-Encoding: chunked\r\n\r\n');
   const [connection] = await connected;
@@ -95,7 +95,7 @@ test('a client that has gone is not read to its end, whatever it sent before in 
 });
 
 test("a body that comes in crumbs for seconds is taken from Node's own fetch", async () => {
-  await startWith(new ByteBudget());
+  await startWith(new MemoryBudget());
   let left = 600;
   const body = new ReadableStream({
     async pull(controller) {

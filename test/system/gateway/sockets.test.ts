@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterEach, test } from 'node:test';
-import { ByteBudget, Prng } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { Prng } from '@muster/base';
 import { WATCH_PROTOCOL } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import { type ClientOptions, WebSocket } from 'ws';
@@ -457,7 +458,7 @@ test('whatever frames are sent, the server goes on', async () => {
 for (const path of ['/v1/watch', '/v3/watch']) {
   /** Opens a socket. `sent` resolves with the client's charge once the server has read all that came before. */
   async function charged() {
-    const budget = new ByteBudget();
+    const budget = new MemoryBudget();
     // The first heartbeat would close a socket that is still sending its hello.
     server = await startServer({ budget, limits: gatewayLimits({ heartbeatMs: 3_600_000 }) });
     const { ws } = await new Client(path, {}, path === '/v1/watch' ? [WATCH_PROTOCOL] : []).open();
@@ -497,7 +498,7 @@ for (const path of ['/v1/watch', '/v3/watch']) {
 }
 
 /** A server that answers every range with `count` values of a megabyte. */
-async function serveLongRanges(count: number, budget: ByteBudget): Promise<void> {
+async function serveLongRanges(count: number, budget: MemoryBudget): Promise<void> {
   const api = new StoreApi(new RealClock());
   const key = Uint8Array.of(97);
   await api.put({ key, value: new Uint8Array(1_000_000) });
@@ -507,7 +508,7 @@ async function serveLongRanges(count: number, budget: ByteBudget): Promise<void>
 }
 
 test('a response that is too long for one string is sent as it is read, and charged meanwhile', async () => {
-  const budget = new ByteBudget();
+  const budget = new MemoryBudget();
   await serveLongRanges(450, budget);
   const socket = connect((server as TestServer).port, '127.0.0.1');
   const head = 'Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13';
@@ -524,7 +525,7 @@ test('a response that is too long for one string is sent as it is read, and char
 });
 
 test('a long response is one message', async () => {
-  await serveLongRanges(3, new ByteBudget());
+  await serveLongRanges(3, new MemoryBudget());
   const client = await new Client('/v3/kv/range').open();
   client.ws.send('{}');
   await client.ended;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { afterEach, test } from 'node:test';
-import { ByteBudget } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
 import { KvError } from '@muster/contract';
 import type { Event, WatchBatch } from '@muster/kv';
 import { watchBatchLine, watchFragmentLines } from '../../../packages/etcd/src/json/responses.ts';
@@ -191,7 +191,7 @@ test('a client that does not read holds nothing up and misses nothing', async ()
 });
 
 test('a crowd of watches on a stream that nobody reads holds one large event, not one for each', async () => {
-  const budget = new ByteBudget();
+  const budget = new MemoryBudget();
   server = await startServer({ budget });
   const stream = open('/v3/watch');
   stream.send('{"create_request":{"key":"YQ=="}}'.repeat(200));
@@ -429,7 +429,7 @@ test('three megabytes in one revision come in parts to a watch that allows it', 
 });
 
 test('a stream that has closed is not charged for what its session still retains', () => {
-  const budget = new ByteBudget();
+  const budget = new MemoryBudget();
   const observer = { grpcStarted() {}, grpcHandled() {} };
   const deps = { clock: new RealClock(), limits: gatewayLimits(), budget, observer };
   const route = { open: () => ({ close() {} }) };

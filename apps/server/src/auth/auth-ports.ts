@@ -1,6 +1,6 @@
 import { createHmac, randomBytes, randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
-import type { Refusals } from '@muster/base';
+import type { Refusals } from '@muster/admission';
 import type { AuthPorts, MemberLog, PasswordHasher } from '@muster/member';
 import type { Config } from '../config/config.ts';
 import { tokenOptions } from './token-options.ts';

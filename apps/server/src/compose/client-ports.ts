@@ -1,6 +1,6 @@
 /** Listens on a member's client URLs, HTTP-only URLs and metrics URLs. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { ByteBudget } from '@muster/base';
+import type { MemoryBudget } from '@muster/admission';
 import {
   ClientPort,
   type GrpcHandler,
@@ -16,7 +16,7 @@ type ClientPortsOptions = {
   readonly grpc: GrpcHandler;
   readonly tls: TlsIdentity | undefined;
   readonly places: Places;
-  readonly budget?: ByteBudget | undefined;
+  readonly budget?: MemoryBudget | undefined;
 };
 
 /** `--listen-metrics-urls` has its own connection limit, so that monitoring works when the client port is full. */

@@ -1,5 +1,6 @@
 import type { TLSSocket } from 'node:tls';
-import type { Clock, Holder, Timer } from '@muster/base';
+import type { Holder } from '@muster/admission';
+import type { Clock, Timer } from '@muster/base';
 import { Http2Code, type Http2Connection } from '@muster/http-server';
 import type { GrpcLimits } from './grpc-limits.ts';
 

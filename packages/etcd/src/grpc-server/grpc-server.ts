@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
-import { ByteBudget, type Clock, headerCharge, LoopTurns, Shares } from '@muster/base';
+import { headerCharge, LoopTurns, MemoryBudget, Shares } from '@muster/admission';
+import type { Clock } from '@muster/base';
 import { EPOCH_METADATA, GrpcCode } from '@muster/contract';
 import type { GrpcHandler, Http2Connection, RequestHeaders, ServerStream } from '@muster/http-server';
 import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
@@ -32,7 +33,7 @@ export type GrpcServerOptions = {
   readonly admit?: (caller: CallOptions, path: string) => boolean | ((request: unknown) => boolean);
   readonly limits?: Partial<GrpcLimits>;
   /** Accounts for the memory held for clients. Share it with the port. Default: a new budget. */
-  readonly budget?: ByteBudget;
+  readonly budget?: MemoryBudget;
   readonly observer?: GrpcObserver;
   /** Returns the store's epoch, which gateways ask for; see `EPOCH_METADATA`. */
   readonly epoch?: () => string | undefined;
@@ -61,7 +62,7 @@ export class GrpcServer implements GrpcHandler {
     this.#host = {
       clock,
       limits: all,
-      budget: budget ?? new ByteBudget(),
+      budget: budget ?? new MemoryBudget(),
       gunzipper: new Gunzipper(all.messageBytes, clock),
       observer,
       epoch: options.epoch ?? (() => undefined),

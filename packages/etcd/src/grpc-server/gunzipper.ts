@@ -1,6 +1,7 @@
 import { promisify } from 'node:util';
 import { gunzip, gunzipSync } from 'node:zlib';
-import { type Clock, FairTurns, type Owner, Shares } from '@muster/base';
+import { Limiter, type Owner, Shares } from '@muster/admission';
+import type { Clock } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { GrpcStatus, tooManyRequests } from '../status.ts';
 
@@ -21,7 +22,7 @@ const gunzipOnThread = promisify(gunzip);
  */
 export class Gunzipper {
   readonly #messageBytes: number;
-  readonly #turns = new FairTurns(1);
+  readonly #turns = new Limiter(1);
   readonly #places = new Shares(WAITING_MAX);
   readonly #patience: { readonly clock: Clock; giveUp(): undefined };
 

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { test } from 'node:test';
-import { ByteBudget, deferred, utf8 } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { deferred, utf8 } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import { NodeClock } from '@muster/http-server/clock';
 import type { CallOptions } from '@muster/kv';
@@ -197,7 +198,7 @@ against(
     for (const session of sessions) session.destroy();
     await until(() => rig.budget.used === 0);
   },
-  { budget: new ByteBudget(1e6), portBudget: new ByteBudget() },
+  { budget: new MemoryBudget(1e6), portBudget: new MemoryBudget() },
 );
 
 against('requests that come faster than they are answered are counted while they wait', async (rig) => {
@@ -232,7 +233,7 @@ against(
     assert.ok(answers.some((answer) => answer.status === 'fulfilled' && answer.value.status === 0));
     await until(() => rig.budget.used === 0);
   },
-  { budget: new ByteBudget(1e6) },
+  { budget: new MemoryBudget(1e6) },
 );
 
 against(

@@ -1,4 +1,5 @@
-import { type BudgetShare, concatBytes, EMPTY_BYTES, type Owner } from '@muster/base';
+import type { BudgetShare, Owner } from '@muster/admission';
+import { concatBytes, EMPTY_BYTES } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { ProtoError } from '../protobuf/reader.ts';
 import { FRAME_BYTES } from '../protobuf/writer.ts';

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ByteBudget, deferred, utf8 } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { deferred, utf8 } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import type { WatchRequest } from '@muster/kv';
 import { RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
@@ -14,7 +15,7 @@ const LONG = utf8('k'.repeat(20_000));
 const { watch, range, lock, observe, rangeStream } = METHODS;
 
 async function start(t: TestContext, options: Parameters<typeof startGrpc>[0] = {}): Promise<Rig> {
-  const rig = await startGrpc({ budget: new ByteBudget(100_000), ...options });
+  const rig = await startGrpc({ budget: new MemoryBudget(100_000), ...options });
   t.after(() => rig.close());
   return rig;
 }
@@ -33,7 +34,7 @@ test('an ordinary watch with a token and tracing headers is not charged', async 
 
 test('large headers are charged, and their call is reset when the budget is full', async (t) => {
   // Headers are also charged to the socket while they arrive. The open calls must outweigh that, however it is read.
-  const rig = await start(t, { budget: new ByteBudget(500_000) });
+  const rig = await start(t, { budget: new MemoryBudget(500_000) });
   const open = (length: number) => new RawCall(rig.session, watch.path, { note: 'n'.repeat(length) });
   const largest = open(45_000);
   await create(largest, { key: utf8('a') });
@@ -69,7 +70,7 @@ test('a watch keeps neither its message nor repeated filters', async (t) => {
 });
 
 test('a queued read is charged until the store lets go of it, even if its client has left', async (t) => {
-  const rig = await start(t, { portBudget: new ByteBudget() });
+  const rig = await start(t, { portBudget: new MemoryBudget() });
   const [queued, released] = [deferred<void>(), deferred<never>()];
   const wait = () => {
     queued.resolve();
@@ -125,7 +126,7 @@ test('an error quotes only the beginning of a long header', async (t) => {
 });
 
 test('an observer is charged for the values that wait for it, and for none that it has read', async (t) => {
-  const rig = await start(t, { budget: new ByteBudget(50e6), portBudget: new ByteBudget() });
+  const rig = await start(t, { budget: new MemoryBudget(50e6), portBudget: new MemoryBudget() });
   const put = (fill: number) => rig.api.put({ key: utf8('e/1'), value: new Uint8Array(1e6).fill(fill) });
   await put(0);
   const call = new RawCall(rig.session, observe.path);
@@ -141,7 +142,7 @@ test('an observer is charged for the values that wait for it, and for none that 
 });
 
 test('the result of a streamed range is charged until its client has read it', async (t) => {
-  const rig = await start(t, { budget: new ByteBudget(50e6), portBudget: new ByteBudget() });
+  const rig = await start(t, { budget: new MemoryBudget(50e6), portBudget: new MemoryBudget() });
   for (let i = 0; i < 10; i++) await rig.api.put({ key: utf8(`k${i}`), value: new Uint8Array(1e6) });
   const call = new RawCall(rig.session, rangeStream.path);
   call.send(rangeStream.request, { key: utf8('k'), rangeEnd: utf8('l') });
@@ -153,7 +154,7 @@ test('the result of a streamed range is charged until its client has read it', a
 });
 
 test('observers that one write wakes are served over several turns of the event loop', async (t) => {
-  const rig = await start(t, { budget: new ByteBudget(50e6) });
+  const rig = await start(t, { budget: new MemoryBudget(50e6) });
   await rig.api.put({ key: utf8('e/1'), value: utf8('first') });
   const calls = Array.from({ length: 40 }, () => new RawCall(rig.session, observe.path));
   for (const call of calls) call.send(observe.request, { name: utf8('e') });

@@ -1,4 +1,5 @@
-import type { BudgetShare, ByteBudget, Clock, LoopTurns, Shares, Timer } from '@muster/base';
+import type { BudgetShare, LoopTurns, MemoryBudget, Shares } from '@muster/admission';
+import type { Clock, Timer } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import { Http2Code, type ServerStream, type StreamListener } from '@muster/http-server';
 import type { Caller, CallOptions } from '@muster/kv';
@@ -16,7 +17,7 @@ export type CallHost = {
   readonly clock: Clock;
   readonly limits: GrpcLimits;
   /** Accounts for partly received requests and unsent responses. */
-  readonly budget: ByteBudget;
+  readonly budget: MemoryBudget;
   readonly gunzipper: Gunzipper;
   readonly observer: GrpcObserver | undefined;
   /** Returns the store's epoch, if it has one. */

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ByteBudget, ManualClock, Shares } from '@muster/base';
+import { MemoryBudget, Shares } from '@muster/admission';
+import { ManualClock } from '@muster/base';
 import { StreamCall } from './stream-call.ts';
 
 test('a call that is over is not charged for what its session still retains', () => {
-  const budget = new ByteBudget();
+  const budget = new MemoryBudget();
   const host = { clock: new ManualClock(), budget, limits: {}, calls: new Set(), shares: new Shares(1) };
   const route = { method: {}, open: () => ({ close() {} }) };
   const connection = { holder: { address: '', connection: {} }, callOpened() {}, callClosed() {} };

@@ -1,4 +1,4 @@
-import { type BudgetShare, keyCharge } from '@muster/base';
+import { type BudgetShare, keyCharge } from '@muster/admission';
 import { GrpcCode, KvError } from '@muster/contract';
 import type { StreamRoute } from '../routes.ts';
 import type { GrpcStatus } from '../status.ts';

@@ -1,4 +1,5 @@
-import { type Steps, slicesOf, whileWanted } from '@muster/base';
+import { schedulerOf, whileWanted } from '@muster/admission';
+import type { Steps } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import { chargedRoute } from '../charged-route.ts';
 import { callWhenDecoded, LONG_REQUEST_BYTES } from '../long-requests.ts';
@@ -71,7 +72,12 @@ export class UnaryCall extends ServerCall {
     const call = (request: unknown) => this.#call(request, length);
     let answer: Promise<unknown>;
     if (steps !== undefined) {
-      answer = callWhenDecoded(slicesOf(this.host.clock), { steps: withStatus(steps), length }, this, call);
+      answer = callWhenDecoded(
+        schedulerOf(this.host.clock),
+        { steps: withStatus(steps), length },
+        this,
+        call,
+      );
     } else {
       let request: unknown;
       try {
@@ -99,7 +105,7 @@ export class UnaryCall extends ServerCall {
     try {
       const steps = codec.inSteps?.(response);
       if (steps === undefined) return this.#send([encodeFramed(codec, response)]);
-      const parts = slicesOf(this.host.clock).run(
+      const parts = schedulerOf(this.host.clock).run(
         whileWanted(framed(steps), this, () => new KvError('CANCELED')),
         this,
       );

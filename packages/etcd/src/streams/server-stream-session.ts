@@ -1,4 +1,5 @@
-import { type Clock, type Deferred, deferred, slicesOf } from '@muster/base';
+import { schedulerOf } from '@muster/admission';
+import { type Clock, type Deferred, deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Caller, CallOptions } from '@muster/kv';
 import type { Encoding } from '../encoding.ts';
@@ -98,7 +99,7 @@ export class ServerStreamSession<In, Out> implements StreamSession<In> {
     const next = await responses.next();
     if (next.done) return false;
     // One write can wake thousands of streams, and each encodes its own response.
-    const slices = slicesOf(this.#clock);
+    const slices = schedulerOf(this.#clock);
     if (slices.spent) await slices.turn(caller);
     if (signal.aborted) return false;
     // This comes first because sending can close the session, when the client is over its memory budget.

@@ -1,4 +1,5 @@
-import { IntegerMap, keyCharge, runSteps, type Steps, slicesOf, WaitingLine } from '@muster/base';
+import { keyCharge, schedulerOf, WaitQueue } from '@muster/admission';
+import { IntegerMap, runSteps, type Steps } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
 import type { Encoding } from '../encoding.ts';
@@ -56,7 +57,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
   /** The watches that no progress request waits for. A flood of requests thus visits each watch only once. */
   readonly #unasked = new Set<Watcher>();
   /** The watches that are paused by backpressure. */
-  readonly #stalled: WaitingLine<Watcher>;
+  readonly #stalled: WaitQueue<Watcher>;
   readonly #hold: ProgressHold<Watcher>;
   /** True if progress was requested during the hold, whose revision is too old for that request. */
   #isAskedAgain = false;
@@ -85,7 +86,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     const { signal: _, ...lasting } = stream.options;
     this.#options = lasting;
     this.#hold = new ProgressHold(backend.clock);
-    this.#stalled = new WaitingLine<Watcher>(
+    this.#stalled = new WaitQueue<Watcher>(
       backend.clock,
       () => this.#hasRoom,
       (watcher) => watcher.handle?.resume(),
@@ -139,7 +140,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
     if (watchers.length <= CANCELS_PER_STEP) runSteps(cancelAll(watchers));
     else {
       const owner = { address: this.#options.source, connection: this };
-      void slicesOf(this.#backend.clock).run(cancelAll(watchers), owner);
+      void schedulerOf(this.#backend.clock).run(cancelAll(watchers), owner);
     }
     this.#watchers.clear();
     this.#unasked.clear();
@@ -292,7 +293,7 @@ export class WatchStreamSession<In, Out> implements StreamSession<In> {
 
   /** The watch is paused until its batch has been sent, so that nothing overtakes the batch. */
   async #sendLong(watcher: Watcher, response: Events): Promise<void> {
-    const slices = slicesOf(this.#backend.clock);
+    const slices = schedulerOf(this.#backend.clock);
     const charge = chargeForEvents(response.batch.events);
     this.#isEncoding = true;
     if (!this.#charge(charge)) return;

@@ -1,4 +1,5 @@
-import { type Clock, Shares } from '@muster/base';
+import { Shares } from '@muster/admission';
+import type { Clock } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { tooManyRequests, transportClosing } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';

@@ -1,7 +1,8 @@
 /** Tests bodies that arrive in small pieces, never complete, or are designed to keep the parser busy. */
 import assert from 'node:assert/strict';
 import { afterEach, mock, test } from 'node:test';
-import { ByteBudget, ManualClock } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { ManualClock } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { JsonScanner, METHODS } from '@muster/etcd';
 import { WebSocket } from 'ws';
@@ -43,7 +44,7 @@ test('a large message and then thousands of single bytes are looked at once, byt
     {
       clock: new ManualClock(),
       limits: gatewayLimits(),
-      budget: new ByteBudget(),
+      budget: new MemoryBudget(),
       observer: createMetrics(),
       onFault() {},
     },
@@ -74,7 +75,7 @@ test('whatever its pieces, a stream reads the same messages', async () => {
 });
 
 test('bodies that never come whole hold a bounded amount, and whoever sent them hears that it was too much', async () => {
-  const budget = new ByteBudget(1_000_000);
+  const budget = new MemoryBudget(1_000_000);
   server = await startServer({ budget });
   const half = `{"key":"YQ==","value":"${'x'.repeat(100_000)}`;
   const paths = ['/v3/kv/put', '/v3/watch', '/v3/lease/keepalive'];
@@ -94,7 +95,7 @@ test('bodies that never come whole hold a bounded amount, and whoever sent them 
 });
 
 test('so do the messages of a socket that never make a whole body', async () => {
-  const budget = new ByteBudget(500_000);
+  const budget = new MemoryBudget(500_000);
   server = await startServer({ budget });
   const ws = new WebSocket(`ws://127.0.0.1:${server.port}/v3/kv/put`);
   ws.on('error', () => {});
@@ -107,7 +108,7 @@ test('so do the messages of a socket that never make a whole body', async () => 
 });
 
 test('so do messages of which the last fragment never comes, on sockets of either kind', async () => {
-  const budget = new ByteBudget();
+  const budget = new MemoryBudget();
   server = await startServer({ budget });
   for (const [path, protocol] of [
     ['/v3/watch', 'Bearer'],

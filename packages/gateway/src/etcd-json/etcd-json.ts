@@ -1,4 +1,5 @@
-import { type ByteBudget, type Clock, type Slices, type Steps, slicesOf } from '@muster/base';
+import { type MemoryBudget, type Scheduler, schedulerOf } from '@muster/admission';
+import type { Clock, Steps } from '@muster/base';
 import { GrpcCode, httpStatusOfGrpc, type KvError } from '@muster/contract';
 import {
   callWhenDecoded,
@@ -38,7 +39,7 @@ export type EtcdJsonDeps = {
   readonly clock: Clock;
   readonly limits: GatewayLimits;
   /** Accounts for the memory that is held for clients. */
-  readonly budget: ByteBudget;
+  readonly budget: MemoryBudget;
   /** The `storageVersion` of a status response if the store reports none, such as `3.6.0`. */
   readonly storageVersion: string;
   /** JSON calls count in the gRPC metrics, as in etcd. */
@@ -74,7 +75,7 @@ export class EtcdJson {
   readonly routes: ReadonlyMap<string, JsonRoute>;
   readonly streams: JsonStreams;
   /** Schedules the encoding of long responses. */
-  readonly slices: Slices;
+  readonly slices: Scheduler;
   readonly bodies: BodyOptions;
   readonly #deps: EtcdJsonDeps;
   readonly #blocked: BlockedCalls;
@@ -82,7 +83,7 @@ export class EtcdJson {
   constructor(deps: EtcdJsonDeps) {
     this.routes = routesByPath(deps);
     this.streams = new JsonStreams(deps);
-    this.slices = slicesOf(deps.clock);
+    this.slices = schedulerOf(deps.clock);
     this.bodies = { maxBytes: deps.limits.bodyBytes, clock: deps.clock, budget: deps.budget };
     this.#deps = deps;
     this.#blocked = new BlockedCalls(deps.clock, deps.limits.streams);

@@ -1,6 +1,7 @@
 /** Serves etcd's JSON API directly on Node's HTTP objects. A framework in between would cost throughput. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { ByteBudget, Clock } from '@muster/base';
+import type { MemoryBudget } from '@muster/admission';
+import type { Clock } from '@muster/base';
 import { GrpcCode, httpStatusOfGrpc } from '@muster/contract';
 import {
   errorBody,
@@ -163,7 +164,7 @@ type StreamOutboxes = {
   readonly lines: Outboxes;
 };
 
-type HttpOutputOptions = HandlerOptions & { readonly budget: ByteBudget };
+type HttpOutputOptions = HandlerOptions & { readonly budget: MemoryBudget };
 
 /** One stream's response. Nothing is sent before the first line, as in etcd. */
 class HttpOutput implements LineOutput {

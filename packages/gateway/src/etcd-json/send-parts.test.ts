@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type IncomingMessage, request } from 'node:http';
 import { afterEach, test } from 'node:test';
-import { ByteBudget } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
 import { RealClock } from '../../../../test/support/real-clock.ts';
 import { ask, startServer, type TestServer } from '../../test/gateway-harness.ts';
 import { StoreApi } from '../../test/store-api.ts';
@@ -30,7 +30,7 @@ function unread(port: number): Promise<IncomingMessage> {
 }
 
 test('who takes a long answer slowly gets all of it, and what is held for him is counted', async () => {
-  const budget = new ByteBudget();
+  const budget = new MemoryBudget();
   server = await startServer({ api: filled(), budget });
   const answer = await unread(server.port);
   assert.equal(answer.statusCode, 200);
@@ -45,7 +45,7 @@ test('who takes a long answer slowly gets all of it, and what is held for him is
 });
 
 test('who asks for long answers and reads none loses them when there is no room', async () => {
-  const budget = new ByteBudget(50_000_000);
+  const budget = new MemoryBudget(50_000_000);
   server = await startServer({ api: filled(), budget });
   const answers = await Promise.all([1, 2, 3, 4].map(() => unread(server.port)));
   assert.ok(budget.used <= 50_000_000);

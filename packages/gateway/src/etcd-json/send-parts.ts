@@ -1,4 +1,5 @@
-import type { ByteBudget, Slices, Steps } from '@muster/base';
+import type { MemoryBudget, Scheduler } from '@muster/admission';
+import type { Steps } from '@muster/base';
 import type { TextParts } from '@muster/etcd';
 import { type RequestHead, type Responder, roomOrEnd } from '../middleware/exchange.ts';
 import { streamCaller } from '../middleware/http-caller.ts';
@@ -13,7 +14,7 @@ export async function sendParts(
   req: RequestHead,
   res: Responder,
   { texts, heldBytes }: TextParts,
-  shared: { readonly slices: Slices; readonly budget: ByteBudget },
+  shared: { readonly slices: Scheduler; readonly budget: MemoryBudget },
 ): Promise<void> {
   const holder = holderOf(req);
   const share = shared.budget.share(holder, () => cutAnswer(req));

@@ -2,7 +2,8 @@
  * Carries streaming calls over HTTP and WebSocket. Requests arrive as a sequence of JSON values; responses leave as
  * lines.
  */
-import { type BudgetShare, Collector, type Holder, keyCharge, Shares, type Timer } from '@muster/base';
+import { type BudgetShare, type Holder, keyCharge, Shares } from '@muster/admission';
+import { Collector, type Timer } from '@muster/base';
 import { GrpcCode, KvError } from '@muster/contract';
 import {
   type CallStream,

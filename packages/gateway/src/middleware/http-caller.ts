@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http';
-import type { BudgetShare, Holder } from '@muster/base';
+import type { BudgetShare, Holder } from '@muster/admission';
 import type { Caller } from '@muster/kv';
 
 /** This is a class because V8 makes an object literal with a getter slow and several times as large. */

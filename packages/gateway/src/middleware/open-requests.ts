@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { type BudgetShare, type ByteBudget, type Clock, InFlightMap } from '@muster/base';
+import type { BudgetShare, MemoryBudget } from '@muster/admission';
+import { type Clock, InFlightMap } from '@muster/base';
 import type { Context } from 'hono';
 import type { RequestHead } from './exchange.ts';
 import { holderOf } from './request-body.ts';
@@ -38,12 +39,12 @@ type Open = {
  */
 export class OpenRequests {
   readonly #clock: Clock;
-  readonly #budget: ByteBudget;
+  readonly #budget: MemoryBudget;
   readonly #open = new InFlightMap<Open>();
   #added = 0;
   #looking = false;
 
-  constructor(clock: Clock, budget: ByteBudget) {
+  constructor(clock: Clock, budget: MemoryBudget) {
     this.#clock = clock;
     this.#budget = budget;
   }

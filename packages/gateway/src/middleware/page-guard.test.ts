@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import { describe, test } from 'node:test';
-import { ManualClock, Refusals } from '@muster/base';
+import { Refusals } from '@muster/admission';
+import { ManualClock } from '@muster/base';
 import { listensOnLoopback, normalOrigin, PageGuard, type PageRules } from './page-guard.ts';
 
 type Case = readonly [

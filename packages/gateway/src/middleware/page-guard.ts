@@ -5,7 +5,7 @@
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP, type Socket } from 'node:net';
-import type { RefusalReason, Refusals } from '@muster/base';
+import type { RefusalReason, Refusals } from '@muster/admission';
 import { parseUrl } from '@muster/contract';
 import { headerMap, type Reply } from './reply.ts';
 import { firstValue, isEncrypted } from './source.ts';

@@ -3,10 +3,11 @@ import { on, once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { test } from 'node:test';
-import { ByteBudget, ManualClock } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { ManualClock } from '@muster/base';
 import { oneAtATime } from './pipeline.ts';
 
-async function serve(budget: ByteBudget, listener: Parameters<typeof oneAtATime>[0]) {
+async function serve(budget: MemoryBudget, listener: Parameters<typeof oneAtATime>[0]) {
   const clock = new ManualClock();
   const server = createServer(oneAtATime(listener, { budget, clock, stalledMs: 1000 })).listen(
     0,
@@ -31,7 +32,7 @@ async function serve(budget: ByteBudget, listener: Parameters<typeof oneAtATime>
 
 test('requests sent in one piece are answered in their order, each after the one before', async (t) => {
   const begun: string[] = [];
-  const budget = new ByteBudget();
+  const budget = new MemoryBudget();
   const client = await serve(budget, (req, res) => {
     begun.push(req.url as string);
     assert.equal(begun.length, answered + 1);
@@ -59,7 +60,7 @@ test('requests sent in one piece are answered in their order, each after the one
 
 test('for a client that reads nothing one answer is made, not one for each request', async (t) => {
   const begun: ServerResponse[] = [];
-  const budget = new ByteBudget();
+  const budget = new MemoryBudget();
   const client = await serve(budget, (_, res) => {
     begun.push(res);
     res.end(Buffer.alloc(20_000_000));
@@ -81,7 +82,7 @@ test('for a client that reads nothing one answer is made, not one for each reque
 });
 
 test('who sends requests without end and reads nothing is cut', async (t) => {
-  const client = await serve(new ByteBudget(1_000_000), (_, res) => res.end(Buffer.alloc(20_000_000)));
+  const client = await serve(new MemoryBudget(1_000_000), (_, res) => res.end(Buffer.alloc(20_000_000)));
   t.after(client.close);
   client.socket.pause();
   client.send(2_000);
@@ -94,7 +95,7 @@ for (const [name, rest] of [
   ['trailers', `Transfer-Encoding: chunked\r\n\r\n0\r\n${'a: b\r\n'.repeat(200)}\r\n`],
 ]) {
   test(`the ${name} of queued requests are charged until their turn`, async (t) => {
-    const budget = new ByteBudget();
+    const budget = new MemoryBudget();
     const responses: ServerResponse[] = [];
     let isHeld = true;
     const client = await serve(budget, (req, res) => (isHeld ? responses.push(res) : res.end(req.url)));
@@ -115,7 +116,7 @@ for (const [name, rest] of [
 }
 
 test('a connection that is not read because of the requests behind an endless one is closed', async (t) => {
-  const client = await serve(new ByteBudget(), () => {});
+  const client = await serve(new MemoryBudget(), () => {});
   t.after(client.close);
   const arrived = on(client.server, 'request');
   client.send(2);
@@ -130,7 +131,7 @@ test('a connection that is not read because of the requests behind an endless on
 
 test('a connection that is not read stays open while its requests advance', async (t) => {
   const responses: ServerResponse[] = [];
-  const client = await serve(new ByteBudget(), (_, res) => responses.push(res));
+  const client = await serve(new MemoryBudget(), (_, res) => responses.push(res));
   t.after(client.close);
   client.send(5);
   const [{ socket }] = await once(client.server, 'request');

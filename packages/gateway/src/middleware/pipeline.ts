@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { type BudgetShare, type ByteBudget, type Clock, headerCharge } from '@muster/base';
+import { type BudgetShare, headerCharge, type MemoryBudget } from '@muster/admission';
+import type { Clock } from '@muster/base';
 import { holderOf } from './request-body.ts';
 import { gatherUnread } from './unread-body.ts';
 
@@ -22,7 +23,7 @@ type Line = {
 };
 
 type LineOptions = {
-  readonly budget: ByteBudget;
+  readonly budget: MemoryBudget;
   readonly clock: Clock;
   /** A connection that is not read is closed if its queue has not moved for between one and two of these. */
   readonly stalledMs: number;
@@ -105,7 +106,7 @@ function closeIfStalled(line: Line, socket: Socket, { clock, stalledMs }: LineOp
 }
 
 /** Accounts for a connection's requests until it closes. */
-function shareOf(req: IncomingMessage, budget: ByteBudget): BudgetShare {
+function shareOf(req: IncomingMessage, budget: MemoryBudget): BudgetShare {
   const { socket } = req;
   const share = budget.share(holderOf(req), () => socket.destroy());
   socket.once('close', () => share.hold(0));

@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
-import { ByteBudget, ManualClock } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { ManualClock } from '@muster/base';
 import { readRequestBody } from './request-body.ts';
 
 /** A clock on which decoding takes time without running what is deferred. */
@@ -14,7 +15,7 @@ class WorkClock extends ManualClock {
   }
 }
 
-function server(budget = new ByteBudget()) {
+function server(budget = new MemoryBudget()) {
   const clock = new WorkClock();
   const seen: string[] = [];
   const upload = (name: string, bytes: number, socket = { remoteAddress: name, destroyed: false }) => {
@@ -42,7 +43,7 @@ test('large bodies that end together are decoded one by one, with pauses in whic
 });
 
 test('a body that waits to be decoded still counts against the memory budget', async () => {
-  const { clock, seen, upload } = server(new ByteBudget(600_000));
+  const { clock, seen, upload } = server(new MemoryBudget(600_000));
   await upload('a', 200_000);
   await upload('b', 500_000);
   await upload('c', 200_000);
@@ -52,7 +53,7 @@ test('a body that waits to be decoded still counts against the memory budget', a
 });
 
 test('a waiting body is dropped and its memory released if the client has disconnected', async () => {
-  const budget = new ByteBudget();
+  const budget = new MemoryBudget();
   const { clock, seen, upload } = server(budget);
   const socket = { remoteAddress: 'b', destroyed: false };
   await upload('a', 200_000);

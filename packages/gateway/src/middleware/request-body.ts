@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
-import { type ByteBudget, type Clock, Collector, EMPTY_BYTES, type Holder, longStepsOf } from '@muster/base';
+import { type Holder, longStepsOf, type MemoryBudget } from '@muster/admission';
+import { type Clock, Collector, EMPTY_BYTES } from '@muster/base';
 import type { Context } from 'hono';
 import type { RequestHead } from './exchange.ts';
 import { nodeEnv } from './source.ts';
@@ -10,7 +11,7 @@ export type BodyFailure =
   /** The budget for all clients is exhausted, and this client holds the most. */
   | { readonly why: 'crowded' };
 
-export type BodyOptions = { readonly maxBytes: number; readonly budget: ByteBudget; readonly clock: Clock };
+export type BodyOptions = { readonly maxBytes: number; readonly budget: MemoryBudget; readonly clock: Clock };
 
 /** Decoding a body of this size takes a millisecond or more. */
 const LARGE_BYTES = 128 * 1024;

@@ -4,14 +4,15 @@ import { createServer, type IncomingMessage } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
-import { ByteBudget, ManualClock } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { ManualClock } from '@muster/base';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { oneAtATime } from './pipeline.ts';
 import { gatherUnread } from './unread-body.ts';
 
 test('a body that waits in one-byte chunks is not kept as one buffer for each', async (t) => {
   const server = createServer(
-    oneAtATime(() => {}, { budget: new ByteBudget(), clock: new ManualClock(), stalledMs: 1000 }),
+    oneAtATime(() => {}, { budget: new MemoryBudget(), clock: new ManualClock(), stalledMs: 1000 }),
   ).listen(0, '127.0.0.1');
   const requests: IncomingMessage[] = [];
   const all = new Promise((resolve) => server.on('request', (req) => requests.push(req) === 3 && resolve(0)));

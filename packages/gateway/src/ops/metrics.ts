@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { RefusalReason } from '@muster/base';
+import type { RefusalReason } from '@muster/admission';
 import { type GrpcMethod, METHODS } from '@muster/etcd';
 import { Counter, collectDefaultMetrics, Gauge, Histogram, type Metric, Registry } from 'prom-client';
 import { GrpcMetrics } from './grpc-metrics.ts';

@@ -1,4 +1,5 @@
-import { type Clock, LoopTurns } from '@muster/base';
+import { LoopTurns } from '@muster/admission';
+import type { Clock } from '@muster/base';
 import type { Context } from 'hono';
 import { holderIn } from '../middleware/request-body.ts';
 

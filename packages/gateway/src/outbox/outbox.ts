@@ -4,7 +4,8 @@
  */
 import { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
-import type { BudgetShare, ByteBudget, Clock, Holder } from '@muster/base';
+import type { BudgetShare, Holder, MemoryBudget } from '@muster/admission';
+import type { Clock } from '@muster/base';
 import { type Framing, joined, type Piece, sizeOf } from './framing.ts';
 
 /** A sequence of pieces, stored as a node in a prefix tree. */
@@ -117,7 +118,7 @@ type OutboxOptions = {
   /** Returns false if a writable target must get no more data, such as a WebSocket after its close frame. */
   readonly isOpen?: () => boolean;
   /** The budget that unsent bytes are charged to. If it evicts this client, the target is destroyed. */
-  readonly client?: { readonly budget: ByteBudget; readonly holder: Holder };
+  readonly client?: { readonly budget: MemoryBudget; readonly holder: Holder };
 };
 
 /** Queues one socket's output for the next flush: control frames first, then the pieces in order. */

@@ -1,4 +1,5 @@
-import type { Clock, Refusals } from '@muster/base';
+import type { Refusals } from '@muster/admission';
+import type { Clock } from '@muster/base';
 import { openLedger } from './ledger.ts';
 import { RateLimit } from './rate-limit.ts';
 

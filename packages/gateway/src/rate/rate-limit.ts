@@ -1,5 +1,7 @@
 /** Limits requests per second by address, by token and by the token's user. */
-import { type Clock, networkOf, type Refusals } from '@muster/base';
+
+import type { Refusals } from '@muster/admission';
+import { type Clock, networkOf } from '@muster/base';
 import type { CallOptions } from '@muster/kv';
 import { Budgets, digestOf, type Ledger, type Verdict } from './budgets.ts';
 import { VITAL_CALLS } from './vital-calls.ts';

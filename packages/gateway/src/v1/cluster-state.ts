@@ -1,4 +1,5 @@
-import { deferred, slicesOf, type Timer } from '@muster/base';
+import { schedulerOf } from '@muster/admission';
+import { deferred, type Timer } from '@muster/base';
 import { asksForRights, type ClusterState, idToHex, KvError, type MemberResource } from '@muster/contract';
 import type { CallOptions, MemberInfo } from '@muster/kv';
 import { revisionOf, type V1Context, type V1Deps } from './context.ts';
@@ -129,7 +130,7 @@ export class ClusterWatch {
     const { clock, limits } = this.#context;
     let count = 0;
     for (const listener of this.#listeners.keys()) {
-      if (++count % TOLD_AT_ONCE === 0) await slicesOf(clock).turn({ connection: this });
+      if (++count % TOLD_AT_ONCE === 0) await schedulerOf(clock).turn({ connection: this });
       if (clock.nowMs() - this.#lookedAtMs < UNKNOWN_AFTER_POLLS * limits.clusterPollMs) return;
       const told = this.#listeners.get(listener);
       if (!told) continue;
@@ -227,7 +228,7 @@ export class ClusterWatch {
       first = this.#state;
       const listeners = [...this.#listeners.keys()];
       for (let at = 0; at < listeners.length; at += TOLD_AT_ONCE) {
-        if (at > 0) await slicesOf(this.#context.clock).turn({ connection: this });
+        if (at > 0) await schedulerOf(this.#context.clock).turn({ connection: this });
         const state = this.#state as ClusterState;
         const text = JSON.stringify(state);
         const some = listeners.slice(at, at + TOLD_AT_ONCE).filter((one) => this.#listeners.has(one));

@@ -1,14 +1,5 @@
-import {
-  ByteBudget,
-  type Clock,
-  FairTurns,
-  type Log,
-  type Prng,
-  Shares,
-  type Steps,
-  slicesOf,
-  whileWanted,
-} from '@muster/base';
+import { Limiter, MemoryBudget, Shares, schedulerOf, whileWanted } from '@muster/admission';
+import type { Clock, Log, Prng, Steps } from '@muster/base';
 import { epochOf, KvError, permitted } from '@muster/contract';
 import type { Caller, CallOptions, EtcdApi, KeyValue, ResponseHeader } from '@muster/kv';
 import { Catalog } from '@muster/registry';
@@ -24,7 +15,7 @@ export type V1Deps = {
   readonly prng: Prng;
   readonly limits: GatewayLimits;
   /** Bounds the memory held for clients. Share it with the other handlers; by default `/v1` creates its own. */
-  readonly budget?: ByteBudget;
+  readonly budget?: MemoryBudget;
   readonly log: Log<'debug' | 'info' | 'warn'>;
   /** Absent in a standalone gateway, which does not know the cluster's other gateways. */
   readonly askOthers?: AskOthers;
@@ -55,12 +46,12 @@ export class V1Context {
   readonly clock: Clock;
   readonly prng: Prng;
   readonly limits: GatewayLimits;
-  readonly budget: ByteBudget;
+  readonly budget: MemoryBudget;
   readonly log: Log<'debug' | 'info' | 'warn'>;
   readonly catalog: Catalog;
   readonly pace: Pace;
   /** Batches of renewals take turns, because a few would fill the store's queue of reads for everybody. */
-  readonly renewals = new FairTurns(RENEWING_MAX);
+  readonly renewals = new Limiter(RENEWING_MAX);
   readonly renewalsOfAddress: ReturnType<typeof turnsByName>;
   readonly #held = new Set<() => void>();
   readonly #shares: Shares;
@@ -77,7 +68,7 @@ export class V1Context {
     this.prng = deps.prng;
     this.limits = deps.limits;
     this.#shares = new Shares(deps.limits.streams);
-    this.budget = deps.budget ?? new ByteBudget();
+    this.budget = deps.budget ?? new MemoryBudget();
     this.log = deps.log;
     this.renewalsOfAddress = turnsByName(RENEWING_OF_ADDRESS, this.clock);
   }
@@ -137,7 +128,7 @@ export class V1Context {
    */
   decoding<T>(kv: KeyValue | undefined, call: CallOptions, work: () => T | Promise<T>): T | Promise<T> {
     const release = this.#reserveIfLarge(kv, call);
-    return release ? slicesOf(this.clock).turn(call.caller).then(work).finally(release) : work();
+    return release ? schedulerOf(this.clock).turn(call.caller).then(work).finally(release) : work();
   }
 
   /** Like `decoding`, for work that follows an `await` of the result. */
@@ -145,7 +136,7 @@ export class V1Context {
     const release = this.#reserveIfLarge(kv, call);
     if (release === undefined) return undefined;
     // The caller needs this very promise. Each one chained to it would let another waiter begin in the same slice.
-    const turn = slicesOf(this.clock).turn(call.caller);
+    const turn = schedulerOf(this.clock).turn(call.caller);
     void turn.then(release);
     return turn;
   }
@@ -163,7 +154,7 @@ export class V1Context {
   turnToParse(kv: KeyValue | undefined, call: CallOptions): Promise<void> | undefined {
     if (kv === undefined || kv.value.length < COSTLY_DOCUMENT_BYTES) return undefined;
     return kv.value.length < LARGE_BYTES
-      ? slicesOf(this.clock).turn(call.caller)
+      ? schedulerOf(this.clock).turn(call.caller)
       : this.turnAfterWrite(kv, call);
   }
 
@@ -176,14 +167,14 @@ export class V1Context {
 
   /** Await this before a short piece of work. It waits only if this turn of the event loop has no time left. */
   turn({ caller }: CallOptions): Promise<void> | undefined {
-    const slices = slicesOf(this.clock);
+    const slices = schedulerOf(this.clock);
     return slices.spent ? slices.turn(caller) : undefined;
   }
 
   /** Runs long work for a client in slices. It ends with CANCELED if the client leaves. */
   inSlices<T>({ caller }: CallOptions, steps: Steps<T>): T | Promise<T> {
     const wanted = whileWanted(steps, caller, () => new KvError('CANCELED'));
-    return slicesOf(this.clock).run(wanted, caller);
+    return schedulerOf(this.clock).run(wanted, caller);
   }
 
   /** The number of open streams and long polls. */

@@ -2,14 +2,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ByteBudget, deferred, ManualClock, slicesOf, utf8 } from '@muster/base';
+import { MemoryBudget, schedulerOf } from '@muster/admission';
+import { deferred, ManualClock, utf8 } from '@muster/base';
 import { KvError, servicesPrefix } from '@muster/contract';
 import type { CallOptions, RangeRequest } from '@muster/kv';
 import { countParses } from '../../test/parses.ts';
 import { putJson, serveV1, testV1 } from '../../test/v1-harness.ts';
 
 test('a list of instances that the budget could never hold is refused, and a part of it is not', async () => {
-  const budget = new ByteBudget(8_000_000);
+  const budget = new MemoryBudget(8_000_000);
   const { api, ask } = testV1({ deps: { budget } });
   const value = utf8(JSON.stringify({ url: 'http://a', status: 'up', metadata: { a: 'x'.repeat(100_000) } }));
   for (let i = 0; i < 100; i++)
@@ -118,7 +119,7 @@ test('a batch of renewals that waits for its turn ends at its deadline', async (
 });
 
 test('large values that wait for their turn to be sent count against the budget', async () => {
-  const budget = new ByteBudget(2_000_000);
+  const budget = new MemoryBudget(2_000_000);
   const { api, ask } = testV1({ deps: { budget } });
   const key = '/muster/default/services/big/i';
   const value = utf8(JSON.stringify({ url: 'http://a', metadata: { a: 'x'.repeat(200_000) } }));
@@ -170,7 +171,7 @@ for (const [name, path, init] of [
 }
 
 test('a page that is evicted while it waits for the store ends its read, which would keep it in memory', async (t) => {
-  const budget = new ByteBudget(1_000_000);
+  const budget = new MemoryBudget(1_000_000);
   const { api, ask } = testV1({ deps: { budget }, limits: { sliceItemsFirst: 1, sliceBytes: 100_000 } });
   for (let i = 0; i < 9; i++) await api.put({ key: utf8(`k${i}`), value: new Uint8Array(100_000) });
   const range = api.range.bind(api);
@@ -185,7 +186,7 @@ test('a page that is evicted while it waits for the store ends its read, which w
 });
 
 test('an unread list of small instances is charged for more than their stored text', async () => {
-  const budget = new ByteBudget();
+  const budget = new MemoryBudget();
   const { api, v1 } = testV1({ deps: { budget } });
   const value = utf8('{"url":"http://a"}');
   for (let i = 0; i < 2000; i++) await api.put({ key: utf8(`${servicesPrefix('default', 's')}${i}`), value });
@@ -216,7 +217,7 @@ test('a large value is sent as JSON in parts, because its escapes take six times
 });
 
 test('a long body counts against the budget for as long as its call waits for the store', async () => {
-  const budget = new ByteBudget(8_000_000);
+  const budget = new MemoryBudget(8_000_000);
   const [arrived, leader] = [deferred<void>(), deferred<void>()];
   const { ask } = testV1({
     deps: { budget },
@@ -247,8 +248,8 @@ test("a small batch of renewals does not wait behind its address's other work", 
   const clock = new ManualClock();
   const { api, ask } = testV1({ clock });
   await api.leaseGrant({ id: 1n, ttlSeconds: 5 });
-  t.mock.getter(slicesOf(clock), 'spent', () => true);
-  const turn = t.mock.method(slicesOf(clock), 'turn', async () => {});
+  t.mock.getter(schedulerOf(clock), 'spent', () => true);
+  const turn = t.mock.method(schedulerOf(clock), 'turn', async () => {});
   const response = await ask('/v1/leases/keepalive', putJson({ ids: ['0000000000000001'] }, 'POST'));
   assert.match(await response.text(), /"ttl":5/);
   assert.equal(turn.mock.callCount(), 0);

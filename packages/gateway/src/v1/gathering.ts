@@ -1,4 +1,4 @@
-import type { ByteBudget } from '@muster/base';
+import type { MemoryBudget } from '@muster/admission';
 import { KvError } from '@muster/contract';
 import type { Caller, CallOptions } from '@muster/kv';
 
@@ -9,7 +9,7 @@ type ChargedCall = CallOptions & { readonly caller: Caller };
  * its call is. If the client is evicted, the call is over, and this throws TOO_MANY_REQUESTS.
  */
 export async function gathering<T>(
-  budget: ByteBudget,
+  budget: MemoryBudget,
   call: CallOptions,
   gather: (call: ChargedCall, keep: (bytes: number) => void) => Promise<T>,
 ): Promise<T> {

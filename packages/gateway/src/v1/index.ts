@@ -1,6 +1,6 @@
 /** `/v1`: Muster's own REST API and watch protocol, built on `EtcdApi` alone. */
 import type { IncomingMessage } from 'node:http';
-import { slicesOf } from '@muster/base';
+import { schedulerOf } from '@muster/admission';
 import { type GoawayReason, WATCH_PROTOCOL } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
 import { type Catalog, RegistryWriter } from '@muster/registry';
@@ -117,7 +117,7 @@ export function createV1(deps: V1Deps): V1 {
     ],
     document,
     catalog: context.catalog,
-    answerMember: memberAnswers(observers, slicesOf(context.clock)),
+    answerMember: memberAnswers(observers, schedulerOf(context.clock)),
     expectCallers: () => observers.expectCallers(),
     grpcApi: withObservedWatches(deps.api, observers),
     stats: () => ({ sockets: watch.sockets, streams: context.streams }),

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ByteBudget, utf8 } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { utf8 } from '@muster/base';
 import type { KeyPage } from '@muster/contract';
 import { json, testV1 } from '../../test/v1-harness.ts';
 
@@ -272,7 +273,7 @@ test('a page behind which more has come is another one: its count and its next p
 
 for (const grouping of ['', '&delimiter=:']) {
   test(`pages that are still being collected count against the budget${grouping && ', also with a delimiter'}`, async () => {
-    const budget = new ByteBudget(1_000_000);
+    const budget = new MemoryBudget(1_000_000);
     const made = testV1({ deps: { budget }, limits: { sliceItemsFirst: 1, sliceBytes: 20_000 } });
     for (let i = 0; i < 20; i++) await made.api.put({ key: utf8(`k${i}`), value: new Uint8Array(20_000) });
     const responses = await Promise.all(

@@ -1,5 +1,6 @@
 /** Serializes large responses in parts, as fast as the client reads them. */
-import { slicesOf, utf8 } from '@muster/base';
+import { schedulerOf } from '@muster/admission';
+import { utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Listing } from '@muster/registry';
 import type { Context } from 'hono';
@@ -161,7 +162,7 @@ function streamOf(
   const share = context.budget.share(holder, () => cutAnswerIn(hono));
   let isCanceled = false;
   const caller = streamCaller(holder, () => isCanceled);
-  const slices = slicesOf(context.clock);
+  const slices = schedulerOf(context.clock);
   const texts = parts[Symbol.iterator]();
   return new ReadableStream(
     {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { ByteBudget, deferred, ManualClock, utf8 } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { deferred, ManualClock, utf8 } from '@muster/base';
 import { collectGarbage } from '../../../../test/support/garbage.ts';
 import { startServer } from '../../test/gateway-harness.ts';
 import { json, testV1 } from '../../test/v1-harness.ts';
@@ -278,7 +279,7 @@ test('a poll whose watch is at a member that lags asks for progress again', asyn
 });
 
 test('a waiting poll is not charged for the listing that it has read and dropped', async (t) => {
-  const budget = new ByteBudget();
+  const budget = new MemoryBudget();
   const { api, port, stop } = await startServer({ budget });
   t.after(stop);
   for (let i = 0; i < 20; i++) await api.put({ key: utf8(`a/${i}`), value: new Uint8Array(10_000) });

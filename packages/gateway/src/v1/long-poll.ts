@@ -1,5 +1,7 @@
 /** Conditional GET, optionally as a long poll that waits for a change. */
-import { deferred, slicesOf, type Timer } from '@muster/base';
+
+import { schedulerOf } from '@muster/admission';
+import { deferred, type Timer } from '@muster/base';
 import { KvError, NO_SPACE_REMEDY } from '@muster/contract';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
 import { emptyReply, headerMap, type Reply } from '../middleware/reply.ts';
@@ -115,7 +117,7 @@ async function holdFrom(
 
 /** One write may wake thousands of polls. */
 async function lookInTurn(context: V1Context, request: Conditional): Promise<Look> {
-  const slices = slicesOf(context.clock);
+  const slices = schedulerOf(context.clock);
   if (slices.spent) await slices.turn(request.call.caller);
   return request.look();
 }

@@ -1,5 +1,7 @@
 /** Tracks which clients of this gateway call which service, and the revision that each has seen. */
-import { type Clock, Shares, type Steps, slicesOf } from '@muster/base';
+
+import { Shares, schedulerOf } from '@muster/admission';
+import type { Clock, Steps } from '@muster/base';
 import { CALLER_RETURN_MS, type Observer, type ObserverList } from '@muster/contract';
 
 /**
@@ -134,7 +136,7 @@ export class Observers {
     }
     const rest = this.#conclude(questions, known);
     if (verdicts.length === 0) return yield* rest;
-    return this.#inTime(verdicts).then(() => slicesOf(this.#clock).run(rest, { connection: this }));
+    return this.#inTime(verdicts).then(() => schedulerOf(this.#clock).run(rest, { connection: this }));
   }
 
   *#callersOf({ ns, service }: ObserverQuestion, verdicts: Promise<void>[]): Steps<Callers> {

@@ -1,5 +1,6 @@
 /** Collects reports on observers from the other members' gateways. */
-import { type Owner, OwnerQueue, type Slices, utf8, utf8Text } from '@muster/base';
+import { type Owner, OwnerQueue, type Scheduler } from '@muster/admission';
+import { utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { ObserverQuestion, ObserverReport, Observers } from './observers.ts';
 
@@ -83,7 +84,7 @@ export class OtherObservers {
  */
 export function memberAnswers(
   table: Observers,
-  slices: Slices,
+  slices: Scheduler,
 ): (question: Uint8Array) => Promise<Uint8Array | undefined> {
   const members = { connection: table };
   let answering = 0;

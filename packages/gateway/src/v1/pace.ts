@@ -1,4 +1,5 @@
-import { type Clock, type Owner, OwnerQueue, type Steps } from '@muster/base';
+import { type Owner, OwnerQueue } from '@muster/admission';
+import type { Clock, Steps } from '@muster/base';
 
 /** All feeds together may work this long in one iteration of the event loop. */
 const SLICE_MS = 3;
@@ -12,7 +13,7 @@ type Task = {
 
 /**
  * Spreads the work of feeds over iterations of the event loop, fairly among clients. Each feed has at most one task.
- * Feeds do not wait in `Slices`, because a member refuses reads when thousands of tasks wait there, and because the
+ * Feeds do not wait in `Scheduler`, because a member refuses reads when thousands of tasks wait there, and because the
  * time that applying a write takes would count against them.
  */
 export class Pace {

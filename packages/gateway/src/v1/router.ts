@@ -1,4 +1,5 @@
-import { runSteps, type Steps, slicesOf, utf8 } from '@muster/base';
+import { schedulerOf } from '@muster/admission';
+import { runSteps, type Steps, utf8 } from '@muster/base';
 import { countParts, KvError, type OpenApiOperations, parseDurationMs } from '@muster/contract';
 import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES } from '@muster/etcd';
 import type { CallOptions } from '@muster/kv';
@@ -159,7 +160,7 @@ export class V1Request<Op extends OperationId> {
   decode<T>(steps: Steps<T>, length: number): T | Promise<T> {
     if (length < LONG_REQUEST_BYTES) return runSteps(steps);
     return callWhenDecoded(
-      slicesOf(this.#context.clock),
+      schedulerOf(this.#context.clock),
       { steps, length },
       this.#caller,
       async (value) => value,

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { type TestContext, test } from 'node:test';
-import { ByteBudget, ManualClock, Prng, utf8 } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { ManualClock, Prng, utf8 } from '@muster/base';
 import { RateLimiterMemory } from 'rate-limiter-flexible';
 import { RealClock } from '../../../../test/support/real-clock.ts';
 import { until } from '../../../../test/support/until.ts';
@@ -22,7 +23,7 @@ async function open(t: TestContext, isShort: boolean, max = 1_000_000) {
   const clock = Object.assign(new RealClock(), { wallMs: () => 0 });
   const shared = {
     api: new StoreApi(clock),
-    budget: new ByteBudget(),
+    budget: new MemoryBudget(),
     limits: gatewayLimits({ keyBytes: 100, valueBytes: 100 }),
   };
   const v1 = createV1({ ...shared, clock, prng: new Prng(1), log: { debug() {}, info() {}, warn() {} } });

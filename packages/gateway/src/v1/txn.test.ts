@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ByteBudget, deferred, utf8 } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { deferred, utf8 } from '@muster/base';
 import type { BatchResultResource, TxnResultResource } from '@muster/contract';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
 
@@ -147,7 +148,7 @@ test('a repeated member cannot replace a condition, but may be part of a stored 
 });
 
 test('a short body with many parts is charged for them while it waits for the store', async () => {
-  const budget = new ByteBudget();
+  const budget = new MemoryBudget();
   const { ask, api } = testV1({ deps: { budget } });
   const { txn } = api;
   const charged = deferred<number>();

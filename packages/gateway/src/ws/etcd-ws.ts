@@ -4,7 +4,8 @@
  */
 
 import type { IncomingMessage } from 'node:http';
-import { Collector, type Holder, type Slices } from '@muster/base';
+import type { Holder, Scheduler } from '@muster/admission';
+import { Collector } from '@muster/base';
 import {
   chargedRoute,
   errorBody,
@@ -161,7 +162,7 @@ async function sendFragments(
   ws: WebSocket,
   parts: TextParts,
   caller: HttpCaller,
-  slices: Slices,
+  slices: Scheduler,
 ): Promise<void> {
   caller.hold(parts.heldBytes);
   for (const text of parts.texts) {

@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
-import { ByteBudget, ManualClock } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { ManualClock } from '@muster/base';
 import type { EtcdJson } from '../etcd-json/etcd-json.ts';
 import { gatewayLimits } from '../limits.ts';
 import { PageGuard } from '../middleware/page-guard.ts';
@@ -15,7 +16,7 @@ function refused(routes: SocketRoute[] = []) {
   const clock = new ManualClock();
   const server = new SocketServer({
     clock,
-    json: { bodies: { budget: new ByteBudget() } } as EtcdJson,
+    json: { bodies: { budget: new MemoryBudget() } } as EtcdJson,
     etcdJson: false,
     limits: gatewayLimits(),
     pages: new PageGuard(),

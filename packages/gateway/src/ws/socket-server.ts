@@ -1,6 +1,7 @@
 import { type IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { type ByteBudget, type Clock, headerCharge, Shares } from '@muster/base';
+import { headerCharge, type MemoryBudget, Shares } from '@muster/admission';
+import type { Clock } from '@muster/base';
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { EtcdJson } from '../etcd-json/etcd-json.ts';
 import { etcdSocketPath } from '../etcd-json/paths.ts';
@@ -144,7 +145,7 @@ export class SocketServer {
   }
 }
 
-function chargeMessages(ws: WebSocket, req: IncomingMessage, budget: ByteBudget): void {
+function chargeMessages(ws: WebSocket, req: IncomingMessage, budget: MemoryBudget): void {
   const share = budget.share(holderOf(req), () => ws.terminate());
   const message = new UnfinishedMessage();
   req.socket.on('data', (chunk: Buffer) => {

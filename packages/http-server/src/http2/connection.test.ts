@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { describe, it, type TestContext } from 'node:test';
-import { ByteBudget } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
 import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support/http2-frames.ts';
 import { data, headers, POST, RawClient, type Served, setting, windowUpdate } from '../../test/raw-client.ts';
 import type { ConnectionOptions } from './connection.ts';
@@ -289,7 +289,7 @@ describe('abuse', () => {
       data(1, Buffer.alloc(5)),
     ];
     for (const partial of partials) {
-      const client = open(t, { budget: new ByteBudget(10_000) });
+      const client = open(t, { budget: new MemoryBudget(10_000) });
       await client.greet(headers(1));
       client.served[0]?.stream.pause();
       await client.send(partial);

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
-import type { BudgetShare, ByteBudget, Holder } from '@muster/base';
+import type { BudgetShare, Holder, MemoryBudget } from '@muster/admission';
 import { HASHED_CHARS_MAX, IntegerMap } from '@muster/base';
 import { ControlFrames } from './control-frames.ts';
 import { type FieldBlock, FieldBlockReader, listBytesMax } from './field-block.ts';
@@ -50,7 +50,7 @@ export type ConnectionOptions = {
   /** The time that the client has for its preface and its settings. */
   readonly prefaceTimeoutMs: number;
   /** Is charged for partial frames, unread request bodies and output that the kernel has not taken. */
-  readonly budget: ByteBudget;
+  readonly budget: MemoryBudget;
   /** Schedules work for single streams, thousands of which can resume or end at one moment. */
   readonly later: StreamHost['later'];
 };
@@ -70,7 +70,7 @@ export class Http2Connection extends EventEmitter<Events> implements StreamHost 
   /** The TCP or TLS socket. Only the connection may read and write it. */
   readonly socket: Socket;
   readonly holder: Holder;
-  readonly budget: ByteBudget;
+  readonly budget: MemoryBudget;
   /** @internal */
   readonly sender: Sender;
   /** @internal */

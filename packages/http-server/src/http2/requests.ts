@@ -11,7 +11,7 @@ import {
 } from 'node:http';
 import { Readable, Writable } from 'node:stream';
 import type { PeerCertificate, TLSSocket } from 'node:tls';
-import { headerCharge } from '@muster/base';
+import { headerCharge } from '@muster/admission';
 import { chargeUnsent } from '../queue-charges.ts';
 import type { ServerStream } from './connection.ts';
 import { encodeFields } from './hpack.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { type TestContext, test } from 'node:test';
-import { ByteBudget } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
 import { ClientPort } from '../client-port.ts';
 import { Places } from '../places.ts';
 
@@ -10,7 +10,7 @@ const OPTIONS = { timeout: 30_000 };
 
 /** Opens a port that answers each request at its end, and a client with the given flow-control window. */
 async function start(t: TestContext, initialWindowSize = 65_535) {
-  const budget = new ByteBudget(100_000);
+  const budget = new MemoryBudget(100_000);
   const port = await ClientPort.open({
     urls: ['http://127.0.0.1:0'],
     http: {

@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ByteBudget, deferred } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { deferred } from '@muster/base';
 import { ClientPort } from '../client-port.ts';
 import { Places } from '../places.ts';
 import type { ServerStream } from './connection.ts';
@@ -50,7 +51,7 @@ test('a stream that closes does not stay in the queue for its turn', () => {
   const queue = new Set<() => void>();
   const host: Partial<StreamHost> = {
     holder: { address: '', connection: {} },
-    budget: new ByteBudget(),
+    budget: new MemoryBudget(),
     forgetStream() {},
     later(work) {
       queue.add(work);

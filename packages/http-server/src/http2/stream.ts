@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
-import { assert, type BudgetShare, type ByteBudget, type Holder } from '@muster/base';
+import type { BudgetShare, Holder, MemoryBudget } from '@muster/admission';
+import { assert } from '@muster/base';
 import { Flag, FrameType, Http2Code, NO_BYTES, UINT31_MAX, uint32s } from './protocol.ts';
 import type { RequestHead, RequestHeaders } from './request-head.ts';
 import type { Sender } from './sender.ts';
@@ -30,7 +31,7 @@ export type StreamListener = {
 export type StreamHost = {
   readonly socket: Socket;
   readonly holder: Holder;
-  readonly budget: ByteBudget;
+  readonly budget: MemoryBudget;
   readonly sender: Sender;
   /** Sends RST_STREAM and closes the stream. */
   resetStream(id: number, code: number): void;

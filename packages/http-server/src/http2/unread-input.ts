@@ -1,4 +1,4 @@
-import type { BudgetShare } from '@muster/base';
+import type { BudgetShare } from '@muster/admission';
 
 const BLOCK_BYTES = 16 * 1024;
 

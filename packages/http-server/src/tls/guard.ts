@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { type Server, TLSSocket } from 'node:tls';
-import type { BudgetShare, ByteBudget } from '@muster/base';
+import type { BudgetShare, MemoryBudget } from '@muster/admission';
 import { InputTurns } from '../input-turns.ts';
 import { takeListener } from '../listeners.ts';
 import { NodeClock } from '../node-clock.ts';
@@ -13,7 +13,7 @@ type GuardOptions = {
   /** Decides whether a new connection is served. If not, it must have closed the socket. */
   readonly admit?: (socket: Socket) => boolean;
   /** Is charged for input that waits, and for large handshakes. */
-  readonly budget?: ByteBudget;
+  readonly budget?: MemoryBudget;
   /** Connections for which this holds take turns only with each other, however many others there are. */
   readonly isExpected?: (socket: Socket) => boolean;
   /** Clients are trusted once admitted, so their input takes no turns from then on. */

@@ -8,7 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type ConnectionOptions, connect, createServer, type TLSSocket } from 'node:tls';
 import { deflateSync } from 'node:zlib';
-import { ByteBudget } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
 import { CertificateAuthority, type KeyPair } from '../../../../test/support/certificates.ts';
 import { chainRefusal } from './chain.ts';
 import { guardTls } from './guard.ts';
@@ -29,7 +29,7 @@ const VERSIONS: readonly ConnectionOptions[] = [
 ];
 
 /** Starts a server. `outcome` connects, and returns `admitted` or the reason that the server logged. */
-async function serve(t: TestContext, requireCertificate = true, budget = new ByteBudget()) {
+async function serve(t: TestContext, requireCertificate = true, budget = new MemoryBudget()) {
   const events = new EventEmitter();
   const identity = new TlsIdentity({
     name: 'client port',
@@ -124,7 +124,7 @@ test('a handshake is understood if it arrives byte by byte, and after a second h
 });
 
 test('large handshakes are charged, and those that no real client sends are refused', async (t) => {
-  const budget = new ByteBudget();
+  const budget = new MemoryBudget();
   const { port, outcome } = await serve(t, false, budget);
   const ALPNProtocols = Array.from({ length: 100 }, (_, i) => String(i).padEnd(200, 'x'));
   assert.match(await outcome({ ALPNProtocols }), /the TLS hello has \d+ bytes, and at most 16384/);

@@ -1,4 +1,5 @@
-import { type Deferred, deferred, keyCharge } from '@muster/base';
+import { keyCharge } from '@muster/admission';
+import { type Deferred, deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions, EtcdApi, WatchHandle, WatchRequest, WatchResponse } from '../api.ts';
 import { onAbort, patiently } from './abort.ts';

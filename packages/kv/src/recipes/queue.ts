@@ -2,6 +2,8 @@
  * The queue that etcd's locks and elections are made of (docs/internals/etcd-behaviour.md#211-lock-and-election): one
  * key per lease under a name, ordered by create revision; whoever is first holds.
  */
+
+import { Limiter } from '@muster/admission';
 import {
   binaryString,
   type Clock,
@@ -10,7 +12,6 @@ import {
   deferred,
   EMPTY_BYTES,
   equalBytes,
-  FairTurns,
   mark,
   prefixEnd,
   TextMap,
@@ -152,7 +153,7 @@ export function revisionOf(header: ResponseHeader): number {
 export class Queue {
   readonly #api: EtcdApi;
   readonly #clock: Clock | undefined;
-  readonly #leaving = new FairTurns(LEAVING_MAX);
+  readonly #leaving = new Limiter(LEAVING_MAX);
   readonly #standings = new TextMap<Standing>();
   /** The newest key that this process wrote to each queue. It is the next key's likely predecessor. */
   readonly #last = new Map<string, Uint8Array>();

@@ -1,4 +1,4 @@
-import type { Refusals } from '@muster/base';
+import type { Refusals } from '@muster/admission';
 import type { AuthStore } from '@muster/kv';
 import type { MemberLog } from '../ports.ts';
 

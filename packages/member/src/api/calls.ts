@@ -1,4 +1,5 @@
-import { FairTurns, mark, Shares, type Steps } from '@muster/base';
+import { Limiter, Shares } from '@muster/admission';
+import { mark, type Steps } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
 import {
   type ApplyOutcome,
@@ -58,7 +59,7 @@ export class Calls {
   readonly #writes: Shares;
   readonly #memberCalls: Shares;
   readonly #forwarded: LeaderTurns;
-  readonly #outrun = new FairTurns(1);
+  readonly #outrun = new Limiter(1);
 
   constructor(member: Member, ports: AuthPorts) {
     this.ports = ports;

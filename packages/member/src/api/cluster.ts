@@ -1,4 +1,4 @@
-import { FairTurns } from '@muster/base';
+import { Limiter } from '@muster/admission';
 import { KvError } from '@muster/contract';
 import {
   type CallOptions,
@@ -112,7 +112,7 @@ function respond(member: Member, members: readonly MemberInfo[]) {
 function changesInTurn(calls: Calls) {
   const { member } = calls;
   const { strictReconfigCheck } = member.options.membership;
-  const turns = new FairTurns(1);
+  const turns = new Limiter(1);
   return (command: Change, options: CallOptions, check: (view: ClusterView) => void) => {
     const { clock } = member;
     const giveUp = (): never => {

@@ -1,4 +1,5 @@
-import { type Clock, type Owner, OwnerQueue, type Timer } from '@muster/base';
+import { type Owner, OwnerQueue } from '@muster/admission';
+import type { Clock, Timer } from '@muster/base';
 import { KvError } from '@muster/contract';
 
 const AT_ONCE = 512;
@@ -18,7 +19,7 @@ type Waiter = {
 /**
  * Limits the calls that a member has under way at the leader. The leader does not know their addresses, so they take
  * turns here. A turn also ends by itself, so that calls that wait for a slow write keep no renewal from the leader.
- * Unlike `FairTurns` it needs no timer for each call, which would cost about as much as a renewal. The caller must
+ * Unlike `Limiter` it needs no timer for each call, which would cost about as much as a renewal. The caller must
  * bound how many calls wait.
  */
 export class LeaderTurns {

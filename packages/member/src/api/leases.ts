@@ -1,4 +1,5 @@
-import { FairTurns, runSteps, type Steps } from '@muster/base';
+import { Limiter } from '@muster/admission';
+import { runSteps, type Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import {
   type CallOptions,
@@ -36,7 +37,7 @@ const LONG_LISTS_AT_ONCE = 4;
 export function leaseService(calls: Calls) {
   const { member } = calls;
   const eviction = new LeaseEviction(calls);
-  const longLists = new FairTurns(LONG_LISTS_AT_ONCE);
+  const longLists = new Limiter(LONG_LISTS_AT_ONCE);
   // As in etcd, a lease lives at least one and a half election timeouts.
   const minTtlSeconds = Math.ceil((1.5 * member.options.electionMs) / 1000);
   return {

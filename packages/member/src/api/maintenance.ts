@@ -1,4 +1,4 @@
-import { FairTurns } from '@muster/base';
+import { Limiter } from '@muster/admission';
 import { ERRORS, KvError } from '@muster/contract';
 import {
   type Alarm,
@@ -100,7 +100,7 @@ const HASHES_AT_ONCE = 2;
 
 /** These calls go through the whole store. Rights can change while they wait, so each checks them again afterwards. */
 function storageCalls(calls: Calls, upkeep: StorageUpkeep | undefined) {
-  const hashes = new FairTurns(HASHES_AT_ONCE);
+  const hashes = new Limiter(HASHES_AT_ONCE);
   let defragmenting = { done: Promise.resolve() };
   const inTurn = async <T>(options: CallOptions, hash: () => Promise<T>): Promise<T> => {
     const origin = await calls.permit(options, checkRoot);

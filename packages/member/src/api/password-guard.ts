@@ -1,4 +1,5 @@
-import { type Clock, FairTurns, networkOf } from '@muster/base';
+import { Limiter } from '@muster/admission';
+import { type Clock, networkOf } from '@muster/base';
 import type { PasswordHasher } from './auth-ports.ts';
 import { type Attempt, GuessLine, type LineRules, tooMany } from './guess-line.ts';
 
@@ -67,14 +68,14 @@ export class PasswordGuard {
   readonly #ownMisses: Misses = new Map();
   readonly #strangersMisses: Misses = new Map();
   readonly #waitingBySource = new Map<string, number>();
-  readonly #turns: FairTurns;
+  readonly #turns: Limiter;
   #waiting = 0;
   #nobodys: Promise<string> | undefined;
 
   constructor(clock: Clock, hasher: PasswordHasher) {
     this.#clock = clock;
     this.#hasher = hasher;
-    this.#turns = new FairTurns(hasher.atOnce);
+    this.#turns = new Limiter(hasher.atOnce);
   }
 
   hash(password: string): Promise<string> {

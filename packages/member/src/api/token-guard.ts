@@ -1,4 +1,5 @@
-import { type Clock, FairTurns, networkOf, TextMap } from '@muster/base';
+import { Limiter } from '@muster/admission';
+import { type Clock, networkOf, TextMap } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import type { SignedTokens, TokenClaims } from './auth-ports.ts';
@@ -24,7 +25,7 @@ type Waiters = Set<(claims: Claims) => void>;
 export class TokenGuard {
   readonly #host: Host;
   readonly #tokens: SignedTokens;
-  readonly #turns = new FairTurns(1);
+  readonly #turns = new Limiter(1);
   readonly #waiters = new TextMap<Waiters>();
   readonly #takenByAddress = new Map<string, number>();
   #taken = 0;

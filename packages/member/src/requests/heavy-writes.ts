@@ -1,4 +1,5 @@
-import { mark, OwnerQueue } from '@muster/base';
+import { OwnerQueue } from '@muster/admission';
+import { mark } from '@muster/base';
 import { type Command, commandCost, type OpenRead, workOf } from '@muster/kv';
 import type { MemberState } from '../state.ts';
 import type { PendingWrite, PendingWrites } from './pending.ts';

@@ -1,4 +1,5 @@
-import { InFlightMap, mark, type Owner } from '@muster/base';
+import type { Owner } from '@muster/admission';
+import { InFlightMap, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { ApplyOutcome } from '@muster/kv';
 import type { ConfChangeStep } from '@muster/raft';

@@ -1,4 +1,5 @@
-import { type Steps, whileWanted } from '@muster/base';
+import { whileWanted } from '@muster/admission';
+import type { Steps } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { type CallOptions, type EngineView, type HashKvResult, hashKvOfView } from '@muster/kv';
 import type { MemberState } from '../state.ts';

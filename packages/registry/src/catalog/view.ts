@@ -1,5 +1,7 @@
 /** A copy of one service or of a whole namespace, which lists its keys once and then watches them. */
-import { type Steps, slicesOf } from '@muster/base';
+
+import { schedulerOf } from '@muster/admission';
+import type { Steps } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
 import { type Sample, type ScanLimits, scan, startingOver } from '@muster/etcd';
 import type { CallOptions, WatchBatch, WatchHandle, WatchResponse } from '@muster/kv';
@@ -242,7 +244,7 @@ export class View {
       caller: this.#caller,
     })) {
       if (epochOf(slice.header) !== epoch) this.close();
-      await slicesOf(this.#context.clock).run(this.#each(slice.kvs, (kv) => this.#services.add(kv)));
+      await schedulerOf(this.#context.clock).run(this.#each(slice.kvs, (kv) => this.#services.add(kv)));
       if (this.#isClosed) break;
       revision = slice.revision;
     }
@@ -261,7 +263,7 @@ export class View {
   /** Returns false if the batch takes several slices. Nobody reads meanwhile, so that no revision is seen in part. */
   #apply({ events, lastRevision }: WatchBatch): boolean {
     this.#isApplying = true;
-    const rest = slicesOf(this.#context.clock).run(
+    const rest = schedulerOf(this.#context.clock).run(
       this.#each(events, (event) => this.#services.apply(event)),
     );
     const finish = (): void => {

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { FairTurns } from '@muster/base';
+import { Limiter } from '@muster/admission';
 import { Agent, buildConnector, request, WebSocket } from 'undici';
 import { RESPONSE_BYTES_MAX, SOCKET_OPEN_TIMEOUT_MS } from '../core/limits.ts';
 import {
@@ -97,11 +97,11 @@ export function createUndiciTransport(
  * close a connection to get rid of it. A request waits here only as long as its call lasts.
  */
 function queued(agent: Agent): Transport['request'] {
-  const queues = new Map<string, FairTurns>();
+  const queues = new Map<string, Limiter>();
   return (what) => {
     const { url, signal } = what;
     const origin = url.split('/', 3).join('/');
-    const queue = queues.get(origin) ?? new FairTurns(CONNECTIONS_PER_ENDPOINT);
+    const queue = queues.get(origin) ?? new Limiter(CONNECTIONS_PER_ENDPOINT);
     queues.set(origin, queue);
     const caller = {
       connection: agent,

@@ -1,13 +1,7 @@
 /** Selections of keys: `/v1/kv?prefix=`. */
-import {
-  binaryString,
-  compareBytes,
-  fromBinaryString,
-  prefixEnd,
-  type Steps,
-  slicesOf,
-  utf8,
-} from '@muster/base';
+
+import { schedulerOf } from '@muster/admission';
+import { binaryString, compareBytes, fromBinaryString, prefixEnd, type Steps, utf8 } from '@muster/base';
 import { type EntryResource, type KeyPage, KvError } from '@muster/contract';
 import { bytesOf, type Sample, scan, startingOver } from '@muster/etcd';
 import type { CallOptions, KeyValue, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
@@ -395,7 +389,7 @@ async function readGrouped(
       looked += kv.key.length;
       if (looked > LOOKED_BYTES) {
         looked = 0;
-        await slicesOf(context.clock).turn(call.caller);
+        await schedulerOf(context.clock).turn(call.caller);
         if (call.caller?.over) throw new KvError('CANCELED');
       }
       if (next && compareBytes(kv.key, next) < 0) continue;

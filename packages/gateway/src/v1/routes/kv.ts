@@ -1,4 +1,4 @@
-import { slicesOf } from '@muster/base';
+import { schedulerOf } from '@muster/admission';
 import { idToHex, ifModRevision, KvError, type PutResource, parseSeconds } from '@muster/contract';
 import type {
   CallOptions,
@@ -171,7 +171,7 @@ function keyResponse(
     headers: headers.set('content-type', type),
     body: [kv.value],
   });
-  const type = slicesOf(context.clock).run(contentTypeOf(kv.value), call.caller);
+  const type = schedulerOf(context.clock).run(contentTypeOf(kv.value), call.caller);
   return type instanceof Promise ? type.then(raw) : raw(type);
 }
 

@@ -1,5 +1,7 @@
 /** `/v1/services/{name}/observers` lists a service's callers and whether they have seen its latest change. */
-import { deferred, networkOf, type Owner, Shares, slicesOf } from '@muster/base';
+
+import { type Owner, Shares, schedulerOf } from '@muster/admission';
+import { deferred, networkOf } from '@muster/base';
 import { KvError, type ObserverList } from '@muster/contract';
 import type { ResponseHeader } from '@muster/kv';
 import { serviceSpan } from '@muster/registry';
@@ -144,7 +146,7 @@ export class ObserversRoute {
 
   async #look(question: ObserverQuestion, holder: Owner): Promise<Found> {
     const others = await this.#others?.ask(question, holder);
-    const slices = slicesOf(this.#context.clock);
+    const slices = schedulerOf(this.#context.clock);
     await slices.turn(holder);
     const reports = await slices.run(this.#table.reports([question]), holder);
     const unknown = others ? [] : [NOBODY_TO_ASK];

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { ByteBudget, FairTurns, ManualClock, Prng, utf8 } from '@muster/base';
+import { Limiter, MemoryBudget } from '@muster/admission';
+import { ManualClock, Prng, utf8 } from '@muster/base';
 import { ERRORS } from '@muster/contract';
 import { countParses } from '../../../test/parses.ts';
 import { StoreApi } from '../../../test/store-api.ts';
@@ -38,7 +39,7 @@ class WorkClock extends ManualClock {
   }
 }
 
-function setup(budget = new ByteBudget()) {
+function setup(budget = new MemoryBudget()) {
   const clock = new WorkClock();
   const api = new StoreApi(clock);
   const log = { debug() {}, info() {}, warn() {} };
@@ -64,7 +65,7 @@ function setup(budget = new ByteBudget()) {
     const outlet: Outlet = {
       readyForRevision: () => true,
       hasRoom,
-      turns: new FairTurns(1),
+      turns: new Limiter(1),
       holder: { address, connection: {} },
       subscribed() {},
       snapshot: (_rev, items) => told.push(`snapshot of ${JSON.parse(items).length}`),
@@ -172,7 +173,7 @@ test('a snapshot that waits for its client is charged, because no limit on watch
 });
 
 test('waiting snapshots cannot fill the heap with small objects: 8 MiB of budget hold 512 of them', async () => {
-  const { clock, subscribe } = setup(new ByteBudget(8 * 1024 * 1024));
+  const { clock, subscribe } = setup(new MemoryBudget(8 * 1024 * 1024));
   const flood = await Promise.all(
     Array.from({ length: 2000 }, () => subscribe('eu', { snapshot: true }, 'a', false)),
   );
@@ -202,7 +203,7 @@ test('a subscription that waits for its turn claims no progress, and then misses
 });
 
 test('a revision that is too large for the budget becomes a gap, since a service cannot do without previous values', async () => {
-  const { api, clock, context, subscribe, write } = setup(new ByteBudget(100_000));
+  const { api, clock, context, subscribe, write } = setup(new MemoryBudget(100_000));
   const value = utf8(JSON.stringify({ zone: 'eu', metadata: { junk: 'x'.repeat(10_000) } }));
   const key = (name: string) => utf8(`/muster/default/services/orders/${name}`);
   for (let i = 0; i < 20; i++) await api.put({ key: key(`big${i}`), value });
@@ -235,7 +236,7 @@ test('a watch of keys gets a gap only if the revision itself is too large, and o
     [20, 0, ['gap: overflow', 'snapshot of 0']],
     [2, 90_000, ['TOO_MANY_REQUESTS']],
   ] as const) {
-    const { api, clock, context, subscribe } = setup(new ByteBudget(100_000));
+    const { api, clock, context, subscribe } = setup(new MemoryBudget(100_000));
     for (let i = 0; i < keys; i++) await api.put({ key: utf8(`k${i}`.padEnd(10_000)), value: utf8('') });
     const { told } = await subscribe('', {}, 'a', true, kvSelection({ prefix: 'k' }));
     await clock.settle();

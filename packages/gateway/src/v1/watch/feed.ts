@@ -1,12 +1,6 @@
 /** Feeds a selection's snapshot and events to a socket or stream. It buffers at most one shared batch. */
-import {
-  type BudgetShare,
-  type FairTurns,
-  type Holder,
-  headerCharge,
-  keyCharge,
-  type Steps,
-} from '@muster/base';
+import { type BudgetShare, type Holder, headerCharge, keyCharge, type Limiter } from '@muster/admission';
+import type { Steps } from '@muster/base';
 import { type GapReason, KvError } from '@muster/contract';
 import { chargeForEvents, type Sample, startingOver } from '@muster/etcd';
 import type { CallOptions, ResponseHeader, WatchBatch, WatchHandle, WatchResponse } from '@muster/kv';
@@ -25,7 +19,7 @@ export interface Outlet {
   /** Whether the send buffer has room. */
   readonly hasRoom: boolean;
   /** Feeds that share a send buffer take turns, so that only one snapshot slice is in memory at a time. */
-  readonly turns: FairTurns;
+  readonly turns: Limiter;
   /** The client whose budget is charged. */
   readonly holder: Holder;
   /** `newest` is the store's revision, if that is ahead of `rev`. */

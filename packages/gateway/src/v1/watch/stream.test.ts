@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ByteBudget, ManualClock, utf8 } from '@muster/base';
+import { MemoryBudget } from '@muster/admission';
+import { ManualClock, utf8 } from '@muster/base';
 import { KvError, type StreamFrame } from '@muster/contract';
 import { type TestV1, testV1 } from '../../../test/v1-harness.ts';
 
@@ -145,7 +146,7 @@ test('a stream that is not read is not buffered for, and loses nothing', async (
 });
 
 test('a stream is ended when what it holds has to go', async () => {
-  const budget = new ByteBudget(50_000);
+  const budget = new MemoryBudget(50_000);
   const made = testV1({ deps: { budget } });
   const lines = new Lines(await made.ask('/v1/watch?prefix=k'));
   assert.equal((await lines.frame()).t, 'subd');
@@ -279,7 +280,7 @@ test('a revision of very many events is encoded in later turns, and the next one
 });
 
 test('a stream whose last frame exceeds the budget is cut, and the server goes on', async () => {
-  const budget = new ByteBudget(50_000);
+  const budget = new MemoryBudget(50_000);
   const made = testV1({ deps: { budget } });
   const lines = new Lines(await made.ask('/v1/watch?prefix=k'));
   await lines.frame();
@@ -299,7 +300,7 @@ test('a stream whose last frame exceeds the budget is cut, and the server goes o
 });
 
 test('a stream that the budget cuts in the middle of a batch is not charged for the rest of it', async () => {
-  const budget = new ByteBudget(25_000);
+  const budget = new MemoryBudget(25_000);
   const made = testV1({ deps: { budget } });
   // Each character takes three bytes, so the encoded batch fits in the budget and its first frame does not.
   for (const key of ['k1', 'k2']) await put(made, key, '€'.repeat(10_000));

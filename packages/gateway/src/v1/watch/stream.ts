@@ -1,5 +1,6 @@
 /** One subscription as an HTTP response: Server-Sent Events or newline-delimited JSON. */
-import { type BudgetShare, FairTurns, type Holder, type Timer } from '@muster/base';
+import { type BudgetShare, type Holder, Limiter } from '@muster/admission';
+import type { Timer } from '@muster/base';
 import type { GapReason, KvError, StreamFrame } from '@muster/contract';
 import { headerMap, type Reply, type ReplyHeaders } from '../../middleware/reply.ts';
 import type { ClusterWatch } from '../cluster-state.ts';
@@ -65,7 +66,7 @@ export class HttpWatch implements Outlet {
   readonly #release: () => void;
   readonly #feed: Feed | undefined;
   #sink: Sink | undefined;
-  readonly turns = new FairTurns(1);
+  readonly turns = new Limiter(1);
   readonly holder: Holder;
   /** Accounts for bytes that are queued but not yet handed to Node. */
   readonly #unsent: BudgetShare;

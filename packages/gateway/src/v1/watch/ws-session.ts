@@ -1,6 +1,7 @@
 /** One WebSocket of the watch protocol. */
 import type { IncomingMessage } from 'node:http';
-import { type BudgetShare, FairTurns, keyCharge, type Timer } from '@muster/base';
+import { type BudgetShare, keyCharge, Limiter } from '@muster/admission';
+import type { Timer } from '@muster/base';
 import {
   type ClientFrame,
   CloseCode,
@@ -111,7 +112,7 @@ export class WsSession {
       context: this.#context,
       cluster: deps.cluster,
       outbox: this.#outbox,
-      turns: new FairTurns(1),
+      turns: new Limiter(1),
       holder,
       call: () => this.#call(),
       onProgress: (id, rev) => this.#progressed(id, rev),

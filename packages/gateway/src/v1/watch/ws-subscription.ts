@@ -1,5 +1,5 @@
 /** The subscriptions of a WebSocket, with their credit-based flow control. */
-import type { FairTurns, Holder } from '@muster/base';
+import type { Holder, Limiter } from '@muster/admission';
 import {
   type ClusterState,
   encodeFrame,
@@ -41,7 +41,7 @@ export type SessionHooks = {
   readonly context: V1Context;
   readonly cluster: ClusterWatch;
   readonly outbox: Outbox;
-  readonly turns: FairTurns;
+  readonly turns: Limiter;
   readonly holder: Holder;
   /** Returns call options with the client's latest token. */
   call(): CallOptions;
@@ -149,7 +149,7 @@ class KeySubscription implements SocketSubscription, Outlet {
     this.#feed.close();
   }
 
-  get turns(): FairTurns {
+  get turns(): Limiter {
     return this.#hooks.turns;
   }
 

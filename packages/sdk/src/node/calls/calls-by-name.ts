@@ -1,4 +1,4 @@
-import { FairTurns } from '@muster/base';
+import { Limiter } from '@muster/admission';
 import { Dispatcher } from 'undici';
 import { closedError, MusterError } from '../../core/errors.ts';
 import { CALL_TIMEOUT_MS, NAMES_ALONE_MAX, NAMES_IN_VIEW_MAX } from '../../core/limits.ts';
@@ -39,7 +39,7 @@ export class CallsByName extends Dispatcher {
   /** This becomes false if the user lacks permission to watch all services. */
   #maySeeAll = true;
   /** Without the shared view, a burst of new names takes turns, so that it fits the subscriptions of a socket. */
-  readonly #opening = new FairTurns(NAMES_ALONE_MAX / 2);
+  readonly #opening = new Limiter(NAMES_ALONE_MAX / 2);
   #isEnded = false;
 
   constructor(options: CallsByNameOptions) {

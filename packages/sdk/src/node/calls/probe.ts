@@ -1,5 +1,5 @@
 import { connect } from 'node:net';
-import { FairTurns } from '@muster/base';
+import { Limiter } from '@muster/admission';
 import { parseUrl, portOf } from '@muster/contract';
 import type { Probe, ProbeResult } from '../../balancer/retained-view.ts';
 import { INSTANCE_CONNECT_TIMEOUT_MS, PROBES_AT_ONCE } from '../../core/limits.ts';
@@ -7,7 +7,7 @@ import { codeOf } from './attempt.ts';
 
 /** Returns a probe that opens TCP connections, a bounded number at a time. */
 export function tcpProbe(): Probe {
-  const turns = new FairTurns(PROBES_AT_ONCE);
+  const turns = new Limiter(PROBES_AT_ONCE);
   return (url, done) => {
     const cancelled = new AbortController();
     const { signal } = cancelled;

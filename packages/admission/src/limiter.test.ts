@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from './clock.ts';
-import { deferred } from './deferred.ts';
-import { FairTurns } from './fair-turns.ts';
+import { deferred, ManualClock } from '@muster/base';
+import { Limiter } from './limiter.ts';
 
 test('addresses take turns, and so do the connections of each', async () => {
-  const turns = new FairTurns(1);
+  const turns = new Limiter(1);
   const order: string[] = [];
   const work = (address: string, connection: string) =>
     turns.run({ address, connection }, async () => void order.push(connection));
@@ -18,7 +17,7 @@ test('addresses take turns, and so do the connections of each', async () => {
 });
 
 test('work that fails gives its turn on', async () => {
-  const turns = new FairTurns(1);
+  const turns = new Limiter(1);
   const failing = turns.run(undefined, () => Promise.reject(new Error('no')));
   const next = turns.run(undefined, async () => 'done');
   await assert.rejects(failing);
@@ -27,7 +26,7 @@ test('work that fails gives its turn on', async () => {
 
 test('a waiter leaves at its deadline or when its client has gone, and takes no turn with it', async () => {
   const clock = new ManualClock();
-  const turns = new FairTurns(1);
+  const turns = new Limiter(1);
   const first = deferred<string>();
   void turns.run(undefined, () => first.promise);
   const wait = (owner: { connection: string; over?: boolean }, timeoutMs: number) =>
@@ -51,7 +50,7 @@ test('a waiter leaves at its deadline or when its client has gone, and takes no 
 
 test('a job gets the time that is left, and does not begin for a client that has just gone', async () => {
   const clock = new ManualClock();
-  const turns = new FairTurns(1);
+  const turns = new Limiter(1);
   const first = deferred<void>();
   void turns.run(undefined, () => first.promise);
   const owners = [

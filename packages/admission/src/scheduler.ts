@@ -1,20 +1,6 @@
-import type { Clock } from './clock.ts';
+import type { Clock, Steps } from '@muster/base';
 import { FairQueue, type Owner, OwnerQueue } from './fair-queue.ts';
 import { Shares } from './shares.ts';
-
-/**
- * A task that can be paused between steps and returns its result at the end. A step takes well under a millisecond, and
- * may yield the number of bytes that it added to the task's memory, which is negative if it released some.
- */
-export type Steps<T> = Generator<number | undefined, T>;
-
-/** Runs all steps without pausing. */
-export function runSteps<T>(steps: Steps<T>): T {
-  for (;;) {
-    const step = steps.next();
-    if (step.done) return step.value;
-  }
-}
 
 /** The client that a task works for. */
 type Client = { readonly over: boolean; hold?(bytes: number): void };
@@ -60,13 +46,13 @@ type Work = {
 
 type Waiter = { readonly owner: Owner | undefined; readonly begin: () => void };
 
-const ofClocks = new WeakMap<Clock, Slices>();
+const ofClocks = new WeakMap<Clock, Scheduler>();
 
 /** Returns the scheduler shared by all users of this clock, since they run on the same thread. */
-export function slicesOf(clock: Clock): Slices {
+export function schedulerOf(clock: Clock): Scheduler {
   const known = ofClocks.get(clock);
   if (known !== undefined) return known;
-  const slices = new Slices(clock);
+  const slices = new Scheduler(clock);
   ofClocks.set(clock, slices);
   return slices;
 }
@@ -79,7 +65,7 @@ export function slicesOf(clock: Clock): Slices {
  * What a task holds is no longer charged once its owner is over, but is freed only when the task runs again. Such tasks
  * therefore leave the queues and get a slice of their own.
  */
-export class Slices {
+export class Scheduler {
   readonly #clock: Clock;
   readonly #sliceMs: number;
   /** When this turn's slice began; `undefined` until work is done in it. */

@@ -1,10 +1,10 @@
-import type { Clock } from './clock.ts';
+import type { Clock } from '@muster/base';
 
 /** The most waiters woken in one turn of the event loop. The first few usually take all the room anyway. */
 const WOKEN_MAX = 64;
 
 /** A first-in, first-out queue of waiters for room in a shared resource. */
-export class WaitingLine<T> {
+export class WaitQueue<T> {
   readonly #clock: Clock;
   readonly #hasRoom: () => boolean;
   readonly #wake: (one: T) => void;

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ByteBudget, type Holder } from './byte-budget.ts';
-import { ManualClock } from './clock.ts';
+import { ManualClock } from '@muster/base';
+import { type Holder, MemoryBudget } from './memory-budget.ts';
 import { Refusals } from './refusals.ts';
 
 /** Shares by name, and the names of those that were cut, in order. */
 function harness(maxBytes: number, refusals?: Refusals) {
-  const budget = new ByteBudget(maxBytes, refusals);
+  const budget = new MemoryBudget(maxBytes, refusals);
   const cut: string[] = [];
   const share = (name: string, holder: Holder) => budget.share(holder, () => cut.push(name));
   return { budget, cut, share };
@@ -60,7 +60,7 @@ test('cuts are counted and name the flag', () => {
 });
 
 test('reservations evict shares, and leave room for other addresses', () => {
-  const budget = new ByteBudget(1000);
+  const budget = new MemoryBudget(1000);
   budget.share({ address: 'c', connection: {} }, () => {}).hold(900);
   const release = budget.reserve('a', 450);
   assert.equal(budget.used, 450);

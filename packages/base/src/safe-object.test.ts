@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { objectOf } from './members.ts';
+import { objectOf } from './safe-object.ts';
 
 test('objectOf has the members of Object.fromEntries, in its order', () => {
   const entries = ['b', '1073741823', '7', '__proto__', '1st', 'b', '0'].map((name, i) => [name, i] as const);

@@ -39,7 +39,7 @@ type AddressGroup = Group<object, ConnectionGroup>;
  * budget is exceeded, it picks the address that holds most, then that address's largest connection, and aborts the
  * largest requests on it. A client that floods the server therefore hurts only itself.
  */
-export class ByteBudget {
+export class MemoryBudget {
   readonly #max: number;
   readonly #refusals: Refusals | undefined;
   readonly #addresses = new Group<string, AddressGroup>();
@@ -166,11 +166,11 @@ export class BudgetShare {
   readonly cut: () => void;
   /** @internal */
   bytes = 0;
-  readonly #budget: ByteBudget;
+  readonly #budget: MemoryBudget;
   #isClosed = false;
 
   /** @internal */
-  constructor(budget: ByteBudget, holder: Holder, cut: () => void) {
+  constructor(budget: MemoryBudget, holder: Holder, cut: () => void) {
     this.#budget = budget;
     this.holder = holder;
     this.cut = cut;

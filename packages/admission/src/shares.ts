@@ -1,4 +1,4 @@
-import { networkOf } from './network.ts';
+import { networkOf } from '@muster/base';
 
 /** This share of the slots is a reserve for clients that hold few. */
 const KEPT_SHARE = 0.1;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from './clock.ts';
+import { ManualClock } from '@muster/base';
 import { LoopTurns } from './loop-turns.ts';
 
 test('one address has its turns by connection: a client does not wait for all that its neighbour asked', () => {

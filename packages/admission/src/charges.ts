@@ -1,5 +1,5 @@
 /**
- * Estimates what to charge to a `ByteBudget` for input that outlives its arrival. Input of ordinary size is free: the
+ * Estimates what to charge to a `MemoryBudget` for input that outlives its arrival. Input of ordinary size is free: the
  * limits on calls and watches bound it, and ordinary requests then skip the accounting.
  */
 

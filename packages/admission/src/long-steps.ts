@@ -1,4 +1,4 @@
-import type { Clock } from './clock.ts';
+import type { Clock } from '@muster/base';
 import { type Owner, OwnerQueue } from './fair-queue.ts';
 
 /** A step shorter than this needs no pause: timers are too coarse for it. */

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from './clock.ts';
+import { ManualClock, runSteps, type Steps } from '@muster/base';
 import { FairQueue, OwnerQueue } from './fair-queue.ts';
-import { runSteps, Slices, type Steps, whileWanted } from './slices.ts';
+import { Scheduler, whileWanted } from './scheduler.ts';
 
 /** An event loop in which nothing but work takes time, a millisecond a step. */
 class Loop extends ManualClock {
-  readonly slices = new Slices(this, 3);
+  readonly slices = new Scheduler(this, 3);
   #deferred: (() => void)[] = [];
   #nowMs = 0;
   #done = '';

@@ -1,4 +1,4 @@
-import type { Clock } from './clock.ts';
+import type { Clock } from '@muster/base';
 import { type Owner, OwnerQueue } from './fair-queue.ts';
 
 /** For how many milliseconds of each event-loop turn new tasks may start. */

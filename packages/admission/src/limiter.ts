@@ -1,4 +1,4 @@
-import type { Clock, Timer } from './clock.ts';
+import type { Clock, Timer } from '@muster/base';
 import { type Owner, OwnerQueue } from './fair-queue.ts';
 
 /** A client's departure is a flag and not an event, so a waiter looks at it this often. */
@@ -15,7 +15,7 @@ type Patience<T> = {
  * Limits how many jobs run at a time. The owners of waiting jobs take turns, so one with many jobs delays only itself.
  * Callers must bound how many jobs wait.
  */
-export class FairTurns {
+export class Limiter {
   readonly #waiting = new OwnerQueue<() => void>();
   #free: number;
 

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from './clock.ts';
-import { WaitingLine } from './waiting-line.ts';
+import { ManualClock } from '@muster/base';
+import { WaitQueue } from './wait-queue.ts';
 
 test('room for one wakes few of a crowd, in turn, and room for all wakes all', () => {
   const clock = new ManualClock();
   let room = 0;
   const woken: number[] = [];
-  const line = new WaitingLine<number>(
+  const line = new WaitQueue<number>(
     clock,
     () => room > 0,
     (one) => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Prng } from '@muster/base';
 import { FairQueue } from './fair-queue.ts';
-import { Prng } from './prng.ts';
 
 test("an owner's items keep their order while some are added, taken and removed", () => {
   const prng = new Prng('fair queue');
