@@ -17,7 +17,7 @@ import {
   SnapshotDamaged,
   SnapshotParser,
   type SnapshotRecord,
-} from '../../packages/disk/src/snapshot-format.ts';
+} from '../../packages/disk/src/snapshot/format.ts';
 import {
   decodeAnswer,
   decodeCall,

@@ -2,7 +2,7 @@
 import { type Prng, utf8 } from '@muster/base';
 import { type Command, etcdBuckets, MemoryEngine, StateMachine, type TxnRequest } from '@muster/kv';
 import { BoltWriter } from '../../packages/disk/src/bolt/writer.ts';
-import { BlockWriter, encodeSnapshotHeader } from '../../packages/disk/src/snapshot-format.ts';
+import { BlockWriter, encodeSnapshotHeader } from '../../packages/disk/src/snapshot/format.ts';
 import type { MemberAnswer, MemberCall } from '../../packages/member/src/requests/member-call-codec.ts';
 import { joined, randomBytes } from './mutate.ts';
 

@@ -7,7 +7,7 @@ import type { PeerMessage } from '@muster/member';
 import { encodePeerMessage } from '../../packages/peer/src/codec.ts';
 import { FRAME, FrameReader, frameOf } from '../../packages/peer/src/frames.ts';
 import { encodeHello } from '../../packages/peer/src/handshake.ts';
-import { encodeImageHead } from '../../packages/peer/src/image-receiver.ts';
+import { encodeImageHead } from '../../packages/peer/src/snapshot-receiver.ts';
 import { Station } from '../../packages/peer/test/harness.ts';
 import { joined, mutateBytes, randomBytes } from './mutate.ts';
 import { peerMessage } from './peer-messages.ts';

@@ -148,12 +148,12 @@ export const DISK: readonly Planted[] = [
     source: 'Ganesan et al., "Redundancy Does Not Imply Fault Tolerance" (FAST 2017)',
     edits: [
       {
-        file: 'packages/disk/src/snapshot-format.ts',
+        file: 'packages/disk/src/snapshot/format.ts',
         find: 'if (actual !== stored) {',
         replace: 'if (actual !== stored && length > BLOCK_BYTES_MAX) {',
       },
       {
-        file: 'packages/disk/src/snapshot-format.ts',
+        file: 'packages/disk/src/snapshot/format.ts',
         find: 'this.#crc = actual;',
         replace: 'this.#crc = stored;',
       },

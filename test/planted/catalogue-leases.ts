@@ -25,7 +25,7 @@ export const LEASES: readonly Planted[] = [
       'etcd-io/etcd#12528: an old leader revoked leases; Gray, Cheriton, "Leases" (SOSP 1989), section 5',
     edits: [
       {
-        file: 'packages/member/src/member.ts',
+        file: 'packages/member/src/main-loop/member.ts',
         find: "    if (soft.role !== 'leader' && this.lessor.primary) this.lessor.demote();\n",
         replace: '',
       },

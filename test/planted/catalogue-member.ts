@@ -3,7 +3,7 @@ import type { Planted } from './planted.ts';
 
 const APPLY_LOOP = 'packages/member/src/apply/apply-loop.ts';
 const PROPOSER = 'packages/member/src/requests/proposer.ts';
-const MEMBER_TS = 'packages/member/src/member.ts';
+const MEMBER_TS = 'packages/member/src/main-loop/member.ts';
 const IMPORT_RAFT_META = {
   file: APPLY_LOOP,
   find: 'import { commitAt }',
@@ -114,7 +114,7 @@ export const MEMBER: readonly Planted[] = [
     source: 'Ongaro, thesis, section 5.1: a snapshot is durable before the log is discarded',
     edits: [
       {
-        file: 'packages/member/src/replication/log-keeper.ts',
+        file: 'packages/member/src/replication/log-compaction.ts',
         find: 'const flushed = engine.flushedTag;',
         replace: 'const flushed = Math.max(engine.flushedTag, log.lastIndex - 1);',
       },
@@ -127,7 +127,7 @@ export const MEMBER: readonly Planted[] = [
     source: 'Raft, section 7: lastIncludedIndex is of the entry that the snapshot ends with',
     edits: [
       {
-        file: 'packages/member/src/replication/image-sender.ts',
+        file: 'packages/member/src/replication/snapshot-sender.ts',
         find: '{ ...message, snapshot: image.meta }, image.name,',
         replace: 'message, image.name,',
       },
@@ -140,7 +140,7 @@ export const MEMBER: readonly Planted[] = [
     source: 'etcd-io/etcd#8411: watches got nothing after a snapshot was restored',
     edits: [
       {
-        file: 'packages/member/src/apply/image-installer.ts',
+        file: 'packages/member/src/apply/snapshot-installer.ts',
         find: '    member.hub.reset();\n',
         replace: '',
       },

@@ -106,7 +106,7 @@ export const MEMBERSHIP: readonly Planted[] = [
       'Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage" (FAST 2018), section 2; etcd refuses: "has already been bootstrapped"',
     edits: [
       {
-        file: 'packages/member/src/membership/admission.ts',
+        file: 'packages/member/src/membership/join-check.ts',
         find: 'isEmpty = member.isBlankAt(member.memoryLog.lastIndex);',
         replace: 'isEmpty = false;',
       },

@@ -202,7 +202,7 @@ export const REPLICATION: readonly Planted[] = [
     source: 'etcd raft, ReportSnapshot: without it the follower is probed no more',
     edits: [
       {
-        file: 'packages/member/src/replication/image-sender.ts',
+        file: 'packages/member/src/replication/snapshot-sender.ts',
         find: 'clock.schedule(backoffDelayMs(RETRY, failures, prng), () => this.#report(to, false));',
         replace: '',
       },

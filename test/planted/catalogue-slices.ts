@@ -58,7 +58,7 @@ export const SLICES: readonly Planted[] = [
     source: 'Ongaro, thesis, section 6.4, step 4',
     edits: [
       {
-        file: 'packages/member/src/apply/image-installer.ts',
+        file: 'packages/member/src/apply/snapshot-installer.ts',
         find: 'member.reads.onApplied(member.applied);',
         replace: 'member.reads.onApplied(Number.POSITIVE_INFINITY);',
       },

@@ -12,8 +12,8 @@ import {
 import { type MemberInfo, StateMachine } from '@muster/kv';
 import { decodeRaftMeta, RAFT_META_KEY, type Wal, type WalContents } from '@muster/member';
 import type { Entry } from '@muster/raft';
-import { called } from '../../packages/disk/src/fs.ts';
-import { SnapshotParser } from '../../packages/disk/src/snapshot-format.ts';
+import { called } from '../../packages/disk/src/fs/fs.ts';
+import { SnapshotParser } from '../../packages/disk/src/snapshot/format.ts';
 import { applyAll, openRaftState } from '../../packages/member/src/replication/recovery.ts';
 
 /** Below the directory that is recorded, so that its own name is, too. */

@@ -3,13 +3,13 @@ import type { Prng } from '@muster/base';
 import type { Fs, FsFile } from '@muster/disk';
 import { type Entry, MemoryEngine, TABLES, type Table } from '@muster/kv';
 import { type ImageStore, RAFT_META_KEY } from '@muster/member';
-import { called } from '../../packages/disk/src/fs.ts';
+import { called } from '../../packages/disk/src/fs/fs.ts';
 import {
   BlockWriter,
   encodeSnapshotHeader,
   SnapshotParser,
   type SnapshotRecord,
-} from '../../packages/disk/src/snapshot-format.ts';
+} from '../../packages/disk/src/snapshot/format.ts';
 import type { SimProcess } from './process.ts';
 
 const IMAGES = 'snap';

@@ -8,22 +8,22 @@ const SOURCE = 'packages/member/src/';
 
 /** A file may import from its own layer and from later ones. Imports of types count too. */
 const LAYERS = [
-  ['index.ts'],
-  ['api'],
-  ['member.ts', 'peer-events.ts', 'peer-answers.ts'],
-  ['apply'],
-  ['replication'],
-  ['membership'],
-  ['upkeep'],
-  ['leases'],
-  ['requests'],
-  ['state.ts', 'counters.ts'],
-  ['options.ts', 'limits.ts', 'ports.ts'],
+  'index.ts',
+  'api',
+  'main-loop',
+  'apply',
+  'replication',
+  'membership',
+  'maintenance',
+  'leases',
+  'requests',
+  'state',
+  'host',
 ];
 
 function layerOf(path: string): number {
   const [name = ''] = path.slice(SOURCE.length).split('/');
-  const layer = LAYERS.findIndex((names) => names.includes(name));
+  const layer = LAYERS.indexOf(name);
   assert.ok(layer >= 0, `${path} belongs to no layer`);
   return layer;
 }
@@ -44,7 +44,7 @@ test("imports between the member's folders run downwards", () => {
   );
 });
 
-test('the pump stays under 250 lines', () => {
-  const lines = read(`${SOURCE}member.ts`).split('\n').length;
+test('the main loop stays under 250 lines', () => {
+  const lines = read(`${SOURCE}main-loop/member.ts`).split('\n').length;
   assert.ok(lines < 250, `member.ts has ${lines} lines`);
 });

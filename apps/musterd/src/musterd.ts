@@ -1,6 +1,6 @@
 /** The first word chooses what `musterd` does; without one it serves a member for the project it is called in. */
 import { nearest, printableLines } from '@muster/base';
-import { keepCompiledCode } from '@muster/server/compiled-code';
+import { keepCompiledCode } from '@muster/server/compile-cache';
 import { Failure } from './failure.ts';
 import { helpText } from './help.ts';
 

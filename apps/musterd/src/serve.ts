@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { nearest } from '@muster/base';
 import { type CommandLine, readCommandLine, refusalText, StartRefused } from '@muster/server/command-line';
-import { codeCache } from '@muster/server/compiled-code';
+import { codeCache } from '@muster/server/compile-cache';
 import { versionText } from '@muster/server/version';
 import { Failure } from './failure.ts';
 import { helpText } from './help.ts';

@@ -1,5 +1,5 @@
 /** Runs one member: `muster-server [flags]`. */
-import { keepCompiledCode } from './compiled-code.ts';
+import { keepCompiledCode } from './compile-cache.ts';
 
 // The cache serves only modules that are loaded after this call, so the import below must not be static.
 keepCompiledCode();

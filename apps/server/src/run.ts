@@ -14,8 +14,8 @@ import { readCommandLine, refusalText } from './config/command-line.ts';
 import { type Config, configOf } from './config/config.ts';
 import { discovered } from './config/discovery.ts';
 import { helpText } from './config/flags.ts';
-import type { Arrival } from './container/place.ts';
-import { versionText } from './version.ts';
+import { versionText } from './config/version.ts';
+import type { Arrival } from './container/auto-join.ts';
 import { limitYoungGeneration } from './young-generation.ts';
 
 /** Node 20 lacks this function. */

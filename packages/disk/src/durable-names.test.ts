@@ -4,9 +4,9 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { type TestContext, test } from 'node:test';
-import { called } from './fs.ts';
+import { called } from './fs/fs.ts';
+import { nodeFs } from './fs/node-fs.ts';
 import { openEngine } from './lmdb/engine.ts';
-import { nodeFs } from './node-fs.ts';
 
 function temporary(t: TestContext): string {
   const path = fs.mkdtempSync(`${tmpdir()}/muster-names-`);

@@ -12,22 +12,22 @@ export {
   verifySnapshot,
 } from './backup/status.ts';
 export { BoltDamaged } from './bolt/format.ts';
-export { type DataDir, type MemberIdentity, openDataDir } from './data-dir.ts';
-export type { Done, DoneWith, Fs, FsFile, OpenMode } from './fs.ts';
-export { isFull } from './fs.ts';
+export { type Place, placeOf } from './data-dir/copy-detection.ts';
+export { type DataDir, type MemberIdentity, openDataDir } from './data-dir/data-dir.ts';
+export { DataDirLocked } from './data-dir/lock.ts';
+export { clusterIdOf, memberIdOf } from './data-dir/member-ids.ts';
+export { openStrays, type StraysFile } from './data-dir/split-peers.ts';
+export type { Done, DoneWith, Fs, FsFile, OpenMode } from './fs/fs.ts';
+export { isFull } from './fs/fs.ts';
+export { nodeFs } from './fs/node-fs.ts';
 export { type LmdbEngine, type OpenEngineOptions, openEngine } from './lmdb/engine.ts';
 export { NameNotDurable, StoreError } from './lmdb/store.ts';
-export { DataDirLocked } from './lock.ts';
-export { clusterIdOf, memberIdOf } from './member-ids.ts';
-export { nodeFs } from './node-fs.ts';
-export { type Place, placeOf } from './place.ts';
+export { SnapshotDamaged } from './snapshot/format.ts';
 export {
   type DiskImageStore,
   openImageStore,
   type SnapshotReader,
   type SnapshotWriter,
-} from './snapshot.ts';
-export { SnapshotDamaged } from './snapshot-format.ts';
-export { openStrays, type StraysFile } from './strays.ts';
+} from './snapshot/snapshot-store.ts';
 export { type OpenWalOptions, openWal } from './wal/open.ts';
 export { WalDamaged } from './wal/reader.ts';

@@ -1,9 +1,7 @@
 export type { AuthPorts, PasswordHasher, SignedTokens, TokenClaims } from './api/auth-ports.ts';
 export { type LocalApi, localApi } from './api/local-api.ts';
-export { DEFAULT_LIMITS, type MemberLimits } from './limits.ts';
-export { Member } from './member.ts';
-export { REMOVED_TEXT } from './membership/membership.ts';
-export type { MemberOptions, MembershipPolicy, Observation } from './options.ts';
+export { DEFAULT_LIMITS, type MemberLimits } from './host/limits.ts';
+export type { MemberOptions, MembershipPolicy, Observation } from './host/options.ts';
 export {
   type ImageStore,
   type MemberLog,
@@ -15,7 +13,9 @@ export {
   type WalBatch,
   type WalContents,
   WalError,
-} from './ports.ts';
+} from './host/ports.ts';
+export { Member } from './main-loop/member.ts';
+export { CorruptionMonitor, type CorruptionOptions } from './maintenance/corruption.ts';
+export { REMOVED_TEXT } from './membership/membership.ts';
 export { decodeRaftMeta, encodeRaftMeta, RAFT_META_KEY } from './replication/raft-meta.ts';
 export { isUnfilled } from './replication/recovery.ts';
-export { CorruptionMonitor, type CorruptionOptions } from './upkeep/corruption.ts';

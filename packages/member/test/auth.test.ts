@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import { expectMarks, utf8, utf8Text } from '@muster/base';
 import { type CallOptions, createConcurrency } from '@muster/kv';
 import { type AuthPorts, localApi } from '../src/index.ts';
-import type { Member } from '../src/member.ts';
+import type { Member } from '../src/main-loop/member.ts';
 import { codeOf, get, login, permissionOf, put, watched, withUsers } from './auth-harness.ts';
 import { simAuth } from './sim-auth.ts';
 import { SimCluster, type SimMember } from './sim-cluster.ts';

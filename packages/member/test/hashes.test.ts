@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { deferred } from '@muster/base';
 import { localApi } from '../src/index.ts';
-import type { Member } from '../src/member.ts';
+import type { Member } from '../src/main-loop/member.ts';
 import { codeOf, login, withUsers } from './auth-harness.ts';
 import { put, SimCluster } from './sim-cluster.ts';
 

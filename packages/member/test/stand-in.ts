@@ -1,10 +1,10 @@
 import { ManualClock, Prng } from '@muster/base';
 import { MemoryEngine } from '@muster/kv';
-import { DEFAULT_LIMITS } from '../src/limits.ts';
-import type { Member } from '../src/member.ts';
-import type { MemberOptions } from '../src/options.ts';
+import { DEFAULT_LIMITS } from '../src/host/limits.ts';
+import type { MemberOptions } from '../src/host/options.ts';
+import type { Member } from '../src/main-loop/member.ts';
 import { recover } from '../src/replication/recovery.ts';
-import { MemberState } from '../src/state.ts';
+import { MemberState } from '../src/state/member-state.ts';
 
 type Fakes<T> = { readonly [K in keyof T]?: Partial<T[K]> };
 

@@ -4,8 +4,8 @@ import type { TlsIdentity } from '@muster/http-server';
 import type { PeerEvent } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import type { Self } from './handshake.ts';
-import type { ImageFiles } from './image-files.ts';
 import type { PeerLimits } from './limits.ts';
+import type { ImageFiles } from './snapshot-files.ts';
 
 /** Counts failures since the start. */
 export type PeerCounters = {

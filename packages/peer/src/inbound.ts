@@ -19,8 +19,8 @@ import {
   refusalOf,
   versionSpokenWith,
 } from './handshake.ts';
-import { ImageReceiver } from './image-receiver.ts';
 import { PeerPlaces } from './peer-places.ts';
+import { ImageReceiver } from './snapshot-receiver.ts';
 
 /** What the acceptor asks of the transport. */
 type InboundHost = {

@@ -1,6 +1,6 @@
 export { type ClusterInfo, fetchClusterInfo, speaksWith } from './cluster-info.ts';
-export type { ImageFiles, ImageSink, ImageSource } from './image-files.ts';
 export { PEER_LIMITS, type PeerLimits } from './limits.ts';
 export type { PeerStats } from './outbound.ts';
 export { type PeerAddress, peerAddressOf } from './peer-url.ts';
+export type { ImageFiles, ImageSink, ImageSource } from './snapshot-files.ts';
 export { TcpPeerTransport, type TcpPeerTransportOptions } from './transport.ts';

@@ -11,8 +11,8 @@ import { CertificateAuthority, type KeyPair } from '../../../test/support/certif
 import { until } from '../../../test/support/until.ts';
 import { crowd, introduce, Station } from '../test/harness.ts';
 import { encodeHello, PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from './handshake.ts';
-import type { SnapshotMessage } from './image-receiver.ts';
 import { PEER_LIMITS } from './limits.ts';
+import type { SnapshotMessage } from './snapshot-receiver.ts';
 
 const MESSAGE: SnapshotMessage = {
   type: 'snapshot',

@@ -9,14 +9,14 @@ import type { NodeId } from '@muster/raft';
 import { encodeClusterInfo } from './cluster-info.ts';
 import type { PeerCounters, PeerEnv } from './env.ts';
 import { PROTOCOL_VERSION } from './handshake.ts';
-import type { ImageFiles } from './image-files.ts';
-import type { SnapshotMessage } from './image-receiver.ts';
-import { ImageSender } from './image-sender.ts';
 import { Inbound } from './inbound.ts';
 import { PEER_LIMITS, type PeerLimits } from './limits.ts';
 import { Outbound, type PeerStats } from './outbound.ts';
 import { PeerPlaces } from './peer-places.ts';
 import type { PeerAddress } from './peer-url.ts';
+import type { ImageFiles } from './snapshot-files.ts';
+import type { SnapshotMessage } from './snapshot-receiver.ts';
+import { ImageSender } from './snapshot-sender.ts';
 
 export type TcpPeerTransportOptions = {
   readonly clusterId: bigint;

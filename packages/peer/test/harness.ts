@@ -6,8 +6,8 @@ import type { Log } from '@muster/base';
 import { type Clock, concatBytes, Prng, type Timer } from '@muster/base';
 import { TlsIdentity, type TlsIdentityOptions } from '@muster/http-server';
 import type { PeerEvent } from '@muster/member';
-import type { ImageFiles, ImageSink, ImageSource } from '../src/image-files.ts';
 import type { PeerLimits } from '../src/limits.ts';
+import type { ImageFiles, ImageSink, ImageSource } from '../src/snapshot-files.ts';
 import { TcpPeerTransport } from '../src/transport.ts';
 
 /** What has not come by then never will. */

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { type RequestOptions, request } from 'node:https';
 import { join } from 'node:path';
 import { parse, parseAllDocuments } from 'yaml';
-import { leaveWhenShrunk } from '../../../apps/server/src/container/leave.ts';
+import { leaveWhenShrunk } from '../../../apps/server/src/container/scale-down.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { Child } from '../../support/child.ts';
 import { goProgram } from '../../support/go.ts';

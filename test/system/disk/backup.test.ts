@@ -14,7 +14,8 @@ import { type TestContext, test } from 'node:test';
 import { expectMarks, Prng, utf8, utf8Text } from '@muster/base';
 import { type Command, type EngineView, etcdBuckets, StateMachine } from '@muster/kv';
 import { encodeRaftMeta, RAFT_META_KEY } from '@muster/member';
-import { called, type Fs, type FsFile } from '../../../packages/disk/src/fs.ts';
+import { called, type Fs, type FsFile } from '../../../packages/disk/src/fs/fs.ts';
+import { nodeFs } from '../../../packages/disk/src/fs/node-fs.ts';
 import {
   Backups,
   type LmdbEngine,
@@ -26,7 +27,6 @@ import {
   snapshotStatus,
   verifySnapshot,
 } from '../../../packages/disk/src/index.ts';
-import { nodeFs } from '../../../packages/disk/src/node-fs.ts';
 
 type Site = { readonly root: string; readonly engine: LmdbEngine; readonly machine: StateMachine };
 

@@ -2,10 +2,10 @@
  * Child process of replace-crash.test.ts: replaces its data file by a defragmented one or by an image, and kills itself
  * before a given step of that. Prints what is durable, `e <tag>`, and which step it was killed before.
  */
-import { called, type Fs } from '../../../packages/disk/src/fs.ts';
+import { called, type Fs } from '../../../packages/disk/src/fs/fs.ts';
+import { nodeFs } from '../../../packages/disk/src/fs/node-fs.ts';
 import { openEngine } from '../../../packages/disk/src/lmdb/engine.ts';
-import { nodeFs } from '../../../packages/disk/src/node-fs.ts';
-import { openImageStore } from '../../../packages/disk/src/snapshot.ts';
+import { openImageStore } from '../../../packages/disk/src/snapshot/snapshot-store.ts';
 import { unitOf } from '../../../packages/disk/src/testing/units.ts';
 
 const [root, what, killBefore] = process.argv.slice(2) as [string, 'defragment' | 'install', string];

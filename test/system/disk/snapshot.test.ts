@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { expectMarks, Prng, utf8 } from '@muster/base';
 import { type Entry, TABLES } from '@muster/kv';
-import { called } from '../../../packages/disk/src/fs.ts';
+import { called } from '../../../packages/disk/src/fs/fs.ts';
 import {
   type Fs,
   type LmdbEngine,
@@ -13,7 +13,7 @@ import {
   openImageStore,
   SnapshotDamaged,
 } from '../../../packages/disk/src/index.ts';
-import type { DiskImageStore } from '../../../packages/disk/src/snapshot.ts';
+import type { DiskImageStore } from '../../../packages/disk/src/snapshot/snapshot-store.ts';
 import { canLimitFiles, limitFiles } from '../../../packages/disk/src/testing/limit-files.ts';
 
 type Site = { readonly root: string; readonly engine: LmdbEngine; readonly store: DiskImageStore };

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { clusterAdmin } from '../../../apps/server/src/container/cluster-admin.ts';
-import { leaveWhenShrunk } from '../../../apps/server/src/container/leave.ts';
+import { leaveWhenShrunk } from '../../../apps/server/src/container/scale-down.ts';
 import { temporaryDirectory } from '../../support/at-exit.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { type Pod, podsOf } from '../../support/pod.ts';

@@ -17,7 +17,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createLogger } from '@muster/daemon/logger';
 import { type Done, nodeFs, placeOf } from '@muster/disk';
 import { openStorage } from '../../../apps/server/src/compose/storage.ts';
-import { setAside } from '../../../apps/server/src/container/set-aside.ts';
+import { setAside } from '../../../apps/server/src/container/archive-data.ts';
 
 type Places = { readonly dataDir: string; readonly walDir: string | undefined };
 

@@ -6,13 +6,13 @@ import type { RateLimit } from '@muster/gateway';
 import type { TlsIdentity } from '@muster/http-server';
 import { createConcurrency, txnItemsMax } from '@muster/kv';
 import { dashboardDirOf } from '../config/config.ts';
-import { ETCD_CLUSTER_VERSION, ETCD_STORAGE_VERSION, ETCD_VERSION } from '../version.ts';
+import { ETCD_CLUSTER_VERSION, ETCD_STORAGE_VERSION, ETCD_VERSION } from '../config/version.ts';
 import { ClientPorts } from './client-ports.ts';
-import { COUNTS } from './counts.ts';
+import { COUNTS } from './count-limits.ts';
 import type { OpenMember } from './member.ts';
 import { askOthers } from './other-gateways.ts';
 import type { Startup } from './startup.ts';
-import { loadStatic } from './static.ts';
+import { loadStatic } from './static-files.ts';
 
 /** Serves the member's API over HTTP and gRPC. `failReadiness` fails the health checks of both. */
 export async function serveClients(

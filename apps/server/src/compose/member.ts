@@ -8,11 +8,11 @@ import { StartRefused } from '@muster/http-server/start-refused';
 import { CorruptionMonitor, localApi, Member, type MemberLog, type MemberOptions } from '@muster/member';
 import { TcpPeerTransport } from '@muster/peer';
 import { openAuthPorts } from '../auth/auth-ports.ts';
-import { checkEnvironment } from '../bootstrap/environment.ts';
-import { OBSERVED } from '../monitoring/member-metrics.ts';
-import { ETCD_STORAGE_VERSION, ETCD_VERSION, MUSTER_VERSION } from '../version.ts';
-import { COUNTS } from './counts.ts';
+import { checkEnvironment } from '../bootstrap/identity-check.ts';
+import { ETCD_STORAGE_VERSION, ETCD_VERSION, MUSTER_VERSION } from '../config/version.ts';
+import { COUNTS } from './count-limits.ts';
 import type { MemberData } from './data.ts';
+import { OBSERVED } from './member-metrics.ts';
 import type { Startup } from './startup.ts';
 
 const PROPOSAL_BATCH_BYTES = 4 * 1024 * 1024;

@@ -2,7 +2,7 @@ import type { Runtime } from '@muster/daemon/frontend';
 import type { Logger } from '@muster/daemon/logger';
 import type { AuthPorts } from '@muster/member';
 import type { Config } from '../config/config.ts';
-import type { Arrival } from '../container/place.ts';
+import type { Arrival } from '../container/auto-join.ts';
 import type { OpenStorage } from './storage.ts';
 
 export type ServerOptions = {

@@ -21,7 +21,7 @@ import type { Engine } from '@muster/kv';
 import type { ImageStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
 import type { ImageFiles } from '@muster/peer';
 import type { Identity } from '../bootstrap/bootstrap.ts';
-import { ETCD_BACKUP_VERSION } from '../version.ts';
+import { ETCD_BACKUP_VERSION } from '../config/version.ts';
 
 /** How often a member checks that its log still exists. */
 const LOG_CHECK_MS = 2_000;

@@ -3,10 +3,10 @@ import { KvError } from '@muster/contract';
 import { type BackendStamp, type EngineView, etcdBuckets, type SnapshotChunk } from '@muster/kv';
 import { decodeRaftMeta, RAFT_META_KEY } from '@muster/member';
 import { BoltWriter, PAGES_START } from '../bolt/writer.ts';
-import { called, type Fs, type FsFile, inDirectory } from '../fs.ts';
+import { called, type Fs, type FsFile, inDirectory } from '../fs/fs.ts';
+import { nodeFs } from '../fs/node-fs.ts';
 import type { LmdbEngine } from '../lmdb/engine.ts';
 import { ensureRoom } from '../lmdb/schema.ts';
-import { nodeFs } from '../node-fs.ts';
 import { atPace, type PacedChunks } from './pace.ts';
 
 /** Backups that are made or downloaded at once: each needs room for a copy of the data. */

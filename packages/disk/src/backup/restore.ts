@@ -5,11 +5,11 @@ import { encodeRaftMeta, RAFT_META_KEY, type Wal, type WalError } from '@muster/
 import { BoltDamaged } from '../bolt/format.ts';
 import type { BoltFile } from '../bolt/reader.ts';
 import { fileSource } from '../bolt/source.ts';
-import { openDataDir, RESTORING_FILE } from '../data-dir.ts';
-import { called, type Fs, writeFileAtomic } from '../fs.ts';
+import { openDataDir, RESTORING_FILE } from '../data-dir/data-dir.ts';
+import { clusterIdOf, memberIdOf } from '../data-dir/member-ids.ts';
+import { called, type Fs, writeFileAtomic } from '../fs/fs.ts';
+import { nodeFs } from '../fs/node-fs.ts';
 import { type LmdbEngine, openEngine } from '../lmdb/engine.ts';
-import { clusterIdOf, memberIdOf } from '../member-ids.ts';
-import { nodeFs } from '../node-fs.ts';
 import { openWal } from '../wal/open.ts';
 import { checkHash, openBolt, SnapshotRefused } from './status.ts';
 

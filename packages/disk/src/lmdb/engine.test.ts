@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import { expectMarks, utf8, utf8Text } from '@muster/base';
 import type { EngineView } from '@muster/kv';
 import { engineSuite } from '../../../kv/src/engine-suite.ts';
-import { called } from '../fs.ts';
-import { openImageStore } from '../snapshot.ts';
+import { called } from '../fs/fs.ts';
+import { openImageStore } from '../snapshot/snapshot-store.ts';
 import { openEngine } from './engine.ts';
 
 engineSuite('LmdbEngine', () => {

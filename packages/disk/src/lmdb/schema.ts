@@ -4,7 +4,7 @@ import { statfs } from 'node:fs/promises';
 import { assert, binaryString } from '@muster/base';
 import { TABLES, type Table } from '@muster/kv';
 import { type Database, open, type RootDatabase } from 'lmdb';
-import { isCutShort } from './cut-short.ts';
+import { isCutShort } from './truncation-check.ts';
 import { copyOf, ValueCodec } from './value-codec.ts';
 
 /** The engine's tables and two internal ones: `overflow` for long keys (see long-keys.ts), `system` for the tag. */

@@ -1,7 +1,7 @@
 import { assert, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Bounds, Entry } from '@muster/kv';
-import { isFull, lacksDescriptors } from '../fs.ts';
+import { isFull, lacksDescriptors } from '../fs/fs.ts';
 import { SLICED_CHANGES_MIN, storedTag, writeLayer } from './commit.ts';
 import { keyText, Layer, mergeChanges } from './overlay.ts';
 import { type Environment, fileBytes, type StoreDatabase } from './schema.ts';

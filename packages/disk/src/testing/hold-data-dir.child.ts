@@ -1,5 +1,5 @@
 /** Child process of data-dir.test.ts: takes the lock and keeps it until it is killed. */
-import { openDataDir } from '../data-dir.ts';
+import { openDataDir } from '../data-dir/data-dir.ts';
 
 await openDataDir(process.argv[2] as string);
 process.stdout.write('locked\n');

@@ -1,5 +1,5 @@
 /** An in-memory `Fs` for tests, with injectable errors and torn writes. */
-import type { Done, DoneWith, Fs, FsFile, OpenMode } from '../fs.ts';
+import type { Done, DoneWith, Fs, FsFile, OpenMode } from '../fs/fs.ts';
 
 type Fault = {
   readonly code: string /** Bytes of the write that still get through. */;

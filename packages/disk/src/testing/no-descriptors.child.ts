@@ -1,7 +1,7 @@
 /** Uses up all file descriptors, then calls the file system. In mode `freed` it releases them shortly after. */
 import { closeSync, openSync } from 'node:fs';
-import { errorCode } from '../fs.ts';
-import { nodeFs } from '../node-fs.ts';
+import { errorCode } from '../fs/fs.ts';
+import { nodeFs } from '../fs/node-fs.ts';
 
 const [directory = '', mode = ''] = process.argv.slice(2);
 const taken: number[] = [];

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { assert, mark } from '@muster/base';
 import type { Wal, WalContents } from '@muster/member';
-import { called, type Fs, type FsFile } from '../fs.ts';
-import { nodeFs } from '../node-fs.ts';
+import { called, type Fs, type FsFile } from '../fs/fs.ts';
+import { nodeFs } from '../fs/node-fs.ts';
 import { logIsGone, removeLeftovers, replayWal, type SegmentInfo, type WalTail } from './reader.ts';
 import { SALT_BYTES } from './record.ts';
 import {

@@ -11,7 +11,7 @@
 import { mark } from '@muster/base';
 import type { WalContents } from '@muster/member';
 import type { Entry, HardState } from '@muster/raft';
-import { called, type Fs, type FsFile } from '../fs.ts';
+import { called, type Fs, type FsFile } from '../fs/fs.ts';
 import {
   decodeEntry,
   decodeHardState,

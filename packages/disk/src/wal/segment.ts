@@ -5,7 +5,7 @@
  */
 import { crc32c, mark } from '@muster/base';
 import type { HardState } from '@muster/raft';
-import { called, type Done, type DoneWith, type Fs, type FsFile, isFull } from '../fs.ts';
+import { called, type Done, type DoneWith, type Fs, type FsFile, isFull } from '../fs/fs.ts';
 import {
   decodeHardState,
   decodePosition,

@@ -1,7 +1,7 @@
 import { assert, mark } from '@muster/base';
 import { type Wal, type WalBatch, WalError } from '@muster/member';
 import type { HardState } from '@muster/raft';
-import { type Done, type Fs, type FsFile, isFull, lacksDescriptors } from '../fs.ts';
+import { type Done, type Fs, type FsFile, isFull, lacksDescriptors } from '../fs/fs.ts';
 import type { SegmentInfo } from './reader.ts';
 import {
   COMPACTED_FRAME_BYTES,

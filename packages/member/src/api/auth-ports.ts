@@ -1,6 +1,6 @@
 import type { Refusals } from '@muster/admission';
 import type { AuthStore } from '@muster/kv';
-import type { MemberLog } from '../ports.ts';
+import type { MemberLog } from '../host/ports.ts';
 
 /** A token's signed content. */
 export type TokenClaims = {

@@ -4,7 +4,7 @@ import { expectMarks, ManualClock, utf8 } from '@muster/base';
 import type { KvError } from '@muster/contract';
 import type { WatchResponse } from '@muster/kv';
 import { standIn } from '../../test/stand-in.ts';
-import { revokeWatches } from '../apply/watch-rights.ts';
+import { revokeWatches } from '../apply/watch-permissions.ts';
 import { Proposer } from '../requests/proposer.ts';
 import type { AuthPorts } from './auth-ports.ts';
 import { Calls } from './calls.ts';

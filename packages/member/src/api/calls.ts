@@ -14,11 +14,11 @@ import {
   type WithHeader,
 } from '@muster/kv';
 import { NONE } from '@muster/raft';
-import type { Member } from '../member.ts';
+import type { Member } from '../main-loop/member.ts';
 import type { MemberAnswer, MemberCall } from '../requests/member-call-codec.ts';
 import type { WriteDone } from '../requests/pending.ts';
-import { AuthGate } from './auth-gate.ts';
 import type { AuthPorts } from './auth-ports.ts';
+import { AuthGate } from './authenticator.ts';
 import { LeaderTurns, type Period } from './leader-turns.ts';
 
 /**

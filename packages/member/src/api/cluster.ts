@@ -9,7 +9,8 @@ import {
   type MemberInfo,
 } from '@muster/kv';
 import { majority } from '@muster/raft';
-import type { Member } from '../member.ts';
+import type { Member } from '../main-loop/member.ts';
+import { enoughAnswer } from '../membership/quorum-probe.ts';
 import {
   type ClusterView,
   checkAdd,
@@ -18,8 +19,7 @@ import {
   checkRemove,
   isStarted,
   votersOf,
-} from '../membership/checks.ts';
-import { enoughAnswer } from '../membership/roll-call.ts';
+} from '../membership/reconfig-checks.ts';
 import type { Calls } from './calls.ts';
 
 /** The first version of the peer protocol whose members know `ifVoters`. */

@@ -6,7 +6,7 @@ import type { KvError } from '@muster/contract';
 import { slowSlices } from '../../test/slow-slices.ts';
 import { standIn } from '../../test/stand-in.ts';
 import { Lessor } from '../leases/lessor.ts';
-import { PeerAnswers } from '../peer-answers.ts';
+import { PeerAnswers } from '../main-loop/peer-call-handler.ts';
 import type { MemberAnswer } from '../requests/member-call-codec.ts';
 import type { AuthPorts } from './auth-ports.ts';
 import { Calls } from './calls.ts';

@@ -11,7 +11,7 @@ import {
   type StateMachine,
 } from '@muster/kv';
 import { newIncarnation } from '../leases/incarnations.ts';
-import type { Member } from '../member.ts';
+import type { Member } from '../main-loop/member.ts';
 import type { LeaseCall } from '../requests/member-call-codec.ts';
 import type { Calls, Check } from './calls.ts';
 import { LeaseEviction } from './lease-eviction.ts';

@@ -1,5 +1,5 @@
 import type { EtcdApi } from '@muster/kv';
-import type { Member } from '../member.ts';
+import type { Member } from '../main-loop/member.ts';
 import { authService } from './auth.ts';
 import type { AuthPorts } from './auth-ports.ts';
 import { Calls } from './calls.ts';

@@ -10,9 +10,9 @@ import {
   storeHashOfView,
 } from '@muster/kv';
 import { NONE } from '@muster/raft';
-import type { Member } from '../member.ts';
-import type { StorageUpkeep } from '../ports.ts';
-import { hashKeys, hashView } from '../upkeep/hashing.ts';
+import type { StorageUpkeep } from '../host/ports.ts';
+import type { Member } from '../main-loop/member.ts';
+import { hashKeys, hashView } from '../maintenance/hashing.ts';
 import type { Calls } from './calls.ts';
 
 export type MaintenanceOptions = {

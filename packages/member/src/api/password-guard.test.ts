@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { LINE_MAX } from './guess-line.ts';
+import { LINE_MAX } from './login-backoff.ts';
 import { PasswordGuard, WAITING_MAX, WAITING_PER_SOURCE_MAX } from './password-guard.ts';
 
 /** Returns a hasher that counts its calls and finishes them when the test says so. */

@@ -1,7 +1,7 @@
 import { Limiter } from '@muster/admission';
 import { type Clock, networkOf } from '@muster/base';
 import type { PasswordHasher } from './auth-ports.ts';
-import { type Attempt, GuessLine, type LineRules, tooMany } from './guess-line.ts';
+import { type Attempt, GuessLine, type LineRules, tooMany } from './login-backoff.ts';
 
 /** This many different passwords may be pending, in total and per source. A check takes about 60 ms of a core. */
 export const WAITING_MAX = 768;

@@ -4,8 +4,8 @@ import { setImmediate as settled } from 'node:timers/promises';
 import { ManualClock } from '@muster/base';
 import type { CallOptions } from '@muster/kv';
 import { collectionWorkOf, HASHED_CHARS_MAX } from '../../../../test/support/collection-work.ts';
-import type { Member } from '../member.ts';
-import { AuthGate } from './auth-gate.ts';
+import type { Member } from '../main-loop/member.ts';
+import { AuthGate } from './authenticator.ts';
 import { PLACES } from './token-guard.ts';
 
 const ANN = { username: 'ann', revision: 1 };

@@ -9,10 +9,10 @@ import {
   type WatchRequest,
   type WatchSink,
 } from '@muster/kv';
-import { ANY_USER_OF_THE_NAME, reasonAgainstWatch, watchReason } from '../apply/watch-rights.ts';
-import type { Member } from '../member.ts';
+import { ANY_USER_OF_THE_NAME, reasonAgainstWatch, watchReason } from '../apply/watch-permissions.ts';
+import type { Member } from '../main-loop/member.ts';
 import type { Calls, Check } from './calls.ts';
-import { lateWatch } from './late-watch.ts';
+import { lateWatch } from './pending-watch.ts';
 
 /** etcd's Watch service. A watch needs read access to its range for as long as it lasts (see `revokeWatches`). */
 export function watchService(calls: Calls) {

@@ -3,7 +3,7 @@ import { type ApplyOutcome, changesRights, decodeCommand, revokedLease } from '@
 import { type ConfState, decodeConfChange, type Entry, type SnapshotMeta } from '@muster/raft';
 import { commitAt } from '../replication/raft-meta.ts';
 import { type Applying, afterResponse, beforeResponse, onTermApplied } from './effects.ts';
-import { revokeWatches } from './watch-rights.ts';
+import { revokeWatches } from './watch-permissions.ts';
 
 type Decoded = ReturnType<typeof decodeCommand>;
 type Applied = { readonly decoded: Decoded; readonly outcome: ApplyOutcome };

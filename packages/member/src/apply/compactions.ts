@@ -1,4 +1,4 @@
-import type { MemberState } from '../state.ts';
+import type { MemberState } from '../state/member-state.ts';
 
 /** Removes history below the compact revision, one slice per turn of the pump. */
 export class Compactions {

@@ -1,7 +1,7 @@
 import type { ApplyOutcome, Command, Origin } from '@muster/kv';
 import type { Lessor } from '../leases/lessor.ts';
 import type { Membership } from '../membership/membership.ts';
-import type { HandOver } from '../replication/hand-over.ts';
+import type { HandOver } from '../replication/leadership-transfer.ts';
 import { confChangeSteps } from '../requests/proposer.ts';
 import type { Requesting } from '../requests/requests.ts';
 import { followTokens, type SimpleTokens } from './simple-tokens.ts';

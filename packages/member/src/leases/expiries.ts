@@ -1,4 +1,4 @@
-import type { MemberState } from '../state.ts';
+import type { MemberState } from '../state/member-state.ts';
 import { PrefixQueue } from './prefix-queue.ts';
 
 /** Keys take turns by this many of their first bytes. */

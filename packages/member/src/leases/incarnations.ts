@@ -1,4 +1,4 @@
-import type { MemberState } from '../state.ts';
+import type { MemberState } from '../state/member-state.ts';
 
 /** The first version of the peer protocol whose members can read an incarnation in a command. */
 const KNOWN_SINCE = 5;

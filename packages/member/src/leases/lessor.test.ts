@@ -6,7 +6,7 @@ import type { Command } from '@muster/kv';
 import { collectionWorkOf } from '../../../../test/support/collection-work.ts';
 import { collectGarbage } from '../../../../test/support/garbage.ts';
 import { standIn } from '../../test/stand-in.ts';
-import { DEFAULT_LIMITS } from '../limits.ts';
+import { DEFAULT_LIMITS } from '../host/limits.ts';
 import { Lessor } from './lessor.ts';
 
 type Proposal = { readonly command: Command; readonly done: (error: KvError | undefined) => void };

@@ -4,7 +4,7 @@ import type { Command, Lease } from '@muster/kv';
 import type { Requesting } from '../requests/requests.ts';
 import { Expiries } from './expiries.ts';
 import { incarnationOf } from './incarnations.ts';
-import { Slots } from './slots.ts';
+import { Slots } from './timer-wheel.ts';
 
 type Deadline = {
   readonly id: bigint;

@@ -1,7 +1,7 @@
 import { mark } from '@muster/base';
 import { NONE } from '@muster/raft';
 import type { ReadBarrier } from '../requests/read-barrier.ts';
-import type { MemberState } from '../state.ts';
+import type { MemberState } from '../state/member-state.ts';
 
 type Parts = MemberState & { readonly reads: ReadBarrier; readonly applyLoop: { readonly busy: boolean } };
 

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { expectMarks, ManualClock } from '@muster/base';
 import type { Engine, StateMachine } from '@muster/kv';
 import { standIn } from '../../test/stand-in.ts';
-import type { PeerTransport } from '../ports.ts';
+import type { PeerTransport } from '../host/ports.ts';
 import { Membership } from './membership.ts';
 
 /** A member that knows who was `removed`, and whose engine answers when `answers` are called. */

@@ -1,6 +1,6 @@
 import { mark } from '@muster/base';
-import type { MemberState } from '../state.ts';
-import type { HandOver } from './hand-over.ts';
+import type { MemberState } from '../state/member-state.ts';
+import type { HandOver } from './leadership-transfer.ts';
 
 type Parts = MemberState & {
   readonly engineGate: { readonly isClosed: boolean };

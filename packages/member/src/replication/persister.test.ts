@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { expectMarks } from '@muster/base';
 import type { Message, Ready } from '@muster/raft';
 import { standIn } from '../../test/stand-in.ts';
-import { type PeerMessage, type Wal, WalError } from '../ports.ts';
+import { type PeerMessage, type Wal, WalError } from '../host/ports.ts';
 import { Persister } from './persister.ts';
 
 const NO_ENTRIES = { entries: [], messages: [], committedEntries: [], readStates: [], refusedProposals: [] };

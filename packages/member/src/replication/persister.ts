@@ -1,8 +1,8 @@
 import { assert, mark } from '@muster/base';
 import type { Message, Ready } from '@muster/raft';
-import type { WalBatch, WalError } from '../ports.ts';
+import type { WalBatch, WalError } from '../host/ports.ts';
 import type { Requesting } from '../requests/requests.ts';
-import type { ImageSender } from './image-sender.ts';
+import type { ImageSender } from './snapshot-sender.ts';
 
 /** This many messages are kept while the disk is full. Older ones are dropped, which raft tolerates. */
 const STALLED_MESSAGES_MAX = 256;

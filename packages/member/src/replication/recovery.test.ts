@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { expectMarks } from '@muster/base';
 import { MemoryEngine, StateMachine } from '@muster/kv';
 import { EMPTY_CONF_STATE, type Entry } from '@muster/raft';
-import type { WalContents } from '../ports.ts';
+import type { WalContents } from '../host/ports.ts';
 import { encodeRaftMeta, RAFT_META_KEY } from './raft-meta.ts';
 import { openRaftState } from './recovery.ts';
 

@@ -10,9 +10,9 @@ import {
   nextConfState,
   type SnapshotMeta,
 } from '@muster/raft';
-import type { MemberLimits } from '../limits.ts';
-import type { MemberOptions } from '../options.ts';
-import type { Recovered } from '../state.ts';
+import type { MemberLimits } from '../host/limits.ts';
+import type { MemberOptions } from '../host/options.ts';
+import type { Recovered } from '../state/member-state.ts';
 import { commitAt, decodeRaftMeta, RAFT_META_KEY } from './raft-meta.ts';
 
 /** The member cannot start on its data. This is no bug, and the message names the remedy. */

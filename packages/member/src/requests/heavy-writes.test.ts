@@ -4,7 +4,7 @@ import { expectMarks, ManualClock, utf8 } from '@muster/base';
 import { type Command, decodeCommand, type RequestOp } from '@muster/kv';
 import type { RaftNode } from '@muster/raft';
 import { standIn } from '../../test/stand-in.ts';
-import type { MemberLimits } from '../limits.ts';
+import type { MemberLimits } from '../host/limits.ts';
 import { Proposer } from './proposer.ts';
 
 const put = (key: string, bytes = 1): Command => ({

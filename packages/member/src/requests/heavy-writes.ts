@@ -1,7 +1,7 @@
 import { OwnerQueue } from '@muster/admission';
 import { mark } from '@muster/base';
 import { type Command, commandCost, type OpenRead, workOf } from '@muster/kv';
-import type { MemberState } from '../state.ts';
+import type { MemberState } from '../state/member-state.ts';
 import type { PendingWrite, PendingWrites } from './pending.ts';
 
 /** Applying one operation takes about as long as writing this many bytes. */

@@ -4,10 +4,10 @@ import { expectMarks, ManualClock } from '@muster/base';
 import type { KvError } from '@muster/contract';
 import type { NodeId } from '@muster/raft';
 import { standIn } from '../../test/stand-in.ts';
+import type { PeerMessage } from '../host/ports.ts';
 import { Lessor } from '../leases/lessor.ts';
-import { PeerAnswers } from '../peer-answers.ts';
-import type { PeerMessage } from '../ports.ts';
-import { hashKeys } from '../upkeep/hashing.ts';
+import { PeerAnswers } from '../main-loop/peer-call-handler.ts';
+import { hashKeys } from '../maintenance/hashing.ts';
 import { encodeAnswer, type MemberAnswer } from './member-call-codec.ts';
 import { MemberCalls } from './member-calls.ts';
 

@@ -1,7 +1,7 @@
 import { InFlightMap, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { NONE, type NodeId } from '@muster/raft';
-import type { MemberState } from '../state.ts';
+import type { MemberState } from '../state/member-state.ts';
 import {
   decodeAnswer,
   decodeCall,

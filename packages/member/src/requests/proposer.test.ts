@@ -4,7 +4,7 @@ import { expectMarks, ManualClock, utf8 } from '@muster/base';
 import { type Command, decodeCommand } from '@muster/kv';
 import type { ConfChangeResult, RaftNode } from '@muster/raft';
 import { standIn } from '../../test/stand-in.ts';
-import type { MemberLimits } from '../limits.ts';
+import type { MemberLimits } from '../host/limits.ts';
 import { Proposer } from './proposer.ts';
 
 const command: Command = { type: 'put', put: { key: utf8('k'), value: utf8('v') } };

@@ -2,7 +2,7 @@ import { mark } from '@muster/base';
 import { type ErrorCode, KvError } from '@muster/contract';
 import { type Command, encodeCommand, type Origin } from '@muster/kv';
 import type { ConfChangeResult, ConfChangeStep, ProposalRefusal } from '@muster/raft';
-import type { MemberState } from '../state.ts';
+import type { MemberState } from '../state/member-state.ts';
 import { HeavyWrites } from './heavy-writes.ts';
 import { type PendingWrite, PendingWrites, type WriteDone } from './pending.ts';
 

@@ -1,7 +1,7 @@
 import { assert, InFlightMap, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { NONE } from '@muster/raft';
-import type { MemberState } from '../state.ts';
+import type { MemberState } from '../state/member-state.ts';
 
 /** One linearizable read; `done` runs once it may read locally, or with the error. */
 type ReadWaiter = {

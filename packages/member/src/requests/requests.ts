@@ -1,5 +1,5 @@
 import { KvError } from '@muster/contract';
-import type { MemberState } from '../state.ts';
+import type { MemberState } from '../state/member-state.ts';
 import type { MemberCalls } from './member-calls.ts';
 import type { Proposer } from './proposer.ts';
 import type { ReadBarrier } from './read-barrier.ts';

@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { cpSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtemp } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { expectMarks } from '@muster/base';
+import { placeOf } from './copy-detection.ts';
+
+test('a directory that was copied is told from one that stayed, until it counts again', async (t) => {
+  expectMarks(t, 'disk: copied-directory-noticed');
+  const parent = await mkdtemp(join(tmpdir(), 'muster-place-'));
+  t.after(() => rmSync(parent, { recursive: true }));
+  const at = join(parent, 'data');
+  const copy = join(parent, 'copy');
+  mkdirSync(at);
+  const isCopy = async () => (await placeOf(at)).isCopy;
+  assert.equal(await isCopy(), false, 'an older version, or nobody yet, was there');
+  await (await placeOf(at)).settle();
+  assert.equal(await isCopy(), false);
+  cpSync(at, copy, { recursive: true, preserveTimestamps: true });
+  renameSync(at, `${at}.old`);
+  renameSync(`${at}.old`, at);
+  assert.equal(await isCopy(), false, 'to rename it is not to copy it');
+  rmSync(at, { recursive: true });
+  renameSync(copy, at);
+  assert.equal(await isCopy(), true);
+  assert.equal(await isCopy(), true, 'also when its member ended before it was settled');
+  await (await placeOf(at)).settle();
+  assert.equal(await isCopy(), false);
+  writeFileSync(join(at, 'PLACE'), '\0\0\0');
+  assert.equal(await isCopy(), false, 'what a power cut left says nothing');
+});

@@ -1,0 +1,154 @@
+import { mark } from '@muster/base';
+import { epochOf, KvError } from '@muster/contract';
+import { type CallOptions, changesRights, type Origin } from '@muster/kv';
+import type { Member } from '../main-loop/member.ts';
+import type { AuthPorts, SignedTokens, TokenClaims } from './auth-ports.ts';
+import { TokenGuard } from './token-guard.ts';
+
+const SIMPLE_TOKEN = /^[A-Za-z]{16}\.(\d{1,15})$/;
+
+/** Identifies the client of a request by its token or certificate. */
+export class AuthGate {
+  /** Absent if tokens are simple ones. */
+  readonly signed: TokenGuard | undefined;
+  readonly #member: Member;
+  readonly #barrier: (options: CallOptions) => Promise<void>;
+  readonly #isAboutToEnable: AuthPorts['isAboutToEnable'];
+  /** The last entry about rights that was in the log at the start. A client may have had a response for it. */
+  readonly #rightsIndex: number;
+  #knowsRights = false;
+
+  constructor(
+    member: Member,
+    signed: SignedTokens | undefined,
+    barrier: (options: CallOptions) => Promise<void>,
+    isAboutToEnable?: AuthPorts['isAboutToEnable'],
+  ) {
+    this.#member = member;
+    this.signed = signed && new TokenGuard(member, signed);
+    this.#barrier = barrier;
+    this.#isAboutToEnable = isAboutToEnable;
+    this.#rightsIndex = lastChangeOfRights(member);
+  }
+
+  get enabled(): boolean {
+    return this.#member.machine.auth.enabled;
+  }
+
+  /** Whether clients are refused because authentication is about to be enabled. */
+  get isEnabling(): boolean {
+    return !this.enabled && this.#isAboutToEnable?.(this.#member.machine.auth) === true;
+  }
+
+  /**
+   * A token takes precedence over a certificate, and both are ignored while authentication is off. Throws or rejects
+   * with `USER_EMPTY`, `INVALID_AUTH_TOKEN` or `AUTH_OLD_REVISION`. It returns a promise only if it has to wait, so
+   * that the requests of one client keep their order. A member that has just joined or restarted may have to catch up first.
+   */
+  identify(options: CallOptions): Origin | Promise<Origin> {
+    if (options.internal) return 'internal';
+    this.#knowsRights ||= this.#hasCaughtUp();
+    if (this.#knowsRights) return this.#ofCredentials(options);
+    // The wait is internal, because a learner refuses a client's linearizable read.
+    return this.#barrier({ ...options, internal: true }).then(() => {
+      this.#knowsRights = true;
+      return this.#ofCredentials(options);
+    });
+  }
+
+  /** Until a new member has applied its own addition, its state says nothing about the cluster's data or rights. */
+  #hasCaughtUp(): boolean {
+    const { id, removed, applied, machine } = this.#member;
+    return applied >= this.#rightsIndex && (removed || machine.members().some((member) => member.id === id));
+  }
+
+  #ofCredentials(options: CallOptions): Origin | Promise<Origin> {
+    if (!this.enabled) return this.#anonymous();
+    if (options.token !== undefined) return this.#proven(options) ?? this.#ofToken(options.token, options);
+    if (options.certificateName !== undefined) return this.#user(options.certificateName);
+    throw new KvError('USER_EMPTY');
+  }
+
+  #anonymous(): Origin {
+    if (!this.isEnabling) return 'anonymous';
+    throw new KvError('UNAVAILABLE', { detail: 'authentication is being enabled: try again, with a login' });
+  }
+
+  /** Identifies the client again if users or roles have changed since `origin` was found. Throws as `identify` does. */
+  again(origin: Origin, options: CallOptions): Origin | Promise<Origin> {
+    if (origin === 'internal') return origin;
+    if (!this.enabled) return 'anonymous';
+    if (typeof origin === 'object') {
+      if (origin.authRevision === this.#member.machine.auth.revision) return origin;
+      const isSigned = this.signed !== undefined && options.token !== undefined;
+      if (isSigned && !this.#proven(options)) throw new KvError('AUTH_OLD_REVISION');
+    }
+    return this.identify(options);
+  }
+
+  /** Returns the user of an earlier call of the same request, unless that user has been deleted since. */
+  #proven({ login }: CallOptions): Origin | undefined {
+    if (!login?.isProven || login.user === undefined) return undefined;
+    const { username, authRevision } = login.user;
+    const now = this.#member.machine.auth.user(username);
+    return now !== undefined && now.addedAt <= authRevision ? this.#user(username) : undefined;
+  }
+
+  #ofToken(token: string, options: CallOptions): Origin | Promise<Origin> {
+    if (this.signed !== undefined) return this.#ofSigned(this.signed, token, options);
+    const known = this.#ofKnownToken(token, options);
+    if (known !== undefined) return known;
+    // A token ends in the index of the entry that issued it, which this member may not have applied yet.
+    const index = SIMPLE_TOKEN.exec(token)?.[1];
+    if (index === undefined || Number(index) <= this.#member.applied) return invalidToken();
+    mark('member: token-of-an-entry-not-applied-yet');
+    return this.#barrier(options).then(() => this.#ofKnownToken(token, options) ?? invalidToken());
+  }
+
+  #ofKnownToken(token: string, options: CallOptions): Origin | undefined {
+    const username = this.#member.tokens.use(token);
+    return username === undefined ? undefined : this.#noted(username, options);
+  }
+
+  /**
+   * As in etcd, a signed token is valid only for the auth revision at which it was issued. A wiped or restored store
+   * reaches the same revisions with other users and passwords, so the epoch must match too, if the token names one.
+   */
+  #ofSigned(signed: TokenGuard, token: string, options: CallOptions): Origin | Promise<Origin> {
+    const finish = (claims: TokenClaims | undefined): Origin | Promise<Origin> => {
+      if (claims === undefined) return invalidToken();
+      const isOfThisStore = () =>
+        claims.epoch === undefined || claims.epoch === epochOf(this.#member.header(undefined));
+      const settle = (): Origin => {
+        if (!isOfThisStore()) return invalidToken();
+        if (claims.revision !== this.#member.machine.auth.revision) throw new KvError('AUTH_OLD_REVISION');
+        return this.#noted(claims.username, options);
+      };
+      if (claims.revision <= this.#member.machine.auth.revision && isOfThisStore()) return settle();
+      mark('member: signed-token-of-a-revision-not-applied-yet');
+      return this.#barrier(options).then(settle);
+    };
+    const claims = signed.verify(token, options);
+    return claims instanceof Promise ? claims.then(finish) : finish(claims);
+  }
+
+  #noted(username: string, { login }: CallOptions): Origin {
+    const user = this.#user(username);
+    if (login) login.user = user;
+    return user;
+  }
+
+  #user(username: string): Exclude<Origin, string> {
+    return { username, authRevision: this.#member.machine.auth.revision };
+  }
+}
+
+function lastChangeOfRights({ memoryLog: log, applied }: Member): number {
+  if (log.lastIndex <= applied) return 0;
+  const entries = log.entries(applied + 1, log.lastIndex + 1, Number.POSITIVE_INFINITY);
+  return entries.findLast(({ type, data }) => type !== 'config' && changesRights(data))?.index ?? 0;
+}
+
+function invalidToken(): never {
+  throw new KvError('INVALID_AUTH_TOKEN');
+}

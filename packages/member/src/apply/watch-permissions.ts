@@ -1,0 +1,55 @@
+import { ERRORS, GrpcCode, KvError } from '@muster/contract';
+import type { AuthStore, Origin } from '@muster/kv';
+import type { MemberState } from '../state/member-state.ts';
+
+const CODE_NAMES: Readonly<Record<number, string>> = {
+  [GrpcCode.INVALID_ARGUMENT]: 'InvalidArgument',
+  [GrpcCode.PERMISSION_DENIED]: 'PermissionDenied',
+  [GrpcCode.UNAUTHENTICATED]: 'Unauthenticated',
+};
+
+/** The auth revision of a holder who was never identified: a certificate's name while authentication was off. */
+export const ANY_USER_OF_THE_NAME = 0;
+
+/** Cancels every watch whose user has lost the right to read its range, for example with a role. */
+export function revokeWatches({ hub, machine }: MemberState): void {
+  hub.revoke((holder, range) => reasonAgainstWatch(machine.auth, holder, range));
+}
+
+/**
+ * Formats an error as etcd does in the cancel reason of a forbidden watch: as the text of a gRPC status. An error that
+ * another member might not have keeps its plain text, by which the handlers recognise it.
+ */
+export function watchReason(thrown: unknown): string {
+  const { code, row, message } = KvError.from(thrown);
+  // There was no room to wait for the newest rights. The plain text would mean a limit on watches, which is final.
+  if (code === 'TOO_MANY_REQUESTS') return ERRORS.UNAVAILABLE.text;
+  if (row.retryable && row.grpc !== GrpcCode.INVALID_ARGUMENT) return message;
+  return `rpc error: code = ${CODE_NAMES[row.grpc] ?? 'Unknown'} desc = ${message}`;
+}
+
+/** One change of rights can end all watches in one turn, which would take over a second with an error for each. */
+const DENIED = watchReason(new KvError('PERMISSION_DENIED'));
+const NO_USER = watchReason(new KvError('USER_EMPTY'));
+
+/** Returns the cancel reason if the current rights forbid the watch. A changed password does not end a watch. */
+export function reasonAgainstWatch(
+  auth: AuthStore,
+  holder: Origin,
+  range: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array },
+): string | undefined {
+  if (!auth.enabled || holder === 'internal') return undefined;
+  if (holder === 'anonymous') return NO_USER;
+  const rights = isReplaced(auth, holder) ? undefined : auth.rightsOf(holder.username);
+  return rights?.mayRead(range.key, range.rangeEnd) ? undefined : DENIED;
+}
+
+/**
+ * Returns whether another user has the holder's name by now. The deletion of a user ends no watch if an image stands for
+ * it, or if authentication is off at the time.
+ */
+function isReplaced(auth: AuthStore, holder: Origin): boolean {
+  if (!auth.enabled || typeof holder !== 'object' || holder.authRevision === ANY_USER_OF_THE_NAME)
+    return false;
+  return (auth.user(holder.username)?.addedAt ?? 0) > holder.authRevision;
+}

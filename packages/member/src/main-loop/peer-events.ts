@@ -1,0 +1,64 @@
+import { mark } from '@muster/base';
+import { type ConfChangeStep, decodeConfChange, type Message, type NodeId } from '@muster/raft';
+import type { PeerEvent, PeerMessage } from '../host/ports.ts';
+import type { Member } from './member.ts';
+
+/** Routes an event of the peer transport to the part that handles it. */
+export function onPeerEvent(member: Member, event: PeerEvent): void {
+  if (member.phase !== 'running') return;
+  const { raft, admission } = member;
+  switch (event.type) {
+    case 'message':
+      onMessage(member, event.from, event.message);
+      break;
+    case 'imageReceived':
+      if (!admission.heeds(event.from)) break;
+      member.installer.onReceived(event.message.snapshot.index, event.name);
+      raft.step(event.message);
+      break;
+    case 'disconnected':
+      if (event.reset) raft.leaderGone(event.peer);
+      raft.reportUnreachable(event.peer);
+      member.leadership.onChange();
+      break;
+    case 'connected':
+      admission.ask(event.peer);
+      member.membership.onConnected(event.peer);
+      break;
+    case 'removed':
+      member.membership.onToldOfRemoval(event.by);
+      break;
+  }
+  member.wake();
+}
+
+function onMessage(member: Member, from: NodeId, message: PeerMessage): void {
+  if (message.type === 'raft') return onRaftMessage(member, message.message);
+  const { type, id, body } = message;
+  if (type === 'request') member.memberCalls.onRequest(from, id, body);
+  else if (!member.admission.onResponse(from, id, body)) member.memberCalls.onResponse(from, id, body);
+}
+
+function onRaftMessage(member: Member, message: Message): void {
+  const { admission, memoryLog, limits } = member;
+  if (!admission.heeds(message.from)) return mark('member: raft-message-before-admission');
+  // Dropping the entries is the backpressure: the leader waits for an acknowledgement.
+  if (message.type === 'append' && message.entries.length > 0 && memoryLog.byteSize > limits.logBytesMax) {
+    return mark('member: append-dropped-for-a-full-log');
+  }
+  // Responses carry the store's epoch, so reads wait for it. The follower will ask again.
+  if (message.type === 'readIndex' && !member.epoch.settled) return;
+  if (message.type === 'propose' && message.entries[0]?.type === 'config') {
+    member.leadership.beforeChange(stepsOf(message.entries[0].data));
+  }
+  member.raft.step(message);
+}
+
+/** A change that cannot be decoded has no steps. Raft refuses it. */
+function stepsOf(change: Uint8Array): readonly ConfChangeStep[] {
+  try {
+    return decodeConfChange(change).steps;
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,42 @@
+import { whileWanted } from '@muster/admission';
+import type { Steps } from '@muster/base';
+import { KvError } from '@muster/contract';
+import { type CallOptions, type EngineView, type HashKvResult, hashKvOfView } from '@muster/kv';
+import type { MemberState } from '../state/member-state.ts';
+
+/**
+ * Hashes a fixed view of the engine in slices, while writes and compactions go on. Rejects with a `KvError`, which is
+ * CANCELED if the client is gone.
+ */
+export async function hashView<T>(
+  member: MemberState,
+  stepsOf: (view: EngineView) => Steps<T>,
+  { caller, signal }: CallOptions,
+): Promise<T> {
+  const client = {
+    get over() {
+      return caller?.over === true || signal?.aborted === true;
+    },
+  };
+  const canceled = () => new KvError('CANCELED');
+  const view = await new Promise<EngineView>((resolve, reject) =>
+    member.engine.view((error, opened) => (opened ? resolve(opened) : reject(KvError.from(error)))),
+  );
+  try {
+    if (client.over) throw canceled();
+    return await member.slices.run(whileWanted(stepsOf(view), client, canceled), caller);
+  } catch (error) {
+    throw KvError.from(error);
+  } finally {
+    view.close();
+  }
+}
+
+/** Hashes the keys and their history up to `revision`; 0 means the current revision. */
+export function hashKeys(
+  member: MemberState,
+  revision: number,
+  call: CallOptions = {},
+): Promise<HashKvResult> {
+  return hashView(member, (view) => hashKvOfView(view, revision), call);
+}

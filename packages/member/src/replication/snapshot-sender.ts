@@ -1,0 +1,118 @@
+import { backoffDelayMs, mark } from '@muster/base';
+import type { Message, NodeId, SnapshotMeta } from '@muster/raft';
+import type { MemberCalls } from '../requests/member-calls.ts';
+import type { MemberState } from '../state/member-state.ts';
+import type { HandOver } from './leadership-transfer.ts';
+import { decodeRaftMeta } from './raft-meta.ts';
+
+type SnapshotMessage = Message & { readonly type: 'snapshot' };
+type Parts = MemberState & { readonly leadership: HandOver; readonly memberCalls: MemberCalls };
+type Image = { readonly name: string; readonly meta: SnapshotMeta };
+type ImageDone = (outcome: Image | Error) => void;
+
+/** The backoff between attempts to send to one peer. */
+const RETRY = { firstMs: 100, maxMs: 10_000 } as const;
+/** A leader that fails this often to create an image hands over. It does so only once, since its peers may fail too. */
+const NOT_CREATED_MAX = 3;
+
+/**
+ * Sends an image to a peer whose next entries are no longer in the log. The image may be newer than raft asked for, so
+ * the message carries the image's own index.
+ */
+export class ImageSender {
+  readonly #member: Parts;
+  /** The image of each transfer, or `undefined` while it is being created. */
+  readonly #sending = new Map<NodeId, Image | undefined>();
+  /** Counts consecutive failures per peer. */
+  readonly #failures = new Map<NodeId, number>();
+  #waiters: ImageDone[] = [];
+  /** The attempts to create an image that have failed since the last success. */
+  #notCreated = 0;
+
+  constructor(member: Parts) {
+    this.#member = member;
+  }
+
+  /** Returns the index of the image being sent. Its receiver will need the log entries after it. */
+  holdIndex(): number {
+    return Math.min(...[...this.#sending.values()].map((image) => image?.meta.index ?? 0));
+  }
+
+  send(message: SnapshotMessage): void {
+    const to = message.to;
+    if (this.#sending.has(to)) return;
+    this.#sending.set(to, undefined);
+    if (!this.#failures.has(to)) return this.#transfer(message);
+    // Creating an image writes all the data, which is too much to repeat for a peer that will refuse it again.
+    const bytes = this.#member.engine.size().inUse;
+    this.#member.memberCalls.lacksRoom(to, bytes, (lacks) => {
+      if (!this.#member.isServing) this.#sending.delete(to);
+      else if (!lacks) this.#transfer(message);
+      else
+        this.#finish(
+          to,
+          new Error(`that member has no room for about ${bytes} bytes: make room on its disk`),
+        );
+    });
+  }
+
+  #transfer(message: SnapshotMessage): void {
+    const to = message.to;
+    this.#withImage(message.snapshot.index, (image) => {
+      if (image instanceof Error) return this.#finish(to, image);
+      this.#sending.set(to, image);
+      this.#member.options.log('info', 'sending an image', {
+        to: to.toString(16),
+        index: image.meta.index,
+        name: image.name,
+      });
+      const { transport } = this.#member.options;
+      transport.sendImage(to, { ...message, snapshot: image.meta }, image.name, (failure) =>
+        this.#finish(to, failure),
+      );
+    });
+  }
+
+  /** Raft retries as soon as it learns of a failure, so the backoff works by delaying the report. */
+  #finish(to: NodeId, error: Error | undefined): void {
+    const { snapshots, log, clock, prng } = this.#member.options;
+    const image = this.#sending.get(to);
+    this.#sending.delete(to);
+    // An image is as large as the data. Whether it arrived or not, the next transfer makes a new one.
+    if (image && ![...this.#sending.values()].includes(image)) snapshots.prune(image.name);
+    if (!error) {
+      this.#member.counters.imagesSent++;
+      this.#failures.delete(to);
+      return this.#report(to, true);
+    }
+    mark('member: image-not-sent');
+    this.#member.counters.imagesFailed++;
+    const failures = this.#failures.get(to) ?? 0;
+    this.#failures.set(to, failures + 1);
+    log('warn', 'sending an image failed', { to: to.toString(16), error: error.message });
+    clock.schedule(backoffDelayMs(RETRY, failures, prng), () => this.#report(to, false));
+  }
+
+  #report(to: NodeId, ok: boolean): void {
+    this.#member.raft.reportSnapshot(to, ok);
+    this.#member.wake();
+  }
+
+  /** Provides an image at `index` or later. Peers share one that is being created or sent. */
+  #withImage(index: number, done: ImageDone): void {
+    for (const image of this.#sending.values()) if (image && image.meta.index >= index) return done(image);
+    this.#waiters.push(done);
+    if (this.#waiters.length > 1) {
+      mark('member: peers-share-an-image');
+      return;
+    }
+    this.#member.options.snapshots.create((error, image) => {
+      const outcome = error ?? { name: image.name, meta: decodeRaftMeta(image.raftMeta) };
+      this.#notCreated = error ? this.#notCreated + 1 : 0;
+      if (this.#notCreated === NOT_CREATED_MAX) this.#member.leadership.giveUp();
+      const waiters = this.#waiters;
+      this.#waiters = [];
+      for (const waiter of waiters) waiter(outcome);
+    });
+  }
+}

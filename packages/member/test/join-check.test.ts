@@ -1,0 +1,158 @@
+/** Tests which members may take part with an empty log: see `Admission`. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { expectMarks, ManualClock, utf8 } from '@muster/base';
+import { BackendImport } from '@muster/kv';
+import type { NodeId } from '@muster/raft';
+import { Admission } from '../src/membership/join-check.ts';
+import { encodeRaftMeta, RAFT_META_KEY } from '../src/replication/raft-meta.ts';
+import { encodeAnswer } from '../src/requests/member-call-codec.ts';
+import { put, SimCluster, type SimMember } from './sim-cluster.ts';
+import { standIn } from './stand-in.ts';
+
+test('one that joins goes by the members that there are, not by those of when it asked', async () => {
+  const cluster = new SimCluster(3, 61);
+  cluster.strict = false;
+  for (const m of cluster.members) {
+    cluster.crash(m);
+    cluster.start(m);
+  }
+  await cluster.elect();
+  await cluster.run(500);
+  const via = cluster.leader as SimMember;
+  const { member } = await cluster.wait(via.api.memberAdd({ peerUrls: ['http://d:1'] }));
+  const joiner = cluster.join(member.id, via);
+  for (const { id } of cluster.members) if (id !== joiner.id) cluster.network.cut(id, joiner.id);
+  for (const m of cluster.members.filter((each) => each !== via && each !== joiner)) {
+    await cluster.wait(via.api.memberRemove({ id: m.id }));
+    assert.ok(await cluster.run(5000, () => m.removed));
+  }
+  await cluster.run(5000, () => via.member?.soft.leader === 0n);
+  cluster.network.heal();
+  assert.ok(await cluster.run(5000, () => cluster.leader === via), 'the two that are left are enough');
+  await cluster.wait(put(via, 'a', '1'));
+  const { kvs } = await cluster.wait(joiner.api.range({ key: utf8('a') }));
+  assert.equal(kvs.length, 1);
+});
+
+test('one that begins with an empty log gives those that it does not reach an election timeout to be reached', (t) => {
+  expectMarks(t, 'member: new-member-gives-others-time');
+  const clock = new ManualClock();
+  const connected = new Set<NodeId>([2n]);
+  let admitted = 0;
+  const initialMembers = [1n, 2n, 3n].map((id) => ({
+    id,
+    name: '',
+    peerUrls: [],
+    clientUrls: [],
+    isLearner: false,
+  }));
+  const transport = {
+    send: () => true,
+    connectedForMs: (peer: NodeId) => (connected.has(peer) ? 1 : undefined),
+  };
+  const admission = new Admission(
+    standIn({ clock, transport, initialMembers }, { firstRequestId: () => 7, wake: () => admitted++ }),
+  );
+  const stranger = encodeAnswer({ type: 'isKnown', known: false, index: 0, voters: [1n, 2n, 3n] });
+  admission.ask();
+  admission.onResponse(2n, 7, stranger);
+  clock.advance(999);
+  admission.ask();
+  assert.equal(admitted, 0, 'a majority has answered, and one may still know better');
+  connected.add(3n);
+  clock.advance(5000);
+  admission.ask(3n);
+  assert.equal(admitted, 0, 'it is there now, and will be heard');
+  admission.onResponse(3n, 7, stranger);
+  assert.equal(admitted, 1);
+  assert.ok(admission.admitted);
+});
+
+for (let seed = 1; seed <= 20; seed++) {
+  test(`a member that lost its data and one that never ran do not begin anew together, seed ${seed}`, async () => {
+    const cluster = new SimCluster(3, `admission ${seed}`);
+    const [kept, lost, late] = cluster.members as [SimMember, SimMember, SimMember];
+    cluster.crash(late);
+    late.disk.wipe();
+    await cluster.elect();
+    await cluster.run(500);
+    await cluster.wait(put(kept, 'acknowledged', 'x'));
+    for (const m of [kept, lost]) cluster.crash(m);
+    lost.disk.wipe();
+    const fatal: string[] = [];
+    cluster.onFatal = (m, error) => {
+      cluster.clock.defer(() => cluster.crash(m));
+      fatal.push(`${m.id}: ${error.message}`);
+    };
+    const order = cluster.prng.chance(0.5) ? [late, lost, kept] : [lost, kept, late];
+    for (const m of order) {
+      cluster.start(m);
+      await cluster.run(cluster.prng.int(0, 40));
+    }
+    await cluster.run(5000);
+    assert.match(fatal.join(), new RegExp(`^${lost.id}: .*already been bootstrapped`));
+    const { kvs } = await cluster.wait(kept.api.range({ key: utf8('acknowledged') }));
+    assert.equal(kvs.length, 1, 'what was acknowledged is there');
+  });
+}
+
+/** Gives a member the disk that a restore of an empty backup leaves. */
+function restore(cluster: SimCluster, m: SimMember): void {
+  cluster.crash(m);
+  m.disk.wipe();
+  const voters = cluster.members.map(({ id }) => id);
+  const members = voters.map((id) => ({ id, name: '', peerUrls: [], clientUrls: [], isLearner: false }));
+  const { engine } = m.disk;
+  new BackendImport(engine).finish({ members });
+  const confState = { voters, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+  engine.put('meta', RAFT_META_KEY, encodeRaftMeta({ index: 3, term: 1, confState }));
+  engine.commit(3);
+  engine.flush(() => {});
+  m.disk.log = {
+    entries: [],
+    hardState: { term: 1, vote: 0n, commit: 3 },
+    compactedIndex: 3,
+    compactedTerm: 1,
+  };
+  cluster.start(m);
+}
+
+for (let seed = 1; seed <= 10; seed++) {
+  test(`a member of an earlier restore that connects before the first election is ignored, seed ${seed}`, async () => {
+    const cluster = new SimCluster(3, `restored twice ${seed}`);
+    const [a, b, missed] = cluster.members as [SimMember, SimMember, SimMember];
+    for (const m of cluster.members) cluster.crash(m);
+    for (const m of cluster.members) restore(cluster, m);
+    await cluster.wait(put(a, 'first', 'x'));
+    await cluster.run(500);
+    for (const m of cluster.members) cluster.crash(m);
+    for (const m of [a, b]) restore(cluster, m);
+    assert.ok(await cluster.run(5000, () => [a, b].every((m) => m.member?.admission.admitted)));
+    cluster.start(missed);
+    // It stops if the new leader reaches it with entries that contradict those that it has committed.
+    assert.ok(missed.transport);
+    const deliverToMissed = missed.transport.deliver.bind(missed.transport);
+    missed.transport.deliver = (event) => {
+      try {
+        deliverToMissed(event);
+      } catch (error) {
+        assert.match(String(error), /were restored without this one/);
+        cluster.crash(missed);
+      }
+    };
+    // The real transport delivers nothing from another store once the receiver has an epoch of its own.
+    for (const { member, transport } of [a, b]) {
+      assert.ok(member && transport);
+      const deliver = transport.deliver.bind(transport);
+      transport.deliver = (event) => {
+        const { epoch } = member.machine;
+        const isForeign = epoch !== undefined && epoch !== missed.member?.machine.epoch;
+        if (!(isForeign && 'from' in event && event.from === missed.id)) deliver(event);
+      };
+    }
+    assert.ok(await cluster.run(20_000, () => [a, b].every((m) => m.member?.machine.epoch !== undefined)));
+    for (const m of [a, b])
+      assert.deepEqual((await cluster.wait(m.api.range({ key: utf8('first') }))).kvs, []);
+  });
+}
