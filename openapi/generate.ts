@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import openapiTS, { astToString, COMMENT_HEADER } from 'openapi-typescript';
 import { parse } from 'yaml';
-import { compileSchemas } from '../packages/gateway/src/v1/compile-schemas.ts';
+import { compileSchemas } from '../packages/gateway/src/v1/openapi/compile-schemas.ts';
 
 const SOURCE = new URL('./gateway.v1.yaml', import.meta.url);
 

@@ -10,8 +10,8 @@ import { RealClock } from '../../../test/support/real-clock.ts';
 import { ClientPort, Places } from '../../http-server/src/index.ts';
 import { ask, startServer, type TestServer, testGateway } from '../test/gateway-harness.ts';
 import { StoreApi } from '../test/store-api.ts';
-import { gatewayLimits } from './limits.ts';
-import { PageGuard } from './middleware/page-guard.ts';
+import { PageGuard } from './http/origin-policy.ts';
+import { gatewayLimits } from './limits/gateway-limits.ts';
 import type { RateLimit } from './rate/rate-limit.ts';
 
 let server: TestServer | undefined;

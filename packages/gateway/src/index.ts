@@ -1,5 +1,4 @@
 export type { GrpcMethod } from '@muster/etcd';
-export { defaultClientBytes } from './client-bytes.ts';
 export {
   createGateway,
   type Gateway,
@@ -7,9 +6,11 @@ export {
   type GatewayOptions,
   type StaticFile,
 } from './gateway.ts';
-export { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from './limits.ts';
-export type { RequestHead, Responder, ShortResponder } from './middleware/exchange.ts';
-export { listensOnLoopback, normalOrigin, PageGuard } from './middleware/page-guard.ts';
+export type { RequestHead, Responder, ShortResponder } from './http/exchange.ts';
+export { listensOnLoopback, normalOrigin, PageGuard } from './http/origin-policy.ts';
+export { defaultClientBytes } from './limits/default-memory-budget.ts';
+export { DEFAULT_LIMITS, type GatewayLimits, gatewayLimits } from './limits/gateway-limits.ts';
+export { turnsAtMember, withUpstreamTurns } from './limits/upstream-turns.ts';
 export type { HistogramName, SampledName } from './ops/metric-names.ts';
 export {
   createMetrics,
@@ -21,6 +22,5 @@ export type { VersionInfo } from './ops/routes.ts';
 export { openRateLimit } from './rate/open.ts';
 export type { RateLimit } from './rate/rate-limit.ts';
 export { isRedisUrl } from './rate/redis-url.ts';
-export { turnsAtMember, withUpstreamTurns } from './upstream-turns.ts';
 export { createV1, type SocketRoute, type V1, type V1Deps } from './v1/index.ts';
-export { asksForSocket } from './ws/socket-server.ts';
+export { asksForSocket } from './websocket-server.ts';

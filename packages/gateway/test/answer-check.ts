@@ -1,7 +1,7 @@
 /** Every answer that a test gets is checked against the OpenAPI document: its status, its media type, its JSON. */
 import assert from 'node:assert/strict';
 import { Ajv2020, type ValidateFunction } from 'ajv/dist/2020.js';
-import type { OpenApiDocument } from '../src/v1/document.ts';
+import type { OpenApiDocument } from '../src/v1/openapi/document.ts';
 
 type Answer = { readonly content?: Readonly<Record<string, { readonly schema: object }>> };
 type Paths = Record<string, Record<string, { responses: Record<string, unknown> }>>;

@@ -6,7 +6,7 @@ import { Prng } from '@muster/base';
 import { createConcurrency, type EtcdApi } from '@muster/kv';
 import { RealClock } from '../../../test/support/real-clock.ts';
 import { createGateway, type Gateway, type GatewayOptions } from '../src/gateway.ts';
-import { gatewayLimits } from '../src/limits.ts';
+import { gatewayLimits } from '../src/limits/gateway-limits.ts';
 import { createMetrics } from '../src/ops/metrics.ts';
 import { createV1 } from '../src/v1/index.ts';
 import { StoreApi } from './store-api.ts';

@@ -7,7 +7,7 @@ import type { ServerFrame } from '@muster/contract';
 import type { EtcdApi, WatchLimits } from '@muster/kv';
 import { WebSocket, WebSocketServer } from 'ws';
 import { RealClock } from '../../../test/support/real-clock.ts';
-import { type GatewayLimits, gatewayLimits } from '../src/limits.ts';
+import { type GatewayLimits, gatewayLimits } from '../src/limits/gateway-limits.ts';
 import { createV1, type V1, type V1Deps } from '../src/v1/index.ts';
 import { AnswerCheck } from './answer-check.ts';
 import { StoreApi } from './store-api.ts';

@@ -1,7 +1,7 @@
 export { CATALOG_LIMITS, Catalog, type CatalogLimits } from './catalog/catalog.ts';
 export type { Listing } from './catalog/listing.ts';
 export type { Snapshot } from './catalog/snapshot.ts';
-export type { RegistryContext } from './context.ts';
+export type { RegistryContext } from './store/context.ts';
 export {
   changedInstance,
   type InstanceFilter,
@@ -13,13 +13,13 @@ export {
   matchesVersion,
   overrideKey,
   serviceSpan,
-} from './instances.ts';
-export { loopbackWarning } from './loopback.ts';
-export { leaseNear, revokeFormer, underOwnLease } from './own-leases.ts';
+} from './store/instances.ts';
+export { leaseNear, revokeFormer, underOwnLease } from './writer/implicit-leases.ts';
+export { loopbackWarning } from './writer/loopback-warning.ts';
 export {
   noSuchInstance,
   type Precondition,
   type Registered,
   type Registration,
   RegistryWriter,
-} from './writer.ts';
+} from './writer/writer.ts';

@@ -4,7 +4,7 @@ import { concatBytes, runSteps, utf8Text } from '@muster/base';
 import { decodeOverride, type Instance, isServing } from '@muster/contract';
 import type { KeyValue } from '@muster/kv';
 import type { Listing, Snapshot } from '../src/index.ts';
-import { instanceOf, isSameOverride, overrideName } from '../src/instances.ts';
+import { instanceOf, isSameOverride, overrideName } from '../src/store/instances.ts';
 
 export function decoded<T>(listing: Listing<T>): T[] {
   const chunks = Array.from({ length: listing.chunks }, (_, i) => listing.chunk(i));

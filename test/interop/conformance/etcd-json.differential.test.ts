@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Prng } from '@muster/base';
 import { WebSocket } from 'ws';
-import { PageGuard } from '../../../packages/gateway/src/middleware/page-guard.ts';
+import { PageGuard } from '../../../packages/gateway/src/http/origin-policy.ts';
 import {
   type Answer,
   type Ask,

@@ -1,7 +1,7 @@
 /** Compares locks, elections and the cluster calls of a single member between a real etcd and this gateway. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { PageGuard } from '../../../packages/gateway/src/middleware/page-guard.ts';
+import { PageGuard } from '../../../packages/gateway/src/http/origin-policy.ts';
 import {
   ask,
   RawStream,

@@ -5,9 +5,9 @@ import { MemoryBudget } from '@muster/admission';
 import { KvError } from '@muster/contract';
 import type { Event, WatchBatch } from '@muster/kv';
 import { watchBatchLine, watchFragmentLines } from '../../../packages/etcd/src/json/responses.ts';
-import { callOptions } from '../../../packages/gateway/src/etcd-json/etcd-json.ts';
-import { JsonStream } from '../../../packages/gateway/src/etcd-json/streams.ts';
-import { gatewayLimits } from '../../../packages/gateway/src/limits.ts';
+import { gatewayLimits } from '../../../packages/gateway/src/limits/gateway-limits.ts';
+import { callOptions } from '../../../packages/gateway/src/v3/etcd-json.ts';
+import { JsonStream } from '../../../packages/gateway/src/v3/streams.ts';
 import {
   ask,
   RawStream,

@@ -1,7 +1,7 @@
 import { LoopTurns } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import type { Context } from 'hono';
-import { holderIn } from '../middleware/request-body.ts';
+import { holderIn } from '../http/request-body.ts';
 
 /**
  * Health checks and scrapes need no login and have no rate limit, so a flood of them must cost little. Requests share the

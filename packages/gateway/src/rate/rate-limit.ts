@@ -4,7 +4,7 @@ import type { Refusals } from '@muster/admission';
 import { type Clock, networkOf } from '@muster/base';
 import type { CallOptions } from '@muster/kv';
 import { Budgets, digestOf, type Ledger, type Verdict } from './budgets.ts';
-import { VITAL_CALLS } from './vital-calls.ts';
+import { VITAL_CALLS } from './rate-exempt.ts';
 
 type RateCaller = {
   readonly address: string | undefined;

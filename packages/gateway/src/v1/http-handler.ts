@@ -4,17 +4,17 @@
  */
 import type { Prng } from '@muster/base';
 import type { Hono } from 'hono';
-import { isHostReplaced } from '../middleware/any-host.ts';
-import { RecentAttempts, refuseCopy } from '../middleware/attempts.ts';
-import { addRestCors, NOT_EMBEDDED } from '../middleware/cors.ts';
-import { type PageGuard, refusalReply } from '../middleware/page-guard.ts';
-import { emptyReply, type Reply, ReplyHeaders, setHeaders } from '../middleware/reply.ts';
-import { requestIdOf } from '../middleware/request-id.ts';
-import type { NodeEnv } from '../middleware/source.ts';
-import { takeRestRate } from '../rate/http.ts';
+import { addRestCors, NOT_EMBEDDED } from '../http/cors.ts';
+import { RecentAttempts, refuseCopy } from '../http/duplicate-attempts.ts';
+import { isHostReplaced } from '../http/invalid-host.ts';
+import type { NodeEnv } from '../http/node-bindings.ts';
+import { type PageGuard, refusalReply } from '../http/origin-policy.ts';
+import { takeRestRate } from '../http/rate-limit-responses.ts';
+import { emptyReply, type Reply, ReplyHeaders, setHeaders } from '../http/reply.ts';
+import { requestIdOf } from '../http/request-id.ts';
 import type { RateLimit } from '../rate/rate-limit.ts';
-import { splitUrl } from './query-string.ts';
-import type { V1Env } from './router.ts';
+import { splitUrl } from './params/query-string.ts';
+import type { V1Env } from './routing/router.ts';
 
 /** Serves one request. It passes the reply to `send` and returns the result. It fails only for an internal error. */
 export type V1Handler = (

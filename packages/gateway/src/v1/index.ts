@@ -6,15 +6,15 @@ import type { EtcdApi } from '@muster/kv';
 import { type Catalog, RegistryWriter } from '@muster/registry';
 import type { Hono } from 'hono';
 import type { WebSocket } from 'ws';
-import { headerMap, type Reply } from '../middleware/reply.ts';
-import { ClusterWatch } from './cluster-state.ts';
-import { V1Context, type V1Deps } from './context.ts';
-import { loadDocument, type OpenApiDocument } from './document.ts';
-import { withObservedWatches } from './grpc-observers.ts';
-import { requireQueryKey } from './keys.ts';
-import { Observers } from './observers.ts';
-import { memberAnswers, OtherObservers } from './other-observers.ts';
-import { V1Router } from './router.ts';
+import { headerMap, type Reply } from '../http/reply.ts';
+import { ClusterWatch } from './context/cluster-state.ts';
+import { V1Context, type V1Deps } from './context/context.ts';
+import { withObservedWatches } from './observers/grpc-observers.ts';
+import { Observers } from './observers/observers.ts';
+import { memberAnswers, OtherObservers } from './observers/peer-observers.ts';
+import { loadDocument, type OpenApiDocument } from './openapi/document.ts';
+import { makeValidators, type Validators } from './openapi/validate.ts';
+import { requireQueryKey } from './params/keys.ts';
 import { login } from './routes/auth.ts';
 import { getStatus, listMembers } from './routes/cluster.ts';
 import { deleteKey, getKey, putKey } from './routes/kv.ts';
@@ -42,11 +42,11 @@ import {
   putInstance,
 } from './routes/services.ts';
 import { batch, txn } from './routes/txn.ts';
-import { makeValidators, type Validators } from './validate.ts';
+import { V1Router } from './routing/router.ts';
 import { RenewalBatcher } from './watch/renewal-batcher.ts';
 import { WatchGateway } from './watch/watch-gateway.ts';
 
-export type { V1Deps } from './context.ts';
+export type { V1Deps } from './context/context.ts';
 
 /** A path whose upgrade requests become WebSockets. `protocols` are those the server may choose. */
 export type SocketRoute = {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ManualClock, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { json, putJson, testV1 } from '../../test/v1-harness.ts';
-import { matchRevisions } from './etags.ts';
+import { matchRevisions } from './params/etags.ts';
 
 /** Of revision 2 in the harness's store. */
 const ETAG = '"2-abcdef0123456789"';

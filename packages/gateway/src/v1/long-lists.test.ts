@@ -7,9 +7,9 @@ import { idToHex, type KeyPage } from '@muster/contract';
 import type { EtcdApi } from '@muster/kv';
 import { instanceKey, overrideKey, RegistryWriter } from '@muster/registry';
 import { json, type TestV1, testV1 } from '../../test/v1-harness.ts';
-import { gatewayLimits } from '../limits.ts';
-import { V1Context } from './context.ts';
-import { jsonParts } from './long-json.ts';
+import { gatewayLimits } from '../limits/gateway-limits.ts';
+import { V1Context } from './context/context.ts';
+import { jsonParts } from './responses/streamed-json.ts';
 
 const header = { clusterId: 1n, memberId: 2n, revision: 7, raftTerm: 3 };
 

@@ -5,7 +5,7 @@ import { utf8 } from '@muster/base';
 import { scan } from '@muster/etcd';
 import { collectGarbage } from '../../../../test/support/garbage.ts';
 import { testV1 } from '../../test/v1-harness.ts';
-import { DEFAULT_LIMITS } from '../limits.ts';
+import { DEFAULT_LIMITS } from '../limits/gateway-limits.ts';
 
 test('a scan that waits for its client does not keep the slice that it has given out', async () => {
   const { api } = testV1();

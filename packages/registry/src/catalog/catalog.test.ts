@@ -9,7 +9,7 @@ import { countParses } from '../../../gateway/test/parses.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { decoded } from '../../test/oracle.ts';
 import { remote } from '../../test/remote.ts';
-import { instanceKey, serviceSpan } from '../instances.ts';
+import { instanceKey, serviceSpan } from '../store/instances.ts';
 import { CATALOG_LIMITS, Catalog, type CatalogLimits } from './catalog.ts';
 
 /** With `delayMs`, the store is remote. It has no epoch, like etcd. */

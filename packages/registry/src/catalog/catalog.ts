@@ -1,8 +1,8 @@
 import { epochOf, KvError } from '@muster/contract';
 import { SCAN_LIMITS, type ScanLimits } from '@muster/etcd';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
-import type { RegistryContext } from '../context.ts';
-import { serviceSpan } from '../instances.ts';
+import type { RegistryContext } from '../store/context.ts';
+import { serviceSpan } from '../store/instances.ts';
 import type { Snapshot } from './snapshot.ts';
 import { View } from './view.ts';
 

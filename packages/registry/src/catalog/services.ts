@@ -8,7 +8,7 @@ import {
   servicesPrefix,
 } from '@muster/contract';
 import type { Event, KeyValue } from '@muster/kv';
-import { changedInstance, instanceName, instanceOf, overrideName } from '../instances.ts';
+import { changedInstance, instanceName, instanceOf, overrideName } from '../store/instances.ts';
 import { AddressIndex, INDEX_BYTES } from './addresses.ts';
 import type { Entry } from './listing.ts';
 import { ANSWERS_FACTOR, type KeptOverride, type ServiceState, Snapshot } from './snapshot.ts';

@@ -7,7 +7,7 @@ import {
   type OverrideList,
   type ServiceSummary,
 } from '@muster/contract';
-import { type InstanceFilter, isSameOverride, matchesFilter } from '../instances.ts';
+import { type InstanceFilter, isSameOverride, matchesFilter } from '../store/instances.ts';
 import type { AddressIndex } from './addresses.ts';
 import { type Entry, Listing } from './listing.ts';
 import { lowerBound } from './sorted.ts';

@@ -5,8 +5,8 @@ import type { Steps } from '@muster/base';
 import { epochOf, KvError } from '@muster/contract';
 import { type Sample, type ScanLimits, scan, startingOver } from '@muster/etcd';
 import type { CallOptions, WatchBatch, WatchHandle, WatchResponse } from '@muster/kv';
-import type { RegistryContext } from '../context.ts';
-import { serviceSpan } from '../instances.ts';
+import type { RegistryContext } from '../store/context.ts';
+import { serviceSpan } from '../store/instances.ts';
 import { Services } from './services.ts';
 import type { Snapshot } from './snapshot.ts';
 

@@ -1,9 +1,9 @@
 import type { LoginResult } from '@muster/contract';
-import { headerMap, type Reply } from '../../middleware/reply.ts';
-import { sourceOf } from '../../middleware/source.ts';
-import type { V1Context } from '../context.ts';
-import { json } from '../responses.ts';
-import { ANONYMOUS_BYTES, type V1Request } from '../router.ts';
+import { sourceOf } from '../../http/node-bindings.ts';
+import { headerMap, type Reply } from '../../http/reply.ts';
+import type { V1Context } from '../context/context.ts';
+import { json } from '../responses/json-response.ts';
+import { ANONYMOUS_BYTES, type V1Request } from '../routing/router.ts';
 
 export async function login(context: V1Context, request: V1Request<'login'>): Promise<Reply> {
   const { name, password } = await request.json(Math.min(ANONYMOUS_BYTES, context.limits.bodyBytes));

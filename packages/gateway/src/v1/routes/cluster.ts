@@ -1,10 +1,10 @@
 /** `/v1/members` and `/v1/status`. */
 import { idToHex, type StatusResource } from '@muster/contract';
-import { headerMap, type Reply } from '../../middleware/reply.ts';
-import type { ClusterWatch } from '../cluster-state.ts';
-import { revisionOf, type V1Context } from '../context.ts';
-import { json, storeHeaders } from '../responses.ts';
-import type { V1Request } from '../router.ts';
+import { headerMap, type Reply } from '../../http/reply.ts';
+import type { ClusterWatch } from '../context/cluster-state.ts';
+import { revisionOf, type V1Context } from '../context/context.ts';
+import { json, storeHeaders } from '../responses/json-response.ts';
+import type { V1Request } from '../routing/router.ts';
 
 export async function listMembers(
   context: V1Context,

@@ -5,8 +5,11 @@ import { binaryString, compareBytes, fromBinaryString, prefixEnd, type Steps, ut
 import { type EntryResource, type KeyPage, KvError } from '@muster/contract';
 import { bytesOf, type Sample, scan, startingOver } from '@muster/etcd';
 import type { CallOptions, KeyValue, ResponseHeader, SortOrder, SortTarget } from '@muster/kv';
-import { emptyReply, type Reply } from '../../middleware/reply.ts';
-import { revisionOf, type V1Context } from '../context.ts';
+import { badRequest } from '../../http/problem-details.ts';
+import { emptyReply, type Reply } from '../../http/reply.ts';
+import { revisionOf, type V1Context } from '../context/context.ts';
+import { entryOf, keyName } from '../json/kv-entries.ts';
+import { requireFitting, requireValues } from '../params/allowed-params.ts';
 import {
   type Cursor,
   foreignCursor,
@@ -19,12 +22,8 @@ import {
   placeOf,
   selectionMark,
   unmarked,
-} from '../cursors.ts';
-import { entryOf, keyName } from '../entries.ts';
-import { badRequest } from '../errors.ts';
-import { parsePrefer, SelectionEtag } from '../etags.ts';
-import { requireFitting, requireValues } from '../fitting.ts';
-import { gathering } from '../gathering.ts';
+} from '../params/cursors.ts';
+import { parsePrefer, SelectionEtag } from '../params/etags.ts';
 import {
   ALL_KEYS,
   type KeySpan,
@@ -33,14 +32,15 @@ import {
   prefixOfQuery,
   SPAN_PARAMETERS,
   spanOfQuery,
-} from '../keys.ts';
-import { jsonOfParts, jsonParts, laterEach } from '../long-json.ts';
-import { answerConditional, type Look } from '../long-poll.ts';
-import { refusePreconditions } from '../preconditions.ts';
-import { json, storeHeaders } from '../responses.ts';
-import type { V1Request } from '../router.ts';
+} from '../params/keys.ts';
+import { json, storeHeaders } from '../responses/json-response.ts';
+import { answerConditional, type Look } from '../responses/long-poll.ts';
+import { gathering } from '../responses/read-memory.ts';
+import { jsonOfParts, jsonParts, laterEach } from '../responses/streamed-json.ts';
+import { refusePreconditions } from '../routing/preconditions.ts';
+import type { V1Request } from '../routing/router.ts';
 import { deleteKey, getKey, PREV } from './kv.ts';
-import { longPollOf } from './waits.ts';
+import { longPollOf } from './wait-params.ts';
 
 /** Grouping by a delimiter yields to other work after this many bytes. */
 const LOOKED_BYTES = 256 * 1024;

@@ -10,21 +10,21 @@ import type {
   ResponseOp,
 } from '@muster/kv';
 import { leaseNear, revokeFormer, underOwnLease } from '@muster/registry';
-import { emptyReply, type Reply, type ReplyHeaders, setHeaders } from '../../middleware/reply.ts';
-import { revisionOf, type V1Context } from '../context.ts';
-import { contentTypeOf, type Encoding, entryOf, keyName } from '../entries.ts';
-import { badRequest, problemResponse } from '../errors.ts';
-import { jsonEtag, keyEtag, matchRevisions, namesStore, parsePrefer } from '../etags.ts';
-import { requireFitting, requireValues } from '../fitting.ts';
-import { jsonFaultSteps } from '../json-check.ts';
-import { namedLease, requireKeySize } from '../keys.ts';
-import { jsonOfParts, jsonParts, SHORT_BYTES } from '../long-json.ts';
-import { answerConditional, type Look } from '../long-poll.ts';
-import { preconditionsOf } from '../preconditions.ts';
-import { json, preconditionFailed, storeHeaders } from '../responses.ts';
-import { about, type V1Request } from '../router.ts';
-import { mediaType } from '../validate.ts';
-import { longPollOf } from './waits.ts';
+import { badRequest, problemResponse } from '../../http/problem-details.ts';
+import { emptyReply, type Reply, type ReplyHeaders, setHeaders } from '../../http/reply.ts';
+import { revisionOf, type V1Context } from '../context/context.ts';
+import { jsonFaultSteps } from '../json/json-check.ts';
+import { contentTypeOf, type Encoding, entryOf, keyName } from '../json/kv-entries.ts';
+import { mediaType } from '../openapi/validate.ts';
+import { requireFitting, requireValues } from '../params/allowed-params.ts';
+import { jsonEtag, keyEtag, matchRevisions, namesStore, parsePrefer } from '../params/etags.ts';
+import { namedLease, requireKeySize } from '../params/keys.ts';
+import { json, preconditionFailed, storeHeaders } from '../responses/json-response.ts';
+import { answerConditional, type Look } from '../responses/long-poll.ts';
+import { jsonOfParts, jsonParts, SHORT_BYTES } from '../responses/streamed-json.ts';
+import { preconditionsOf } from '../routing/preconditions.ts';
+import { about, type V1Request } from '../routing/router.ts';
+import { longPollOf } from './wait-params.ts';
 
 type KeyRequest = V1Request<'getKey'> | V1Request<'listKeys'>;
 type PutKeyRequest = V1Request<'putKey'> | V1Request<'putKeyByQuery'> | V1Request<'putKeyByPost'>;

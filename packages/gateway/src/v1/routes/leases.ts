@@ -3,15 +3,15 @@ import { sortInSteps } from '@muster/base';
 import { idToHex, KvError, leaseIdFromHex, parseSeconds } from '@muster/contract';
 import { ITEM_BYTES, LEASE_ID_BYTES } from '@muster/etcd';
 import type { CallOptions, ResponseHeader } from '@muster/kv';
-import { emptyReply, headerMap, type Reply, type ReplyHeaders } from '../../middleware/reply.ts';
-import { networkIn } from '../../upstream-turns.ts';
-import { revisionOf, type V1Context } from '../context.ts';
-import { keyName } from '../entries.ts';
-import { badRequest, problemOf } from '../errors.ts';
-import { namedLease } from '../keys.ts';
-import { jsonOfParts, jsonParts, laterEach } from '../long-json.ts';
-import { json, storeHeaders } from '../responses.ts';
-import type { V1Request } from '../router.ts';
+import { badRequest, problemOf } from '../../http/problem-details.ts';
+import { emptyReply, headerMap, type Reply, type ReplyHeaders } from '../../http/reply.ts';
+import { networkIn } from '../../limits/upstream-turns.ts';
+import { revisionOf, type V1Context } from '../context/context.ts';
+import { keyName } from '../json/kv-entries.ts';
+import { namedLease } from '../params/keys.ts';
+import { json, storeHeaders } from '../responses/json-response.ts';
+import { jsonOfParts, jsonParts, laterEach } from '../responses/streamed-json.ts';
+import type { V1Request } from '../routing/router.ts';
 
 /** A batch renews this many leases in one turn of `V1Context.renewals`. */
 const RENEWED_AT_ONCE = 50;

@@ -36,19 +36,19 @@ import {
   type Snapshot,
   serviceSpan,
 } from '@muster/registry';
-import { emptyReply, type Reply } from '../../middleware/reply.ts';
-import { sourceOf } from '../../middleware/source.ts';
-import { revisionOf, type V1Context } from '../context.ts';
-import { formatCursor } from '../cursors.ts';
-import { badRequest } from '../errors.ts';
-import { keyEtag, matchesNone, parseEtags } from '../etags.ts';
-import { namedLease } from '../keys.ts';
-import { jsonOfListing, jsonOfParts, jsonParts, SHORT_BYTES } from '../long-json.ts';
-import { answerConditional, type Look } from '../long-poll.ts';
-import { preconditionsHold, preconditionsOf } from '../preconditions.ts';
-import { json, preconditionFailed, storeHeaders } from '../responses.ts';
-import type { V1Request } from '../router.ts';
-import { longPollOf } from './waits.ts';
+import { sourceOf } from '../../http/node-bindings.ts';
+import { badRequest } from '../../http/problem-details.ts';
+import { emptyReply, type Reply } from '../../http/reply.ts';
+import { revisionOf, type V1Context } from '../context/context.ts';
+import { formatCursor } from '../params/cursors.ts';
+import { keyEtag, matchesNone, parseEtags } from '../params/etags.ts';
+import { namedLease } from '../params/keys.ts';
+import { json, preconditionFailed, storeHeaders } from '../responses/json-response.ts';
+import { answerConditional, type Look } from '../responses/long-poll.ts';
+import { jsonOfListing, jsonOfParts, jsonParts, SHORT_BYTES } from '../responses/streamed-json.ts';
+import { preconditionsHold, preconditionsOf } from '../routing/preconditions.ts';
+import type { V1Request } from '../routing/router.ts';
+import { longPollOf } from './wait-params.ts';
 
 const FILTERS = ['status', 'health', 'zone', 'version', 'tag'];
 

@@ -11,15 +11,15 @@ import {
 } from '@muster/contract';
 import { ITEM_BYTES, txnBytes } from '@muster/etcd';
 import type { Compare, KeyValue, RequestOp, ResponseOp, TxnRequest, TxnResult } from '@muster/kv';
-import type { Reply } from '../../middleware/reply.ts';
-import { revisionOf, type V1Context } from '../context.ts';
-import { type Encoding, entryOf } from '../entries.ts';
-import { badRequest } from '../errors.ts';
-import type { JsonMembers } from '../json-text.ts';
-import { base64Bytes, namedLease, spanOf, textBytes } from '../keys.ts';
-import { jsonOfParts, jsonParts, later, laterEach } from '../long-json.ts';
-import { storeHeaders } from '../responses.ts';
-import type { V1Request } from '../router.ts';
+import { badRequest } from '../../http/problem-details.ts';
+import type { Reply } from '../../http/reply.ts';
+import { revisionOf, type V1Context } from '../context/context.ts';
+import type { JsonMembers } from '../json/json-text.ts';
+import { type Encoding, entryOf } from '../json/kv-entries.ts';
+import { base64Bytes, namedLease, spanOf, textBytes } from '../params/keys.ts';
+import { storeHeaders } from '../responses/json-response.ts';
+import { jsonOfParts, jsonParts, later, laterEach } from '../responses/streamed-json.ts';
+import type { V1Request } from '../routing/router.ts';
 
 const TXN_DEPTH_MAX = 16;
 

@@ -6,8 +6,8 @@ import { ManualClock, Prng, utf8 } from '@muster/base';
 import { ERRORS } from '@muster/contract';
 import { countParses } from '../../../test/parses.ts';
 import { StoreApi } from '../../../test/store-api.ts';
-import { gatewayLimits } from '../../limits.ts';
-import { V1Context } from '../context.ts';
+import { gatewayLimits } from '../../limits/gateway-limits.ts';
+import { V1Context } from '../context/context.ts';
 import { Feed, type FeedOptions, type Outlet } from './feed.ts';
 import { kvSelection, type Selection, serviceSelection } from './selection.ts';
 

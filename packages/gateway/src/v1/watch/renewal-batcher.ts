@@ -1,6 +1,6 @@
 import type { Timer } from '@muster/base';
 import type { CallOptions } from '@muster/kv';
-import { RENEWING_OF_ADDRESS, type V1Context, type V1Deps } from '../context.ts';
+import { RENEWING_OF_ADDRESS, type V1Context, type V1Deps } from '../context/context.ts';
 import { renewLeases } from '../routes/leases.ts';
 
 const LINGER_MS_MAX = 250;

@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { ManualClock } from '@muster/base';
 import { GOOD, READER, tokenApi } from '../../../test/token-api.ts';
 import { json, putJson, serveV1, type TestOptions, Watcher } from '../../../test/v1-harness.ts';
-import { RENEWING_OF_ADDRESS } from '../context.ts';
+import { RENEWING_OF_ADDRESS } from '../context/context.ts';
 
 /** A server with the lease 1, whose timers wait for the test. */
 async function serve(t: TestContext, options: TestOptions = {}) {

@@ -8,8 +8,8 @@ import {
   matchesFilter,
   serviceSpan,
 } from '@muster/registry';
-import { entryOf, keyName } from '../entries.ts';
-import { type KeySpan, spanOf } from '../keys.ts';
+import { entryOf, keyName } from '../json/kv-entries.ts';
+import { type KeySpan, spanOf } from '../params/keys.ts';
 
 export type InstanceItems = {
   readonly ns: string;

@@ -3,9 +3,9 @@ import { type Steps, utf8Text } from '@muster/base';
 import { bytesOf, type Sample, type Slice, scan } from '@muster/etcd';
 import type { Caller, CallOptions } from '@muster/kv';
 import type { Listing } from '@muster/registry';
-import { revisionOf, type V1Context } from '../context.ts';
-import { entryOf } from '../entries.ts';
-import type { KeySpan } from '../keys.ts';
+import { revisionOf, type V1Context } from '../context/context.ts';
+import { entryOf } from '../json/kv-entries.ts';
+import type { KeySpan } from '../params/keys.ts';
 import type { InstanceItems } from './selection.ts';
 
 /** Takes the JSON array of one frame. */

@@ -2,11 +2,11 @@
 import { type BudgetShare, type Holder, Limiter } from '@muster/admission';
 import type { Timer } from '@muster/base';
 import type { GapReason, KvError, StreamFrame } from '@muster/contract';
-import { headerMap, type Reply, type ReplyHeaders } from '../../middleware/reply.ts';
-import type { ClusterWatch } from '../cluster-state.ts';
-import type { V1Context } from '../context.ts';
-import { formatCursor } from '../cursors.ts';
-import { problemOf } from '../errors.ts';
+import { problemOf } from '../../http/problem-details.ts';
+import { headerMap, type Reply, type ReplyHeaders } from '../../http/reply.ts';
+import type { ClusterWatch } from '../context/cluster-state.ts';
+import type { V1Context } from '../context/context.ts';
+import { formatCursor } from '../params/cursors.ts';
 import type { EncodedRevision } from './encode.ts';
 import { Feed, type FeedOptions, type Outlet } from './feed.ts';
 import type { Selection } from './selection.ts';

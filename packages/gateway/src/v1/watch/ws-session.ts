@@ -18,15 +18,15 @@ import {
 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
 import type { RawData, WebSocket } from 'ws';
-import { streamCaller } from '../../middleware/http-caller.ts';
-import { holderOf } from '../../middleware/request-body.ts';
+import { socketToken } from '../../http/credentials.ts';
+import { streamCaller } from '../../http/http-caller.ts';
+import { badRequest, problemOf } from '../../http/problem-details.ts';
+import { holderOf } from '../../http/request-body.ts';
 import { textFrame } from '../../outbox/framing.ts';
 import { Outbox, type Outboxes } from '../../outbox/outbox.ts';
-import type { ClusterWatch } from '../cluster-state.ts';
-import { revisionOf, type V1Context } from '../context.ts';
-import { socketToken } from '../credentials.ts';
-import { badRequest, problemOf } from '../errors.ts';
-import type { ObserverClient, Observers } from '../observers.ts';
+import type { ClusterWatch } from '../context/cluster-state.ts';
+import { revisionOf, type V1Context } from '../context/context.ts';
+import type { ObserverClient, Observers } from '../observers/observers.ts';
 import type { RenewalBatcher } from './renewal-batcher.ts';
 import { makeSubscription, type SessionHooks, type SocketSubscription } from './ws-subscription.ts';
 

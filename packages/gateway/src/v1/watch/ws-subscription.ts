@@ -9,13 +9,13 @@ import {
   type SubFrame,
 } from '@muster/contract';
 import type { CallOptions } from '@muster/kv';
+import { problemOf } from '../../http/problem-details.ts';
 import { textFrame } from '../../outbox/framing.ts';
 import type { Outbox } from '../../outbox/outbox.ts';
-import type { ClusterWatch } from '../cluster-state.ts';
-import type { V1Context } from '../context.ts';
-import { parseCursor } from '../cursors.ts';
-import { problemOf } from '../errors.ts';
-import type { Permission } from '../observers.ts';
+import type { ClusterWatch } from '../context/cluster-state.ts';
+import type { V1Context } from '../context/context.ts';
+import type { Permission } from '../observers/observers.ts';
+import { parseCursor } from '../params/cursors.ts';
 import type { EncodedRevision } from './encode.ts';
 import { Feed, type Outlet } from './feed.ts';
 import { kvSelection, type Selection, serviceSelection } from './selection.ts';

@@ -1,0 +1,123 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { BudgetShare, MemoryBudget } from '@muster/admission';
+import { type Clock, InFlightMap } from '@muster/base';
+import type { Context } from 'hono';
+import type { RequestHead } from './exchange.ts';
+import { nodeEnv } from './node-bindings.ts';
+import { holderOf } from './request-body.ts';
+
+/** The polling interval. The server can write only a small part of its budget in this time. */
+const LOOK_MS = 100;
+/** Buffers up to this size are not charged: any open request costs as much. */
+const SHORT_BYTES = 1024;
+
+/** The poll at which counting of a body's chunks starts. */
+const COUNTED_FROM = 10;
+/**
+ * The polls at which a client is probed. They come in pairs, because only the second write to a closed connection
+ * fails. Go's clients accept at most five interim responses.
+ */
+const ASKED_AT: ReadonlySet<number> = new Set([20, 25, 100, 105]);
+/** Only clients that send this many tiny chunks are probed, because some clients reject interim responses. */
+const CRUMBS = 100;
+const CRUMB_BYTES = 16;
+
+type Open = {
+  readonly id: number;
+  readonly req: IncomingMessage;
+  readonly res: ServerResponse;
+  readonly stream: boolean;
+  share: BudgetShare | undefined;
+  looks: number;
+  pieces: number;
+  bytes: number;
+};
+
+/**
+ * Charges clients for what Node buffers for their open requests: unread responses and unread bodies. It polls, because
+ * responses are written in many ways and nearly all are finished before the next poll.
+ */
+export class OpenRequests {
+  readonly #clock: Clock;
+  readonly #budget: MemoryBudget;
+  readonly #open = new InFlightMap<Open>();
+  #added = 0;
+  #looking = false;
+
+  constructor(clock: Clock, budget: MemoryBudget) {
+    this.#clock = clock;
+    this.#budget = budget;
+  }
+
+  add(req: IncomingMessage, res: ServerResponse): void {
+    this.#add(req, res, false);
+  }
+
+  /** A stream accounts for its own output. Its unread input is charged here. */
+  addStream(req: IncomingMessage, res: ServerResponse): void {
+    this.#add(req, res, true);
+  }
+
+  #add(req: IncomingMessage, res: ServerResponse, stream: boolean): void {
+    const id = this.#added++;
+    this.#open.set(id, { id, req, res, stream, share: undefined, looks: 0, pieces: 0, bytes: 0 });
+    res.once('close', () => this.#remove(id));
+    if (!this.#looking) this.#schedule();
+  }
+
+  #schedule(): void {
+    this.#looking = true;
+    this.#clock.schedule(LOOK_MS, () => {
+      this.#looking = false;
+      for (const open of this.#open.values()) this.#look(open);
+      if (this.#open.size > 0) this.#schedule();
+    });
+  }
+
+  #look(open: Open): void {
+    const { id, req, res } = open;
+    // A pipelined request that is still queued gets no `close` event when its connection ends.
+    if (req.socket.destroyed) return this.#remove(id);
+    if (++open.looks === COUNTED_FROM) countPieces(open);
+    if (ASKED_AT.has(open.looks)) askWhetherThere(open, res);
+    // `readBody` leaves the body of a request under /v1 here.
+    const { rawBody } = req as { readonly rawBody?: Buffer };
+    const bytes = (open.stream ? 0 : res.writableLength) + req.readableLength + (rawBody?.length ?? 0);
+    if (bytes > SHORT_BYTES) open.share ??= this.#budget.share(holderOf(req), () => cutAnswer(req));
+    open.share?.hold(bytes > SHORT_BYTES ? bytes : 0);
+  }
+
+  #remove(id: number): void {
+    this.#open.get(id)?.share?.hold(0);
+    this.#open.delete(id);
+  }
+}
+
+function countPieces(open: Open): void {
+  // A `data` listener would start consuming a body that no handler reads yet.
+  if (open.req.complete || open.req.readableFlowing !== true) return;
+  open.req.on('data', (piece: Buffer) => {
+    open.pieces++;
+    open.bytes += piece.length;
+  });
+}
+
+/**
+ * Detects a disconnected client. Its EOF comes only after the buffered body, which takes minutes to read in one-byte
+ * chunks, but a write fails at once. Clients ignore 102 (Processing), whereas undici's `fetch` fails on an unexpected
+ * 100 (Continue): see `findings/undici-unexpected-continue.sh`.
+ */
+function askWhetherThere({ req, pieces, bytes }: Open, res: ServerResponse): void {
+  if (pieces < CRUMBS || bytes > pieces * CRUMB_BYTES) return;
+  if (!req.complete && !res.headersSent && req.httpVersion === '1.1') res.writeProcessing();
+}
+
+/** Aborts a response by destroying its HTTP/2 stream or its HTTP/1.1 connection. */
+export function cutAnswer(req: RequestHead): void {
+  req.socket.destroy();
+}
+
+export function cutAnswerIn(c: Context): void {
+  const { incoming } = nodeEnv(c);
+  if (incoming !== undefined) cutAnswer(incoming);
+}

@@ -1,0 +1,292 @@
+/**
+ * Decides which web pages may use the server. A browser lets any page send requests and open WebSockets to any host,
+ * including localhost; it only hides some responses. So the server must check the origin before it acts. Clients other
+ * than browsers send no origin and pass.
+ */
+import type { IncomingHttpHeaders } from 'node:http';
+import { isIP, type Socket } from 'node:net';
+import type { RefusalReason, Refusals } from '@muster/admission';
+import { parseUrl } from '@muster/contract';
+import { firstValue, isEncrypted } from './node-bindings.ts';
+import { headerMap, type Reply } from './reply.ts';
+
+export type PageRules = {
+  /** Allowed origins, as `scheme://host:port` in the browsers' spelling. `*` allows all. */
+  readonly origins: readonly string[];
+  /** Host names allowed without TLS. `*` allows all, and so does an empty list unless `loopbackOnly` is set. */
+  readonly hosts: readonly string[];
+  /** The server listens on loopback only: local pages are allowed, and unlisted hosts count as DNS rebinding. */
+  readonly loopbackOnly: boolean;
+  /** The members' client URLs. A page served by one member may call the others. */
+  readonly memberUrls: () => readonly string[];
+};
+
+type PageRefusal = {
+  readonly status: 403 | 421;
+  readonly reason: Extract<RefusalReason, 'origin' | 'host'>;
+  /** A one-line explanation that names the flag to change. */
+  readonly text: string;
+};
+
+/** The values of `Sec-Fetch-Dest` for which the response is shown inside the requesting page. */
+const FRAMES = new Set(['iframe', 'frame', 'embed', 'object']);
+/** An error message quotes at most this many characters of a header. */
+const QUOTED_MAX = 255;
+
+const OWN_PAGES: PageRules = { origins: [], hosts: [], loopbackOnly: false, memberUrls: () => [] };
+
+export class PageGuard {
+  /** Whether all origins are allowed. */
+  readonly everyone: boolean;
+  readonly #rules: PageRules;
+  readonly #origins: ReadonlySet<string>;
+  readonly #hosts: ReadonlySet<string>;
+  readonly #everyHost: boolean;
+  readonly #refusals: Refusals | undefined;
+  /** Caches the last accepted host, since most servers are reached under one name. */
+  #knownHost: string | undefined;
+
+  /** By default only the server's own pages are allowed, under any host name. */
+  constructor(given: Partial<PageRules> = {}, refusals?: Refusals) {
+    const rules = { ...OWN_PAGES, ...given };
+    this.#rules = rules;
+    this.#refusals = refusals;
+    this.everyone = rules.origins.includes('*');
+    this.#origins = new Set(rules.origins);
+    this.#hosts = new Set(rules.hosts.map((host) => nameOf(host.toLowerCase())));
+    this.#everyHost = rules.hosts.includes('*') || (rules.hosts.length === 0 && !rules.loopbackOnly);
+  }
+
+  /** Returns `undefined` if the request is allowed. */
+  judge(headers: IncomingHttpHeaders, socket: Socket | undefined): PageRefusal | undefined {
+    return this.#judgeHost(headers, socket) ?? this.#judgeOrigin(headers, socket);
+  }
+
+  /**
+   * Whether a page that embeds the response is known to be allowed. Without TLS only the referrer tells, and a page can
+   * omit it. If this is false, the response should carry `NOT_EMBEDDED`, which browsers enforce.
+   */
+  isEmbedderKnown(headers: IncomingHttpHeaders, socket: Socket | undefined): boolean {
+    if (this.everyone || (headers.origin ?? headers['sec-fetch-site']) !== undefined) return true;
+    const page = originUrl(headers.referer ?? '');
+    return page !== undefined && this.#isOriginKnown(page, headers, socket);
+  }
+
+  /**
+   * Judges a read of the store that `judge` has passed. A page can time a response that it cannot see, so a browser's
+   * request that may come from a foreign page is allowed only as a link, and only if it `waits` for no change.
+   */
+  judgeRead(
+    headers: IncomingHttpHeaders,
+    socket: Socket | undefined,
+    waits: () => boolean,
+  ): PageRefusal | undefined {
+    if (!this.mayBeForeign(headers, socket)) return undefined;
+    // A page cannot add this header to a request, and browsers add it to navigations only.
+    const isNavigation =
+      headers['sec-fetch-site'] !== undefined || headers['upgrade-insecure-requests'] !== undefined;
+    if (isNavigation && !waits()) return undefined;
+    const text =
+      'this request of a browser does not come from a page that is known to be allowed; expected an Origin or a Referer ' +
+      "of this server or one listed in --cors, or --cors='*' for every page. Other programs, such as curl, need neither\n";
+    return { status: 403, reason: 'origin', text };
+  }
+
+  /** Whether a request that `judge` has passed is a browser's, and may have been caused by a page that is not allowed. */
+  mayBeForeign(headers: IncomingHttpHeaders, socket: Socket | undefined): boolean {
+    if (this.everyone || headers.origin !== undefined) return false;
+    const site = headers['sec-fetch-site'];
+    if (site === undefined ? !isBrowser(headers) : site === 'same-origin' || isTyped(headers)) return false;
+    const page = originUrl(headers.referer ?? '');
+    return page === undefined || !this.#isOriginKnown(page, headers, socket);
+  }
+
+  /** Counts and logs a refusal that is about to be sent. */
+  report({ reason, text }: PageRefusal, { origin, host }: IncomingHttpHeaders, socket?: Socket): void {
+    this.#refusals?.add(reason, text.trim(), { origin, host, address: socket?.remoteAddress });
+  }
+
+  /**
+   * Judges a gRPC call, which a proxy may have made of a page's POST. Browsers give every POST an origin. Calls without
+   * one pass, because gRPC clients send all sorts of hosts. Reports a refusal and returns its text.
+   */
+  refuseCall(call: IncomingHttpHeaders, socket: Socket | undefined): string | undefined {
+    if ((call.origin ?? call['sec-fetch-site']) === undefined) return undefined;
+    const headers = { ...call, host: firstValue(call[':authority']) ?? call.host };
+    const refusal = this.judge(headers, socket);
+    if (refusal !== undefined) this.report(refusal, headers, socket);
+    return refusal?.text.trim();
+  }
+
+  #judgeHost(headers: IncomingHttpHeaders, socket: Socket | undefined): PageRefusal | undefined {
+    const { host } = headers;
+    if (this.#everyHost || (host !== undefined && host === this.#knownHost)) return undefined;
+    // Over TLS the certificate already rules out DNS rebinding.
+    if (isEncrypted(socket)) return undefined;
+    if (this.#isHostKnown(host)) {
+      this.#knownHost = host;
+      return undefined;
+    }
+    const { loopbackOnly } = this.#rules;
+    if (this.#hosts.size === 0 && !(loopbackOnly && mayBePage(socket) && !isUpstream(headers)))
+      return undefined;
+    const name = JSON.stringify((host ?? '').slice(0, QUOTED_MAX));
+    const expected = loopbackOnly ? 'an address, localhost or a name' : 'a name';
+    const text = `the host ${name} of this request is not allowed; expected ${expected} listed in --host-whitelist\n`;
+    return { status: 421, reason: 'host', text };
+  }
+
+  #judgeOrigin(headers: IncomingHttpHeaders, socket: Socket | undefined): PageRefusal | undefined {
+    if (this.everyone) return undefined;
+    const origin = headers.origin ?? embedderOf(headers);
+    if (origin === undefined) return undefined;
+    const url = originUrl(origin);
+    if (url !== undefined && this.#isOriginKnown(url, headers, socket)) return undefined;
+    const text =
+      url === undefined
+        ? `a page whose origin is ${JSON.stringify(origin.slice(0, QUOTED_MAX))} is not allowed to call this server; expected one ` +
+          "that is served over HTTP and listed in --cors, or --cors='*' for every page\n"
+        : `pages of the origin ${JSON.stringify(url.origin.slice(0, QUOTED_MAX))} are not allowed to call this server; ` +
+          `--cors=${url.origin.slice(0, QUOTED_MAX)} allows them\n`;
+    return { status: 403, reason: 'origin', text };
+  }
+
+  #isHostKnown(host: string | undefined): boolean {
+    // Health checks may omit the host; browsers never do.
+    if (host === undefined || host === '') return true;
+    const name = nameOf(host.toLowerCase());
+    if (this.#hosts.has(name)) return true;
+    if (!this.#rules.loopbackOnly) return false;
+    if (isIP(name) !== 0 || isLoopback(name)) return true;
+    return this.#members().some(({ hostname }) => nameOf(hostname) === name);
+  }
+
+  #isOriginKnown(origin: URL, headers: IncomingHttpHeaders, socket: Socket | undefined): boolean {
+    return (
+      this.#origins.has(origin.origin) ||
+      isOwnOrigin(origin, headers, socket) ||
+      (this.#rules.loopbackOnly && isLoopback(nameOf(origin.hostname))) ||
+      this.#members().some((member) => member.origin === origin.origin)
+    );
+  }
+
+  #members(): readonly URL[] {
+    return this.#rules.memberUrls().flatMap((url) => originUrl(url) ?? []);
+  }
+}
+
+export function refusalReply({ status, text }: PageRefusal): Reply {
+  const headers = { 'content-type': 'text/plain; charset=utf-8', 'x-content-type-options': 'nosniff' };
+  return { status, headers: headerMap(headers), body: [text] };
+}
+
+export function listensOnLoopback(urls: readonly string[]): boolean {
+  return urls.every((url) => {
+    if (url.startsWith('unix')) return true;
+    return isLoopback(nameOf(parseUrl(url)?.hostname ?? ''));
+  });
+}
+
+/** Normalizes `HTTPS://A.example:443/` to `https://a.example`. Wildcards and non-origins yield `undefined`. */
+export function normalOrigin(text: string): string | undefined {
+  const url = text.includes('*') ? undefined : originUrl(text);
+  return url?.pathname === '/' && url.search + url.hash + url.username === '' ? url.origin : undefined;
+}
+
+function originUrl(text: string): URL | undefined {
+  return /^https?:\/\//i.test(text) ? parseUrl(text) : undefined;
+}
+
+/**
+ * Returns the foreign page that embeds this resource, if any. Images, scripts and frames are fetched without `Origin`,
+ * but with `Sec-Fetch-Site`. Following a link is allowed, since the linking page cannot see the response.
+ */
+function embedderOf(headers: IncomingHttpHeaders): string | undefined {
+  const site = headers['sec-fetch-site'];
+  if (site === undefined || site === 'same-origin' || isLink(headers)) return undefined;
+  return headers.referer ?? 'null';
+}
+
+/** Whether a window goes to this address. A page can also have a link fetched ahead, as often as it likes and unseen. */
+function isLink(headers: IncomingHttpHeaders): boolean {
+  const isWithinPage = FRAMES.has(firstValue(headers['sec-fetch-dest']) ?? '');
+  return headers['sec-fetch-mode'] === 'navigate' && !isWithinPage && headers['sec-purpose'] === undefined;
+}
+
+/** Whether a person chose this address. `none` alone does not prove it: browsers also send it for what they fetch for a page. */
+function isTyped(headers: IncomingHttpHeaders): boolean {
+  return headers['sec-fetch-site'] === 'none' && isLink(headers);
+}
+
+/** A page can remove neither header. Programs that borrow a browser's name, such as PowerShell, ask for no language. */
+function isBrowser(headers: IncomingHttpHeaders): boolean {
+  return headers['accept-language'] !== undefined && headers['user-agent']?.startsWith('Mozilla/') === true;
+}
+
+/**
+ * Whether a request without TLS could come from a local browser. They use no cleartext HTTP/2, but a proxy may.
+ * Unix sockets and other addresses are exempt, because a metrics port may be reached remotely under unlisted names.
+ */
+function mayBePage(socket: Socket | undefined): boolean {
+  return isLoopback(nameOf(socket?.localAddress ?? ''));
+}
+
+/**
+ * Recognizes nginx's defaults: the upstream's name as the host, and `Connection: close`. Browsers keep connections
+ * alive, and an attacker cannot register a name without a dot.
+ */
+function isUpstream({ host, connection }: IncomingHttpHeaders): boolean {
+  return connection === 'close' && /^\w[\w-]*$/.test(host ?? '');
+}
+
+/** Each proxy adds one, and each is parsed. */
+const FORWARDED_HOSTS_MAX = 8;
+
+/** Whether this server served the page, possibly through a proxy. */
+function isOwnOrigin(origin: URL, headers: IncomingHttpHeaders, socket: Socket | undefined): boolean {
+  // This header holds even if a proxy rewrites the host. WebSockets and plain HTTP do not carry it.
+  const site = headers['sec-fetch-site'];
+  if (site !== undefined) return site === 'same-origin';
+  // A page cannot forge `X-Forwarded-*` without passing a preflight.
+  const scheme = firstValue(headers['x-forwarded-proto']) ?? (isEncrypted(socket) ? 'https' : 'http');
+  // A page loaded without TLS may have been tampered with. Traefik reports `wss` for sockets. Chained proxies build a
+  // list, in which the first entry is the client's scheme.
+  if (origin.protocol === 'http:' && /^\s*(?:https|wss)\b/i.test(scheme)) return false;
+  const host = headers.host ?? firstValue(headers[':authority']);
+  const hosts = [host, ...(firstValue(headers['x-forwarded-host'])?.split(',', FORWARDED_HOSTS_MAX) ?? [])];
+  const mayLackPort = mayHaveLostPort(origin, headers, socket);
+  return hosts.some((one) => one !== undefined && isSameHost(origin, one.trim(), mayLackPort));
+}
+
+/** Whether a proxy may have been called at the origin's port without saying so in the host. */
+function mayHaveLostPort(origin: URL, headers: IncomingHttpHeaders, socket: Socket | undefined): boolean {
+  const [told] = firstValue(headers['x-forwarded-port'])?.split(',', 1) ?? [];
+  // For a page on the default port the header is ignored, because it may name a port between two proxies.
+  if (told !== undefined && origin.port !== '') return told.trim() === origin.port;
+  return socket?.localPort !== 80 && socket?.localPort !== 443;
+}
+
+function isSameHost(origin: URL, host: string, mayLackPort: boolean): boolean {
+  const url = parseUrl(`${origin.protocol}//${host}`);
+  if (url === undefined) return false;
+  if (url.host === origin.host) return true;
+  // A browser names the port only if it is not the default. So a missing or default port was rewritten by a proxy:
+  // nginx drops it with `$host`, and inserts its own with `$host:$server_port`.
+  const isPortLost = !/:(?!80$|443$)\d+$/.test(host) && mayLackPort;
+  return isPortLost && url.hostname === origin.hostname;
+}
+
+/** Strips the port, brackets and trailing dot: `[::1]:80` becomes `::1`, `localhost.:80` becomes `localhost`. */
+function nameOf(host: string): string {
+  if (host.startsWith('[')) return host.slice(1, host.indexOf(']'));
+  const colon = host.indexOf(':');
+  // A bare IPv6 address has several colons.
+  const name = colon < 0 || host.includes(':', colon + 1) ? host : host.slice(0, colon);
+  return name.endsWith('.') ? name.slice(0, -1) : name;
+}
+
+/** Subdomains of `localhost` are loopback names too (RFC 6761). `name` must be in lower case. */
+function isLoopback(name: string): boolean {
+  if (isIP(name) !== 0) return /^(::ffff:)?127\.|^::1$|^::ffff:7f[\da-f]{2}:[\da-f]+$/.test(name);
+  return name === 'localhost' || name.endsWith('.localhost');
+}

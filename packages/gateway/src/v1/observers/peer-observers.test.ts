@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { utf8Text } from '@muster/base';
+import { OtherObservers } from './peer-observers.ts';
+
+const about = (service: string) => ({ ns: 'default', service, revision: 1, named: false });
+
+function recorded() {
+  const messages: string[] = [];
+  const others = new OtherObservers(async (question) => {
+    messages.push(utf8Text(question));
+    return [];
+  });
+  return { messages, others };
+}
+
+test("a flood of questions does not delay another client's drain", async () => {
+  const { messages, others } = recorded();
+  const flooder = { address: '10.0.0.1', connection: {} };
+  const asked = Array.from({ length: 1000 }, () => others.ask(about('flood'), flooder));
+  await Promise.all([...asked, others.ask(about('drained'), { address: '10.0.0.2', connection: {} })]);
+  assert.match(messages[0] ?? '', /drained/);
+});
+
+test('questions whose clients have left do not pile up behind a silent member', async () => {
+  const others = new OtherObservers(() => new Promise(() => {}));
+  void others.ask(about('first'), { connection: {} });
+  await new Promise(setImmediate);
+  let kept = 0;
+  for (let i = 0; i < 1000; i++) {
+    const client = { connection: {}, over: false };
+    kept++;
+    others.ask(about('left'), client).catch(() => kept--);
+    client.over = true;
+  }
+  await new Promise(setImmediate);
+  assert.equal(kept, 1);
+});

@@ -1,0 +1,251 @@
+/** Validates requests against the OpenAPI document. */
+import { assert, type Steps, utf8TextOrUndefined } from '@muster/base';
+import {
+  DOCUMENT_BOUNDS,
+  JSON_PARTS_MAX,
+  KvError,
+  LONG_JSON_NAME,
+  parseAnyNames,
+  passedBound,
+} from '@muster/contract';
+import type { ErrorObject, ValidateFunction } from 'ajv/dist/2020.js';
+import { badRequest, type Violation } from '../../http/problem-details.ts';
+import { VALIDATORS } from '../gen/validators.ts';
+import { JSON_DEPTH_MAX } from '../json/json-check.ts';
+import { repeatedName } from '../json/json-text.ts';
+import { parseQuery } from '../params/query-string.ts';
+import type { JsonSchema, OpenApiDocument, Operation, Parameter } from './document.ts';
+
+/** Returns an empty list for a valid value. */
+type Check = (value: unknown) => readonly ErrorObject[];
+/** `array` is a list of fixed words, and `texts` a list whose items may contain escaped commas. */
+type Coerce = 'integer' | 'number' | 'boolean' | 'array' | 'texts' | 'string';
+type CheckedParameter = {
+  readonly name: string;
+  /** The name to look up. A header's is in lower case. */
+  readonly key: string;
+  readonly coerce: Coerce;
+  readonly check: Check;
+};
+
+type QueryValues = Readonly<Record<string, unknown>>;
+
+const NO_VALUES: QueryValues = Object.freeze({});
+
+/** An error names this many violations, so that a short request cannot ask for a long response. */
+const VIOLATIONS_MAX = 10;
+
+export class OperationValidator {
+  readonly operation: Operation;
+  readonly #query: ReadonlyMap<string, CheckedParameter>;
+  /** Parameters named by pattern: `meta.*`. */
+  readonly #queryPatterns: readonly CheckedParameter[];
+  readonly #headers: readonly CheckedParameter[];
+  readonly #path: readonly CheckedParameter[];
+  readonly #body: ReadonlyMap<string, Check>;
+
+  constructor(operation: Operation, document: OpenApiDocument) {
+    this.operation = operation;
+    const checked = (where: Parameter['in']): CheckedParameter[] =>
+      operation.parameters
+        .filter((p) => p.in === where)
+        .map((p) => ({
+          name: p.name,
+          key: where === 'header' ? p.name.toLowerCase() : p.name,
+          coerce: coercion(document.resolve(p.schema)),
+          check: checkOf(p.schema),
+        }));
+    const query = checked('query');
+    this.#query = new Map(query.filter((p) => !p.name.endsWith('*')).map((p) => [p.name, p]));
+    this.#queryPatterns = query.filter((p) => p.name.endsWith('*'));
+    this.#headers = checked('header');
+    this.#path = checked('path');
+    this.#body = new Map(
+      Object.entries(operation.bodySchemas).map(([type, schema]) => [type, checkOf(schema)]),
+    );
+  }
+
+  /** Returns the typed values, or throws BAD_REQUEST with the violations. */
+  query(raw: string): QueryValues {
+    if (raw === '') return NO_VALUES;
+    const values: Record<string, unknown> = Object.create(null);
+    const wrong: Violation[] = [];
+    for (const [name, parts] of parseQuery(raw)) {
+      const text = parts.join(',');
+      const parameter = this.#query.get(name) ?? this.#patternFor(name);
+      if (!parameter) {
+        wrong.push({ in: 'query', pointer: `/${name}`, expected: `one of ${this.#knownNames()}` });
+      } else if (parameter.coerce === 'array' || parameter.coerce === 'texts') {
+        const list = (values[name] ??= []) as string[];
+        list.push(...(parameter.coerce === 'texts' && parts.length > 0 ? parts : text.split(',')));
+      } else if (name in values) {
+        wrong.push({ in: 'query', pointer: `/${name}`, expected: 'it once' });
+      } else {
+        // `?all` is true, but `?all=` is what a script with an unset variable sends.
+        values[name] = parameter.coerce === 'boolean' && parts.length === 0 ? true : coerce(parameter, text);
+      }
+    }
+    for (const name of Object.keys(values)) {
+      const parameter = this.#query.get(name) ?? this.#patternFor(name);
+      if (parameter) collect(wrong, 'query', `/${name}`, parameter.check, values[name]);
+    }
+    refuse(wrong);
+    return values;
+  }
+
+  parameters(where: 'header' | 'path', get: (name: string) => string | undefined): void {
+    const wrong: Violation[] = [];
+    for (const { name, key, check } of where === 'header' ? this.#headers : this.#path) {
+      const value = get(key);
+      if (value !== undefined) collect(wrong, where, `/${name}`, check, value);
+    }
+    refuse(wrong);
+  }
+
+  /** Parses and validates a body, each in a step of its own. Returns `undefined` if an optional body is absent. */
+  *jsonBody(bytes: Uint8Array, contentType: string | undefined): Steps<unknown> {
+    if (bytes.length === 0 && !this.operation.bodyRequired) return undefined;
+    const type = mediaType(contentType);
+    const check = this.#body.get(type);
+    if (!check) {
+      const known = [...this.#body.keys()].join(' or ');
+      throw new KvError('UNSUPPORTED_MEDIA_TYPE', {
+        detail: `the body is sent as ${type || 'nothing'}; content-type: ${known} expected`,
+      });
+    }
+    const passed = passedBound(bytes, { depth: JSON_DEPTH_MAX, parts: JSON_PARTS_MAX });
+    if (passed !== undefined) throw badRequest(PAST_BOUND[passed]);
+    yield;
+    const text = utf8TextOrUndefined(bytes);
+    if (text === undefined) throw badRequest('the body is not valid UTF-8');
+    const value = parseJson(text, bytes);
+    yield;
+    const repeated = repeatedName(text);
+    if (repeated !== undefined) throw badRequest(`an object of the body has the member ${repeated} twice`);
+    yield;
+    const wrong: Violation[] = [];
+    collect(wrong, 'body', '', check, value);
+    refuse(wrong);
+    return value;
+  }
+
+  #patternFor(name: string): CheckedParameter | undefined {
+    return this.#queryPatterns.find(
+      (p) => name.length >= p.name.length && name.startsWith(p.name.slice(0, -1)),
+    );
+  }
+
+  #knownNames(): string {
+    return [...this.#query.keys(), ...this.#queryPatterns.map((p) => p.name)].join(', ') || 'none';
+  }
+}
+
+/** Keyed by operation id. */
+export type Validators = ReadonlyMap<string, OperationValidator>;
+
+export function makeValidators(document: OpenApiDocument): Validators {
+  return new Map(
+    [...document.operations].map(([id, operation]) => [id, new OperationValidator(operation, document)]),
+  );
+}
+
+const PAST_BOUND = {
+  depth: `the body nests deeper than ${JSON_DEPTH_MAX} levels`,
+  parts: `the body has more than ${JSON_PARTS_MAX} values and member names`,
+  name: `the body has ${LONG_JSON_NAME}`,
+};
+
+const NO_ERRORS: readonly ErrorObject[] = [];
+
+function checkOf(schema: JsonSchema): Check {
+  const validate = VALIDATORS.get(JSON.stringify(schema)) as ValidateFunction | undefined;
+  assert(validate !== undefined, 'a schema has no validator: run npm run generate');
+  return (value) => (validate(value) ? NO_ERRORS : (validate.errors ?? NO_ERRORS));
+}
+
+function parseJson(text: string, bytes: Uint8Array): unknown {
+  try {
+    // Only instances have names that the client chooses and that are not kept as text.
+    const isCareful = text.includes('\\') && !passedBound(bytes, DOCUMENT_BOUNDS);
+    return isCareful ? parseAnyNames(text) : JSON.parse(text);
+  } catch (error) {
+    const detail = `the body is not JSON: ${error instanceof Error ? error.message : String(error)}`;
+    throw badRequest(detail);
+  }
+}
+
+export function mediaType(contentType = ''): string {
+  const end = contentType.indexOf(';');
+  return (end < 0 ? contentType : contentType.slice(0, end)).trim().toLowerCase();
+}
+
+function coercion(schema: { readonly [name: string]: unknown }): Coerce {
+  const { type } = schema;
+  const items = schema.items as { readonly type?: unknown; readonly enum?: unknown } | undefined;
+  if (items?.type === 'string' && !items.enum) return 'texts';
+  return type === 'integer' || type === 'number' || type === 'boolean' || type === 'array' ? type : 'string';
+}
+
+/** A value that does not parse stays a string, which the schema then refuses. */
+function coerce({ coerce: to, name }: CheckedParameter, text: string): unknown {
+  if (to === 'integer') return /^-?[0-9]{1,15}$/.test(text) ? Number(text) : text;
+  if (to === 'number') return /^-?[0-9]{1,15}(\.[0-9]{1,15})?$/.test(text) ? Number(text) : text;
+  if (to === 'boolean') {
+    if (text === '1' || text === 'true') return true;
+    return text === '0' || text === 'false' ? false : text;
+  }
+  // Query decoding has turned base64's `+` into a space.
+  return name.endsWith('B64') ? text.replaceAll(' ', '+') : text;
+}
+
+function collect(
+  into: Violation[],
+  where: Violation['in'],
+  pointer: string,
+  check: Check,
+  value: unknown,
+): void {
+  const errors = check(value);
+  const error = errors.find((e) => e.keyword !== 'oneOf' && e.keyword !== 'allOf') ?? errors[0];
+  if (error)
+    into.push({ in: where, pointer: pointer + error.instancePath, expected: expected(error, errors) });
+}
+
+/** What the keywords `minLength`, `maxItems` and the like count. */
+const UNITS: Record<string, string> = { Length: 'character', Items: 'item', Properties: 'member' };
+
+/** Describes what the schema expected, for the error message. */
+function expected(error: ErrorObject, all: readonly ErrorObject[]): string {
+  const params = error.params as Record<string, unknown>;
+  if (params.limit !== undefined) {
+    const bound = `at ${error.keyword.startsWith('min') ? 'least' : 'most'} ${params.limit}`;
+    const unit = UNITS[error.keyword.slice('min'.length)];
+    return unit === undefined ? bound : `${bound} ${unit}${params.limit === 1 ? '' : 's'}`;
+  }
+  switch (error.keyword) {
+    case 'enum':
+      return `one of ${(params.allowedValues as unknown[]).join(', ')}`;
+    case 'type':
+      return `${String(params.type)}`;
+    case 'pattern':
+      return `text that matches ${String(params.pattern)}`;
+    case 'additionalProperties':
+      return `no member ${JSON.stringify(params.additionalProperty)}`;
+    case 'dependentRequired':
+      return `the member ${params.missingProperty} with ${params.property}`;
+    case 'required': {
+      const names = all.filter((e) => e.keyword === 'required').map((e) => String(e.params.missingProperty));
+      return names.length > 1 ? `exactly one of the members ${names.join(', ')}` : `the member ${names[0]}`;
+    }
+    case 'oneOf':
+      return 'exactly one of the alternatives';
+    default:
+      return (error.message ?? 'something else').replace(/^must /, '');
+  }
+}
+
+function refuse(wrong: readonly Violation[]): void {
+  if (wrong.length === 0) return;
+  const told = wrong.slice(0, VIOLATIONS_MAX);
+  throw badRequest(told.map((v) => `${v.in} ${v.pointer || '/'}: expected ${v.expected}`).join('; '), told);
+}

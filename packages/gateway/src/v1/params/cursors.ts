@@ -1,0 +1,139 @@
+/** A cursor is `<epoch>.<revision>`; a page's cursor adds `.<position>[.<skip>]`. Clients treat it as opaque. */
+import { compareBytes, concatBytes, crc32c, equalBytes, utf8 } from '@muster/base';
+import { fromBase64, KvError, toBase64Url } from '@muster/contract';
+import { scan } from '@muster/etcd';
+import type { CallOptions, ResponseHeader } from '@muster/kv';
+import { badRequest } from '../../http/problem-details.ts';
+import { revisionOf, type V1Context } from '../context/context.ts';
+import { type KeySpan, keyAfter } from './keys.ts';
+
+/** The next page starts `skip` keys after `position`. */
+export type PagePosition = { readonly position: Uint8Array; readonly skip: number };
+
+export type Cursor = {
+  readonly epoch: string;
+  readonly revision: number;
+  readonly page?: PagePosition;
+};
+
+/** Cursors travel in URLs and headers, which are commonly limited to 8 or 16 KiB. */
+const POSITION_BYTES_MAX = 1024;
+
+export function formatCursor(epoch: string, revision: number, page?: PagePosition): string {
+  const at = `${epoch}.${revision}`;
+  if (page === undefined) return at;
+  return `${at}.${toBase64Url(page.position)}${page.skip === 0 ? '' : `.${page.skip}`}`;
+}
+
+/** Encodes `at` compactly. A long key becomes its prefix and the number of keys between that prefix and the key. */
+export async function pagePosition(
+  context: V1Context,
+  span: KeySpan,
+  revision: number,
+  at: Uint8Array,
+  serializable: boolean,
+  call: CallOptions,
+): Promise<PagePosition> {
+  if (at.length <= POSITION_BYTES_MAX) return { position: at, skip: 0 };
+  const position = at.subarray(0, POSITION_BYTES_MAX);
+  const key = later(position, span.key);
+  const { count } = await context.api.range(
+    { key, rangeEnd: at, revision, serializable, countOnly: true },
+    call,
+  );
+  if (count > context.limits.scanItemsTotal) {
+    throw new KvError('UNPROCESSABLE', {
+      detail: `more than ${context.limits.scanItemsTotal} keys begin with the same ${POSITION_BYTES_MAX} bytes: use a longer prefix`,
+    });
+  }
+  return { position, skip: count };
+}
+
+/** Four bytes that tell selections apart. `rest` is whatever else decides which keys a listing has, and their order. */
+export function selectionMark(span: Required<KeySpan>, rest: readonly unknown[]): Uint8Array {
+  const sum = crc32c(span.rangeEnd, crc32c(span.key, crc32c(utf8(JSON.stringify([span.key.length, rest])))));
+  return Uint8Array.of(sum >>> 24, sum >>> 16, sum >>> 8, sum);
+}
+
+/** A position means nothing in another selection, so a cursor's position begins with the mark of its own. */
+export function marked(page: PagePosition, mark: Uint8Array): PagePosition {
+  return { ...page, position: concatBytes(mark, page.position) };
+}
+
+/** The inverse of `marked`. Throws BAD_REQUEST if the position has another mark. */
+export function unmarked(page: PagePosition, mark: Uint8Array): PagePosition {
+  if (equalBytes(page.position.subarray(0, mark.length), mark))
+    return { ...page, position: page.position.subarray(mark.length) };
+  throw badRequest(
+    'the cursor belongs to another selection: repeat the prefix or range, order, delimiter and filters of the first page, or omit the cursor',
+  );
+}
+
+/** The inverse of `pagePosition`. */
+export async function placeOf(
+  context: V1Context,
+  span: Required<KeySpan>,
+  revision: number,
+  { position, skip }: PagePosition,
+  serializable: boolean,
+  call: CallOptions,
+): Promise<Uint8Array> {
+  let place = later(position, span.key);
+  if (skip === 0) return place;
+  const options = {
+    span: { key: place, rangeEnd: span.rangeEnd },
+    revision,
+    serializable,
+    keysOnly: true,
+    limit: Math.min(skip, context.limits.scanItemsTotal) + 1,
+  };
+  let seen = 0;
+  for await (const { kvs } of scan(context.api, options, context.limits, call)) {
+    seen += kvs.length;
+    place = kvs.at(-1)?.key ?? place;
+  }
+  return seen > skip ? place : keyAfter(place);
+}
+
+const later = (a: Uint8Array, b: Uint8Array): Uint8Array => (compareBytes(a, b) < 0 ? b : a);
+
+const CURSOR = /^([A-Za-z0-9_-]{1,64})\.(0|[1-9][0-9]{0,15})(?:\.([A-Za-z0-9_-]*)(?:\.([1-9][0-9]{0,5}))?)?$/;
+
+/** Throws BAD_REQUEST if the cursor is malformed. */
+export function parseCursor(text: string): Cursor {
+  const match = CURSOR.exec(text);
+  const revision = Number(match?.[2]);
+  const position = match?.[3] === undefined ? undefined : fromBase64(match[3]);
+  if (!match || !Number.isSafeInteger(revision) || (match[3] !== undefined && position === undefined)) {
+    throw badRequest(
+      `${JSON.stringify(text.slice(0, 100))} is not a cursor; use one from an earlier response`,
+    );
+  }
+  const cursor = { epoch: match[1] as string, revision };
+  return position === undefined ? cursor : { ...cursor, page: { position, skip: Number(match[4] ?? 0) } };
+}
+
+/**
+ * Whether the cursor belongs to the store that produced `header`. A cursor ahead of `header` is checked with a
+ * linearizable read, because this member may just be lagging.
+ */
+export async function isOfStore(
+  context: V1Context,
+  cursor: Cursor,
+  header: ResponseHeader,
+  key: Uint8Array,
+  call: CallOptions,
+): Promise<boolean> {
+  const fits = (at: ResponseHeader) =>
+    cursor.epoch === context.epochOf(at) && cursor.revision <= revisionOf(at);
+  if (fits(header)) return true;
+  return cursor.epoch === context.epochOf(header) && fits(await context.newest(key, call));
+}
+
+export function foreignCursor(cursor: Cursor, epoch: string): KvError {
+  const detail =
+    cursor.epoch === epoch
+      ? `the cursor is ahead of the store at revision ${cursor.revision}: the store was replaced`
+      : `the cursor belongs to store ${cursor.epoch}, but this is store ${epoch}`;
+  return new KvError('FOREIGN_EPOCH', { detail: `${detail}: read again from the beginning` });
+}

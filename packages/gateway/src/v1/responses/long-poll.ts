@@ -1,0 +1,278 @@
+/** Conditional GET, optionally as a long poll that waits for a change. */
+
+import { schedulerOf } from '@muster/admission';
+import { deferred, type Timer } from '@muster/base';
+import { KvError, NO_SPACE_REMEDY } from '@muster/contract';
+import type { CallOptions, ResponseHeader, WatchHandle, WatchResponse } from '@muster/kv';
+import { emptyReply, headerMap, type Reply } from '../../http/reply.ts';
+import { revisionOf, type V1Context } from '../context/context.ts';
+import { type Cursor, foreignCursor, formatCursor, isOfStore } from '../params/cursors.ts';
+import { type EtagList, matchesNone } from '../params/etags.ts';
+import type { KeySpan } from '../params/keys.ts';
+
+/** The result of one read, from which a response can be built. */
+export type Look = {
+  readonly header: ResponseHeader;
+  /** Absent if the key does not exist. */
+  readonly etag?: string;
+  respond(): Reply | Promise<Reply>;
+};
+
+type Conditional = {
+  readonly span: KeySpan;
+  readonly look: () => Promise<Look>;
+  readonly ifNoneMatch: EtagList | undefined;
+  /** How long to wait for a change. If absent, the request is answered at once. */
+  readonly waitMs?: number | undefined;
+  /** Waits for the next change, whatever the current state is. */
+  readonly fromNow?: boolean | undefined;
+  /** Waits for a change after this cursor. */
+  readonly since?: Cursor | undefined;
+  readonly signal: () => AbortSignal | undefined;
+  readonly call: CallOptions;
+};
+
+/** Responds at once or when the selection changes, or with 304 if it does not change in time. */
+export async function answerConditional(context: V1Context, request: Conditional): Promise<Reply> {
+  const first = await request.look();
+  const { since, ifNoneMatch, span, call } = request;
+  if (since) {
+    if (!(await isOfStore(context, since, first.header, span.key, call))) {
+      throw foreignCursor(since, context.epochOf(first.header));
+    }
+    return holdFrom(context, request, since.revision, withoutBody(first), () => true);
+  }
+  if (!ifNoneMatch && request.fromNow) {
+    return holdFrom(context, request, revisionOf(first.header), withoutBody(first), () => true);
+  }
+  if (!ifNoneMatch || matchesNone(ifNoneMatch, first.etag)) return first.respond();
+  if (request.waitMs === undefined) return notModified(context, first);
+  return holdFrom(context, request, revisionOf(first.header), withoutBody(first), (look) =>
+    matchesNone(ifNoneMatch, look.etag),
+  );
+}
+
+/** What a long poll keeps while it waits. Thousands of them must not each hold a copy of a large value. */
+type Seen = Pick<Look, 'header' | 'etag'> & { readonly respondMissing?: Look['respond'] };
+
+function withoutBody({ header, etag, respond }: Look): Seen {
+  return etag === undefined ? { header, respondMissing: respond } : { header, etag };
+}
+
+async function holdFrom(
+  context: V1Context,
+  request: Conditional,
+  revision: number,
+  first: Seen,
+  changed: (look: Look) => boolean,
+): Promise<Reply> {
+  const release = context.takeStream(request.call);
+  const waitMs = Math.min(request.waitMs ?? 0, context.limits.longPollSeconds * 1000);
+  // Jitter keeps long polls that started together from ending together.
+  const deadline = context.clock.nowMs() + waitMs + context.prng.float() * (waitMs / 16);
+  const change = new NextChange(
+    context,
+    request,
+    { epoch: context.epochOf(first.header), after: revision, upTo: revisionOf(first.header) },
+    deadline,
+  );
+  let last = first;
+  /** Returns the response if the selection has changed. It has its own function so that nothing else outlives it. */
+  const lookAgain = async (isSure: boolean): Promise<Reply | undefined> => {
+    const look = await lookInTurn(context, request);
+    const mayDiffer = isSure || look.etag !== last.etag;
+    last = withoutBody(look);
+    return mayDiffer && changed(look) ? look.respond() : undefined;
+  };
+  const nextChange = () => {
+    // What the last look has read is not kept.
+    request.call.caller?.hold?.(0);
+    return change.next();
+  };
+  try {
+    for (let news = await nextChange(); news !== 'timeout'; news = await nextChange()) {
+      const response = await lookAgain(news === 'changed');
+      if (response !== undefined) return response;
+    }
+    if (!change.hasReadHistory) {
+      if (request.signal()?.aborted) throw new KvError('CANCELED');
+      // The history may hold a change, so 304 could be wrong. The current state is always right.
+      return await (await lookInTurn(context, request)).respond();
+    }
+    if (last.respondMissing) return last.respondMissing();
+    return notModified(context, last, Math.round(waitMs / 1000));
+  } catch (error) {
+    const code = error instanceof KvError ? error.code : undefined;
+    // A client without a cursor only asked for a change, and a new store is one.
+    if (code === 'FOREIGN_EPOCH' && !request.since)
+      return await (await lookInTurn(context, request)).respond();
+    // The watch of a deleted user ends as forbidden. A read tells whether the token has ended, so that a login can help.
+    if (code === 'PERMISSION_DENIED') await lookInTurn(context, request);
+    throw error;
+  } finally {
+    change.close();
+    release();
+  }
+}
+
+/** One write may wake thousands of polls. */
+async function lookInTurn(context: V1Context, request: Conditional): Promise<Look> {
+  const slices = schedulerOf(context.clock);
+  if (slices.spent) await slices.turn(request.call.caller);
+  return request.look();
+}
+
+function notModified(context: V1Context, look: Seen, waitedSeconds?: number): Reply {
+  const headers = headerMap({
+    'x-store-revision': String(revisionOf(look.header)),
+    'x-store-epoch': context.epochOf(look.header),
+    'x-store-cursor': formatCursor(context.epochOf(look.header), revisionOf(look.header)),
+    vary: 'Accept',
+  });
+  if (look.etag !== undefined) headers.set('etag', look.etag);
+  if (waitedSeconds !== undefined) headers.set('preference-applied', `wait=${waitedSeconds}`);
+  return emptyReply(304, headers);
+}
+
+/**
+ * Reduces a watch to one bit: whether anything has changed since the last call of `next`. However short the wait, it
+ * first reads the history that exists already, for up to the request's timeout.
+ */
+class NextChange {
+  readonly #context: V1Context;
+  readonly #watch: (startRevision: number) => WatchHandle;
+  #handle: WatchHandle;
+  #timer: Timer;
+  readonly #signal: AbortSignal | undefined;
+  readonly #forget: () => void;
+  hasReadHistory: boolean;
+  #isOverdue = false;
+  #dirty = false;
+  /** After a compaction has ended the watch, a new one begins at the present, where none can overtake it. */
+  #gap: 'open' | 'closing' | 'closed' | undefined;
+  #ended: 'timeout' | KvError | undefined;
+  #wake = () => {};
+
+  constructor(
+    context: V1Context,
+    { span, call, signal, since }: Pick<Conditional, 'span' | 'call' | 'signal' | 'since'>,
+    history: { readonly epoch: string; readonly after: number; readonly upTo: number },
+    deadlineMs: number,
+  ) {
+    this.#context = context;
+    this.#signal = signal();
+    this.hasReadHistory = history.after >= history.upTo;
+    const take = (response: WatchResponse): boolean => {
+      if (response.type === 'events') this.#note();
+      if (response.type === 'progress') {
+        this.hasReadHistory ||= revisionOf(response.header) >= history.upTo;
+        // The watch of a stand-alone gateway may be at a member that lags behind the one that answered the read.
+        if (!this.hasReadHistory) this.#handle.requestProgress();
+        else if (this.#isOverdue) this.#end('timeout');
+      }
+      if (response.type === 'created' && this.#gap === 'closing') this.#noteGap('closed');
+      if (response.type === 'canceled') {
+        if (response.compactRevision > 0 && !since) this.#noteGap('open');
+        else this.#end(cancelReason(response, history.epoch));
+      }
+      // One batch sets the bit, so the watch is paused instead of reading more history.
+      return response.type !== 'events';
+    };
+    this.#watch = (startRevision) =>
+      context.api.watch({ ...span, startRevision }, take, context.watchCall(call));
+    this.#handle = this.#watch(history.after + 1);
+    if (!this.hasReadHistory) this.#handle.requestProgress();
+    const { clock, limits } = context;
+    this.#timer = clock.schedule(deadlineMs - clock.nowMs(), () => {
+      if (this.hasReadHistory) return this.#end('timeout');
+      this.#isOverdue = true;
+      this.#timer = clock.schedule(call.timeoutMs ?? limits.deadlineMs, () => this.#end('timeout'));
+    });
+    this.#forget = context.onRelease(() => this.#end('timeout'));
+    this.#signal?.addEventListener('abort', this.#onAbort);
+    // The client may have left during the first read.
+    if (this.#signal?.aborted) this.#onAbort();
+  }
+
+  /**
+   * Yields `changed` at least once after every change, `unknown` if a compaction may have hidden one, and `timeout` at
+   * the deadline or on disconnect.
+   */
+  async next(): Promise<'changed' | 'unknown' | 'timeout'> {
+    while (!this.#dirty && this.#ended === undefined && this.#gap !== 'closed') {
+      if (this.#gap === 'open') {
+        this.#gap = 'closing';
+        this.#handle = this.#watch(0);
+        continue;
+      }
+      const { promise, resolve } = deferred<void>();
+      this.#wake = resolve;
+      await promise;
+    }
+    if (this.#dirty) {
+      this.#dirty = false;
+      this.#handle.resume();
+      return 'changed';
+    }
+    if (this.#ended instanceof KvError) throw this.#ended;
+    if (this.#ended) return 'timeout';
+    this.#gap = undefined;
+    return 'unknown';
+  }
+
+  close(): void {
+    this.#handle.cancel();
+    this.#context.clock.cancel(this.#timer);
+    this.#forget();
+    this.#signal?.removeEventListener('abort', this.#onAbort);
+  }
+
+  readonly #onAbort = (): void => this.#end('timeout');
+
+  #note(): void {
+    this.#dirty = true;
+    this.#wake();
+  }
+
+  #noteGap(gap: 'open' | 'closed'): void {
+    this.#gap = gap;
+    this.#wake();
+  }
+
+  #end(reason: 'timeout' | KvError): void {
+    this.#ended ??= reason;
+    this.#wake();
+  }
+}
+
+const LOST_LEADER = 'this member is cut off from the cluster';
+const DENIED =
+  'the roles of this user do not cover all keys of the request: ask root to grant the permission';
+const REMEDY = 'try another member, or read local state with consistency=serializable';
+
+/** Converts the cancellation of a watch that began in `epoch` into an error. */
+export function cancelReason(
+  { compactRevision, reason, header }: WatchResponse & { type: 'canceled' },
+  epoch: string,
+): KvError {
+  // A member gives NO_LEADER as the reason, because etcd's clients resume after that.
+  if (header.epoch !== undefined && header.epoch !== epoch) return new KvError('FOREIGN_EPOCH');
+  if (compactRevision > 0) {
+    return new KvError('COMPACTED', {
+      detail: `history before revision ${compactRevision} is compacted: read again from the beginning`,
+      extra: { compactRevision },
+    });
+  }
+  const known = KvError.fromText(reason);
+  return known ? withRemedy(known) : new KvError('WATCH_CANCELED', { detail: reason });
+}
+
+/** Adds advice to NO_LEADER, and to a PERMISSION_DENIED or NO_SPACE that has no detail. */
+export function withRemedy(error: KvError): KvError {
+  if (error.code === 'PERMISSION_DENIED' && error.detail === undefined)
+    return new KvError('PERMISSION_DENIED', { detail: DENIED });
+  if (error.code === 'NO_SPACE' && error.detail === undefined)
+    return new KvError('NO_SPACE', { detail: `${error.message}: ${NO_SPACE_REMEDY}` });
+  if (error.code !== 'NO_LEADER' || error.detail?.endsWith(REMEDY)) return error;
+  return new KvError('NO_LEADER', { detail: `${error.detail ?? LOST_LEADER}: ${REMEDY}` });
+}

@@ -1,0 +1,291 @@
+import { schedulerOf } from '@muster/admission';
+import { runSteps, type Steps, utf8 } from '@muster/base';
+import { countParts, KvError, type OpenApiOperations, parseDurationMs } from '@muster/contract';
+import { callWhenDecoded, FREE_BYTES, LONG_REQUEST_BYTES } from '@muster/etcd';
+import type { CallOptions } from '@muster/kv';
+import { type Context, Hono } from 'hono';
+import { bearerToken, withSchemeRemedy } from '../../http/credentials.ts';
+import { HttpCaller } from '../../http/http-caller.ts';
+import { type NodeEnv, nodeEnv, sourceOf } from '../../http/node-bindings.ts';
+import { cutAnswerIn } from '../../http/open-requests.ts';
+import { problemResponse } from '../../http/problem-details.ts';
+import { type Reply, toResponse, varyBy } from '../../http/reply.ts';
+import { holderIn } from '../../http/request-body.ts';
+import { getPath } from '../../http/request-target.ts';
+import type { V1Context } from '../context/context.ts';
+import { JsonMembers } from '../json/json-text.ts';
+import type { OpenApiDocument } from '../openapi/document.ts';
+import type { OperationValidator } from '../openapi/validate.ts';
+import { percentDecode, splitUrl } from '../params/query-string.ts';
+import { withRemedy } from '../responses/long-poll.ts';
+import { readBody } from './body.ts';
+import { PathRouter } from './path-router.ts';
+import { refusePreconditions, unsupportedPreconditions } from './preconditions.ts';
+
+/** What `v1Handler` gives to the routes as hono's `env`. `respond` adds the common headers to a reply. */
+export type V1Env = NodeEnv & {
+  readonly url: ReturnType<typeof splitUrl>;
+  readonly requestId: string;
+  respond(reply: Reply): Response;
+};
+
+type OperationId = keyof OpenApiOperations;
+
+type QueryOf<Op extends OperationId> = OpenApiOperations[Op] extends { parameters: { query?: infer Q } }
+  ? NonNullable<Q>
+  : Record<never, never>;
+type BodyOf<Op extends OperationId> = OpenApiOperations[Op] extends {
+  requestBody?: { content: { 'application/json': infer B } };
+}
+  ? B
+  : never;
+
+/** A body of this size is read before its sender is known. The longest login fits. */
+export const ANONYMOUS_BYTES = 32 * 1024;
+
+/** Roughly the memory of one part of parsed JSON, with its share of the operation that is made of it. */
+const PART_BYTES = 100;
+
+/** A request that has passed the document's checks. */
+export class V1Request<Op extends OperationId> {
+  readonly hono: Context;
+  readonly query: QueryOf<Op>;
+  /** The raw path and query. */
+  readonly url: { readonly path: string; readonly query: string };
+  readonly call: CallOptions;
+  readonly #context: V1Context;
+  readonly #validator: OperationValidator;
+  readonly #caller: HttpCaller | undefined;
+  readonly #releases: (() => void)[] = [];
+
+  constructor(hono: Context, context: V1Context, validator: OperationValidator) {
+    this.hono = hono;
+    this.#context = context;
+    this.#validator = validator;
+    this.url = envOf(hono).url ?? splitUrl(hono.req.raw.url);
+    this.query = validator.query(this.url.query) as QueryOf<Op>;
+    validator.parameters('header', (name) => hono.req.header(name));
+    validator.parameters('path', (name) => (name === 'key' ? undefined : hono.req.param(name)));
+    const timeout = hono.req.header('x-timeout');
+    this.#caller = callerIn(hono, context);
+    const call = context.callOptions(
+      timeout === undefined ? undefined : parseDurationMs(timeout),
+      bearerToken(hono.req.header('authorization')),
+      hono.req.header('x-store-epoch'),
+      sourceOf(hono),
+      this.#caller,
+    );
+    const { consistency } = this.query as { readonly consistency?: string };
+    this.call = consistency === 'serializable' ? context.aloneCall(call) : call;
+  }
+
+  /** Releases the budget held for the request's body and reads. Call it once, when the handler is done. */
+  over(): void {
+    for (const release of this.#releases) release();
+    this.#caller?.hold(0);
+  }
+
+  header(name: string): string | undefined {
+    return this.hono.req.header(name);
+  }
+
+  /** Returns a validated path parameter. */
+  path(name: string): string {
+    return this.hono.req.param(name) as string;
+  }
+
+  keyInPath(): Uint8Array {
+    return utf8(percentDecode(this.url.path.slice('/v1/kv/'.length), 'path key'));
+  }
+
+  /** Reads a body of up to `limit` bytes. Rejects as `readBody` does, or with 401 if a long one has no valid login. */
+  async bytes(limit = this.#context.limits.bodyBytes): Promise<Uint8Array> {
+    if (limit > ANONYMOUS_BYTES && this.#mayBeLong()) await this.#requireLogin();
+    const { budget, clock } = this.#context;
+    const body = await readBody(this.hono, { maxBytes: limit, budget, clock });
+    this.#keep(body.length);
+    return body;
+  }
+
+  /** A body and what is parsed from it stay in memory while the call waits for the store, even if the client leaves. */
+  #keep(bytes: number): void {
+    if (bytes <= FREE_BYTES) return;
+    const release = this.#context.budget.reserve(this.#caller?.address ?? '', bytes);
+    if (release === undefined) throw new KvError('TOO_MANY_REQUESTS');
+    this.#releases.push(release);
+  }
+
+  /** A body without a content type is never parsed, and most such requests have none. */
+  #mayBeLong(): boolean {
+    const length = this.header('content-length');
+    return length === undefined
+      ? this.header('content-type') !== undefined
+      : Number(length) > ANONYMOUS_BYTES;
+  }
+
+  /** Only the store can judge a token, and `status` is its cheapest call that does. */
+  async #requireLogin(): Promise<void> {
+    try {
+      await this.#context.api.status(this.#context.aloneCall(this.call));
+    } catch (error) {
+      // Some versions of etcd tell their status to root only. The refusal still shows that the login is valid.
+      if (KvError.from(error).code !== 'PERMISSION_DENIED') throw error;
+    }
+  }
+
+  async json(limit?: number): Promise<BodyOf<Op>> {
+    const bytes = await this.bytes(limit);
+    return this.decode(this.#parsed(bytes), bytes.length);
+  }
+
+  /** Returns what `convert` makes of the parsed body and the source text of its `json` members. */
+  async convertedJson<T>(convert: (body: BodyOf<Op>, texts: JsonMembers) => Steps<T>): Promise<T> {
+    const bytes = await this.bytes();
+    const parsed = this.#parsed(bytes);
+    function* converted(): Steps<T> {
+      const body = yield* parsed;
+      yield;
+      return yield* convert(body, new JsonMembers(bytes));
+    }
+    return this.decode(converted(), bytes.length);
+  }
+
+  *#parsed(bytes: Uint8Array): Steps<BodyOf<Op>> {
+    const body = yield* this.#validator.jsonBody(bytes, this.header('content-type'));
+    this.#keep(countParts(bytes) * PART_BYTES);
+    return body as BodyOf<Op>;
+  }
+
+  /** Runs the steps that decode a body of `length` bytes, in slices if it is long. */
+  decode<T>(steps: Steps<T>, length: number): T | Promise<T> {
+    if (length < LONG_REQUEST_BYTES) return runSteps(steps);
+    return callWhenDecoded(
+      schedulerOf(this.#context.clock),
+      { steps, length },
+      this.#caller,
+      async (value) => value,
+    );
+  }
+
+  optionalJson(): Promise<BodyOf<Op> | undefined> {
+    return this.json();
+  }
+
+  signal(): AbortSignal | undefined {
+    return this.hono.req.raw.signal;
+  }
+}
+
+type Handler<Op extends OperationId> = (request: V1Request<Op>) => Reply | Promise<Reply>;
+
+export class V1Router {
+  /** A request matches at most one handler, which spares it hono's chain of middleware. */
+  readonly app = new Hono({ getPath, router: new PathRouter() });
+  readonly #context: V1Context;
+  readonly #document: OpenApiDocument;
+  readonly #validators: ReadonlyMap<string, OperationValidator>;
+  readonly #paths = new PathRouter<string>();
+
+  constructor(
+    context: V1Context,
+    document: OpenApiDocument,
+    validators: ReadonlyMap<string, OperationValidator>,
+  ) {
+    this.#context = context;
+    this.#document = document;
+    this.#validators = validators;
+    this.app.notFound((c) => respond(c, this.#unmatched(c)));
+    // The gateway logs internal errors, whereas hono would print them.
+    this.app.onError((error) => Promise.reject(error));
+  }
+
+  on<Op extends OperationId>(operationId: Op, handler: Handler<Op>): this {
+    const validator = this.#validators.get(operationId) as OperationValidator;
+    const { method, path, parameters } = validator.operation;
+    this.#paths.add('ALL', honoPath(path), path);
+    const route = `${method.toUpperCase()} ${path}`;
+    const unsupported = unsupportedPreconditions(validator.operation);
+    const variesByNamespace = method === 'get' && parameters.some(({ name }) => name === 'X-Namespace');
+    this.app.on(method.toUpperCase(), honoPath(path), async (c) => {
+      let request: V1Request<Op> | undefined;
+      let reply: Reply;
+      try {
+        refusePreconditions(c.req, route, unsupported);
+        request = new V1Request<Op>(c, this.#context, validator);
+        if (request.call.epoch !== undefined) await this.#requireEpoch(request.call.epoch, request.call);
+        reply = await handler(request);
+        if (variesByNamespace) varyBy(reply.headers, 'X-Namespace');
+      } catch (error) {
+        reply = this.#failed(c, error);
+      } finally {
+        request?.over();
+      }
+      return respond(c, reply);
+    });
+    return this;
+  }
+
+  /** Answers 405 with `Allow` on the document's paths, and 404 elsewhere. */
+  #unmatched(c: Context): Reply {
+    const [matches] = this.#paths.match('ALL', c.req.path);
+    const path = matches[0]?.[0];
+    if (path === undefined) {
+      const detail = `there is nothing at ${c.req.path}; see /openapi.json`;
+      return problemResponse(new KvError('NOT_FOUND', { detail }), about(c));
+    }
+    const allow = this.#document.methodsOf(path);
+    const detail = `${c.req.method} is not allowed on ${path}: use ${allow.join(', ')}`;
+    return problemResponse(new KvError('METHOD_NOT_ALLOWED', { detail }), about(c), {
+      allow: [...allow, ...(allow.includes('GET') ? ['HEAD'] : [])].join(', '),
+    });
+  }
+
+  /** etcd knows no epochs, so the gateway checks. A Muster store checks again, in case it is replaced meanwhile. */
+  async #requireEpoch(asked: string, call: CallOptions): Promise<void> {
+    const epoch = await this.#context.epoch(call);
+    if (asked === epoch) return;
+    throw new KvError('FOREIGN_EPOCH', { detail: `X-Store-Epoch: ${asked} given, this store is ${epoch}` });
+  }
+
+  #failed(c: Context, thrown: unknown): Reply {
+    const error = withSchemeRemedy(withRemedy(KvError.from(thrown)), c.req.header('authorization'));
+    // The cached epoch may be stale, so the next request fetches it.
+    if (error.code === 'FOREIGN_EPOCH') this.#context.forgetEpoch();
+    if (error.isFault) {
+      this.#context.log.warn(
+        { err: error.cause ?? error, path: c.req.path, method: c.req.method },
+        'request failed',
+      );
+    }
+    const { etag } = (error.extra?.current as { etag?: string } | null | undefined) ?? {};
+    return problemResponse(error, about(c), etag === undefined ? {} : { etag });
+  }
+}
+
+const envOf = (c: Context): Partial<V1Env> => c.env ?? {};
+
+const respond = (c: Context, reply: Reply): Response => (envOf(c).respond ?? toResponse)(reply);
+
+function callerIn(c: Context, { budget }: V1Context): HttpCaller | undefined {
+  const { outgoing } = nodeEnv(c);
+  if (outgoing === undefined) return undefined;
+  const holder = holderIn(c);
+  const share = budget.share(holder, () => {
+    caller.cut = true;
+    cutAnswerIn(c);
+  });
+  const caller = new HttpCaller(holder, outgoing, share);
+  return caller;
+}
+
+/** Converts an OpenAPI path to hono's syntax. `{key}` becomes a wildcard, because keys may contain slashes. */
+export function honoPath(path: string): string {
+  return path.replace('{key}', '*').replaceAll(/\{([a-z]+)\}/gi, ':$1');
+}
+
+/** Identifies the request in a problem document. */
+export function about(c: Context): { instance: string; requestId?: string } {
+  const { requestId } = envOf(c);
+  const instance = splitUrl(c.req.raw.url).path;
+  return requestId === undefined ? { instance } : { instance, requestId };
+}

@@ -1,0 +1,44 @@
+import type { MemoryBudget, Scheduler } from '@muster/admission';
+import type { Steps } from '@muster/base';
+import type { TextParts } from '@muster/etcd';
+import { type RequestHead, type Responder, roomOrEnd } from '../http/exchange.ts';
+import { streamCaller } from '../http/http-caller.ts';
+import { cutAnswer } from '../http/open-requests.ts';
+import { holderOf } from '../http/request-body.ts';
+
+/**
+ * Writes the body of a long response in time slices, no faster than the client reads. Only one part of the text exists
+ * at a time. The result is charged to the client's memory budget until everything is written.
+ */
+export async function sendParts(
+  req: RequestHead,
+  res: Responder,
+  { texts, heldBytes }: TextParts,
+  shared: { readonly slices: Scheduler; readonly budget: MemoryBudget },
+): Promise<void> {
+  const holder = holderOf(req);
+  const share = shared.budget.share(holder, () => cutAnswer(req));
+  const caller = streamCaller(holder, () => res.destroyed);
+  share.hold(heldBytes);
+  while (!res.destroyed) {
+    if (shared.slices.spent) await shared.slices.turn(caller);
+    const written = shared.slices.run(writeUntilFull(res, texts), caller);
+    if (written instanceof Promise ? await written : written) {
+      res.end();
+      break;
+    }
+    if (res.writableNeedDrain) await roomOrEnd(res);
+  }
+  share.hold(0);
+}
+
+/** Returns true when everything is written. */
+function* writeUntilFull(res: Responder, texts: TextParts['texts']): Steps<boolean> {
+  while (!res.destroyed) {
+    const text = texts.next();
+    if (text.done) return true;
+    if (!res.write(text.value)) return false;
+    yield;
+  }
+  return false;
+}

@@ -1,0 +1,193 @@
+import { type MemoryBudget, type Scheduler, schedulerOf } from '@muster/admission';
+import type { Clock, Steps } from '@muster/base';
+import { GrpcCode, httpStatusOfGrpc, type KvError } from '@muster/contract';
+import {
+  callWhenDecoded,
+  createRoutes,
+  errorBody,
+  type GrpcObserver,
+  invalidArgument,
+  JSON_LINES,
+  type JsonLine,
+  type JsonValue,
+  LONG_REQUEST_BYTES,
+  METHODS,
+  type Method,
+  parseFirst,
+  parseFirstInSteps,
+  type Route,
+  statusOf,
+  type TextParts,
+  TIMEOUT_UNIT_MS,
+  type UnaryRoute,
+} from '@muster/etcd';
+import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
+import type { BodyOptions } from '../http/request-body.ts';
+import type { GatewayLimits } from '../limits/gateway-limits.ts';
+import { BlockedCalls } from './blocked-calls.ts';
+import { snapshotPieces } from './snapshot-chunks.ts';
+import { JsonStreams } from './streams.ts';
+
+/** A response's HTTP status and JSON. A long body comes in parts that are encoded as they are sent. */
+export type Reply = { readonly status: number; readonly body: string | TextParts };
+
+type JsonRoute = Route<JsonValue, JsonLine>;
+
+export type EtcdJsonDeps = {
+  readonly api: EtcdApi;
+  readonly concurrency: ConcurrencyApi;
+  readonly clock: Clock;
+  readonly limits: GatewayLimits;
+  /** Accounts for the memory that is held for clients. */
+  readonly budget: MemoryBudget;
+  /** The `storageVersion` of a status response if the store reports none, such as `3.6.0`. */
+  readonly storageVersion: string;
+  /** JSON calls count in the gRPC metrics, as in etcd. */
+  readonly observer: Required<GrpcObserver>;
+  /** Receives failures of the server itself, as opposed to bad requests. */
+  readonly onFault: (error: KvError) => void;
+};
+
+export const ROUTE_PREFIXES = ['/v3/', '/v3beta/'] as const;
+
+/** A watch that allows fragments is split at etcd's default `--max-request-bytes` plus 512 KiB. */
+const FRAGMENT_BYTES = 2 * 1024 * 1024;
+
+function routesByPath(deps: EtcdJsonDeps): Map<string, JsonRoute> {
+  const { api, concurrency, clock, limits, storageVersion } = deps;
+  const watchLimits = { watchesPerStream: limits.subscriptionsPerSocket, fragmentBytes: FRAGMENT_BYTES };
+  const routes = createRoutes({ api, concurrency, clock, ...watchLimits }, JSON_LINES, {
+    status: async (_, options) => ({ storageVersion, ...(await api.status(options)) }),
+    snapshot: (_, options) => snapshotPieces(api.snapshot(options)),
+  });
+  const byPath = new Map<string, JsonRoute>();
+  for (const route of routes) {
+    for (const path of route.method.jsonPaths) {
+      for (const prefix of ROUTE_PREFIXES) byPath.set(prefix + path, route);
+    }
+  }
+  return byPath;
+}
+
+/** What the HTTP handler and the WebSocket handler of etcd's JSON API share: routes, limits and metrics. */
+export class EtcdJson {
+  /** The routes by exact path, without a query. */
+  readonly routes: ReadonlyMap<string, JsonRoute>;
+  readonly streams: JsonStreams;
+  /** Schedules the encoding of long responses. */
+  readonly slices: Scheduler;
+  readonly bodies: BodyOptions;
+  readonly #deps: EtcdJsonDeps;
+  readonly #blocked: BlockedCalls;
+
+  constructor(deps: EtcdJsonDeps) {
+    this.routes = routesByPath(deps);
+    this.streams = new JsonStreams(deps);
+    this.slices = schedulerOf(deps.clock);
+    this.bodies = { maxBytes: deps.limits.bodyBytes, clock: deps.clock, budget: deps.budget };
+    this.#deps = deps;
+    this.#blocked = new BlockedCalls(deps.clock, deps.limits.streams);
+  }
+
+  /**
+   * Runs one unary call and never rejects. Only the first JSON value of `body` is read. A blocking method needs a
+   * signal in `options` that fires when the client is gone.
+   */
+  async unary({ method, call }: UnaryRoute, body: Buffer, options: CallOptions): Promise<Reply> {
+    const { clock, observer } = this.#deps;
+    const { response } = method;
+    const startedMs = clock.nowMs();
+    observer.grpcStarted(method);
+    let code: number = GrpcCode.OK;
+    try {
+      const ask = (request: unknown) =>
+        method.duration === 'blocking'
+          ? this.#blocked.run(options, (bounded) => call(request, bounded))
+          : call(request, options);
+      const { length } = body;
+      const result = await (length < LONG_REQUEST_BYTES
+        ? ask(this.#decode(method, body))
+        : callWhenDecoded(
+            this.slices,
+            { steps: this.#decodeInSteps(method, body), length },
+            options.caller,
+            ask,
+          ));
+      const text = response.toJsonParts?.(result) ?? response.toJson(result);
+      observer.grpcSent(method, 0);
+      return { status: 200, body: text };
+    } catch (thrown) {
+      const error = statusOf(thrown);
+      code = error.code;
+      return this.failure(error);
+    } finally {
+      observer.grpcHandled(method, code, (clock.nowMs() - startedMs) / 1000);
+    }
+  }
+
+  #decode(method: Method, body: Buffer): unknown {
+    const json = parseFirst(body);
+    this.#deps.observer.grpcReceived(method, 0);
+    return method.request.fromJson(json);
+  }
+
+  *#decodeInSteps(method: Method, body: Buffer): Steps<unknown> {
+    const json = yield* parseFirstInSteps(body);
+    this.#deps.observer.grpcReceived(method, 0);
+    const { request } = method;
+    return request.fromJsonInSteps ? yield* request.fromJsonInSteps(json) : request.fromJson(json);
+  }
+
+  failure(thrown: unknown): Reply {
+    const error = statusOf(thrown);
+    if (error.fault !== undefined) this.#deps.onFault(error.fault);
+    return { status: httpStatusOfGrpc(error.code), body: errorBody(error) };
+  }
+
+  /** Ends all streams and blocking calls, and refuses new ones. Other unary calls are still served. */
+  drain(): void {
+    this.#blocked.drain();
+    this.streams.drain();
+  }
+}
+
+const NO_OPTIONS: CallOptions = {};
+
+/** Reads the token, the deadline and `hasleader` from HTTP headers. Throws INVALID_ARGUMENT for a malformed timeout. */
+export function callOptions(header: (name: string) => string | undefined): CallOptions {
+  const timeout = header('grpc-timeout');
+  const token =
+    header('grpc-metadata-token') ?? header('grpc-metadata-authorization') ?? header('authorization');
+  const hasLeader = header('grpc-metadata-hasleader');
+  if (timeout === undefined && token === undefined && hasLeader === undefined) return NO_OPTIONS;
+  // As in etcd's gateway, zero means no deadline.
+  const ms = timeout === undefined ? 0 : timeoutMs(timeout);
+  return {
+    ...(ms === 0 ? {} : { timeoutMs: ms }),
+    ...(token === undefined ? {} : { token: withoutScheme(token) }),
+    ...(hasLeader === 'true' ? { requireLeader: true } : {}),
+  };
+}
+
+/**
+ * Adds the client's address where it is needed: logins and blocking calls are limited by it, and auth changes log it.
+ */
+export function withSource(
+  { method }: UnaryRoute,
+  options: CallOptions,
+  source: string | undefined,
+): CallOptions {
+  const isWanted = method.service === METHODS.authenticate.service || method.duration === 'blocking';
+  return isWanted && source !== undefined ? { ...options, source } : options;
+}
+
+/** Newer servers take `Bearer <token>` as well as the bare token. */
+export function withoutScheme(token: string): string {
+  return token.startsWith('Bearer ') ? token.slice('Bearer '.length) : token;
+}
+
+function timeoutMs(text: string): number {
+  const match = /^(\d{1,18})([HMSmun])$/.exec(text);
+  if (match === null) throw invalidArgument(`invalid grpc-timeout: ${text}`);
+  return Math.ceil(Number(match[1]) * (TIMEOUT_UNIT_MS[match[2] as string] as number));
+}

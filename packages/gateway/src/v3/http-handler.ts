@@ -1,0 +1,247 @@
+/** Serves etcd's JSON API directly on Node's HTTP objects. A framework in between would cost throughput. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { MemoryBudget } from '@muster/admission';
+import type { Clock } from '@muster/base';
+import { GrpcCode, httpStatusOfGrpc } from '@muster/contract';
+import {
+  errorBody,
+  GrpcStatus,
+  type JsonLine,
+  type JsonValue,
+  messageTooLarge,
+  type StreamRoute,
+  statusOf,
+  streamErrorBody,
+  tooManyRequests,
+  type UnaryRoute,
+} from '@muster/etcd';
+import type { BodyDeadline } from '../http/body-deadline.ts';
+import type { RawHeaders } from '../http/cors.ts';
+import { probeIfUnanswered } from '../http/liveness-probe.ts';
+import type { OpenRequests } from '../http/open-requests.ts';
+import { type BodyFailure, holderOf, readRequestBody } from '../http/request-body.ts';
+import { apart, httpChunks } from '../outbox/framing.ts';
+import { Outbox, Outboxes } from '../outbox/outbox.ts';
+import type { EtcdJson, Reply } from './etcd-json.ts';
+import { decodePath, NO_SUCH_CALL } from './paths.ts';
+import type { JsonStream, LineOutput } from './streams.ts';
+import { GRPC_TYPE, JSON_TYPE, optionsOf, send, UnaryExchange } from './unary-call.ts';
+
+const TEXT_TYPE: RawHeaders = [
+  'Content-Type',
+  'text/plain; charset=utf-8',
+  'X-Content-Type-Options',
+  'nosniff',
+];
+
+/** JSON allows this between messages. */
+const SPACE = Buffer.from(' ');
+
+const POST_ONLY = new GrpcStatus(GrpcCode.UNIMPLEMENTED, 'Method Not Allowed');
+
+type HandlerOptions = {
+  readonly clock: Clock;
+  readonly bodyDeadline: BodyDeadline;
+  readonly requests: OpenRequests;
+  /** The number of unsent bytes per stream at which backpressure starts. */
+  readonly bufferedBytes: number;
+};
+
+export class EtcdHttpHandler {
+  readonly #json: EtcdJson;
+  readonly #options: HandlerOptions;
+  readonly #outboxes: StreamOutboxes;
+
+  constructor(json: EtcdJson, options: HandlerOptions) {
+    this.#json = json;
+    this.#options = options;
+    const { clock } = options;
+    this.#outboxes = { chunks: new Outboxes(clock, httpChunks), lines: new Outboxes(clock, apart) };
+  }
+
+  /** Serves one request whose path satisfies `isEtcdPath`. The `cors` headers go into every response. */
+  handle(req: IncomingMessage, res: ServerResponse, cors: RawHeaders): void {
+    const { routes } = this.#json;
+    const target = req.url as string;
+    const route = routes.get(target) ?? routes.get(decodePath(target) ?? '');
+    if (route !== undefined && req.method === 'POST') {
+      return route.type === 'unary'
+        ? this.#unary(req, res, cors, route)
+        : this.#stream(req, res, cors, route);
+    }
+    this.#limitBodyTime(req);
+    const path = decodePath(target);
+    if (path === '/v3' || path === '/v3beta')
+      return send(res, 307, [...cors, ...TEXT_TYPE, 'Location', `${path}/`], '');
+    const error = route === undefined ? NO_SUCH_CALL : POST_ONLY;
+    send(res, httpStatusOfGrpc(error.code), [...cors, ...JSON_TYPE], errorBody(error));
+  }
+
+  /** Ends the connection when the body takes too long. */
+  #limitBodyTime(req: IncomingMessage): void {
+    const { bodyDeadline } = this.#options;
+    bodyDeadline.add(req);
+    req.once('end', () => bodyDeadline.settle(req));
+    req.once('close', () => bodyDeadline.settle(req));
+  }
+
+  #unary(req: IncomingMessage, res: ServerResponse, cors: RawHeaders, route: UnaryRoute): void {
+    const exchange = new UnaryExchange(this.#json, req, res, cors);
+    this.#limitBodyTime(req);
+    this.#options.requests.add(req, res);
+    const { bodies } = this.#json;
+    readRequestBody(req, bodies, (body) => {
+      if ('why' in body) return exchange.reply(bodyError(body, bodies.maxBytes));
+      exchange.run(
+        route,
+        bufferOf(body),
+        route.method.duration === 'blocking' ? goneSignal(req, res) : undefined,
+      );
+    });
+  }
+
+  #stream(
+    req: IncomingMessage,
+    res: ServerResponse,
+    cors: RawHeaders,
+    route: StreamRoute<JsonValue, JsonLine>,
+  ): void {
+    const { budget } = this.#json.bodies;
+    const output = new HttpOutput(req, res, cors, this.#outboxes, { ...this.#options, budget });
+    let call: JsonStream | undefined;
+    try {
+      const options = optionsOf(req);
+      call = this.#json.streams.open({ route, output, options, holder: holderOf(req) });
+    } catch (thrown) {
+      output.refuse(statusOf(thrown));
+    }
+    if (call === undefined) return;
+    const open = call;
+    this.#options.requests.addStream(req, res);
+    output.onRoom = () => open.room();
+    req.on('data', (chunk: Buffer) => {
+      if (!open.push(chunk, () => req.resume())) req.pause();
+    });
+    // Flow control keeps the unread input of HTTP/2 short.
+    if (req.httpVersionMajor === 1)
+      req.on(
+        'data',
+        probeIfUnanswered(req.socket, this.#options.clock, () => output.probe()),
+      );
+    req.on('end', () => open.endInput());
+    req.on('error', () => open.close());
+    res.on('close', () => open.close());
+  }
+}
+
+function bufferOf(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+function goneSignal({ socket }: IncomingMessage, res: ServerResponse): AbortSignal {
+  const gone = new AbortController();
+  const leave = (): void => gone.abort();
+  // Node cannot respond to a client that has half-closed, but emits `close` only later.
+  socket.once('end', leave);
+  res.once('close', () => {
+    socket.removeListener('end', leave);
+    leave();
+  });
+  if (res.destroyed) gone.abort();
+  return gone.signal;
+}
+
+/** Builds the response to a body that was refused. */
+function bodyError(failure: BodyFailure, maxBytes: number): Reply {
+  if (failure.why === 'crowded') return { status: 429, body: errorBody(tooManyRequests()) };
+  return { status: 413, body: errorBody(messageTooLarge(failure.length, maxBytes)) };
+}
+
+type StreamOutboxes = {
+  /** These write ready-made HTTP chunks directly to the socket. */
+  readonly chunks: Outboxes;
+  /** These write through Node's response object. */
+  readonly lines: Outboxes;
+};
+
+type HttpOutputOptions = HandlerOptions & { readonly budget: MemoryBudget };
+
+/** One stream's response. Nothing is sent before the first line, as in etcd. */
+class HttpOutput implements LineOutput {
+  readonly #req: IncomingMessage;
+  readonly #res: ServerResponse;
+  readonly #cors: RawHeaders;
+  readonly #outboxes: StreamOutboxes;
+  readonly #options: HttpOutputOptions;
+  /** Set once the response headers are sent. */
+  #outbox: Outbox | undefined;
+  onRoom: () => void = () => {};
+
+  constructor(
+    req: IncomingMessage,
+    res: ServerResponse,
+    cors: RawHeaders,
+    outboxes: StreamOutboxes,
+    options: HttpOutputOptions,
+  ) {
+    this.#req = req;
+    this.#res = res;
+    this.#cors = cors;
+    this.#outboxes = outboxes;
+    this.#options = options;
+  }
+
+  send(line: JsonLine): boolean {
+    if (this.#outbox === undefined) {
+      this.#outbox = this.#start();
+      this.#outbox.pushFirst(line);
+    } else this.#outbox.push(line);
+    return this.#outbox.hasRoom;
+  }
+
+  /** Writes something that is no message. */
+  probe(): void {
+    if (!this.#res.writableEnded && !this.#res.destroyed) this.send(SPACE);
+  }
+
+  end(error?: GrpcStatus): void {
+    const res = this.#res;
+    if (this.#outbox === undefined && error !== undefined) {
+      send(res, httpStatusOfGrpc(error.code), [...this.#cors, ...JSON_TYPE], streamErrorBody(error));
+      return this.#release();
+    }
+    this.#outbox?.flush();
+    if (res.destroyed) return;
+    if (this.#outbox === undefined) res.writeHead(200, [...this.#cors, ...JSON_TYPE]);
+    res.end(error === undefined ? undefined : streamErrorBody(error));
+    this.#release();
+  }
+
+  refuse(error: GrpcStatus): void {
+    if (this.#outbox !== undefined) return this.end(error);
+    send(this.#res, httpStatusOfGrpc(error.code), [...this.#cors, ...JSON_TYPE], errorBody(error));
+    this.#release();
+  }
+
+  #start(): Outbox {
+    const res = this.#res;
+    res.writeHead(200, [...this.#cors, ...GRPC_TYPE]);
+    res.flushHeaders();
+    const { budget, bufferedBytes } = this.#options;
+    const client = { budget, holder: holderOf(this.#req) };
+    const options = { limitBytes: bufferedBytes, onRoom: () => this.onRoom(), client };
+    // HTTP/1.0 and HTTP/2 have no chunks, and a departed client has no socket. Those cases go through Node.
+    const socket = res.chunkedEncoding ? res.socket : null;
+    return socket === null
+      ? new Outbox(this.#outboxes.lines, res, options)
+      : new Outbox(this.#outboxes.chunks, socket, options);
+  }
+
+  /** Discards the rest of the request body after the response has ended, until the body deadline. */
+  #release(): void {
+    if (this.#req.complete) return;
+    this.#options.bodyDeadline.add(this.#req);
+    this.#req.once('close', () => this.#options.bodyDeadline.settle(this.#req));
+    this.#req.resume();
+  }
+}

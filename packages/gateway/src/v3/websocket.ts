@@ -1,0 +1,210 @@
+/**
+ * Serves etcd's JSON API over WebSocket, including the unary calls. Each incoming message, plus a newline, is a piece
+ * of the request body. Each line of the response is a text frame.
+ */
+
+import type { IncomingMessage } from 'node:http';
+import type { Holder, Scheduler } from '@muster/admission';
+import { Collector } from '@muster/base';
+import {
+  chargedRoute,
+  errorBody,
+  type GrpcStatus,
+  type JsonLine,
+  JsonScanner,
+  messageTooLarge,
+  streamErrorBody,
+  type TextParts,
+  tooManyRequests,
+  type UnaryRoute,
+} from '@muster/etcd';
+import type { CallOptions } from '@muster/kv';
+import type { WebSocket } from 'ws';
+import { HttpCaller } from '../http/http-caller.ts';
+import { holderOf } from '../http/request-body.ts';
+import { Outbox, type Outboxes } from '../outbox/outbox.ts';
+import { type EtcdJson, withoutScheme, withSource } from './etcd-json.ts';
+import { NO_SUCH_CALL } from './paths.ts';
+import type { JsonStream, LineOutput } from './streams.ts';
+
+const NEWLINE = Buffer.from('\n');
+/** The protocol that carries a credential: `Bearer, <token>`. */
+export const BEARER_PROTOCOL = 'Bearer';
+
+/** The handshake headers that can carry a token. The cookie wins, as in etcd. */
+type SocketCredential = { readonly protocol: string | undefined; readonly cookie: string | undefined };
+
+export function socketOptions({ protocol, cookie }: SocketCredential): CallOptions {
+  const fromCookie = /(?:^|;\s*)token=([^;]*)/.exec(cookie ?? '')?.[1];
+  if (fromCookie !== undefined) return { token: fromCookie };
+  if (protocol === undefined) return {};
+  const [scheme, token] = protocol.split(',').map((part) => part.trim());
+  return { token: scheme === BEARER_PROTOCOL ? withoutScheme(token ?? '') : '' };
+}
+
+export const etcdSocketOptions = ({ headers }: IncomingMessage): CallOptions =>
+  socketOptions({ protocol: headers['sec-websocket-protocol'], cookie: headers.cookie });
+
+/** The state that all etcd sockets of a gateway share. */
+export type EtcdSocketDeps = {
+  readonly json: EtcdJson;
+  /** These must use the `lineFrames` framing. */
+  readonly outboxes: Outboxes;
+  /** The number of unsent bytes per stream at which backpressure starts. */
+  readonly bufferedBytes: number;
+};
+
+/** Serves one open socket, which came with `request`. `path` has no query. */
+export function serveEtcdSocket(
+  deps: EtcdSocketDeps,
+  ws: WebSocket,
+  request: IncomingMessage,
+  path: string,
+): void {
+  const { json } = deps;
+  const options = etcdSocketOptions(request);
+  // A protocol error, such as a malformed or oversized frame, closes only this socket.
+  ws.on('error', () => ws.terminate());
+  const route = json.routes.get(path);
+  if (route === undefined) return sendLast(ws, Buffer.from(errorBody(NO_SUCH_CALL)));
+  if (route.type === 'unary') {
+    const known = withSource(route, options, request.socket.remoteAddress);
+    return serveUnary(json, ws, route, known, holderOf(request));
+  }
+  const output = new SocketOutput(ws, request, deps);
+  const call = json.streams.open({ route, output, options, holder: holderOf(request) });
+  if (call === undefined) return;
+  output.call = call;
+  ws.on('message', (data) => {
+    const resume = (): void => ws.resume();
+    call.push(toBuffer(data), resume);
+    if (!call.push(NEWLINE, resume)) ws.pause();
+  });
+  ws.on('close', () => call.close());
+}
+
+type RawData = Buffer | ArrayBuffer | Buffer[];
+
+function toBuffer(data: RawData): Buffer {
+  if (Array.isArray(data)) return Buffer.concat(data);
+  return Buffer.isBuffer(data) ? data : Buffer.from(data);
+}
+
+/** Responds to the first JSON value that arrives, then closes the socket. */
+function serveUnary(
+  json: EtcdJson,
+  ws: WebSocket,
+  route: UnaryRoute,
+  options: CallOptions,
+  holder: Holder,
+): void {
+  const { maxBytes, budget } = json.bodies;
+  const scanner = new JsonScanner();
+  let answered = false;
+  const refuse = (error: GrpcStatus): void => {
+    answered = true;
+    input.clear();
+    sendLast(ws, Buffer.from(errorBody(error)));
+  };
+  const input = new Collector(
+    maxBytes,
+    budget.share(holder, () => refuse(tooManyRequests())),
+  );
+  ws.on('close', () => input.clear());
+  ws.on('message', (data) => {
+    if (answered) return;
+    const from = input.length;
+    input.push(toBuffer(data));
+    input.push(NEWLINE);
+    if (answered) return;
+    const { bytes } = input;
+    if (scanner.scan(bytes, from).type === 'more') {
+      if (bytes.length <= maxBytes) return;
+      return refuse(messageTooLarge(bytes.length, maxBytes));
+    }
+    answered = true;
+    input.clear();
+    const gone = new AbortController();
+    ws.on('close', () => gone.abort());
+    const share = budget.share(holder, () => ws.terminate());
+    const caller = new HttpCaller(
+      holder,
+      {
+        get destroyed() {
+          return ws.readyState !== ws.OPEN;
+        },
+      },
+      share,
+    );
+    json
+      .unary(
+        chargedRoute(route, bytes.length, budget, holder),
+        Buffer.from(bytes),
+        route.method.duration === 'blocking'
+          ? { ...options, caller, signal: gone.signal }
+          : { ...options, caller },
+      )
+      .then(({ body }) =>
+        typeof body === 'string'
+          ? sendLast(ws, Buffer.from(body))
+          : sendFragments(ws, body, caller, json.slices),
+      )
+      .catch((thrown) => {
+        json.failure(thrown);
+        ws.terminate();
+      })
+      .finally(() => share.hold(0));
+  });
+}
+
+/** Sends a long response as one message, at the client's pace. As a whole it could be too long for a string. */
+async function sendFragments(
+  ws: WebSocket,
+  parts: TextParts,
+  caller: HttpCaller,
+  slices: Scheduler,
+): Promise<void> {
+  caller.hold(parts.heldBytes);
+  for (const text of parts.texts) {
+    if (caller.over) return;
+    await new Promise((sent) => ws.send(text, { fin: false }, sent));
+    if (slices.spent) await slices.turn(caller);
+  }
+  sendLast(ws, Buffer.alloc(0));
+}
+
+/** Sends one frame and drops the connection, without a closing handshake, as etcd's proxy does. */
+function sendLast(ws: WebSocket, frame: Buffer): void {
+  ws.send(frame, { binary: false }, () => ws.terminate());
+}
+
+class SocketOutput implements LineOutput {
+  readonly #ws: WebSocket;
+  readonly #outbox: Outbox;
+  call: JsonStream | undefined;
+
+  constructor(ws: WebSocket, request: IncomingMessage, { json, outboxes, bufferedBytes }: EtcdSocketDeps) {
+    this.#ws = ws;
+    this.#outbox = new Outbox(outboxes, request.socket, {
+      limitBytes: bufferedBytes,
+      onRoom: () => this.call?.room(),
+      isOpen: () => ws.readyState === ws.OPEN,
+      client: { budget: json.bodies.budget, holder: holderOf(request) },
+    });
+  }
+
+  send(line: JsonLine): boolean {
+    this.#outbox.push(line);
+    return this.#outbox.hasRoom;
+  }
+
+  end(error?: GrpcStatus): void {
+    this.#outbox.flush();
+    if (error === undefined) this.#ws.terminate();
+    else sendLast(this.#ws, Buffer.from(streamErrorBody(error)));
+  }
+
+  refuse(error: GrpcStatus): void {
+    sendLast(this.#ws, Buffer.from(errorBody(error)));
+  }
+}

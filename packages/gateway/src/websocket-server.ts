@@ -1,0 +1,206 @@
+import { type IncomingMessage, STATUS_CODES } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { headerCharge, type MemoryBudget, Shares } from '@muster/admission';
+import type { Clock } from '@muster/base';
+import { type WebSocket, WebSocketServer } from 'ws';
+import type { CommonNameCheck } from './http/common-name.ts';
+import { socketToken } from './http/credentials.ts';
+import { probeIfUnanswered } from './http/liveness-probe.ts';
+import type { PageGuard } from './http/origin-policy.ts';
+import { holderOf } from './http/request-body.ts';
+import { UnfinishedMessage } from './http/websocket-memory.ts';
+import type { GatewayLimits } from './limits/gateway-limits.ts';
+import { lineFrames } from './outbox/framing.ts';
+import { Outboxes } from './outbox/outbox.ts';
+import type { RateLimit } from './rate/rate-limit.ts';
+import type { SocketRoute } from './v1/index.ts';
+import type { EtcdJson } from './v3/etcd-json.ts';
+import { etcdSocketPath } from './v3/paths.ts';
+import { BEARER_PROTOCOL, type EtcdSocketDeps, etcdSocketOptions, serveEtcdSocket } from './v3/websocket.ts';
+
+type SocketServerDeps = {
+  readonly clock: Clock;
+  readonly json: EtcdJson;
+  /** Whether etcd's paths are served. */
+  readonly etcdJson: boolean;
+  readonly limits: GatewayLimits;
+  readonly pages: PageGuard;
+  readonly rate: RateLimit | undefined;
+  readonly checkName: CommonNameCheck;
+  readonly routes: readonly SocketRoute[];
+  readonly log: { debug(fields: object, message: string): void };
+};
+
+/** Handles WebSocket upgrades: checks origin and limits, then passes the socket to its path's handler. */
+export class SocketServer {
+  readonly #deps: SocketServerDeps;
+  readonly #routes: ReadonlyMap<string, SocketRoute>;
+  readonly #etcd: WebSocketServer;
+  readonly #etcdDeps: EtcdSocketDeps;
+  readonly #own: WebSocketServer;
+  readonly #sockets = new Set<WebSocket>();
+  readonly #shares: Shares;
+  #draining = false;
+
+  constructor(deps: SocketServerDeps) {
+    this.#deps = deps;
+    this.#shares = new Shares(deps.limits.sockets);
+    this.#routes = new Map(deps.routes.map((route) => [route.path, route]));
+    const { bodyBytes, frameBytes, bufferedBytes } = deps.limits;
+    this.#etcdDeps = { json: deps.json, outboxes: new Outboxes(deps.clock, lineFrames), bufferedBytes };
+    // A message on etcd's paths is a request body.
+    this.#etcd = webSocketServer(bodyBytes, (offered) =>
+      offered.has(BEARER_PROTOCOL) ? BEARER_PROTOCOL : false,
+    );
+    this.#own = webSocketServer(frameBytes, (offered, request) => {
+      const protocols = this.#routes.get(pathOf(request))?.protocols ?? [];
+      return protocols.find((protocol) => offered.has(protocol)) ?? false;
+    });
+  }
+
+  upgrade(req: IncomingMessage, socket: Duplex, head: Buffer): void {
+    // A client may disconnect before the handshake completes.
+    socket.on('error', () => socket.destroy());
+    const etcdPath = this.#deps.etcdJson ? etcdSocketPath(req.url ?? '') : undefined;
+    const route = this.#routes.get(pathOf(req));
+    const known = etcdPath !== undefined || route !== undefined;
+    const token = etcdPath === undefined ? socketToken(req) : etcdSocketOptions(req).token;
+    const refusal =
+      this.#refusal(req, known, token) ?? (etcdPath === undefined ? undefined : this.#named(req));
+    if (refusal !== undefined) {
+      this.#deps.log.debug({ url: req.url, origin: req.headers.origin, ...refusal }, 'socket refused');
+      return refuse(socket, refusal, this.#deps.clock);
+    }
+    if (etcdPath !== undefined) {
+      this.#etcd.handleUpgrade(req, socket, head, (ws) => this.#acceptEtcd(ws, req, etcdPath));
+    } else if (route !== undefined) {
+      this.#own.handleUpgrade(req, socket, head, (ws) => this.#acceptOwn(ws, req, route));
+    }
+  }
+
+  /** Refuses new sockets. Open ones are closed by their handlers. */
+  drain(): void {
+    this.#draining = true;
+  }
+
+  close(): void {
+    for (const ws of this.#sockets) ws.terminate();
+  }
+
+  #refusal(req: IncomingMessage, known: boolean, token: string | undefined): Refusal | undefined {
+    const { limits, pages, rate } = this.#deps;
+    const foreign = pages.judge(req.headers, req.socket);
+    if (foreign !== undefined) {
+      pages.report(foreign, req.headers, req.socket);
+      return { status: `${foreign.status} ${STATUS_CODES[foreign.status]}`, text: foreign.text };
+    }
+    // An upgrade counts as a request, because on etcd's paths each socket is one call.
+    if (rate?.take({ address: req.socket.remoteAddress, token }, pathOf(req)).ok === false) {
+      return { status: '429 Too Many Requests', text: 'too many requests\n' };
+    }
+    if (!known) return { status: '404 Not Found', text: '404 page not found\n' };
+    if (this.#draining) return { status: '503 Service Unavailable', text: 'the server is stopping\n' };
+    if (!this.#shares.hasRoom(req.socket.remoteAddress)) {
+      return {
+        status: '503 Service Unavailable',
+        text: `too many sockets are open for this address or server (limit ${limits.sockets})\n`,
+      };
+    }
+    return undefined;
+  }
+
+  #named(req: IncomingMessage): Refusal | undefined {
+    const text = this.#deps.checkName(req.socket);
+    return text === undefined ? undefined : { status: '400 Bad Request', text };
+  }
+
+  #acceptEtcd(ws: WebSocket, req: IncomingMessage, path: string): void {
+    this.#track(ws, req);
+    req.socket.on(
+      'data',
+      probeIfUnanswered(req.socket, this.#deps.clock, () => ws.ping()),
+    );
+    serveEtcdSocket(this.#etcdDeps, ws, req, path);
+  }
+
+  #acceptOwn(ws: WebSocket, req: IncomingMessage, route: SocketRoute): void {
+    this.#track(ws, req);
+    route.accept(ws, req, new URL(req.url ?? '/', 'http://localhost'));
+  }
+
+  #track(ws: WebSocket, req: IncomingMessage): void {
+    const { remoteAddress } = req.socket;
+    // `ws` closes a socket after a bad frame, and reports it even if the route has turned the socket away.
+    ws.on('error', () => {});
+    this.#sockets.add(ws);
+    this.#shares.take(remoteAddress);
+    ws.on('close', () => {
+      this.#sockets.delete(ws);
+      this.#shares.leave(remoteAddress);
+    });
+    const { budget } = this.#deps.json.bodies;
+    chargeMessages(ws, req, budget);
+    const charge = headerCharge(req.rawHeaders, req.url);
+    if (charge > 0) budget.holdUntilClose(ws, holderOf(req), charge, () => ws.terminate());
+  }
+}
+
+function chargeMessages(ws: WebSocket, req: IncomingMessage, budget: MemoryBudget): void {
+  const share = budget.share(holderOf(req), () => ws.terminate());
+  const message = new UnfinishedMessage();
+  req.socket.on('data', (chunk: Buffer) => {
+    const bytes = message.push(chunk);
+    share.hold(bytes > SHORT_BYTES && ws.readyState !== ws.CLOSED ? bytes : 0);
+  });
+  ws.on('close', () => share.hold(0));
+}
+
+/** Incomplete messages up to this size are not charged. */
+const SHORT_BYTES = 4096;
+
+/** These paths are never upgraded. */
+const PLAIN = /^\/(?:health|livez|readyz|version|metrics)\b/;
+
+/**
+ * Implements Node's `shouldUpgradeCallback`. Other upgrade offers are ignored, as HTTP allows: Java's client offers
+ * HTTP/2 with its first request, and a proxy may be configured to offer a WebSocket with every request.
+ */
+export function asksForSocket(req: IncomingMessage): boolean {
+  return /\bwebsocket\b/i.test(req.headers.upgrade ?? '') && !PLAIN.test(req.url ?? '');
+}
+
+function webSocketServer(
+  maxPayload: number,
+  handleProtocols: (offered: Set<string>, request: IncomingMessage) => string | false,
+): WebSocketServer {
+  return new WebSocketServer({
+    noServer: true,
+    clientTracking: false,
+    perMessageDeflate: false,
+    maxPayload,
+    handleProtocols,
+  });
+}
+
+function pathOf(req: IncomingMessage): string {
+  const url = req.url ?? '';
+  const query = url.indexOf('?');
+  return query < 0 ? url : url.slice(0, query);
+}
+
+type Refusal = { readonly status: string; readonly text: string };
+
+/** A refused client has this long to read the response and close. */
+const REFUSED_MS = 1000;
+
+function refuse(socket: Duplex, { status, text }: Refusal, clock: Clock): void {
+  const retry = /^(?:429|503)/.test(status) ? 'Retry-After: 1\r\n' : '';
+  socket.end(
+    `HTTP/1.1 ${status}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n${retry}` +
+      `Content-Length: ${Buffer.byteLength(text)}\r\n\r\n${text}`,
+  );
+  // After an upgrade request, Node neither reads the socket nor times it out.
+  socket.resume();
+  const timer = clock.schedule(REFUSED_MS, () => socket.destroy());
+  socket.once('close', () => clock.cancel(timer));
+}

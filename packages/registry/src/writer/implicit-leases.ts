@@ -1,0 +1,162 @@
+/**
+ * Leases that the gateway grants implicitly, for `?ttl=` and for registrations. Each belongs to one key: its id is
+ * random bits plus a checksum of those bits and the key. Any gateway can thus recognize such a lease and revoke it when
+ * the key no longer uses it, without touching leases that clients granted.
+ */
+import { crc32c, deferred, type Prng, utf8 } from '@muster/base';
+import { GrpcCode, idToHex, KvError } from '@muster/contract';
+import type { CallOptions } from '@muster/kv';
+import type { RegistryContext } from '../store/context.ts';
+
+const CHECK_BITS = 32n;
+
+/** The id is positive, like those that etcd chooses. */
+export function ownLeaseId(prng: Prng, key: Uint8Array): bigint {
+  return withCheck(BigInt(prng.int(1, 0x7fff_ffff)), key);
+}
+
+export function isOwnLease(id: bigint, key: Uint8Array): boolean {
+  return id > 0n && withCheck(id >> CHECK_BITS, key) === id;
+}
+
+function withCheck(random: bigint, key: Uint8Array): bigint {
+  return (random << CHECK_BITS) | BigInt(crc32c(key, crc32c(utf8(random.toString()))));
+}
+
+type OwnLeaseOptions = {
+  readonly ttlSeconds: number;
+  /** The write is unconditional, so the key's lease may be renewed before it. */
+  readonly isSure: boolean;
+  readonly call: CallOptions;
+};
+
+/** Writes a key under its own lease. It renews the current lease if the TTL matches, and grants one otherwise. */
+export async function underOwnLease<T>(
+  context: RegistryContext,
+  key: Uint8Array,
+  write: (lease: bigint) => Promise<T>,
+  options: OwnLeaseOptions,
+): Promise<{ readonly lease: bigint; readonly written: T }> {
+  const { ttlSeconds, call } = options;
+  const kept = options.isSure ? await keptLease(context, key, options) : undefined;
+  if (kept !== undefined) {
+    try {
+      return { lease: kept, written: await write(kept) };
+    } catch (error) {
+      // Another request replaced or deleted the key and revoked its lease.
+      if (KvError.from(error).code !== 'LEASE_NOT_FOUND') throw error;
+    }
+  }
+  const { id } = await context.api.leaseGrant({ id: ownLeaseId(context.prng, key), ttlSeconds }, call);
+  try {
+    return { lease: id, written: await write(id) };
+  } catch (error) {
+    // If the write may have been applied, a later write may already rely on this lease.
+    if (MAY_BE_DONE.has(KvError.from(error).row.grpc)) await revokeUnused(context, id, call);
+    else await context.api.leaseRevoke({ id }, { ...call, internal: true }).catch(() => {});
+    throw error;
+  }
+}
+
+/** After these errors the outcome of a write is unknown. */
+const MAY_BE_DONE: ReadonlySet<number> = new Set([
+  GrpcCode.CANCELLED,
+  GrpcCode.UNKNOWN,
+  GrpcCode.DEADLINE_EXCEEDED,
+  // The write that reaches the quota is stored, and fails all the same.
+  GrpcCode.RESOURCE_EXHAUSTED,
+  GrpcCode.INTERNAL,
+  GrpcCode.UNAVAILABLE,
+]);
+
+async function keptLease(
+  context: RegistryContext,
+  key: Uint8Array,
+  { ttlSeconds, call }: OwnLeaseOptions,
+): Promise<bigint | undefined> {
+  // The response names the lease, so only a caller who may read the key keeps it.
+  const former = await leaseNear(context, key, call, false);
+  if (former === undefined || !isOwnLease(former.lease, key)) return undefined;
+  try {
+    const renewed = await context.api.leaseKeepAlive({ id: former.lease }, call);
+    return renewed.ttlSeconds === ttlSeconds ? former.lease : undefined;
+  } catch (error) {
+    // Keys that the caller cannot write are attached to the lease too.
+    if (KvError.from(error).code === 'PERMISSION_DENIED') return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Reads a key's lease locally, by default with the gateway's rights, since the caller may have write permission only.
+ * A stale result is harmless, because the store checks each renewal and revocation.
+ */
+export async function leaseNear(
+  context: RegistryContext,
+  key: Uint8Array,
+  call: CallOptions,
+  internal = true,
+): Promise<{ readonly lease: bigint } | undefined> {
+  try {
+    const near = { key, keysOnly: true, serializable: true };
+    return (await context.api.range(near, { ...call, internal })).kvs[0];
+  } catch {
+    // A remote cluster ignores `internal` and may deny the read. The write reports any other failure.
+    return undefined;
+  }
+}
+
+/** A heartbeat waits this long for the current state before it renews the lease without it. */
+const RENEW_AFTER_MS = 250;
+
+/**
+ * Awaits `read`, a linearizable read of `key`. The key must not expire for want of it, so if it is slow or fails, the
+ * lease that this member knows for the key is renewed, unless that differs from `lease`. Even that local read can wait
+ * behind other requests from the caller's address. Then `lease` is renewed unchecked, as the caller could do itself.
+ */
+export async function renewingIfLate<T>(
+  context: RegistryContext,
+  key: Uint8Array,
+  lease: bigint | undefined,
+  call: CallOptions,
+  read: Promise<T>,
+): Promise<T> {
+  let renewing: Promise<void> | undefined;
+  const renew = async (): Promise<void> => {
+    const near = deferred<{ readonly lease: bigint } | undefined>();
+    const late = context.clock.schedule(RENEW_AFTER_MS, () => lease && near.resolve({ lease }));
+    void leaseNear(context, key, call, false).then(near.resolve);
+    const id = (await near.promise)?.lease;
+    context.clock.cancel(late);
+    // The caller's own calls report what is wrong.
+    if (id && (lease ?? id) === id) await context.api.leaseKeepAlive({ id }, call).catch(() => {});
+  };
+  const timer = context.clock.schedule(RENEW_AFTER_MS, () => (renewing = renew()));
+  return read
+    .finally(() => context.clock.cancel(timer))
+    .catch(async (error) => {
+      if (KvError.from(error).row.http >= 500) await (renewing ?? renew());
+      throw error;
+    });
+}
+
+/** Revokes a lease unless keys are attached. etcd cannot do that atomically, so there the lease is left to expire. */
+export async function revokeUnused(context: RegistryContext, id: bigint, call: CallOptions): Promise<void> {
+  try {
+    await context.api.leaseRevokeUnused({ id }, { ...call, internal: true });
+  } catch (error) {
+    // A failed cleanup must not fail the request.
+    if (KvError.from(error).code === 'CONFLICT') return;
+    context.log.debug({ err: error, lease: idToHex(id) }, 'could not revoke an unused lease');
+  }
+}
+
+/** Revokes a key's previous lease if the gateway granted it. */
+export async function revokeFormer(
+  context: RegistryContext,
+  key: Uint8Array,
+  former: { readonly lease: bigint } | undefined,
+  call: CallOptions,
+): Promise<void> {
+  if (former !== undefined && isOwnLease(former.lease, key)) await revokeUnused(context, former.lease, call);
+}
