@@ -11,7 +11,7 @@ export const CALL_BUGS = [
   bug(
     'expired-instances-are-dropped',
     'unsent',
-    'node/calls/service-calls.ts',
+    'node/calls/service-pool.ts',
     'retention &&',
     'undefined &&',
   ),

@@ -1,7 +1,7 @@
 import { MusterError } from '@muster/sdk/browser';
 import { render } from 'preact';
-import { home } from './home.ts';
-import { follow } from './store.ts';
+import { home } from './state/base-url.ts';
+import { follow } from './state/store.ts';
 import { Feed } from './views/feed.tsx';
 import { Header } from './views/header.tsx';
 import { Login } from './views/login.tsx';

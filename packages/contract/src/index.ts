@@ -53,6 +53,7 @@ export {
   toBase64,
   toBase64Url,
 } from './json-codec.ts';
+export { parseServerFrame } from './parse-server-frame.ts';
 export { parseUrl } from './parse-url.ts';
 export { asksForRights, NO_SPACE_REMEDY, permitted } from './refusals.ts';
 export type {
@@ -135,4 +136,3 @@ export {
   type WatchSelection,
 } from './ws-frames.ts';
 export { checkSelection, type FrameResult, parseClientFrame } from './ws-parse.ts';
-export { parseServerFrame } from './ws-parse-server.ts';

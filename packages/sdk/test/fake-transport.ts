@@ -7,7 +7,7 @@ import type {
   Socket,
   SocketHandlers,
   Transport,
-} from '../src/core/transport.ts';
+} from '../src/transport/transport.ts';
 
 /** A socket whose other end is the test. */
 export class FakeSocket implements Socket {

@@ -1,10 +1,10 @@
 import { ManualClock, Prng } from '@muster/base';
 import type { ServiceEvent, Instance as WireInstance } from '@muster/contract';
-import { Connection } from '../src/core/connection.ts';
-import { Endpoints } from '../src/core/endpoints.ts';
-import type { Tokens } from '../src/core/login.ts';
-import { type Diff, LiveServiceView } from '../src/core/service-view.ts';
-import { SILENT_LOGGER } from '../src/core/status.ts';
+import { SILENT_LOGGER } from '../src/core/events.ts';
+import { type Diff, LiveServiceView } from '../src/services/service-view.ts';
+import { Connection } from '../src/transport/connection.ts';
+import { Endpoints } from '../src/transport/endpoints.ts';
+import type { Tokens } from '../src/transport/login.ts';
 import { FakeTransport } from './fake-transport.ts';
 
 export function setup(login?: Tokens) {

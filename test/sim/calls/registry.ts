@@ -1,7 +1,7 @@
 /** A registry of one service, and the socket on which one caller follows it. */
 import type { Clock } from '@muster/base';
 import type { ClientFrame, Instance, ServerFrame, ServiceEvent } from '@muster/contract';
-import type { Socket, SocketHandlers } from '../../../packages/sdk/src/core/transport.ts';
+import type { Socket, SocketHandlers } from '../../../packages/sdk/src/transport/transport.ts';
 
 const LATENCY_MS = 2;
 /** A silent socket is the subject of the connection's own tests. */

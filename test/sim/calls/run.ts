@@ -1,11 +1,11 @@
 /** One seed of the callers' simulator: the SDK's view, balancer and retries, on virtual time, against a failing fleet. */
 import { ManualClock, Prng } from '@muster/base';
 import type { Dispatcher } from 'undici';
-import { Connection } from '../../../packages/sdk/src/core/connection.ts';
-import { Endpoints } from '../../../packages/sdk/src/core/endpoints.ts';
-import { type Diff, LiveServiceView } from '../../../packages/sdk/src/core/service-view.ts';
-import { SILENT_LOGGER } from '../../../packages/sdk/src/core/status.ts';
-import { ServiceCalls } from '../../../packages/sdk/src/node/calls/service-calls.ts';
+import { SILENT_LOGGER } from '../../../packages/sdk/src/core/events.ts';
+import { ServiceCalls } from '../../../packages/sdk/src/node/calls/service-pool.ts';
+import { type Diff, LiveServiceView } from '../../../packages/sdk/src/services/service-view.ts';
+import { Connection } from '../../../packages/sdk/src/transport/connection.ts';
+import { Endpoints } from '../../../packages/sdk/src/transport/endpoints.ts';
 import { Fleet, SERVICE, type SimInstance } from './fleet.ts';
 import { type Server, SimNetwork } from './network.ts';
 import { SimRegistry } from './registry.ts';

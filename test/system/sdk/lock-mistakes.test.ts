@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { serveV1 } from '../../../packages/gateway/test/v1-harness.ts';
-import { Competition } from '../../../packages/sdk/src/locks/competition.ts';
-import { LockRegistry } from '../../../packages/sdk/src/locks/lock-registry.ts';
+import { Competition } from '../../../packages/sdk/src/locks/lock-manager.ts';
+import { LockRegistry } from '../../../packages/sdk/src/locks/lock-store.ts';
 import { type Client, connect, type Lock, type LockOptions } from '../../../packages/sdk/src/node/index.ts';
 import { until } from '../../support/until.ts';
 

@@ -7,7 +7,6 @@ import { after, before, test } from 'node:test';
 import { deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { serveV1, type TestServer } from '../../../packages/gateway/test/v1-harness.ts';
-import { RestCaller } from '../../../packages/sdk/src/core/caller.ts';
 import {
   type Client,
   connect,
@@ -15,6 +14,7 @@ import {
   type ServiceView,
   textCodec,
 } from '../../../packages/sdk/src/node/index.ts';
+import { RestCaller } from '../../../packages/sdk/src/transport/rest-client.ts';
 import { collectGarbage } from '../../support/garbage.ts';
 
 let registry: TestServer;

@@ -72,7 +72,7 @@ const PROGRAMS: Record<string, readonly [code: string, end: RegExp, signal?: Nod
   ],
   'both versions are beside a leader and a second copy of the SDK': [
     `${EXIT_3} ${EXIT_4}
-    ${load('../../../packages/sdk/src/node/shutdown.ts?copy')}.onShutdown(['SIGTERM'], () => sleep(50).then(() => console.log('copy')));
+    ${load('../../../packages/sdk/src/node/process/shutdown-hooks.ts?copy')}.onShutdown(['SIGTERM'], () => sleep(50).then(() => console.log('copy')));
     await muster.leader(name, ({ signal }) => sleep(1e6, ready(), { signal }));`,
     /^copy\nfour\nthree\nSIGTERM$/,
   ],

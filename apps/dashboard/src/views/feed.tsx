@@ -1,7 +1,7 @@
 import { useMemo } from 'preact/hooks';
-import type { FeedKind, FeedLine } from '../feed.ts';
-import { feed, held, holding, setHolding } from '../store.ts';
-import { clockText } from '../time.ts';
+import type { FeedKind, FeedLine } from '../state/feed.ts';
+import { feed, held, holding, setHolding } from '../state/store.ts';
+import { clockText } from './format-time.ts';
 
 const SIGNS: Readonly<Record<FeedKind, string>> = {
   arrived: '+',

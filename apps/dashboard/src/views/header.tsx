@@ -1,7 +1,7 @@
 import type { ConnectionStatus } from '@muster/sdk/browser';
 import { signal } from '@preact/signals';
-import { now, revision, stale, status } from '../store.ts';
-import { spanText } from '../time.ts';
+import { now, revision, stale, status } from '../state/store.ts';
+import { spanText } from './format-time.ts';
 
 type Theme = 'auto' | 'light' | 'dark';
 

@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals';
-import { ask } from '../login.ts';
+import { ask } from '../state/login.ts';
 
 const refusal = signal('');
 

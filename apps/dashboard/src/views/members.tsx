@@ -1,4 +1,4 @@
-import { cluster } from '../store.ts';
+import { cluster } from '../state/store.ts';
 
 /** Rows kept free until the members are known, so that nothing moves when they come. */
 const EXPECTED = 3;

@@ -1,9 +1,9 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { addressOf } from '../feed.ts';
-import { type Group, type Row, stateOf } from '../groups.ts';
-import { home } from '../home.ts';
-import { filter, loaded, now, rows, services } from '../store.ts';
-import { spanText } from '../time.ts';
+import { home } from '../state/base-url.ts';
+import { addressOf } from '../state/feed.ts';
+import { type Group, type Row, stateOf } from '../state/groups.ts';
+import { filter, loaded, now, rows, services } from '../state/store.ts';
+import { spanText } from './format-time.ts';
 
 const COLUMNS = ['Instance', 'Status', 'Health', 'Address', 'Zone', 'Lease', 'Age'] as const;
 

@@ -44,7 +44,7 @@ export const PUBLISHED: readonly Published[] = [
     node: '^20.19.0 || >=22.12.0',
     entries: {
       node: 'src/node/index.ts',
-      'old-node': 'src/node/old-node.ts',
+      'old-node': 'src/node/check-node-version.ts',
       browser: 'src/browser/index.ts',
       modular: 'src/modular/index.ts',
     },

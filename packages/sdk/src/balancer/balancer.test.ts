@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ManualClock, Prng } from '@muster/base';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { FAILURES_IN_ROW, LEFT_OUT } from '../core/limits.ts';
-import type { Instance } from '../core/service-view.ts';
+import type { Instance } from '../services/service-view.ts';
 import { Balancer } from './balancer.ts';
 import { RetryBudget } from './retry-budget.ts';
 import type { Target } from './target.ts';

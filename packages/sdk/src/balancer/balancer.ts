@@ -1,12 +1,12 @@
 import type { Chance, Clock } from '@muster/base';
-import { instanceIdentity } from '../core/kv-shape.ts';
 import { ERROR_RATE, LATENCY_TOLERANCE } from '../core/limits.ts';
-import type { Instance } from '../core/service-view.ts';
-import { Draw } from './draw.ts';
-import { exclusion, GROUPS, type Group, type Plan, planOf } from './plan.ts';
-import { ownerOf } from './rendezvous.ts';
+import type { Instance } from '../services/service-view.ts';
+import { instanceIdentity } from '../watch/item-shapes.ts';
+import { exclusion, GROUPS, type Group, type Plan, planOf } from './priority-set.ts';
+import { ownerOf } from './rendezvous-hash.ts';
 import type { Candidate } from './retained-view.ts';
 import { type Outcome, Target } from './target.ts';
+import { Draw } from './weighted-set.ts';
 
 type BalancerOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;

@@ -1,9 +1,9 @@
 import type { Chance, Clock, Timer } from '@muster/base';
 import { isServing } from '@muster/contract';
-import { instanceIdentity } from '../core/kv-shape.ts';
+import { Listeners, type Off } from '../core/events.ts';
 import { PROBE_EVERY_MS, PROBES_MISSED_MAX, REGISTRATION_TTL_MS, VACANT_URLS_MAX } from '../core/limits.ts';
-import type { Diff, Instance } from '../core/service-view.ts';
-import { Listeners, type Off } from '../core/status.ts';
+import type { Diff, Instance } from '../services/service-view.ts';
+import { instanceIdentity } from '../watch/item-shapes.ts';
 
 /** An instance to choose from. A suspect that is `trusted` gets its usual share, and any other is a last resort. */
 export type Candidate = Instance & { readonly trusted?: true };

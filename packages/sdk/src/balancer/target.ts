@@ -1,4 +1,3 @@
-import { instanceIdentity } from '../core/kv-shape.ts';
 import {
   ERROR_RATE,
   ERROR_WEIGHT,
@@ -9,7 +8,8 @@ import {
   STALL,
   TIMED_ABORT,
 } from '../core/limits.ts';
-import { hashOf } from './rendezvous.ts';
+import { instanceIdentity } from '../watch/item-shapes.ts';
+import { hashOf } from './rendezvous-hash.ts';
 import type { Candidate } from './retained-view.ts';
 
 /** What a request has shown about an instance. */

@@ -1,6 +1,6 @@
 import { errorOf } from '../core/errors.ts';
 import { RESPONSE_BYTES_MAX } from '../core/limits.ts';
-import { randomId } from '../core/random.ts';
+import { randomId } from '../core/random-id.ts';
 import {
   type HttpRequest,
   type HttpResponse,
@@ -9,7 +9,7 @@ import {
   type SocketHandlers,
   type Transport,
   TransportError,
-} from '../core/transport.ts';
+} from '../transport/transport.ts';
 
 /** Creates a transport over `fetch` and `WebSocket`. Browsers do not reveal why a connection failed. */
 export function createBrowserTransport(): Transport {

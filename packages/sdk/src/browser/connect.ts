@@ -1,9 +1,9 @@
 import { longTimers } from '@muster/base';
-import { type Client, type ConnectOptions, checkConnectOptions, createClient } from '../core/client.ts';
-import { randomId } from '../core/random.ts';
+import { type Client, type ConnectOptions, checkConnectOptions, createClient } from '../client.ts';
+import { randomId } from '../core/random-id.ts';
 import { browserClock } from './browser-clock.ts';
 import { createBrowserTransport } from './browser-transport.ts';
-import { explainTo, STREAM_LIMIT } from './failures.ts';
+import { explainTo, STREAM_LIMIT } from './network-errors.ts';
 import { followVisibility } from './visibility.ts';
 
 /**

@@ -1,6 +1,7 @@
-export type { CallOptions } from '../core/caller.ts';
-export type { Client, ConnectOptions } from '../core/client.ts';
-export type { ClusterView } from '../core/cluster-view.ts';
+export type { Client, ConnectOptions } from '../client.ts';
+export type { Duration } from '../core/duration.ts';
+export { type ClientErrorCode, MusterError, type MusterErrorCode, type ProblemLike } from '../core/errors.ts';
+export type { ConnectionStatus, Logger, Off } from '../core/events.ts';
 export {
   bytesCodec,
   type Codec,
@@ -10,11 +11,8 @@ export {
   rawCodec,
   type StandardSchema,
   textCodec,
-} from '../core/codec.ts';
-export type { Cursor } from '../core/cursor.ts';
-export type { Duration } from '../core/duration.ts';
-export type { Entry, Key } from '../core/entry.ts';
-export { type ClientErrorCode, MusterError, type MusterErrorCode, type ProblemLike } from '../core/errors.ts';
+} from '../kv/codec.ts';
+export type { Entry, Key } from '../kv/entry.ts';
 export type {
   ConditionOptions,
   GetOptions,
@@ -31,12 +29,11 @@ export type {
   TxnOpResult,
   TxnOptions,
   TxnResult,
-} from '../core/kv.ts';
-export type { LossReason } from '../core/lease-session.ts';
-export type { Lease, Leases } from '../core/leases.ts';
-export type { Auth } from '../core/login.ts';
-export type { Health, RegistrationEvent } from '../core/registration.ts';
-export type { RegistrationState } from '../core/registration-session.ts';
+} from '../kv/kv.ts';
+export type { LossReason } from '../leases/lease-session.ts';
+export type { Lease, Leases } from '../leases/leases.ts';
+export type { Health, RegistrationEvent } from '../services/reconciler.ts';
+export type { RegistrationState } from '../services/registration-session.ts';
 export type {
   Diff,
   DiscoverOptions,
@@ -45,14 +42,17 @@ export type {
   RemovalReason,
   ServiceView,
   Stale,
-} from '../core/service-view.ts';
+} from '../services/service-view.ts';
 export type {
   InstanceDescription,
   RegisterOptions,
   Registration,
   Services,
-} from '../core/services.ts';
-export type { ConnectionStatus, Logger, Off } from '../core/status.ts';
+} from '../services/services.ts';
+export type { Auth } from '../transport/login.ts';
+export type { CallOptions } from '../transport/rest-client.ts';
+export type { ClusterView } from '../watch/cluster-view.ts';
+export type { Cursor } from '../watch/cursor.ts';
 export type {
   Change,
   ChangeBatch,
@@ -60,5 +60,5 @@ export type {
   WatchOptions,
   WatchSelector,
   WatchStatus,
-} from '../core/watcher.ts';
+} from '../watch/kv-watch.ts';
 export { connect } from './connect.ts';

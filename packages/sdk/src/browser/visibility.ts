@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '@muster/base';
-import type { Connection } from '../core/connection.ts';
-import type { Off } from '../core/status.ts';
+import type { Off } from '../core/events.ts';
+import type { Connection } from '../transport/connection.ts';
 
 /** A page that is hidden for this long closes its socket. Browsers throttle the timers of hidden pages anyway. */
 const HIDDEN_PAUSE_MS = 60_000;

@@ -1,5 +1,5 @@
-import { LeaseSession, type LossReason } from '../core/lease-session.ts';
 import { LOCK_MARGIN } from '../core/limits.ts';
+import { LeaseSession, type LossReason } from '../leases/lease-session.ts';
 
 /** The lease of a lock. Its holder treats it as lost shortly before the registry can expire it. */
 class LockLease extends LeaseSession {

@@ -1,14 +1,14 @@
 import { backoffDelayMs } from '@muster/base';
-import type { RawValue } from '../core/codec.ts';
 import type { Duration } from '../core/duration.ts';
-import type { Entry } from '../core/entry.ts';
 import { errorOf, MusterError } from '../core/errors.ts';
 import { QUEUE_BACKOFF } from '../core/limits.ts';
 import { checkOptions } from '../core/options.ts';
-import { pause } from '../core/pause.ts';
-import type { Attempt, Lock } from './attempt.ts';
-import { Competition, type CompetitionOptions } from './competition.ts';
-import { textOf } from './lock-registry.ts';
+import { pause } from '../core/sleep.ts';
+import type { RawValue } from '../kv/codec.ts';
+import type { Entry } from '../kv/entry.ts';
+import type { Attempt, Lock } from './lock-attempt.ts';
+import { Competition, type CompetitionOptions } from './lock-manager.ts';
+import { textOf } from './lock-store.ts';
 
 type CommonOptions = {
   /** How long others must wait if this process dies, in whole seconds and at least 1 s. Default: 15 s. */

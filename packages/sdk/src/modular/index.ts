@@ -1,3 +1,5 @@
+export { type ClientErrorCode, MusterError, type MusterErrorCode, type ProblemLike } from '../core/errors.ts';
+export type { ConnectionStatus, Logger, Off } from '../core/events.ts';
 export {
   bytesCodec,
   type Codec,
@@ -7,10 +9,8 @@ export {
   rawCodec,
   type StandardSchema,
   textCodec,
-} from '../core/codec.ts';
-export type { Cursor } from '../core/cursor.ts';
-export type { Entry } from '../core/entry.ts';
-export { type ClientErrorCode, MusterError, type MusterErrorCode, type ProblemLike } from '../core/errors.ts';
+} from '../kv/codec.ts';
+export type { Entry } from '../kv/entry.ts';
 export type {
   Diff,
   Instance,
@@ -18,8 +18,8 @@ export type {
   RemovalReason,
   ServiceView,
   Stale,
-} from '../core/service-view.ts';
-export type { ConnectionStatus, Logger, Off } from '../core/status.ts';
+} from '../services/service-view.ts';
+export type { Cursor } from '../watch/cursor.ts';
 export type {
   Change,
   ChangeBatch,
@@ -27,7 +27,7 @@ export type {
   WatchOptions,
   WatchSelector,
   WatchStatus,
-} from '../core/watcher.ts';
+} from '../watch/kv-watch.ts';
 export {
   bearer,
   createWatchClient,

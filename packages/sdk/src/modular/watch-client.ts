@@ -5,19 +5,23 @@
 import type { Clock } from '@muster/base';
 import { browserClock } from '../browser/browser-clock.ts';
 import { createBrowserTransport, openSocket } from '../browser/browser-transport.ts';
-import { STREAM_LIMIT } from '../browser/failures.ts';
+import { STREAM_LIMIT } from '../browser/network-errors.ts';
 import { followVisibility } from '../browser/visibility.ts';
-import { Connection } from '../core/connection.ts';
-import { Endpoints, listOf } from '../core/endpoints.ts';
-import type { Entry } from '../core/entry.ts';
 import { closedError, MusterError } from '../core/errors.ts';
-import { SocketsOrStreams } from '../core/event-streams.ts';
-import type { Tokens } from '../core/login.ts';
+import { type ConnectionStatus, type Logger, type Off, SILENT_LOGGER } from '../core/events.ts';
 import { checkEvent, checkOptions } from '../core/options.ts';
-import { type DiscoverOptions, discover as discoverOver, type ServiceView } from '../core/service-view.ts';
-import { type ConnectionStatus, type Logger, type Off, SILENT_LOGGER } from '../core/status.ts';
-import type { Transport } from '../core/transport.ts';
-import { KvWatch, type Watch, type WatchOptions, type WatchSelector } from '../core/watcher.ts';
+import type { Entry } from '../kv/entry.ts';
+import {
+  type DiscoverOptions,
+  discover as discoverOver,
+  type ServiceView,
+} from '../services/service-view.ts';
+import { Connection } from '../transport/connection.ts';
+import { Endpoints, listOf } from '../transport/endpoints.ts';
+import type { Tokens } from '../transport/login.ts';
+import { SocketsOrStreams } from '../transport/sse-fallback.ts';
+import type { Transport } from '../transport/transport.ts';
+import { KvWatch, type Watch, type WatchOptions, type WatchSelector } from '../watch/kv-watch.ts';
 
 type Sockets = Pick<Transport, 'openSocket'>;
 

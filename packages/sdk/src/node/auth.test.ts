@@ -4,7 +4,7 @@ import { after, before, test } from 'node:test';
 import { KvError } from '@muster/contract';
 import { tokenApi } from '../../../gateway/test/token-api.ts';
 import { serveV1, type TestServer } from '../../../gateway/test/v1-harness.ts';
-import type { ConnectOptions } from '../core/client.ts';
+import type { ConnectOptions } from '../client.ts';
 import { MusterError } from '../core/errors.ts';
 import { connect } from './connect.ts';
 

@@ -9,7 +9,7 @@ import { HASHED_CHARS_MAX, utf8 } from '@muster/base';
 import { temporaryDirectory } from '../../../../test/support/at-exit.ts';
 import { serveV1 } from '../../../gateway/test/v1-harness.ts';
 import { connect } from './connect.ts';
-import { authOf, tlsOf } from './environment.ts';
+import { authOf, tlsOf } from './process/environment.ts';
 
 test('without endpoints the environment names them, or this machine is meant', async (t) => {
   const before = process.env.MUSTER_ENDPOINTS;

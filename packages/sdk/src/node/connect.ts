@@ -1,23 +1,23 @@
 import { hostname } from 'node:os';
 import { basename } from 'node:path';
 import { Prng, TextMap } from '@muster/base';
-import type { RestCaller } from '../core/caller.ts';
-import { type ConnectOptions as CommonOptions, checkConnectOptions, createClient } from '../core/client.ts';
+import { type ConnectOptions as CommonOptions, checkConnectOptions, createClient } from '../client.ts';
 import { MusterError } from '../core/errors.ts';
 import { checkOptions } from '../core/options.ts';
-import { randomId } from '../core/random.ts';
-import type { Instance } from '../core/service-view.ts';
-import { CONSOLE } from '../core/waits.ts';
-import { CacheFile } from './calls/cache-file.ts';
-import { withCalls } from './calls/calls.ts';
+import { randomId } from '../core/random-id.ts';
+import type { Instance } from '../services/service-view.ts';
+import type { RestCaller } from '../transport/rest-client.ts';
+import { CONSOLE } from '../transport/slow-call-warnings.ts';
 import { type InstanceTls, tlsOfInstances } from './calls/instance-tls.ts';
-import { authOf, type Tls, tlsOf } from './environment.ts';
-import { explainFailure } from './failures.ts';
-import { type Client, withLocks } from './locks.ts';
-import { nodeClock } from './node-clock.ts';
-import { registryOf } from './project.ts';
-import { withRelisting } from './relisting.ts';
-import { createUndiciTransport } from './undici-transport.ts';
+import { CacheFile } from './discovery/cache-file.ts';
+import { withRelisting } from './list-retry.ts';
+import { type Client, withLocks } from './lock-client.ts';
+import { authOf, type Tls, tlsOf } from './process/environment.ts';
+import { nodeClock } from './process/node-clock.ts';
+import { registryOf } from './process/project.ts';
+import { withCalls } from './service-client.ts';
+import { explainFailure } from './transport/network-errors.ts';
+import { createUndiciTransport } from './transport/undici-transport.ts';
 
 /** The longest client name that a member accepts, in characters. */
 const CLIENT_NAME_MAX = 200;

@@ -1,8 +1,9 @@
-import './old-node.ts';
+import './check-node-version.ts';
 
 export type { Explanation } from '../balancer/balancer.ts';
-export type { CallOptions } from '../core/caller.ts';
-export type { ClusterView } from '../core/cluster-view.ts';
+export type { Duration } from '../core/duration.ts';
+export { type ClientErrorCode, MusterError, type MusterErrorCode, type ProblemLike } from '../core/errors.ts';
+export type { ConnectionStatus, Logger, Off } from '../core/events.ts';
 export {
   bytesCodec,
   type Codec,
@@ -12,11 +13,8 @@ export {
   rawCodec,
   type StandardSchema,
   textCodec,
-} from '../core/codec.ts';
-export type { Cursor } from '../core/cursor.ts';
-export type { Duration } from '../core/duration.ts';
-export type { Entry, Key } from '../core/entry.ts';
-export { type ClientErrorCode, MusterError, type MusterErrorCode, type ProblemLike } from '../core/errors.ts';
+} from '../kv/codec.ts';
+export type { Entry, Key } from '../kv/entry.ts';
 export type {
   ConditionOptions,
   GetOptions,
@@ -33,12 +31,13 @@ export type {
   TxnOpResult,
   TxnOptions,
   TxnResult,
-} from '../core/kv.ts';
-export type { LossReason } from '../core/lease-session.ts';
-export type { Lease, Leases } from '../core/leases.ts';
-export type { Auth } from '../core/login.ts';
-export type { Health, RegistrationEvent } from '../core/registration.ts';
-export type { RegistrationState } from '../core/registration-session.ts';
+} from '../kv/kv.ts';
+export type { LossReason } from '../leases/lease-session.ts';
+export type { Lease, Leases } from '../leases/leases.ts';
+export type { Lock } from '../locks/lock-attempt.ts';
+export type { Holder, LeaderOptions, LockOptions, SemaphoreOptions } from '../locks/locks.ts';
+export type { Health, RegistrationEvent } from '../services/reconciler.ts';
+export type { RegistrationState } from '../services/registration-session.ts';
 export type {
   Diff,
   DiscoverOptions,
@@ -46,9 +45,12 @@ export type {
   InstanceFilter,
   RemovalReason,
   Stale,
-} from '../core/service-view.ts';
-export type { InstanceDescription } from '../core/services.ts';
-export type { ConnectionStatus, Logger, Off } from '../core/status.ts';
+} from '../services/service-view.ts';
+export type { InstanceDescription } from '../services/services.ts';
+export type { Auth } from '../transport/login.ts';
+export type { CallOptions } from '../transport/rest-client.ts';
+export type { ClusterView } from '../watch/cluster-view.ts';
+export type { Cursor } from '../watch/cursor.ts';
 export type {
   Change,
   ChangeBatch,
@@ -56,15 +58,13 @@ export type {
   WatchOptions,
   WatchSelector,
   WatchStatus,
-} from '../core/watcher.ts';
-export type { Lock } from '../locks/attempt.ts';
-export type { Holder, LeaderOptions, LockOptions, SemaphoreOptions } from '../locks/locks.ts';
-export type { Affinity, Fetch, Services, ServiceView } from './calls/calls.ts';
+} from '../watch/kv-watch.ts';
 export type { InstanceTls } from './calls/instance-tls.ts';
 export { type ConnectOptions, connect } from './connect.ts';
-export type { DrainOptions, DrainReport } from './departure.ts';
-export type { Tls } from './environment.ts';
 export type { ConfigChange, InvalidConfig, LiveConfig } from './live-config.ts';
-export type { Client } from './locks.ts';
-export type { NodeServer } from './own-server.ts';
-export type { Check, RegisterOptions, Registration, ShutdownOptions } from './registrations.ts';
+export type { Client } from './lock-client.ts';
+export type { Tls } from './process/environment.ts';
+export type { NodeServer } from './registration/app-server.ts';
+export type { DrainOptions, DrainReport } from './registration/graceful-shutdown.ts';
+export type { Check, RegisterOptions, Registration, ShutdownOptions } from './registration/register.ts';
+export type { Affinity, Fetch, Services, ServiceView } from './service-client.ts';

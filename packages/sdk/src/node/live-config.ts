@@ -5,15 +5,15 @@ import {
   isConfigName,
   parseAnyNames,
 } from '@muster/contract';
-import type { Client } from '../core/client.ts';
-import { type RawValue, rawCodec, type StandardIssue, type StandardSchema } from '../core/codec.ts';
+import type { Client } from '../client.ts';
 import { closedError, errorOf, MusterError } from '../core/errors.ts';
+import { Listeners, type Logger, type Off } from '../core/events.ts';
 import { CONFIG_RETRY_MS } from '../core/limits.ts';
 import { checkEvent } from '../core/options.ts';
-import { pause } from '../core/pause.ts';
-import { Listeners, type Logger, type Off } from '../core/status.ts';
-import type { Watch } from '../core/watcher.ts';
-import { nodeClock } from './node-clock.ts';
+import { pause } from '../core/sleep.ts';
+import { type RawValue, rawCodec, type StandardIssue, type StandardSchema } from '../kv/codec.ts';
+import type { Watch } from '../watch/kv-watch.ts';
+import { nodeClock } from './process/node-clock.ts';
 
 export type ConfigChange<T> = {
   readonly value: T;

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { Prng } from '@muster/base';
 import { Balancer } from '../../balancer/balancer.ts';
 import { Target } from '../../balancer/target.ts';
-import type { Instance } from '../../core/service-view.ts';
-import { nodeClock } from '../node-clock.ts';
+import type { Instance } from '../../services/service-view.ts';
+import { nodeClock } from '../process/node-clock.ts';
 import { Attempt } from './attempt.ts';
 
 function isLeftOutAfter(code: string, name = 'Error'): boolean {

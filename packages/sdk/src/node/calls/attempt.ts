@@ -3,8 +3,8 @@ import type { Clock } from '@muster/base';
 import type { Balancer } from '../../balancer/balancer.ts';
 import type { Outcome, Target } from '../../balancer/target.ts';
 import { MusterError } from '../../core/errors.ts';
-import type { Instance } from '../../core/service-view.ts';
-import type { Decoding } from './decoding.ts';
+import type { Instance } from '../../services/service-view.ts';
+import type { Decoding } from './decompression-errors.ts';
 import { type Ending, type ResponseHeaders, ResponseProgress } from './response-progress.ts';
 
 /** These errors mean that the request is invalid, so a retry on another instance would fail too. */

@@ -7,11 +7,11 @@ import { EJECTED_TRIED_MAX, RETRIES_MAX } from '../../core/limits.ts';
 import { Attempt } from './attempt.ts';
 import { underBasePath } from './base-path.ts';
 import type { Wait } from './connect-timer.ts';
-import { DECODING, type Decoded } from './decoding.ts';
-import { fail, relay } from './relay.ts';
-import { RepeatableBody } from './repeatable-body.ts';
+import { DECODING, type Decoded } from './decompression-errors.ts';
+import { fail, relay } from './forwarding-handler.ts';
+import { RepeatableBody } from './replayable-body.ts';
 import { hasIdempotencyKey, headerList } from './request-headers.ts';
-import type { CallOptions, ServiceCalls } from './service-calls.ts';
+import type { CallOptions, ServiceCalls } from './service-pool.ts';
 
 /** These methods are idempotent (RFC 9110, 9.2.2). */
 const IDEMPOTENT: ReadonlySet<string> = new Set([

@@ -1,6 +1,6 @@
 import { checkOptions } from '../../core/options.ts';
-import type { Instance } from '../../core/service-view.ts';
-import type { Tls } from '../environment.ts';
+import type { Instance } from '../../services/service-view.ts';
+import type { Tls } from '../process/environment.ts';
 
 /** TLS settings for connections to an instance that registered an `https` URL. */
 export type InstanceTls = Tls & {

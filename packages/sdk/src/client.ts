@@ -1,0 +1,237 @@
+import { type Chance, type Clock, type Deferred, deferred, withDefaultHost } from '@muster/base';
+import { closedError } from './core/errors.ts';
+import { type ConnectionStatus, type Logger, type Off, SILENT_LOGGER } from './core/events.ts';
+import { SOCKET_SHARE_MAX } from './core/limits.ts';
+import { checkEvent, checkOptions, checkWatchable } from './core/options.ts';
+import { createKv, type Kv } from './kv/kv.ts';
+import { LeaseKeeper } from './leases/keep-alive.ts';
+import { createLeases, type Leases } from './leases/leases.ts';
+import { socketFirst } from './leases/socket-renewal.ts';
+import { createServices, type OwnServices, type Services } from './services/services.ts';
+import { Connection } from './transport/connection.ts';
+import { diagnose, type Explain, PASS_UPGRADES } from './transport/diagnosis.ts';
+import { Endpoints, listOf, MovingEndpoints } from './transport/endpoints.ts';
+import { type Auth, Login } from './transport/login.ts';
+import { RestCaller } from './transport/rest-client.ts';
+import { CONSOLE, Waits } from './transport/slow-call-warnings.ts';
+import { SocketsOrStreams } from './transport/sse-fallback.ts';
+import type { Transport } from './transport/transport.ts';
+import { type ClusterView, LiveClusterView } from './watch/cluster-view.ts';
+import { KvWatch, type Watch, type WatchOptions, type WatchSelector } from './watch/kv-watch.ts';
+import type { KeyMapClass } from './watch/watch-session.ts';
+
+export type ConnectOptions = {
+  /**
+   * The members, such as `http://10.0.0.1:2379` or `10.0.0.1:2379`, as an array or separated by commas. One is enough,
+   * but list them all for failover. In Node the default is `MUSTER_ENDPOINTS`, then the project's `musterd`, then port
+   * 2379 of this machine. In a browser it is the page's origin.
+   */
+  readonly endpoints?: string | readonly string[];
+  /** The namespace of services. Default: `default`. */
+  readonly namespace?: string;
+  /**
+   * Credentials for a server that has authentication enabled. In Node, if `endpoints` is omitted too, they default to
+   * `MUSTER_USER` and `MUSTER_PASSWORD`.
+   */
+  readonly auth?: Auth;
+  /**
+   * Receives the client's log. Without it, only important warnings, such as a wait of more than three seconds, go to
+   * `console.warn`.
+   */
+  readonly logger?: Logger;
+  /** The name of this client in observer lists and drain reports. In Node it defaults to the program, host and process id. */
+  readonly clientName?: string;
+};
+
+/** `own` lists the platform's extra options. Browsers accept and ignore `tls`, so that a page can share code with Node. */
+export function checkConnectOptions(options: ConnectOptions, own: Readonly<Record<string, 1>> = {}): void {
+  const names = { endpoints: 1, namespace: 1, auth: 1, tls: 1, logger: 1, clientName: 1, ...own };
+  checkOptions<object>('connect', options, names);
+  if (options.auth) checkOptions<object>('auth', options.auth, { name: 1, password: 1, token: 1 });
+}
+
+/** A client of a Muster cluster. It connects on first use. */
+export interface Client extends AsyncDisposable {
+  readonly kv: Kv;
+  readonly leases: Leases;
+  readonly services: Services;
+  /** Watches a key, a prefix or a range for changes. */
+  watch<T = string>(selector: WatchSelector, options?: WatchOptions<T>): Watch<T>;
+  /** Returns a live view of the members and the leader. */
+  cluster(): ClusterView;
+  status(): ConnectionStatus;
+  on(event: 'status', listener: (status: ConnectionStatus) => void): Off;
+  /** Deregisters this client's instances, then ends its watches, calls and connections. */
+  close(): Promise<void>;
+}
+
+/** The client with the hooks that a platform needs to extend it. */
+export interface OwnClient extends Client {
+  readonly services: OwnServices;
+}
+
+/** What a client needs from its runtime. */
+type Platform = {
+  readonly clock: Clock;
+  readonly prng: Chance;
+  /** Returns an unpredictable positive integer below 2^63. */
+  readonly randomId: () => bigint;
+  readonly transport: Transport;
+  /** Supplies endpoints if the application gives none. It is called again when they fail. */
+  readonly defaultEndpoints: () => string;
+  readonly explain: Explain;
+  /** A sentence for warnings, if event streams can take all of the platform's connections. */
+  readonly streamLimit?: string;
+  readonly keyMap?: KeyMapClass;
+  /** Reorders the endpoints, so that clients spread over the members. Without it, the first endpoint is preferred. */
+  readonly shuffle?: (urls: string[]) => string[];
+  /** Lets the platform pause and wake the connection, and make calls of its own. The returned function runs on close. */
+  readonly supervise?: (connection: Connection, caller: RestCaller) => Off;
+};
+
+export function createClient(options: ConnectOptions, platform: Platform): OwnClient {
+  const { clock, prng, transport } = platform;
+  const logger = options.logger ?? SILENT_LOGGER;
+  const { namespace } = options;
+  const { caller, loginCaller, connection, roomy, route, waits } = createChannels(options, platform);
+  sayLosses(connection, waits);
+  const keeper = new LeaseKeeper({ caller, route, clock, prng, logger });
+  const closers = new Set<() => Promise<void>>();
+  const unsupervise = platform.supervise?.(connection, caller);
+  const shared = {
+    ...platform,
+    caller,
+    connection,
+    roomy,
+    keeper,
+    logger,
+    warnings: options.logger,
+    namespace,
+    closers,
+    waits,
+  };
+  let closing: Promise<void> | undefined;
+  const close = async () => {
+    waits.close();
+    await Promise.all([...closers].map((end) => end()));
+    unsupervise?.();
+    keeper.close();
+    connection.close();
+    caller.close();
+    loginCaller.close();
+    await transport.close();
+  };
+  const open = () => {
+    if (closing) throw closedError('the client');
+  };
+  const client: OwnClient = {
+    kv: createKv(caller),
+    leases: createLeases(shared),
+    services: createServices(shared),
+    watch: (selector, watchOptions = {}) => {
+      open();
+      checkWatchable(selector);
+      const watch = new KvWatch(selector, watchOptions, shared);
+      waits.follow(`watch(${JSON.stringify(selector)})`, watch.ready);
+      return watch;
+    },
+    cluster: () => {
+      open();
+      const view = new LiveClusterView(connection);
+      waits.follow('cluster()', view.answered);
+      return view;
+    },
+    status: () => connection.status,
+    on: (event, listener) => {
+      checkEvent('a client', event, 'status');
+      return connection.onStatus(listener);
+    },
+    close: () => (closing ??= close()),
+    [Symbol.asyncDispose]: () => client.close(),
+  };
+  return client;
+}
+
+/** Creates the ways to reach the registry: HTTP calls, logins and the shared socket, with warnings if they stall. */
+function createChannels(options: ConnectOptions, platform: Platform) {
+  const { clock, prng, transport } = platform;
+  const { namespace } = options;
+  const logger = options.logger ?? SILENT_LOGGER;
+  const warnings = options.logger ?? CONSOLE;
+  const headers: Record<string, string> = namespace === undefined ? {} : { 'x-namespace': namespace };
+  const { endpoints: named } = options;
+  const found = () =>
+    listOf(named ?? platform.defaultEndpoints()).map((url) => withDefaultHost(String(url).trim()));
+  const urls = platform.shuffle?.([...found()]) ?? found();
+  const endpoints =
+    named === undefined ? new MovingEndpoints(urls, clock, prng, found) : new Endpoints(urls, clock, prng);
+  const callerOptions = { endpoints, transport, clock, prng, headers };
+  const loginCaller = new RestCaller(callerOptions);
+  const login = options.auth && new Login(options.auth, loginCaller);
+  const caller = new RestCaller({ ...callerOptions, login });
+  const clientName = options.clientName ?? 'muster-sdk';
+  const sockets = new SocketsOrStreams({
+    transport,
+    clock,
+    onRefused: (endpoint, cause) => {
+      const text = `Muster: ${endpoint} refuses WebSockets (${cause}): watches use event streams instead.`;
+      const sentences = [text, platform.streamLimit, `${PASS_UPGRADES}.`];
+      warnings.warn(sentences.filter(Boolean).join(' '), { endpoint });
+    },
+  });
+  const open = () => new Connection({ ...callerOptions, transport: sockets, logger, clientName, login });
+  const connection = open();
+  // A connection has no socket without subscriptions, so the further ones need no closing.
+  const all = [connection];
+  const roomy = (): Connection => {
+    if (all.every(({ size }) => size >= SOCKET_SHARE_MAX)) all.push(open());
+    return all.find(({ size }) => size < SOCKET_SHARE_MAX) as Connection;
+  };
+  const waits = createWaits(connection, endpoints, sockets, warnings, platform);
+  return { caller, loginCaller, connection, roomy, route: socketFirst(connection, endpoints, clock), waits };
+}
+
+function createWaits(
+  connection: Connection,
+  endpoints: Endpoints,
+  sockets: SocketsOrStreams,
+  logger: Logger,
+  platform: Platform,
+): Waits {
+  const { clock, transport } = platform;
+  return new Waits({
+    clock,
+    logger,
+    diagnose: async (error) => {
+      const { trouble, status } = connection;
+      const current = 'endpoint' in status ? status.endpoint : undefined;
+      const endpoint = trouble?.endpoint ?? current ?? error?.endpoint ?? endpoints.pick();
+      if (status.state === 'paused') {
+        const cause = 'is not contacted while the page is hidden';
+        return { endpoint, cause, remedy: 'Show the page to resume.' };
+      }
+      const streamLimit = sockets.refusing.has(endpoint) ? platform.streamLimit : undefined;
+      return {
+        endpoint,
+        ...(await diagnose({ endpoint, trouble, error, streamLimit }, transport, clock, platform.explain)),
+      };
+    },
+  });
+}
+
+/** Watches reconnect by themselves. If that takes long, this logs the same warning as for a waiting call. */
+function sayLosses(connection: Connection, waits: Waits): void {
+  let wasOpen = false;
+  let lost: Deferred<void> | undefined;
+  connection.onStatus(({ state }) => {
+    if (state === 'open') lost?.resolve();
+    else if (state === 'connecting' || state === 'backoff') {
+      if (!wasOpen || lost) return;
+      lost = deferred();
+      waits.follow('the socket of watches and views', lost.promise);
+      return;
+    } else if (state !== 'draining') lost?.reject(closedError('the socket'));
+    lost = undefined;
+    wasOpen = state === 'open' || state === 'draining';
+  });
+}

@@ -1,0 +1,92 @@
+import { MusterError } from '../core/errors.ts';
+
+/** A stored value: a string if its bytes are valid UTF-8, and the bytes otherwise. */
+export type RawValue = string | Uint8Array;
+
+/** Converts values to and from their stored form. `decode` throws on invalid input. */
+export type Codec<T> = {
+  encode(value: T): RawValue;
+  decode(raw: RawValue, key: string): T;
+};
+
+/** A validator as libraries such as zod, valibot and arktype expose it (standardschema.dev). */
+export type StandardSchema<T> = {
+  readonly '~standard': {
+    validate(value: unknown): StandardResult<T> | Promise<StandardResult<T>>;
+  };
+};
+type StandardResult<T> =
+  | { readonly value: T; readonly issues?: undefined }
+  | { readonly issues: readonly StandardIssue[] };
+export type StandardIssue = {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+};
+
+const encoder = /* @__PURE__ */ new TextEncoder();
+
+/** The default codec, for UTF-8 text. It throws on other bytes instead of corrupting them. */
+export const textCodec: Codec<string> = {
+  encode: (value) => value,
+  decode(raw, key) {
+    if (typeof raw === 'string') return raw;
+    throw new MusterError(
+      'BAD_RESPONSE',
+      `the value of ${key} is not UTF-8 text: read it with bytesCodec or rawCodec`,
+    );
+  },
+};
+
+/** Reads every value as bytes. */
+export const bytesCodec: Codec<Uint8Array> = {
+  encode: (value) => value,
+  decode: (raw) => (typeof raw === 'string' ? encoder.encode(raw) : raw),
+};
+
+/** Reads valid UTF-8 as a string and anything else as bytes. It never throws. */
+export const rawCodec: Codec<RawValue> = { encode: (value) => value, decode: (raw) => raw };
+
+/** A JSON implementation: `JSON` itself, or a library such as lossless-json. */
+export type JsonFormat = {
+  parse(text: string): unknown;
+  stringify(value: unknown): string | undefined;
+};
+
+/**
+ * Returns a JSON codec that validates with `schema`, which must be synchronous. Numbers with more than 15 digits are
+ * rounded when read, and would be written back rounded. To preserve them, pass a lossless `format`.
+ */
+export function jsonCodec<T>(schema?: StandardSchema<T>, format: JsonFormat = JSON): Codec<T> {
+  return {
+    encode(value) {
+      const text = format.stringify(value);
+      if (text !== undefined) return text;
+      throw new MusterError('BAD_REQUEST', `jsonCodec: expected a JSON value, got ${typeof value}`);
+    },
+    decode(raw, key) {
+      const parsed = parseJson(raw, key, format);
+      return schema ? validated(schema, parsed, key) : (parsed as T);
+    },
+  };
+}
+
+function parseJson(raw: RawValue, key: string, format: JsonFormat): unknown {
+  try {
+    if (typeof raw === 'string') return format.parse(raw);
+  } catch {
+    // The error below covers this case as well as values that are not text.
+  }
+  throw new MusterError('BAD_RESPONSE', `the value of ${key} is not JSON`);
+}
+
+function validated<T>(schema: StandardSchema<T>, value: unknown, key: string): T {
+  const result = schema['~standard'].validate(value);
+  if (result instanceof Promise) {
+    throw new MusterError('BAD_REQUEST', 'jsonCodec: expected a schema that validates synchronously');
+  }
+  if (result.issues) {
+    const issues = result.issues.map((issue) => issue.message).join('; ');
+    throw new MusterError('BAD_RESPONSE', `the value of ${key} does not match its schema: ${issues}`);
+  }
+  return result.value;
+}

@@ -1,0 +1,72 @@
+import { fromBinaryString } from '@muster/base';
+import type { EntryResource } from '@muster/contract';
+import { MusterError } from '../core/errors.ts';
+import type { Codec, RawValue } from './codec.ts';
+
+/** A key with its decoded value. */
+export type Entry<T> = {
+  /** If the key is not valid UTF-8, this is for display only and `keyBytes` holds the real key. */
+  readonly key: string;
+  readonly keyBytes?: Uint8Array;
+  readonly value: T;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  /** The number of writes to the key since it was created, starting at 1. */
+  readonly version: number;
+  /** The key's lease as 16 hex digits, if it has one. */
+  readonly leaseId?: string;
+  /** Identifies the store that the revisions belong to. A wiped or restored store reuses revisions but has a new epoch. */
+  readonly epoch?: string;
+};
+
+/** A key, as a string or as bytes. */
+export type Key = string | Uint8Array;
+
+/** Returns a unique string for a key. Text keys and binary keys never collide. */
+export function wireKeyIdentity(wire: {
+  readonly key?: string | undefined;
+  readonly keyBase64?: string | undefined;
+}): string {
+  return wire.keyBase64 === undefined ? `k${wire.key ?? ''}` : `b${wire.keyBase64}`;
+}
+
+/** Reverses `wireKeyIdentity`. */
+export function keyOfIdentity(identity: string): { key: string; keyBytes?: Uint8Array } {
+  return keyOfWire(identity[0] === 'b' ? { keyBase64: identity.slice(1) } : { key: identity.slice(1) });
+}
+
+function keyOfWire(wire: { readonly key?: string | undefined; readonly keyBase64?: string | undefined }): {
+  key: string;
+  keyBytes?: Uint8Array;
+} {
+  if (wire.keyBase64 === undefined) return { key: wire.key ?? '' };
+  const keyBytes = bytesOf(wire.keyBase64);
+  return { key: new TextDecoder().decode(keyBytes), keyBytes };
+}
+
+/** `epoch` identifies the store that the entry was read from. */
+export function entryOf<T>(wire: EntryResource, codec: Codec<T>, epoch?: string): Entry<T> {
+  const { createRevision, modRevision, version, lease } = wire;
+  const key = keyOfWire(wire);
+  return {
+    ...key,
+    value: codec.decode(rawValueOf(wire), key.key),
+    createRevision,
+    modRevision,
+    version,
+    ...(lease !== undefined && { leaseId: lease }),
+    ...(epoch !== undefined && { epoch }),
+  };
+}
+
+function rawValueOf(wire: EntryResource): RawValue {
+  return wire.valueBase64 === undefined ? (wire.value ?? '') : bytesOf(wire.valueBase64);
+}
+
+function bytesOf(base64: string): Uint8Array {
+  try {
+    return fromBinaryString(atob(base64));
+  } catch {
+    throw new MusterError('BAD_RESPONSE', 'expected base64');
+  }
+}

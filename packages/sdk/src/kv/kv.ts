@@ -1,0 +1,438 @@
+import {
+  type EntryResource,
+  type KeyPage,
+  type PutResource,
+  type TxnResultResource,
+  toBase64,
+} from '@muster/contract';
+import { type Duration, durationMs } from '../core/duration.ts';
+import { errorOf, MusterError } from '../core/errors.ts';
+import { checkOptions, definedOf } from '../core/options.ts';
+import {
+  CALL_OPTIONS,
+  type CallOptions,
+  type CallResult,
+  JSON_BOTH_WAYS,
+  jsonOf,
+  type RestCaller,
+} from '../transport/rest-client.ts';
+import type { Repeat } from '../transport/retry.ts';
+import { type Codec, type RawValue, rawCodec, textCodec } from './codec.ts';
+import { type Entry, entryOf, type Key } from './entry.ts';
+
+export type GetOptions<T> = CallOptions & {
+  readonly codec?: Codec<T>;
+  /** Reads the store as it was at this revision. */
+  readonly at?: number;
+  /** `serializable` reads one member's local state, which may be stale. Default: `linearizable`. */
+  readonly consistency?: 'linearizable' | 'serializable';
+};
+
+export type ConditionOptions = CallOptions & {
+  /**
+   * Writes only if the key has this `modRevision`, and rejects with `PRECONDITION_FAILED` otherwise. Prefer to pass the
+   * entry that you read: then a wiped or restored store rejects with `FOREIGN_EPOCH` even if the number matches.
+   */
+  readonly ifRevision?: number | Pick<Entry<unknown>, 'modRevision' | 'epoch'>;
+};
+
+export type PutOptions<T = unknown> = ConditionOptions & {
+  readonly codec?: Codec<T>;
+  /** Writes only if the key does not exist, and rejects with `PRECONDITION_FAILED` otherwise. It excludes `ifRevision`. */
+  readonly ifAbsent?: boolean;
+  /** Attaches the key to this lease. */
+  readonly lease?: { readonly id: string } | string;
+  /** Makes the key expire after this time, rounded up to whole seconds. The key gets its own lease, which is not renewed. */
+  readonly ttl?: Duration;
+};
+
+/** `created`, `createRevision` and `version` are absent if the user may write the key but not read it. */
+export type PutResult = {
+  readonly created?: boolean;
+  readonly revision: number;
+  readonly createRevision?: number;
+  readonly modRevision: number;
+  readonly version?: number;
+  readonly leaseId?: string;
+  /** Identifies the store that was written to. See `Entry.epoch`. */
+  readonly epoch?: string;
+};
+
+/** A prefix or a half-open range of keys. A range without `end` extends to the end of the keyspace. */
+export type Selection =
+  | string
+  | { readonly prefix: string }
+  | { readonly start: string; readonly end?: string };
+
+export type ListOptions<T> = GetOptions<T> & {
+  /** The number of entries per page, at most 1000. */
+  readonly pageSize?: number;
+  readonly keysOnly?: boolean;
+};
+
+export type Page<T> = {
+  /** All pages of a listing are read at this revision. */
+  readonly revision: number;
+  readonly cursor: string;
+  readonly items: readonly Entry<T>[];
+  readonly nextCursor?: string;
+};
+
+/** Await it to get the first page, or iterate over it to get every entry, all at one revision. */
+export type Listing<T> = AsyncIterable<Entry<T>> & PromiseLike<Page<T>>;
+
+/** Comparisons, operations and results have the same shapes as in `POST /v1/txn`. */
+export type TxnCompare = ({ readonly key: string } | { readonly prefix: string }) & {
+  readonly op?: '=' | '!=' | '<' | '>';
+} & (
+    | { readonly modRevision: number }
+    | { readonly createRevision: number }
+    | { readonly version: number }
+    | { readonly value: string }
+    | { readonly lease: string }
+    | { readonly exists: boolean }
+  );
+export type TxnOp =
+  | {
+      readonly put: {
+        readonly key: string;
+        readonly value: string;
+        readonly lease?: string;
+        readonly prev?: boolean;
+      };
+    }
+  | { readonly get: { readonly key: string } | { readonly prefix: string; readonly limit?: number } }
+  | {
+      readonly delete: ({ readonly key: string } | { readonly prefix: string }) & { readonly prev?: boolean };
+    }
+  | { readonly txn: Txn };
+export type Txn = {
+  readonly if?: readonly TxnCompare[];
+  readonly then?: readonly TxnOp[];
+  readonly else?: readonly TxnOp[];
+};
+export type TxnOptions = CallOptions & {
+  /** The `Entry.epoch` of the compared revisions. A store with another epoch rejects with `FOREIGN_EPOCH`. */
+  readonly epoch?: string;
+};
+export type TxnOpResult = {
+  readonly put?: { readonly prev?: Entry<RawValue> };
+  readonly get?: { readonly count: number; readonly items: readonly Entry<RawValue>[] };
+  readonly delete?: { readonly deleted: number; readonly prev?: readonly Entry<RawValue>[] };
+  readonly txn?: TxnResult;
+};
+export type TxnResult = {
+  readonly succeeded: boolean;
+  readonly revision: number;
+  readonly results: readonly TxnOpResult[];
+};
+
+/**
+ * The key-value API. Reads, and writes with `ifRevision`, are retried on other members until the deadline. Other writes
+ * are retried only if they cannot have been applied, or if `idempotent` is set.
+ */
+export interface Kv {
+  /** Resolves with `null` if the key does not exist. */
+  get<T = string>(key: Key, options?: GetOptions<T>): Promise<Entry<T> | null>;
+  /** Stores strings and bytes as they are. Without a codec, it stores other values as JSON. */
+  put<T>(key: Key, value: T, options?: PutOptions<T>): Promise<PutResult>;
+  /** Resolves with whether the key existed. */
+  delete(key: Key, options?: ConditionOptions): Promise<boolean>;
+  list<T = string>(selection: Selection, options?: ListOptions<T>): Listing<T>;
+  /**
+   * Reads the key, calls `change` and writes the result with compare-and-swap, retrying on conflict until the deadline.
+   * The key keeps its lease. `change` gets `null` for a missing key and may return `undefined` to write nothing. If the
+   * outcome of a write is unknown, the call fails as `ambiguous` instead of applying `change` twice.
+   */
+  update<T = string>(
+    key: Key,
+    change: (current: T | null) => T | undefined,
+    options?: CallOptions & { readonly codec?: Codec<T> },
+  ): Promise<Entry<T> | null>;
+  /**
+   * Runs a transaction atomically, in one revision. It takes plain data because `await` would mistake a builder with a
+   * `then` method for a promise.
+   */
+  txn(txn: Txn, options?: TxnOptions): Promise<TxnResult>;
+}
+
+const JSON_HEADERS = { accept: 'application/json' } as const;
+const GET_OPTIONS = { ...CALL_OPTIONS, codec: 1, at: 1, consistency: 1 } as const;
+const DEFAULT_CODEC = textCodec as Codec<unknown>;
+
+export function createKv(caller: RestCaller): Kv {
+  const kv: Kv = {
+    get: (key, options = {}) => get(caller, key, options),
+    put: (key, value, options = {}) => put(caller, key, value, options),
+    delete: (key, options = {}) => remove(caller, key, options),
+    list: (selection, options = {}) => list(caller, selection, options),
+    update: (key, change, options = {}) => update(kv, key, change, options, caller.deadline(options)),
+    txn: (txn, options = {}) => commit(caller, txn, options),
+  };
+  return kv;
+}
+
+async function get<T>(caller: RestCaller, key: Key, options: GetOptions<T>): Promise<Entry<T> | null> {
+  checkOptions('kv.get', options, GET_OPTIONS);
+  const query = readQuery(keyQuery(key), options);
+  const response = await caller.call(
+    {
+      method: 'GET',
+      path: `/v1/kv?${query}`,
+      headers: JSON_HEADERS,
+      repeat: 'safe',
+      accept: ['KEY_NOT_FOUND'],
+    },
+    options,
+  );
+  if (response.status === 404) return null;
+  return entryOf(jsonOf<EntryResource>(response), codecOf(options.codec), epochIn(response));
+}
+
+const epochIn = (response: CallResult): string | undefined => response.header('x-store-epoch');
+
+async function put<T>(caller: RestCaller, key: Key, value: T, options: PutOptions<T>): Promise<PutResult> {
+  checkOptions('kv.put', options, {
+    ...CALL_OPTIONS,
+    codec: 1,
+    ifRevision: 1,
+    ifAbsent: 1,
+    lease: 1,
+    ttl: 1,
+  });
+  const query = keyQuery(key);
+  const { lease } = options;
+  // The server refuses whatever has no id, such as a promise of a lease.
+  if (lease !== undefined) query.set('lease', (lease as { id?: string } | null)?.id ?? (lease as string));
+  if (options.ttl !== undefined) query.set('ttl', `${Math.ceil(durationMs(options.ttl, 'ttl') / 1000)}s`);
+  const response = await caller.call(
+    {
+      method: 'POST',
+      path: `/v1/put?${query}`,
+      headers: {
+        ...JSON_HEADERS,
+        'content-type': 'application/octet-stream',
+        ...conditionHeaders(options),
+      },
+      body: rawOf(value, options.codec),
+      repeat: repeatOf(options),
+    },
+    options,
+  );
+  const result = jsonOf<PutResource>(response);
+  const { lease: leaseId, created, revision, createRevision, modRevision, version } = result;
+  const epoch = epochIn(response);
+  return { revision, modRevision, ...definedOf({ created, createRevision, version, leaseId, epoch }) };
+}
+
+async function remove(caller: RestCaller, key: Key, options: ConditionOptions): Promise<boolean> {
+  checkOptions('kv.delete', options, { ...CALL_OPTIONS, ifRevision: 1 });
+  const response = await caller.call(
+    {
+      method: 'POST',
+      path: `/v1/delete?${keyQuery(key)}`,
+      headers: { ...JSON_HEADERS, ...conditionHeaders(options) },
+      repeat: repeatOf(options),
+      accept: ['KEY_NOT_FOUND'],
+    },
+    options,
+  );
+  if (response.status !== 404) return true;
+  // The key was deleted either by an earlier attempt of this call or by another client.
+  if (response.repeated && options.ifRevision !== undefined) {
+    throw new MusterError('PRECONDITION_FAILED', 'the key is gone', { status: 404, ambiguous: true });
+  }
+  return false;
+}
+
+function list<T>(caller: RestCaller, selection: Selection, options: ListOptions<T>): Listing<T> {
+  checkOptions('kv.list', options, { ...GET_OPTIONS, pageSize: 1, keysOnly: 1 });
+  const query = readQuery(selectionQuery(selection), options);
+  if (options.pageSize !== undefined) query.set('limit', String(options.pageSize));
+  if (options.keysOnly) query.set('keysOnly', 'true');
+  const page = async (cursor: string | undefined): Promise<Page<T>> => {
+    if (cursor !== undefined) {
+      query.set('cursor', cursor);
+      // The cursor contains the revision.
+      query.delete('at');
+    }
+    const response = await caller.call(
+      { method: 'GET', path: `/v1/kv?${query}`, headers: JSON_HEADERS, repeat: 'safe' },
+      options,
+    );
+    const wire = jsonOf<KeyPage>(response);
+    const codec = options.keysOnly ? undecoded<T>() : codecOf(options.codec);
+    const items = wire.items.map((item) => entryOf(item, codec, epochIn(response)));
+    const { revision } = wire;
+    return { revision, cursor: wire.cursor, items, ...(wire.nextCursor && { nextCursor: wire.nextCursor }) };
+  };
+  return {
+    then: (onPage, onError) => page(undefined).then(onPage, onError),
+    async *[Symbol.asyncIterator]() {
+      let cursor: string | undefined;
+      do {
+        const next = await page(cursor);
+        yield* next.items;
+        cursor = next.nextCursor;
+      } while (cursor !== undefined);
+    },
+  };
+}
+
+async function update<T>(
+  kv: Kv,
+  key: Key,
+  change: (current: T | null) => T | undefined,
+  options: CallOptions & { readonly codec?: Codec<T> },
+  isOver: () => boolean,
+): Promise<Entry<T> | null> {
+  checkOptions('kv.update', options, { ...CALL_OPTIONS, codec: 1 });
+  for (;;) {
+    const current = await kv.get<T>(key, options);
+    const value = change(current ? current.value : null);
+    if (value === undefined) return current;
+    const leaseId = current?.leaseId;
+    const condition = current ? { ifRevision: current } : { ifAbsent: true };
+    try {
+      const written = await kv.put(key, value, {
+        ...options,
+        ...condition,
+        ...(leaseId && { lease: leaseId }),
+      });
+      // These fields are present, because the user has just read the key.
+      const { createRevision = 0, modRevision, version = 0, epoch } = written;
+      const name = typeof key === 'string' ? { key } : { key: new TextDecoder().decode(key), keyBytes: key };
+      return {
+        ...name,
+        value,
+        createRevision,
+        modRevision,
+        version,
+        ...definedOf({ leaseId, epoch }),
+      };
+    } catch (thrown) {
+      const error = errorOf(thrown);
+      const changed = ['PRECONDITION_FAILED', 'FOREIGN_EPOCH', 'LEASE_NOT_FOUND'].includes(error.code);
+      if (!changed || error.ambiguous || isOver()) throw error;
+    }
+  }
+}
+
+async function commit(caller: RestCaller, txn: Txn, options: TxnOptions): Promise<TxnResult> {
+  checkOptions('kv.txn', options, { ...CALL_OPTIONS, epoch: 1 });
+  const reads = [...(txn.then ?? []), ...(txn.else ?? [])].every((op) => 'get' in op);
+  const response: CallResult = await caller.call(
+    {
+      method: 'POST',
+      path: '/v1/txn',
+      headers: {
+        ...JSON_BOTH_WAYS,
+        ...(options.epoch !== undefined && { 'x-store-epoch': options.epoch }),
+      },
+      body: JSON.stringify(txn),
+      repeat: reads ? 'safe' : 'once',
+    },
+    options,
+  );
+  const wire = jsonOf<TxnResultResource>(response);
+  const raw = (entry: EntryResource) => entryOf(entry, rawCodec, epochIn(response));
+  const outcomeOf = ({ succeeded, revision, results }: TxnResultResource): TxnResult => ({
+    succeeded,
+    revision,
+    results: results.map((result) => ({
+      ...(result.put && { put: result.put.prev ? { prev: raw(result.put.prev) } : {} }),
+      ...(result.get && { get: { count: result.get.count, items: result.get.items.map(raw) } }),
+      ...(result.delete && {
+        delete: {
+          deleted: result.delete.deleted,
+          ...(result.delete.prev && { prev: result.delete.prev.map(raw) }),
+        },
+      }),
+      ...(result.txn && { txn: outcomeOf(result.txn as TxnResultResource) }),
+    })),
+  });
+  return outcomeOf(wire);
+}
+
+function undecoded<T>(): Codec<T> {
+  return { encode: () => '', decode: () => undefined as T };
+}
+
+function codecOf<T>(codec: Codec<T> | undefined): Codec<T> {
+  return codec ?? (DEFAULT_CODEC as Codec<T>);
+}
+
+function rawOf<T>(value: T, codec: Codec<T> | undefined): RawValue {
+  const isRaw = typeof value === 'string' || value instanceof Uint8Array;
+  const raw = codec ? codec.encode(value) : isRaw ? value : JSON.stringify(value);
+  // JSON turns a promise, a map or a buffer into `{}`.
+  const kind = (value as { [Symbol.toStringTag]?: string } | null)?.[Symbol.toStringTag];
+  if (kind && raw === '{}' && (!codec || kind === 'Promise'))
+    throw new MusterError('BAD_REQUEST', `value: expected text, bytes or JSON, got ${kind}`);
+  // `JSON.stringify` can return `undefined`, and the text codec passes any value through.
+  if (typeof raw !== 'string' && !(raw instanceof Uint8Array))
+    throw new MusterError('BAD_REQUEST', `value: expected text, bytes or JSON, got ${raw}`);
+  requireCharacters(raw, 'value');
+  return raw;
+}
+
+function readQuery<T>(query: URLSearchParams, { at, consistency }: GetOptions<T>): URLSearchParams {
+  if (at !== undefined) query.set('at', String(at));
+  if (consistency) query.set('consistency', consistency);
+  return query;
+}
+
+function keyQuery(key: Key): URLSearchParams {
+  return queryOf(ArrayBuffer.isView(key) ? { keyB64: toBase64(key) } : { key });
+}
+
+function selectionQuery(selection: Selection): URLSearchParams {
+  const names = typeof selection === 'string' ? { prefix: selection } : { ...selection };
+  if (!('prefix' in names || 'start' in names || 'end' in names))
+    throw new MusterError('BAD_REQUEST', 'kv.list: expected a prefix, { prefix } or { start, end }');
+  return queryOf(names);
+}
+
+function queryOf(names: Record<string, string>): URLSearchParams {
+  const query = new URLSearchParams();
+  for (const [name, text] of Object.entries(names)) {
+    requireCharacters(text, name);
+    if (typeof text === 'string') query.set(name, text);
+    else if (name !== 'end' || text !== undefined)
+      throw new MusterError('BAD_REQUEST', `${name}: expected text`);
+  }
+  return query;
+}
+
+/** Rejects lone surrogates, because UTF-8 encoding would silently replace them. */
+function requireCharacters(text: RawValue, name: string): void {
+  if (typeof text !== 'string' || text.isWellFormed()) return;
+  throw new MusterError(
+    'BAD_REQUEST',
+    `${name}: expected text, got half of a surrogate pair; pass bytes as a Uint8Array`,
+  );
+}
+
+/** Revisions never repeat, so `ifRevision` succeeds at most once. `ifAbsent` can succeed again after a delete. */
+function repeatOf({ ifAbsent, ifRevision }: PutOptions): Repeat {
+  return ifAbsent !== true && ifRevision ? 'conditional' : 'once';
+}
+
+function conditionHeaders(options: PutOptions): Record<string, string> {
+  const { ifAbsent, ifRevision } = options;
+  if (ifAbsent) {
+    if (ifAbsent !== true) throw new MusterError('BAD_REQUEST', 'ifAbsent: expected true or false');
+    if (ifRevision) throw new MusterError('BAD_REQUEST', 'expected ifAbsent or ifRevision');
+    return { 'if-none-match': '*' };
+  }
+  if (!('ifRevision' in options)) return {};
+  // `entry?.modRevision` of a missing key must not turn into an unconditional write.
+  if (ifRevision === undefined || ifRevision === null)
+    throw new MusterError(
+      'BAD_REQUEST',
+      `ifRevision is ${ifRevision}: expected an entry or a revision; a put of a new key takes ifAbsent`,
+    );
+  if (typeof ifRevision === 'number') return { 'if-match': `"${ifRevision}"` };
+  const { modRevision, epoch } = ifRevision;
+  return { 'if-match': `"${modRevision}"`, ...(epoch !== undefined && { 'x-store-epoch': epoch }) };
+}

@@ -1,0 +1,196 @@
+import { backoffDelayMs, type Chance, type Clock, type Timer } from '@muster/base';
+import type { KeepAliveResult, KeptAlive } from '@muster/contract';
+import type { Logger } from '../core/events.ts';
+import { KEEPALIVE_BACKOFF, KEEPALIVE_IDS_MAX, PATIENCE_MS, RENEW_AFTER } from '../core/limits.ts';
+import { JSON_BOTH_WAYS, jsonOf, type RestCaller } from '../transport/rest-client.ts';
+import type { LeaseSession, LossReason } from './lease-session.ts';
+import type { RenewalRoute } from './socket-renewal.ts';
+
+export type KeptLease = {
+  /** The lease id, as 16 hex digits. */
+  readonly id: string;
+  readonly session: LeaseSession;
+  /** Called once when the lease is lost, but not after `remove`. */
+  onLost(reason: LossReason): void;
+};
+
+type LeaseKeeperOptions = {
+  readonly caller: RestCaller;
+  /** Default: HTTP. */
+  readonly route?: RenewalRoute;
+  readonly clock: Clock;
+  readonly prng: Chance;
+  readonly logger: Logger;
+};
+
+/** Leases due within this fraction of their ttl are renewed early, so that they share one request. */
+const TOGETHER = 1 / 6;
+/** After this fraction of the shortest ttl without a response, the renewal also goes to another member. */
+const PATIENCE_PART = 1 / 10;
+/** A member may hold a renewal for this fraction of the patience, to pass it on with those of other clients. */
+const LINGER_PART = 1 / 6;
+
+/**
+ * Renews a client's leases in batches. It also detects pauses of the process, from a late timer or from a wall clock
+ * that advanced while the monotonic clock was suspended.
+ */
+export class LeaseKeeper {
+  readonly #options: LeaseKeeperOptions;
+  readonly #leases = new Map<string, KeptLease>();
+  #timer: Timer | undefined;
+  #dueAtMs = Number.POSITIVE_INFINITY;
+  /** The send time of each lease's renewal in flight. The next renewal does not wait for the response. */
+  readonly #sentAtMs = new Map<KeptLease, number>();
+  #failures = 0;
+  #notBeforeMs = 0;
+  /** The wall time minus the monotonic time at the last check. */
+  #wallOffsetMs: number;
+  #closed = false;
+
+  constructor(options: LeaseKeeperOptions) {
+    this.#options = options;
+    this.#wallOffsetMs = this.#offset();
+  }
+
+  add(lease: KeptLease): void {
+    this.#noticeSuspension();
+    this.#leases.set(lease.id, lease);
+    this.#schedule();
+  }
+
+  /** Stops renewing the lease without revoking it. */
+  remove(id: string): void {
+    this.#leases.delete(id);
+    this.#schedule();
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#leases.clear();
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    const { clock } = this.#options;
+    let due = Number.POSITIVE_INFINITY;
+    for (const lease of this.#leases.values()) {
+      due = Math.min(due, lease.session.deadlineMs, Math.max(this.#renewAtMs(lease), this.#notBeforeMs));
+    }
+    if (due === this.#dueAtMs) return;
+    if (this.#timer) clock.cancel(this.#timer);
+    this.#dueAtMs = due;
+    this.#timer =
+      this.#closed || due === Number.POSITIVE_INFINITY
+        ? undefined
+        : clock.schedule(Math.max(0, due - clock.nowMs()), () => this.#onTimer());
+  }
+
+  #onTimer(): void {
+    const { clock, logger } = this.#options;
+    const now = clock.nowMs();
+    const lateMs = now - this.#dueAtMs;
+    this.#dueAtMs = Number.POSITIVE_INFINITY;
+    this.#timer = undefined;
+    const suspendedMs = this.#noticeSuspension();
+    const stalledMs = Math.max(lateMs, suspendedMs);
+    const lost: KeptLease[] = [];
+    for (const lease of this.#leases.values()) {
+      const stalled = stalledMs >= lease.session.ttlMs / 2;
+      if (lease.session.check(now + suspendedMs, stalled)) lost.push(lease);
+    }
+    if (lost.length > 0) logger.warn('leases lost', { count: lost.length, stalledMs: Math.round(stalledMs) });
+    for (const lease of lost) this.#lose(lease, lease.session.lost ?? 'unconfirmed');
+    this.#maybeRenew();
+    this.#schedule();
+  }
+
+  #maybeRenew(): void {
+    const now = this.#options.clock.nowMs();
+    if (this.#closed || now < this.#notBeforeMs) return;
+    const due = [...this.#leases.values()]
+      .filter((lease) => this.#renewAtMs(lease) - lease.session.ttlMs * TOGETHER <= now)
+      .slice(0, KEEPALIVE_IDS_MAX);
+    if (due.some((lease) => this.#renewAtMs(lease) <= now)) void this.#renew(due);
+  }
+
+  #renewAtMs(lease: KeptLease): number {
+    const { session } = lease;
+    const sentAtMs = this.#sentAtMs.get(lease);
+    return sentAtMs === undefined ? session.renewAtMs : sentAtMs + session.ttlMs * RENEW_AFTER;
+  }
+
+  async #renew(leases: readonly KeptLease[]): Promise<void> {
+    const { caller, route, clock, prng, logger } = this.#options;
+    const sentAtMs = clock.nowMs();
+    const shortestMs = Math.min(...leases.map(({ session }) => session.ttlMs));
+    for (const lease of leases) this.#sentAtMs.set(lease, sentAtMs);
+    const ids = leases.map((lease) => lease.id);
+    const patienceMs = Math.min(PATIENCE_MS, shortestMs * PATIENCE_PART);
+    const lingerMs = route ? Math.floor(patienceMs * LINGER_PART) : 0;
+    const overHttp = async () => {
+      const response = await caller.call(
+        {
+          method: 'POST',
+          path: '/v1/leases/keepalive',
+          lacksRevision: true,
+          headers: JSON_BOTH_WAYS,
+          body: JSON.stringify({ ids }),
+          repeat: 'safe',
+          patienceMs,
+        },
+        // A later response would not prove that the lease is still alive.
+        { timeout: shortestMs },
+      );
+      return jsonOf<KeepAliveResult>(response).results;
+    };
+    try {
+      const results = await (route?.(ids, { patienceMs, lingerMs }, overHttp) ?? overHttp());
+      this.#failures = 0;
+      this.#notBeforeMs = 0;
+      // Clients that were answered together renew together, so that they wake their member only once.
+      this.#onRenewed(leases, results, sentAtMs, Math.max(0, sentAtMs + lingerMs - clock.nowMs()));
+    } catch (error) {
+      if (this.#closed) return;
+      if (this.#failures === 0) logger.warn('renewing leases failed; retrying', { error: String(error) });
+      this.#notBeforeMs = clock.nowMs() + backoffDelayMs(KEEPALIVE_BACKOFF, this.#failures++, prng);
+    } finally {
+      for (const lease of leases) if (this.#sentAtMs.get(lease) === sentAtMs) this.#sentAtMs.delete(lease);
+      this.#schedule();
+    }
+  }
+
+  #onRenewed(
+    leases: readonly KeptLease[],
+    results: readonly KeptAlive[],
+    sentAtMs: number,
+    earlyMs: number,
+  ): void {
+    const byId = new Map(results.map((result) => [result.id, result]));
+    for (const lease of leases) {
+      const result = byId.get(lease.id);
+      if (!result || result.problem?.retryable || this.#leases.get(lease.id) !== lease) continue;
+      if (result.ttl > 0) lease.session.confirmed(sentAtMs, result.ttl * 1000, earlyMs);
+      else if (lease.session.lose('expired')) this.#lose(lease, 'expired');
+    }
+    // Without a delay, a response that omits a lease would cause a busy loop of renewals.
+    if (leases.some((lease) => this.#leases.has(lease.id) && lease.session.renewAtMs <= sentAtMs)) {
+      this.#notBeforeMs = this.#options.clock.nowMs() + KEEPALIVE_BACKOFF.maxMs;
+    }
+  }
+
+  #lose(lease: KeptLease, reason: LossReason): void {
+    if (this.#leases.get(lease.id) === lease) this.#leases.delete(lease.id);
+    lease.onLost(reason);
+  }
+
+  /** Returns how many milliseconds the machine has slept since the last check. Monotonic clocks omit that time. */
+  #noticeSuspension(): number {
+    const before = this.#wallOffsetMs;
+    this.#wallOffsetMs = this.#offset();
+    return Math.max(0, this.#wallOffsetMs - before);
+  }
+
+  #offset(): number {
+    return this.#options.clock.wallMs() - this.#options.clock.nowMs();
+  }
+}

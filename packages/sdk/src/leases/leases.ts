@@ -1,0 +1,151 @@
+import { type Clock, type Deferred, deferred } from '@muster/base';
+import { idToHex, type LeaseResource } from '@muster/contract';
+import { type Duration, durationMs } from '../core/duration.ts';
+import { MusterError } from '../core/errors.ts';
+import { LEASE_TTL_MIN_MS, PATIENCE_MS } from '../core/limits.ts';
+import { checkOptions } from '../core/options.ts';
+import {
+  CALL_OPTIONS,
+  type CallOptions,
+  JSON_BOTH_WAYS,
+  jsonOf,
+  type RestCaller,
+} from '../transport/rest-client.ts';
+import type { LeaseKeeper } from './keep-alive.ts';
+import { LeaseSession, type LossReason } from './lease-session.ts';
+
+/** A lease that is kept alive until it is revoked or lost. */
+export interface Lease extends AsyncDisposable {
+  /** The lease id, as 16 hex digits. */
+  readonly id: string;
+  readonly ttlMs: number;
+  /**
+   * Resolves once the lease can no longer be counted on: when the server says so, or at the latest when its ttl has
+   * passed since the last confirmed renewal was sent. Never rejects.
+   */
+  readonly lost: Promise<LossReason>;
+  /** Aborts at the same moment, with the `LossReason` as its reason. */
+  readonly signal: AbortSignal;
+  /** Revokes the lease, which deletes the keys attached to it. */
+  revoke(options?: CallOptions): Promise<void>;
+}
+
+export interface Leases {
+  /** Grants a lease and keeps it alive. The ttl must be at least one second and is rounded up to whole seconds. */
+  grant(ttl: Duration, options?: CallOptions): Promise<Lease>;
+}
+
+type LeasesOptions = {
+  readonly caller: RestCaller;
+  readonly keeper: LeaseKeeper;
+  readonly clock: Clock;
+  readonly randomId: () => bigint;
+};
+
+export function createLeases(options: LeasesOptions): Leases {
+  return { grant: (ttl, callOptions = {}) => grant(options, ttl, callOptions) };
+}
+
+/** Converts a ttl to the whole seconds that the server uses. */
+export function ttlSeconds(ttl: Duration): number {
+  const ms = durationMs(ttl, 'ttl');
+  if (ms < LEASE_TTL_MIN_MS) {
+    throw new MusterError('BAD_REQUEST', `ttl: expected at least ${LEASE_TTL_MIN_MS} ms, got ${ms} ms`);
+  }
+  return Math.ceil(ms / 1000);
+}
+
+async function grant(options: LeasesOptions, ttl: Duration, callOptions: CallOptions): Promise<Lease> {
+  checkOptions('leases.grant', callOptions, CALL_OPTIONS);
+  const { caller, keeper } = options;
+  const { id, ttlMs, sentAtMs } = await requestLease(options, ttl, callOptions);
+  const lease = new KeptAliveLease(id, new LeaseSession(ttlMs, sentAtMs), caller, keeper);
+  keeper.add(lease);
+  return lease;
+}
+
+/** The client chooses the id, so that it can safely retry a grant whose response was lost. */
+export async function requestLease(
+  { caller, clock, randomId }: Omit<LeasesOptions, 'keeper'>,
+  ttl: Duration,
+  callOptions: CallOptions,
+): Promise<{ readonly id: string; readonly ttlMs: number; readonly sentAtMs: number }> {
+  const id = idToHex(randomId());
+  const seconds = ttlSeconds(ttl);
+  const sentAtMs = clock.nowMs();
+  const renewMs = (seconds * 1000) / 3;
+  const response = await caller.call(
+    {
+      method: 'POST',
+      path: '/v1/leases',
+      headers: JSON_BOTH_WAYS,
+      body: JSON.stringify({ id, ttl: seconds }),
+      repeat: 'safe',
+      accept: ['LEASE_EXISTS'],
+      // The ttl counts from now, so a silent member must not use up a short one.
+      patienceMs: renewMs < PATIENCE_MS ? renewMs : undefined,
+    },
+    callOptions,
+  );
+  if (response.status === 409 && !response.repeated) {
+    throw new MusterError('LEASE_EXISTS', `lease ${id} already exists`, { status: 409, retryable: true });
+  }
+  const granted = response.status === 409 ? seconds : jsonOf<LeaseResource>(response).grantedTtl;
+  return { id, ttlMs: granted * 1000, sentAtMs };
+}
+
+class KeptAliveLease implements Lease {
+  readonly id: string;
+  readonly session: LeaseSession;
+  readonly #caller: RestCaller;
+  readonly #keeper: LeaseKeeper;
+  readonly #lost: Deferred<LossReason> = deferred();
+  readonly #abort = new AbortController();
+
+  constructor(id: string, session: LeaseSession, caller: RestCaller, keeper: LeaseKeeper) {
+    this.id = id;
+    this.session = session;
+    this.#caller = caller;
+    this.#keeper = keeper;
+  }
+
+  get ttlMs(): number {
+    return this.session.ttlMs;
+  }
+
+  get lost(): Promise<LossReason> {
+    return this.#lost.promise;
+  }
+
+  get signal(): AbortSignal {
+    return this.#abort.signal;
+  }
+
+  onLost(reason: LossReason): void {
+    this.#lost.resolve(reason);
+    this.#abort.abort(reason);
+  }
+
+  async revoke(options: CallOptions = {}): Promise<void> {
+    checkOptions('revoke', options, CALL_OPTIONS);
+    this.#keeper.remove(this.id);
+    if (this.session.lose('revoked')) this.onLost('revoked');
+    await revokeLease(this.#caller, this.id, options);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.revoke();
+  }
+}
+
+export async function revokeLease(
+  caller: RestCaller,
+  id: string,
+  options: CallOptions,
+  patienceMs?: number,
+): Promise<void> {
+  await caller.call(
+    { method: 'DELETE', path: `/v1/leases/${id}`, repeat: 'safe', accept: ['LEASE_NOT_FOUND'], patienceMs },
+    options,
+  );
+}

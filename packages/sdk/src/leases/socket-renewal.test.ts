@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ManualClock, Prng } from '@muster/base';
+import type { Problem } from '@muster/contract';
+import { FakeTransport, settle } from '../../test/fake-transport.ts';
+import { createClient } from '../client.ts';
+import { SILENT_LOGGER } from '../core/events.ts';
+
+const id = '0000000000000001';
+const RENEWED = { t: 'renewed', results: [{ id, ttl: 15 }] } as const;
+const problem = (status: number) => ({ status, retryable: status >= 500 }) as Problem;
+
+/** A client whose instance has a ttl of 15 s, and whose socket is at the member `a`. Its first renewal has just left. */
+async function setup(limits: { leases?: number } = { leases: 64 }) {
+  const clock = new ManualClock();
+  const transport = new FakeTransport();
+  const server = { token: 'first', isHttpSilent: false };
+  const overHttp: string[] = [];
+  transport.respond = ({ url, headers }) => {
+    if (url.endsWith('/login')) return { status: 200, body: { token: server.token } };
+    if (headers.authorization !== `Bearer ${server.token}`) return { status: 401 };
+    if (!url.endsWith('/keepalive')) return { status: 201, body: { modRevision: 1, ttl: 15 } };
+    overHttp.push(new URL(url).hostname);
+    return server.isHttpSilent ? new Promise(() => {}) : { status: 200, body: RENEWED };
+  };
+  const client = createClient(
+    { endpoints: 'a:1,b:1', logger: SILENT_LOGGER, auth: { name: 'n', password: 'p' } },
+    {
+      clock,
+      transport,
+      prng: new Prng(1),
+      randomId: () => 1n,
+      defaultEndpoints: () => '',
+      explain: () => ({ cause: '', remedy: '' }),
+    },
+  );
+  const pass = async (ms: number) => {
+    await settle();
+    for (let at = 0; at < ms; at += 50) {
+      clock.advance(50);
+      await settle();
+    }
+  };
+  const registering = client.services.register({ name: 'orders', url: 'http://o:1' });
+  await pass(50);
+  const states: string[] = [];
+  (await registering).on('state', ({ state }) => states.push(state));
+  const { socket } = transport;
+  socket.welcome('e1', 1, limits);
+  await pass(4950);
+  const sent = (t: string) => socket.sent.filter((frame) => frame.t === t);
+  return { socket, server, overHttp, states, pass, sent };
+}
+
+test('renewals travel on the socket, each at a fixed time after the last answer', async () => {
+  const { socket, overHttp, states, pass, sent } = await setup();
+  for (const [i, heldMs] of [0, 100, 250, 50].entries()) {
+    assert.deepEqual(sent('renew').slice(i), [{ t: 'renew', ids: [id], lingerMs: 250 }]);
+    await pass(heldMs);
+    socket.say(RENEWED);
+    await pass(4700);
+    assert.equal(sent('renew').length, i + 1);
+    await pass(50);
+  }
+  assert.deepEqual([overHttp, states, sent('auth').length], [[], [], 1]);
+});
+
+test('a server that does not announce renewals gets them over HTTP', async () => {
+  const { overHttp, pass, sent } = await setup({});
+  await pass(100);
+  assert.deepEqual([overHttp, sent('renew')], [['a'], []]);
+});
+
+test('a silent socket delays one renewal, which then goes to another member', async () => {
+  const { overHttp, states, pass, sent } = await setup();
+  await pass(1600);
+  assert.deepEqual(overHttp, ['b']);
+  await pass(20_000);
+  assert.deepEqual([states, sent('renew').length], [[], 1]);
+});
+
+test('a late answer on the socket counts if HTTP is slower still', async () => {
+  const { socket, server, states, pass } = await setup();
+  server.isHttpSilent = true;
+  await pass(9500);
+  socket.say(RENEWED);
+  await pass(2000);
+  assert.deepEqual(states, []);
+});
+
+test('after a broken socket or a member without a leader, another member is asked at once', async () => {
+  for (const isBroken of [true, false]) {
+    const { socket, overHttp, states, pass } = await setup();
+    if (isBroken) socket.lose();
+    else socket.say({ t: 'renewed', results: [{ id, ttl: 0, problem: problem(503) }] });
+    await pass(100);
+    assert.deepEqual([overHttp, states], [['b'], []]);
+  }
+});
+
+test('an expired token is replaced, and the socket gets the new one before its next renewal', async () => {
+  const { socket, server, overHttp, states, pass } = await setup();
+  server.token = 'second';
+  socket.say({ t: 'renewed', results: [], problem: problem(401) });
+  await pass(5000);
+  assert.deepEqual([overHttp, states], [['a'], []]);
+  assert.deepEqual(socket.sent.at(-2), { t: 'auth', token: 'second' });
+  assert.equal(socket.sent.at(-1)?.t, 'renew');
+});
+
+test('an instance whose lease the socket reports as gone registers again', async () => {
+  const { socket, states, pass } = await setup();
+  socket.say({ t: 'renewed', results: [{ id, ttl: 0 }] });
+  await pass(100);
+  assert.deepEqual(states, ['lost', 'registered']);
+});

@@ -1,0 +1,263 @@
+import { type Clock, type Deferred, deferred, type Timer } from '@muster/base';
+import { errorOf, MusterError } from '../core/errors.ts';
+import type { Logger } from '../core/events.ts';
+import { CALL_TIMEOUT_MS, LOCK_CALL_MS, LOCK_RELEASE_MS, LOCK_WATCH_AFTER_MS } from '../core/limits.ts';
+import { pause } from '../core/sleep.ts';
+import type { LeaseKeeper } from '../leases/keep-alive.ts';
+import type { LossReason } from '../leases/lease-session.ts';
+import { revokeLease } from '../leases/leases.ts';
+import type { RestCaller } from '../transport/rest-client.ts';
+import { type LockAction, type LockEvent, LockSession } from './lock-session.ts';
+import type { Contender, LockRegistry } from './lock-store.ts';
+
+/** A lock that is held, until it is released or lost. */
+export interface Lock extends AsyncDisposable {
+  readonly name: string;
+  /**
+   * The fencing token, which increases with each new holder. The protected resource should remember the largest token
+   * and reject smaller ones, so that a former holder cannot do harm.
+   */
+  readonly fence: number;
+  /** For a semaphore, the index of the place, starting at 0. Compare fences only within one place. */
+  readonly place: number;
+  /**
+   * Fires before the lock can expire or be released to another holder, with a `LOCK_LOST` error as its reason. After a
+   * pause of the process, `signal.aborted` is correct even before any timer has run.
+   */
+  readonly signal: AbortSignal;
+  /** Releases the lock. It never rejects: if the registry is unreachable, it warns, and the lock expires after its ttl. */
+  release(): Promise<void>;
+}
+
+export type AttemptParts = {
+  readonly registry: LockRegistry;
+  readonly caller: RestCaller;
+  readonly keeper: LeaseKeeper;
+  readonly clock: Clock;
+  readonly logger: Logger;
+};
+
+/** How a wait ended: the lock was acquired, the deadline passed, or the position in the queue was lost. */
+type Outcome = 'held' | 'late' | 'lost';
+
+/** Performs the actions of a `LockSession` and reports the results to it. The holder sees this object as the `Lock`. */
+export class Attempt implements Lock {
+  readonly #parts: AttemptParts;
+  readonly #contender: Contender;
+  readonly #deadlineMs: number;
+  readonly #session: LockSession;
+  readonly #outcome: Deferred<Outcome> = deferred();
+  readonly #held = new AbortController();
+  /** Aborts this attempt's requests and watches. */
+  readonly #over = new AbortController();
+  readonly #ended: Deferred<void> = deferred();
+  /** Ends the wait, or starts the watch once the lock is held. */
+  #timer: Timer | undefined;
+  #isWatched = false;
+  /** The reason that was passed to `stop`. */
+  #why = '';
+  fence = 0;
+  place = 0;
+
+  /** @param deadlineMs when to give up waiting */
+  constructor(
+    parts: AttemptParts,
+    contender: Contender,
+    lease: { readonly ttlMs: number; readonly sentAtMs: number },
+    deadlineMs: number,
+  ) {
+    this.#parts = parts;
+    this.#contender = contender;
+    this.#deadlineMs = deadlineMs;
+    this.#session = new LockSession({ ...lease, hasPlaces: contender.places !== undefined });
+    watchful(this.#held.signal, () => this.check());
+    parts.keeper.add({
+      id: contender.leaseId,
+      session: this.#session.lease,
+      onLost: () => this.check(),
+    });
+  }
+
+  get name(): string {
+    return this.#contender.name;
+  }
+
+  get places(): number | undefined {
+    return this.#contender.places;
+  }
+
+  get signal(): AbortSignal {
+    return this.#held.signal;
+  }
+
+  /** Joins the queue and waits. Rejects if a request fails. Unless the outcome is `held`, the caller must call `release`. */
+  async wait(onQueued?: () => void): Promise<Outcome> {
+    this.#after(
+      this.#parts.registry.enter(this.#contender, this.#callOptions()).then((entered) => {
+        onQueued?.();
+        return { type: 'entered', ...entered };
+      }),
+    );
+    return this.#outcome.promise;
+  }
+
+  /** Checks the lease against the clock, because timers fire late after a pause. */
+  check(): void {
+    this.#tell({ type: 'time' });
+  }
+
+  /** Runs periodically. It checks the lease, and watches the key of a held lock unless it does so already. */
+  tick(): void {
+    this.check();
+    const isHeld = this.fence > 0 && !this.#over.signal.aborted;
+    if (!isHeld || this.#isWatched) return;
+    this.#isWatched = true;
+    const { fence, place } = this;
+    const deleted = this.#parts.registry.untilDeleted(this.#contender, fence, place, this.#over.signal);
+    this.#after(deleted.then(() => ({ type: 'deleted' })));
+    deleted.catch(() => (this.#isWatched = false));
+  }
+
+  /** Fires the holder's signal. The lock stays taken until `release` or the end of its ttl. */
+  stop(why = ''): void {
+    this.#why = why;
+    this.#session.lease.lose('revoked');
+    this.check();
+  }
+
+  /** Resolves when the release has finished or timed out. */
+  get ended(): Promise<void> {
+    return this.#ended.promise;
+  }
+
+  release(): Promise<void> {
+    this.#tell({ type: 'left' });
+    return this.#ended.promise;
+  }
+
+  /** Warns that the lock stays taken, unless it was never held or is about to expire. */
+  warnUnreleased(why: string): void {
+    const { clock, logger } = this.#parts;
+    const { ttlMs, deadlineMs } = this.#session.lease;
+    if (this.fence === 0 || clock.nowMs() >= deadlineMs) return;
+    const result = `others may have to wait for its ttl of ${ttlMs / 1000} s`;
+    logger.warn(`Muster: the lock ${this.name} was not released, so ${result}: ${why}`);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+
+  #tell(event: LockEvent): void {
+    for (const action of this.#session.next(event, this.#parts.clock.nowMs())) this.#carryOut(action);
+  }
+
+  #after(event: Promise<LockEvent>): void {
+    event.then(
+      (known) => this.#tell(known),
+      (error) => {
+        // The registry can report the end of the lease before a timer or a renewal notices it.
+        if (errorOf(error).code === 'LEASE_NOT_FOUND') this.#tell({ type: 'deleted' });
+        else this.#outcome.reject(error);
+      },
+    );
+  }
+
+  #carryOut(action: LockAction): void {
+    const { registry, clock } = this.#parts;
+    const contender = this.#contender;
+    const { signal } = this.#over;
+    const moved: LockEvent = { type: 'moved' };
+    switch (action.type) {
+      case 'look': {
+        const looked = registry.look(contender, action.createRevision, this.#callOptions());
+        return this.#after(looked.then((seen) => ({ type: 'looked', ...seen })));
+      }
+      case 'takePlace': {
+        const taken = registry.takePlace(contender, action.createRevision, this.#callOptions());
+        return this.#after(taken.then((got) => (got ? { type: 'taken', ...got } : { type: 'full' })));
+      }
+      case 'awaitLeaving':
+        this.#startPatience();
+        return this.#after(registry.untilGone(action.of, signal).then(() => moved));
+      case 'awaitPlace':
+        this.#startPatience();
+        return this.#after(registry.untilPlace(contender, signal).then(() => moved));
+      case 'hold':
+        this.fence = action.fence;
+        this.place = action.place;
+        this.#cancelTimer();
+        this.#timer = clock.schedule(LOCK_WATCH_AFTER_MS, () => this.tick());
+        return this.#outcome.resolve('held');
+      case 'lose':
+        this.#parts.keeper.remove(contender.leaseId);
+        this.#held.abort(lossError(contender.name, action.reason, this.#session.lease.ttlMs, this.#why));
+        return this.#outcome.resolve('lost');
+      case 'revoke':
+        void this.#revoke();
+    }
+  }
+
+  /** `wait` limits only the wait for other holders, so a free lock can be acquired even with `wait: 0`. */
+  #startPatience(): void {
+    if (this.#timer || this.#deadlineMs === Number.POSITIVE_INFINITY) return;
+    const { clock } = this.#parts;
+    const leftMs = Math.max(0, this.#deadlineMs - clock.nowMs());
+    this.#timer = clock.schedule(leftMs, () => this.#outcome.resolve('late'));
+  }
+
+  #cancelTimer(): void {
+    if (this.#timer) this.#parts.clock.cancel(this.#timer);
+  }
+
+  #callOptions(): { readonly timeout: number; readonly signal: AbortSignal } {
+    const leftMs = Math.max(LOCK_CALL_MS, this.#deadlineMs - this.#parts.clock.nowMs());
+    return { timeout: Math.min(CALL_TIMEOUT_MS, leftMs), signal: this.#over.signal };
+  }
+
+  /** Revokes the lease, retrying in the background until it would expire anyway. */
+  async #revoke(): Promise<void> {
+    const { caller, clock } = this.#parts;
+    this.#cancelTimer();
+    this.#over.abort(0);
+    const isDone = new AbortController();
+    let failure: string | undefined = `no member answered within ${LOCK_RELEASE_MS / 1000} s`;
+    const timeout = this.#session.lease.ttlMs;
+    // The process may exit when the wait below ends, so other members must be asked well before that.
+    void revokeLease(caller, this.#contender.leaseId, { timeout }, LOCK_RELEASE_MS / 3)
+      .then(
+        () => (failure = undefined),
+        (error) => (failure = errorOf(error).message),
+      )
+      .then(() => isDone.abort(0));
+    await pause(clock, LOCK_RELEASE_MS, isDone.signal);
+    this.#ended.resolve();
+    if (failure) this.warnUnreleased(failure);
+  }
+}
+
+/** Makes `aborted` and `throwIfAborted` call `look` first, so that they do not depend on a timer. */
+function watchful(signal: AbortSignal, look: () => void): void {
+  const { get } = Object.getOwnPropertyDescriptor(AbortSignal.prototype, 'aborted') as {
+    get(): boolean;
+  };
+  const aborted = (): boolean => {
+    look();
+    return get.call(signal);
+  };
+  const throwIfAborted = (): void => {
+    if (aborted()) throw signal.reason;
+  };
+  Object.defineProperties(signal, { aborted: { get: aborted }, throwIfAborted: { value: throwIfAborted } });
+}
+
+function lossError(name: string, reason: LossReason, ttlMs: number, told: string): MusterError {
+  const ttl = `its ttl of ${ttlMs / 1000} s`;
+  const why = {
+    revoked: told === '' ? 'was released' : `was released: ${told}`,
+    expired: 'was lost: its lease expired or was revoked, or somebody took its key',
+    unconfirmed: `was lost: the registry confirmed no renewal for ${ttl}`,
+    stalled: `was lost: this process was paused for longer than ${ttl}. Raise \`ttl\` to survive such pauses`,
+  }[reason];
+  return new MusterError('LOCK_LOST', `the lock ${name} ${why}`, { retryable: true });
+}

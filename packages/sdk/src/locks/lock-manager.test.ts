@@ -1,0 +1,143 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { deferred, ManualClock, Prng } from '@muster/base';
+import { type Answer, FakeTransport, settle } from '../../test/fake-transport.ts';
+import { pause } from '../core/sleep.ts';
+import { Endpoints } from '../transport/endpoints.ts';
+import { RestCaller } from '../transport/rest-client.ts';
+import { Competition, type CompetitionOptions } from './lock-manager.ts';
+import { LockRegistry } from './lock-store.ts';
+import { createLocks } from './locks.ts';
+
+function setup() {
+  const clock = new ManualClock();
+  const prng = new Prng(1);
+  const transport = new FakeTransport();
+  const endpoints = new Endpoints(['a:1', 'b:1', 'c:1'], clock, prng);
+  const caller = new RestCaller({ endpoints, transport, clock, prng, headers: {} });
+  const warnings: string[] = [];
+  const competition = new Competition({
+    client: {} as CompetitionOptions['client'],
+    open: () => assert.fail('no socket is needed'),
+    caller,
+    clock,
+    prng,
+    randomId: () => 1n,
+    logger: { info() {}, warn: (line) => warnings.push(line) },
+    self: 'test',
+    whileBusy: () => () => {},
+  });
+  transport.respond = () => ({ status: 201, body: { grantedTtl: 15 } });
+  return { clock, transport, competition, warnings };
+}
+
+/** Holds a lock through member `a`, and then freezes the given members. */
+async function holding(t: TestContext, frozen: string, work: (clock: ManualClock) => Promise<void>) {
+  t.mock.method(LockRegistry.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
+  const { clock, transport, competition, warnings } = setup();
+  void competition.hold({ name: 'job' }, () => work(clock));
+  await settle();
+  let isRevoked = false;
+  transport.respond = ({ url, method }) => {
+    if (frozen.includes(new URL(url).hostname)) return deferred<Answer>().promise;
+    isRevoked ||= method === 'DELETE';
+    return { status: 204 };
+  };
+  /** Returns what is known at the moment at which the process would exit. */
+  const close = async () => {
+    let known: { isRevoked: boolean; warnings: string[] } | undefined;
+    void competition.close().then(() => (known = { isRevoked, warnings: [...warnings] }));
+    for (await settle(); !known; await settle()) clock.advance(100);
+    return known;
+  };
+  return { competition, close };
+}
+
+test('closing releases a lock past frozen members, also if its function takes most of its time', async (t) => {
+  for (const frozen of ['a', 'ab', 'ac']) {
+    for (const workMs of [100, 2_900]) {
+      const { close } = await holding(t, frozen, (clock) => pause(clock, workMs));
+      assert.deepEqual(await close(), { isRevoked: true, warnings: [] }, `${frozen}, ${workMs} ms`);
+    }
+  }
+});
+
+test('a signal during the closing waits for the release too', async (t) => {
+  const { competition, close } = await holding(t, 'a', (clock) => pause(clock, 100));
+  void competition.close();
+  assert.equal((await close()).isRevoked, true);
+});
+
+test('a lock that could not be released is reported', async (t) => {
+  const unreachable = await holding(t, 'abc', (clock) => pause(clock, 100));
+  assert.deepEqual((await unreachable.close()).warnings, [
+    'Muster: the lock job was not released, so others may have to wait for its ttl of 15 s: no member answered within 3 s',
+  ]);
+  const stubborn = await holding(t, '', () => deferred<void>().promise);
+  const { isRevoked, warnings } = await stubborn.close();
+  assert.equal(isRevoked, false);
+  assert.match(warnings.join(), /^Muster: the lock job was not released.*: its function .* `signal`/);
+});
+
+test('closing just as the lease for a lock arrives does not wait for the holder of that lock', async (t) => {
+  t.mock.method(LockRegistry.prototype, 'enter', () => deferred<never>().promise);
+  for (let steps = 0; steps < 60; steps++) {
+    const { competition } = setup();
+    const ended: string[] = [];
+    competition.hold({ name: 'job' }).catch((error) => ended.push(error.code));
+    for (let i = 0; i < steps; i++) await Promise.resolve();
+    void competition.close().then(() => ended.push('done'));
+    await settle();
+    assert.deepEqual(ended.sort(), ['CLOSED', 'done'], `after ${steps} steps`);
+  }
+});
+
+test('a lock that is deleted just after its acquisition is not reported a second late', async (t) => {
+  t.mock.method(LockRegistry.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
+  const watched = t.mock.method(LockRegistry.prototype, 'untilDeleted', async () => {});
+  const { clock, competition } = setup();
+  await competition.hold({ name: 'brief' }, () => {});
+  const { signal } = await competition.acquire({ name: 'job' });
+  clock.advance(20);
+  await settle();
+  assert.equal(signal.reason?.code, 'LOCK_LOST');
+  assert.equal(watched.mock.callCount(), 1, 'a lock that is released at once needs no watch');
+});
+
+test('a holder whose watch was refused still learns that its key is deleted', async (t) => {
+  t.mock.method(LockRegistry.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
+  const watched = t.mock.method(LockRegistry.prototype, 'untilDeleted', async () => {});
+  watched.mock.mockImplementationOnce(() => Promise.reject(new Error('refused')));
+  const { clock, competition } = setup();
+  const { signal } = await competition.acquire({ name: 'job' });
+  for (let ticks = 0; ticks < 2; ticks++, await settle()) clock.advance(1_000);
+  assert.equal(signal.reason?.code, 'LOCK_LOST');
+});
+
+test('a candidate for leader outlasts a full store', async (t) => {
+  t.mock.method(LockRegistry.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
+  const { clock, transport, competition, warnings } = setup();
+  const withRoom = transport.respond;
+  transport.respond = () => ({ status: 507, body: { code: 'NO_SPACE', detail: 'full', retryable: false } });
+  const led = createLocks(competition.options)
+    .leader('job', () => 'led')
+    .catch((error) => error.code);
+  await settle();
+  transport.respond = withRoom;
+  clock.advance(1000);
+  assert.equal(await led, 'led');
+  assert.match(warnings.join(), /cannot join the election yet.*full/);
+});
+
+test('a call that is aborted at once leaves the lock to the next', async (t) => {
+  t.mock.method(LockRegistry.prototype, 'enter', async () => ({ createRevision: 2, isAlone: true }));
+  const { competition } = setup();
+  const stop = new AbortController();
+  const aborted = competition.acquire({ name: 'job', signal: stop.signal });
+  stop.abort();
+  await assert.rejects(aborted, { code: 'ABORTED' });
+  let isHeld = false;
+  void competition.acquire({ name: 'job' }).then(() => (isHeld = true));
+  await settle();
+  assert.equal(isHeld, true);
+});

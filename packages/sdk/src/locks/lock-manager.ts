@@ -1,0 +1,292 @@
+import { backoffDelayMs, type Chance, type Clock, type Timer } from '@muster/base';
+import type { Client } from '../client.ts';
+import { type Duration, durationMs } from '../core/duration.ts';
+import { abortedError, closedError, MusterError } from '../core/errors.ts';
+import { type Logger, type Off, SILENT_LOGGER } from '../core/events.ts';
+import {
+  LOCK_CALL_MS,
+  LOCK_RELEASE_MS,
+  LOCK_TICK_MS,
+  LOCK_TTL_MS,
+  QUEUE_BACKOFF,
+  WAIT_REPEAT_MS,
+  WAIT_WARN_MS,
+} from '../core/limits.ts';
+import { pause } from '../core/sleep.ts';
+import { LeaseKeeper } from '../leases/keep-alive.ts';
+import { requestLease } from '../leases/leases.ts';
+import type { RestCaller } from '../transport/rest-client.ts';
+import { LocalLine } from './local-queue.ts';
+import { Attempt, type AttemptParts, type Lock } from './lock-attempt.ts';
+import { LockRegistry, textOf } from './lock-store.ts';
+import { steadyClock } from './suspend-aware-clock.ts';
+import { Watchers } from './watch-pool.ts';
+
+export type CompetitionOptions = {
+  readonly client: Pick<Client, 'kv' | 'watch'>;
+  /** Opens another connection when one socket cannot carry all the watches. */
+  readonly open: () => Pick<Client, 'watch' | 'close'>;
+  readonly caller: RestCaller;
+  readonly clock: Clock;
+  readonly prng: Chance;
+  readonly randomId: () => bigint;
+  readonly logger: Logger;
+  /** Names this process. */
+  readonly self: string;
+  /** Called when the client starts to hold or wait for locks. The returned function is called when none are left. */
+  readonly whileBusy: () => Off;
+};
+
+/** A contender logs a warning after losing its position in the queue this many times. */
+const LOSSES_TOLD = 3;
+
+type Wanted = {
+  readonly name: string;
+  readonly places?: number;
+  readonly ttl?: Duration;
+  readonly value?: string;
+  readonly wait?: Duration;
+  readonly signal?: AbortSignal;
+  /** Called whenever the registry has accepted the contender into its queue. */
+  readonly onQueued?: () => void;
+};
+
+/** Manages all locks that one client holds or waits for. */
+export class Competition {
+  readonly options: CompetitionOptions;
+  readonly #parts: AttemptParts;
+  readonly #watchers: Watchers;
+  readonly #line: LocalLine;
+  /** The waiting calls, oldest first. */
+  readonly #waiting = new Map<AbortController, { readonly line: string; readonly sinceMs: number }>();
+  /** An attempt stays here until it has been released. */
+  readonly #attempts = new Set<Attempt>();
+  /** The locks whose functions are running. */
+  readonly #running = new Set<Lock>();
+  #tick: Timer | undefined;
+  #idle: Off | undefined;
+  /** The deadlock warning is suppressed until this time. */
+  #silentUntilMs = 0;
+  #isClosed = false;
+  #closing: Promise<void> | undefined;
+
+  constructor(options: CompetitionOptions) {
+    const { client, caller, prng, open, logger } = options;
+    const clock = steadyClock(options.clock);
+    const keeper = new LeaseKeeper({ caller, clock, prng, logger: SILENT_LOGGER });
+    this.options = options;
+    this.#watchers = new Watchers(client, open);
+    const registry = new LockRegistry(client.kv, caller, this.#watchers);
+    this.#parts = { registry, caller, keeper, clock, logger };
+    this.#line = new LocalLine(clock);
+  }
+
+  get registry(): LockRegistry {
+    return this.#parts.registry;
+  }
+
+  /** Whether the function of any lock is running. */
+  get isRunning(): boolean {
+    return this.#running.size > 0;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /**
+   * Acquires the lock and runs `run` under it, or returns the lock if there is no `run`. Other code or a pause of the
+   * process can come between the two steps. If the lock is lost there, the call queues again for the rest of its `wait`.
+   */
+  async hold<T>(wanted: Wanted, run?: (lock: Lock) => T | Promise<T>): Promise<T | Lock> {
+    const sinceMs = this.#parts.clock.nowMs();
+    for (;;) {
+      const lock = await this.acquire(wanted, sinceMs);
+      if (!lock.signal.aborted) return run ? this.during(lock, run) : lock;
+      await lock.release();
+    }
+  }
+
+  /** @param sinceMs the time from which `wait` counts */
+  async acquire(wanted: Wanted, sinceMs: number = this.#parts.clock.nowMs()): Promise<Attempt> {
+    const { name, wait, signal } = wanted;
+    if (typeof name !== 'string' || name === '' || !name.isWellFormed()) {
+      throw new MusterError(
+        'BAD_REQUEST',
+        `expected a non-empty string as the name of a lock, got ${JSON.stringify(name)}`,
+      );
+    }
+    const waitMs = wait === undefined ? Number.POSITIVE_INFINITY : durationMs(wait, 'wait');
+    const deadlineMs = sinceMs + waitMs;
+    const line = lineOf(wanted);
+    const over = new AbortController();
+    const onAbort = () => over.abort(abortedError(signal as AbortSignal));
+    this.#waiting.set(over, { line, sinceMs });
+    signal?.addEventListener('abort', onAbort, { once: true });
+    if (signal?.aborted) onAbort();
+    if (this.#isClosed) over.abort(closedError('the client'));
+    let leave: (() => void) | undefined;
+    try {
+      over.signal.throwIfAborted();
+      leave = await this.#line.turn(line, deadlineMs - this.#parts.clock.nowMs(), over.signal);
+      over.signal.throwIfAborted();
+      if (!leave) throw await this.#lockedError(wanted);
+      return await this.#compete(wanted, deadlineMs, over.signal);
+    } finally {
+      leave?.();
+      this.#waiting.delete(over);
+      signal?.removeEventListener('abort', onAbort);
+    }
+  }
+
+  async during<T>(lock: Lock, run: (lock: Lock) => T | Promise<T>): Promise<T> {
+    this.#running.add(lock);
+    try {
+      return await run(lock);
+    } finally {
+      this.#running.delete(lock);
+      await lock.release();
+    }
+  }
+
+  /**
+   * Fires all signals and gives running functions a moment to return. Locks that are still held then expire after their
+   * ttl.
+   */
+  close(why = 'the client was closed'): Promise<void> {
+    this.#closing ??= this.#close(why);
+    return this.#closing;
+  }
+
+  async #close(why: string): Promise<void> {
+    this.#isClosed = true;
+    const { clock, keeper } = this.#parts;
+    for (const over of this.#waiting.keys()) over.abort(closedError('the client'));
+    for (const attempt of this.#attempts) {
+      attempt.stop(why);
+      if (!this.#running.has(attempt)) void attempt.release();
+    }
+    const isDone = new AbortController();
+    void Promise.all([...this.#attempts].map(({ ended }) => ended)).then(() => isDone.abort(0));
+    await pause(clock, LOCK_RELEASE_MS, isDone.signal);
+    const releases: Promise<void>[] = [];
+    for (const attempt of this.#attempts) {
+      if (this.#running.has(attempt)) {
+        attempt.warnUnreleased(
+          `its function did not return within ${LOCK_RELEASE_MS / 1000} s of its \`signal\``,
+        );
+      } else releases.push(attempt.ended);
+    }
+    // A function that has returned late still gets the whole time for its release.
+    await Promise.all(releases);
+    keeper.close();
+    await this.#watchers.close();
+    if (this.#tick) clock.cancel(this.#tick);
+  }
+
+  /** Waits for the lock, and rejoins at the end of the queue if its position is lost. */
+  async #compete(wanted: Wanted, deadlineMs: number, over: AbortSignal): Promise<Attempt> {
+    const { clock } = this.#parts;
+    for (let losses = 0; ; losses++) {
+      // The registry may be too busy to renew leases, and an immediate retry would add to its load.
+      if (losses > 0) await pause(clock, backoffDelayMs(QUEUE_BACKOFF, losses - 1, this.options.prng), over);
+      if (losses === LOSSES_TOLD) {
+        const text = `Muster: lock ${wanted.name}: its place in the queue was lost ${losses} times. A longer \`ttl\` may help`;
+        this.options.logger.warn(text);
+      }
+      const attempt = await this.#begin(wanted, deadlineMs, over);
+      const stop = () => attempt.stop();
+      over.addEventListener('abort', stop, { once: true });
+      let isHeld = false;
+      try {
+        // The listener misses an abort that came just after the lease was granted.
+        over.throwIfAborted();
+        const outcome = await attempt.wait(wanted.onQueued);
+        over.throwIfAborted();
+        isHeld = outcome === 'held';
+        if (isHeld) return attempt;
+        const isLate = clock.nowMs() >= deadlineMs;
+        if (outcome === 'late' || isLate) throw await this.#lockedError(wanted);
+      } finally {
+        over.removeEventListener('abort', stop);
+        if (!isHeld) void attempt.release();
+      }
+    }
+  }
+
+  async #begin(wanted: Wanted, deadlineMs: number, over: AbortSignal): Promise<Attempt> {
+    const { name, places, ttl = LOCK_TTL_MS } = wanted;
+    const { randomId, self } = this.options;
+    const { clock } = this.#parts;
+    const value = wanted.value ?? `${self}, since ${new Date(clock.wallMs()).toISOString()}`;
+    const lease = await requestLease({ ...this.#parts, randomId }, ttl, { signal: over }).catch((error) => {
+      over.throwIfAborted();
+      throw error;
+    });
+    const attempt = new Attempt(this.#parts, { name, places, leaseId: lease.id, value }, lease, deadlineMs);
+    this.#attempts.add(attempt);
+    this.#idle ??= this.options.whileBusy();
+    void attempt.ended.then(() => {
+      this.#attempts.delete(attempt);
+      if (this.#attempts.size > 0) return;
+      this.#idle?.();
+      this.#idle = undefined;
+    });
+    this.#watchClock();
+    return attempt;
+  }
+
+  /** Polls the clock, because timers do not count the time that a machine sleeps. */
+  #watchClock(): void {
+    const { clock } = this.#parts;
+    this.#tick ??= clock.schedule(LOCK_TICK_MS, () => {
+      this.#tick = undefined;
+      for (const attempt of this.#attempts) attempt.tick();
+      this.#warnOfOwn();
+      if (this.#attempts.size > 0 && !this.#isClosed) this.#watchClock();
+    });
+  }
+
+  /** Warns of a possible deadlock. Locks are not reentrant, so a function that asks for its own lock waits forever. */
+  #warnOfOwn(): void {
+    const nowMs = this.#parts.clock.nowMs();
+    if (nowMs < this.#silentUntilMs) return;
+    const full = new Map<string, string>();
+    const taken = new Map<string, number>();
+    for (const { name, places, fence } of this.#attempts) {
+      if (fence === 0) continue;
+      const line = lineOf({ name, places });
+      const count = (taken.get(line) ?? 0) + 1;
+      taken.set(line, count);
+      if (count === (places ?? 1))
+        full.set(line, places === undefined ? `the lock ${name}` : `a place of ${name}`);
+    }
+    for (const { line, sinceMs } of this.#waiting.values()) {
+      if (nowMs - sinceMs < WAIT_WARN_MS) return;
+      const what = full.get(line);
+      if (!what) continue;
+      this.#silentUntilMs = nowMs + WAIT_REPEAT_MS;
+      const waiting = `a call has been waiting for ${what} for ${Math.round((nowMs - sinceMs) / 1000)} s`;
+      const remedy = 'Take the lock only once, or limit the wait with `wait` or `signal`';
+      this.options.logger.warn(
+        `Muster: ${waiting}, and this same client holds it. Locks are not reentrant, so a nested call waits forever. ${remedy}`,
+      );
+      return;
+    }
+  }
+
+  async #lockedError({ name, places, wait = 0 }: Wanted): Promise<MusterError> {
+    const calls = { timeout: LOCK_CALL_MS };
+    const holder = await this.registry.holder({ name, places }, calls).catch(() => undefined);
+    const who = holder && (textOf(holder.value) || `the holder of lease ${holder.leaseId}`);
+    const what =
+      places === undefined ? `the lock ${name} is taken` : `all ${places} places of ${name} are taken`;
+    const by = who ? `, by ${who}` : '';
+    const text = `${what}${by}: it was not released within ${durationMs(wait, 'wait')} ms. Raise \`wait\` to wait longer`;
+    return new MusterError('LOCKED', text, { retryable: true });
+  }
+}
+
+/** Returns the key of the local queue that a call waits in. */
+const lineOf = ({ name, places }: Pick<Wanted, 'name'> & { readonly places?: number | undefined }) =>
+  JSON.stringify([name, places]);

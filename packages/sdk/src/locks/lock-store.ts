@@ -1,0 +1,242 @@
+import { TextMap, utf8Text } from '@muster/base';
+import type { KeyPage } from '@muster/contract';
+import { LOCK_LOOK_ITEMS } from '../core/limits.ts';
+import { type RawValue, rawCodec } from '../kv/codec.ts';
+import { type Entry, entryOf } from '../kv/entry.ts';
+import type { Kv } from '../kv/kv.ts';
+import { type CallOptions, jsonOf, type RestCaller } from '../transport/rest-client.ts';
+import type { WatchSelector } from '../watch/kv-watch.ts';
+import type { Standing } from './lock-session.ts';
+import type { Watchers } from './watch-pool.ts';
+
+/** A request for a lock, or for a place in a semaphore. */
+export type Contender = {
+  readonly name: string;
+  /** The size of the semaphore, or `undefined` for a lock. */
+  readonly places: number | undefined;
+  readonly leaseId: string;
+  /** The value that `holderOf` reports. */
+  readonly value: string;
+};
+
+/** The keys that currently exist. */
+type Present = TextMap<Entry<RawValue>>;
+
+/**
+ * Reads and writes the keys of locks. The layout is that of etcd's locks and elections, so the two exclude each other:
+ * `NAME/LEASE`, with the lease in hex, ordered by create revision. A semaphore queues under `NAME/queue=LEASE`, and the
+ * head of that queue takes a key such as `NAME/place=0`. A further slash would put these keys into the queue of another lock.
+ */
+export class LockRegistry {
+  readonly #kv: Kv;
+  readonly #caller: RestCaller;
+  readonly #watchers: Watchers;
+
+  constructor(kv: Kv, caller: RestCaller, watchers: Watchers) {
+    this.#kv = kv;
+    this.#caller = caller;
+    this.#watchers = watchers;
+  }
+
+  /**
+   * Joins the queue. A retry is safe because no other client writes this key. A copy that arrives after the contender has
+   * taken a place does nothing, or it would block the queue.
+   */
+  async enter(
+    contender: Contender,
+    options: CallOptions,
+  ): Promise<{ readonly createRevision: number; readonly isAlone: boolean }> {
+    const { key, queue } = placeInQueue(contender);
+    const { leaseId: lease, value } = contender;
+    const { results } = await this.#kv.txn(
+      {
+        if: contender.places === undefined ? [] : [{ prefix: placesOf(contender), op: '!=', lease }],
+        then: [{ put: { key, value, lease } }, { get: { key } }, { get: { prefix: queue, limit: 1 } }],
+      },
+      { ...options, idempotent: true },
+    );
+    return {
+      createRevision: results[1]?.get?.items[0]?.createRevision as number,
+      isAlone: results[2]?.get?.count === 1,
+    };
+  }
+
+  /** Returns whether the contender's key still exists, and its predecessor in the queue. */
+  async look(
+    contender: Contender,
+    createRevision: number,
+    options: CallOptions,
+  ): Promise<{ readonly isThere: boolean; readonly before: Standing | undefined }> {
+    const { key, queue } = placeInQueue(contender);
+    let isThere = false;
+    for await (const found of this.#standing(queue, 'desc', options, createRevision)) {
+      if (found.key !== key) return { isThere, before: found };
+      isThere = found.createRevision === createRevision;
+    }
+    return { isThere, before: undefined };
+  }
+
+  /** Moves from the queue to a free place of the semaphore. Returns `undefined` if none is free or the queue key is gone. */
+  async takePlace(
+    contender: Contender,
+    createRevision: number,
+    options: CallOptions,
+  ): Promise<{ readonly fence: number; readonly place: number } | undefined> {
+    const { places = 0, leaseId: lease, value } = contender;
+    const prefix = placesOf(contender);
+    const { results } = await this.#kv.txn({ then: [{ get: { prefix } }] }, options);
+    const taken = new TextMap<true>();
+    for (const { key } of results[0]?.get?.items ?? []) taken.set(key, true);
+    const place = freePlace(contender, taken);
+    if (place === places) return undefined;
+    const key = prefix + place;
+    const queued = placeInQueue(contender).key;
+    const answer = await this.#kv.txn(
+      {
+        if: [
+          { key: queued, createRevision },
+          { key, exists: false },
+        ],
+        then: [{ put: { key, value, lease } }, { delete: { key: queued } }],
+        else: [{ get: { key } }],
+      },
+      { ...options, idempotent: true },
+    );
+    if (answer.succeeded) return { fence: answer.revision, place };
+    // An earlier attempt of this transaction may have taken the place.
+    const there = answer.results[0]?.get?.items[0];
+    return there?.leaseId === lease ? { fence: there.createRevision, place } : undefined;
+  }
+
+  /** A key that was written without its lease is gone too, because other contenders no longer count it. */
+  untilGone({ key, createRevision }: Standing, signal: AbortSignal): Promise<void> {
+    const isGone = (present: Present): boolean => {
+      const entry = present.get(key);
+      return entry?.createRevision !== createRevision || !standsIn(key.replace(/[^/=]*$/, ''))(entry);
+    };
+    return this.#until({ key }, isGone, signal);
+  }
+
+  /** Resolves when the holder's key is deleted. */
+  untilDeleted(contender: Contender, fence: number, place: number, signal: AbortSignal): Promise<void> {
+    const key = contender.places === undefined ? placeInQueue(contender).key : placesOf(contender) + place;
+    return this.untilGone({ key, createRevision: fence }, signal);
+  }
+
+  untilPlace(contender: Contender, signal: AbortSignal): Promise<void> {
+    const isFree = (present: Present) => freePlace(contender, present) !== contender.places;
+    return this.#until({ prefix: placesOf(contender) }, isFree, signal);
+  }
+
+  /** Returns the holder of a lock, or the oldest holder of a semaphore. */
+  async holder(
+    { name, places }: Pick<Contender, 'name' | 'places'>,
+    options: CallOptions,
+  ): Promise<Entry<RawValue> | undefined> {
+    const prefix = places === undefined ? `${name}/` : placesOf({ name });
+    for await (const found of this.#standing(prefix, 'asc', options)) return found;
+    return undefined;
+  }
+
+  /** Resolves when the holder of the lock or its value changes. */
+  untilOther(name: string, holder: Entry<RawValue> | undefined): Promise<void> {
+    const prefix = `${name}/`;
+    if (!holder) return this.#until({ prefix }, (present) => [...present.values()].some(standsIn(prefix)));
+    const { key, modRevision } = holder;
+    return this.#until({ key }, (present) => present.get(key)?.modRevision !== modRevision);
+  }
+
+  /** Resolves as soon as the selected keys satisfy `isOver`, or when the client is closed. */
+  async #until(
+    selector: WatchSelector,
+    isOver: (present: Present) => boolean,
+    signal?: AbortSignal,
+  ): Promise<void> {
+    const present = new TextMap<Entry<RawValue>>();
+    let isWhole = false;
+    await this.#watchers.during(selector, { codec: rawCodec, ...(signal && { signal }) }, async (watch) => {
+      for await (const { changes } of watch.batches()) {
+        for (const change of changes) {
+          if (change.type === 'put') present.set(change.entry.key, change.entry);
+          else if (change.type === 'delete') present.delete(change.key);
+          else isWhole = true;
+        }
+        if (isWhole && isOver(present)) return;
+      }
+    });
+  }
+
+  /**
+   * Yields the entries of a queue by create revision. If the first page does not suffice, it starts over with all keys:
+   * a next page could not continue by revision, because any number of keys can share one.
+   */
+  async *#standing(
+    prefix: string,
+    order: 'asc' | 'desc',
+    options: CallOptions,
+    newest = Number.MAX_SAFE_INTEGER,
+  ): AsyncGenerator<Entry<RawValue>> {
+    const query = new URLSearchParams({ prefix, sort: 'create', order, limit: String(LOCK_LOOK_ITEMS) });
+    if (order === 'desc') query.set('maxCreateRevision', String(newest));
+    const response = await this.#caller.call(
+      { method: 'GET', path: `/v1/kv?${query}`, headers: { accept: 'application/json' }, repeat: 'safe' },
+      options,
+    );
+    const { items, more } = jsonOf<KeyPage>(response);
+    yield* items.map((item) => entryOf(item, rawCodec)).filter(standsIn(prefix));
+    if (!more) return;
+    const all: Entry<RawValue>[] = [];
+    for await (const entry of this.#kv.list(prefix, { ...options, codec: rawCodec })) {
+      if (standsIn(prefix)(entry) && entry.createRevision <= newest) all.push(entry);
+    }
+    all.sort((a, b) => a.createRevision - b.createRevision);
+    yield* order === 'asc' ? all : all.reverse();
+  }
+}
+
+function placeInQueue({ name, places, leaseId }: Contender): {
+  readonly queue: string;
+  readonly key: string;
+} {
+  const queue = places === undefined ? `${name}/` : `${name}/queue=`;
+  return { queue, key: queue + leaseInKey(leaseId) };
+}
+
+/** etcd's clients write the lease without leading zeros. */
+const leaseInKey = (leaseId: string) => leaseId.replace(/^0+/, '');
+
+/** Lease ids are signed in etcd's API, so Go writes one whose top bit is set with a minus sign. */
+const namesLease = (text: string, leaseId: string) =>
+  text === leaseInKey(leaseId) || text === BigInt.asIntN(64, BigInt(`0x${leaseId}`)).toString(16);
+
+/** etcd's Proclaim can move a leader's key to another lease than the one that the key names. */
+const mayHaveMoved = (text: string, { version, value }: Entry<RawValue>) =>
+  version > 1 && /^-?[1-9a-f][\da-f]{0,15}$/.test(text) && !textOf(value).startsWith('{"Op":0,"Addr":');
+
+/**
+ * Tells queue entries from other keys under the same prefix, such as nested locks or instances registered with
+ * `etcdNaming`.
+ */
+const standsIn =
+  (prefix: string) =>
+  (entry: Entry<RawValue>): boolean => {
+    const last = entry.key.slice(prefix.length);
+    if (prefix.endsWith(PLACES) && /^\d+$/.test(last)) return true;
+    return !!entry.leaseId && (namesLease(last, entry.leaseId) || mayHaveMoved(last, entry));
+  };
+
+const PLACES = '/place=';
+
+const placesOf = ({ name }: Pick<Contender, 'name'>) => name + PLACES;
+
+/** Returns the first free place, or `places` if all are taken. */
+function freePlace(contender: Contender, taken: TextMap<unknown>): number {
+  const { places = 0 } = contender;
+  let place = 0;
+  while (place < places && taken.has(placesOf(contender) + place)) place++;
+  return place;
+}
+
+export function textOf(value: RawValue): string {
+  return typeof value === 'string' ? value : utf8Text(value);
+}

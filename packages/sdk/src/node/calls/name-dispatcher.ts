@@ -1,0 +1,140 @@
+import { Limiter } from '@muster/admission';
+import { Dispatcher } from 'undici';
+import { closedError, MusterError } from '../../core/errors.ts';
+import { CALL_TIMEOUT_MS, NAMES_ALONE_MAX, NAMES_IN_VIEW_MAX } from '../../core/limits.ts';
+import { fail } from './forwarding-handler.ts';
+import { globalDispatch } from './global-dispatcher.ts';
+import type { CallOptions, ServiceCalls } from './service-pool.ts';
+
+/** Extracts `orders` from `http://orders.muster`. A port is ignored, because each instance has its own. */
+export function serviceIn(origin: unknown): string | undefined {
+  return /^https?:\/\/([^/:*]+)\.muster(?::\d+)?\/?$/i.exec(String(origin))?.[1];
+}
+
+type Named = {
+  /** The sequence number of the last request to this service, for eviction. */
+  lastCall: number;
+  /** This is absent until the instances are known. */
+  calls?: ServiceCalls;
+  readonly opened: Promise<ServiceCalls>;
+};
+
+type CallsByNameOptions = {
+  /** Resolves when the instances are known. */
+  readonly open: (service: string, signal: AbortSignal) => Promise<ServiceCalls>;
+  /** Works like `open`, but uses the shared view of all services. */
+  readonly openShared: (service: string, signal: AbortSignal) => Promise<ServiceCalls>;
+  /** Returns why the registry is unreachable, if that is known. */
+  readonly trouble: () => string;
+};
+
+/** Routes requests for `http://<service>.muster/…` to an instance, and all other requests to the global dispatcher. */
+export class CallsByName extends Dispatcher {
+  readonly #options: CallsByNameOptions;
+  readonly #others = globalDispatch();
+  readonly #services = new Map<string, Named>();
+  #calls = 0;
+  /** Consecutive requests often share an origin, which is then parsed only once. */
+  #last: { readonly origin: string; readonly name: string | undefined } = { origin: '', name: undefined };
+  /** This becomes false if the user lacks permission to watch all services. */
+  #maySeeAll = true;
+  /** Without the shared view, a burst of new names takes turns, so that it fits the subscriptions of a socket. */
+  readonly #opening = new Limiter(NAMES_ALONE_MAX / 2);
+  #isEnded = false;
+
+  constructor(options: CallsByNameOptions) {
+    super();
+    this.#options = options;
+  }
+
+  override dispatch(options: CallOptions, handler: Dispatcher.DispatchHandler): boolean {
+    const origin = String(options.origin);
+    if (origin !== this.#last.origin) this.#last = { origin, name: serviceIn(origin) };
+    const { name } = this.#last;
+    if (name === undefined) return this.#others(options, handler);
+    const service = this.#services.get(name) ?? this.#open(name);
+    service.lastCall = ++this.#calls;
+    if (service.calls) return service.calls.dispatch(options, handler);
+    service.opened.then(
+      (calls) => calls.dispatch(options, handler),
+      (error) => fail(handler, error),
+    );
+    return true;
+  }
+
+  /** Does nothing. Some libraries close any dispatcher that they are given, but this one lives as long as its client. */
+  override close(): Promise<void>;
+  override close(done: () => void): void;
+  override close(done?: () => void): Promise<void> | void {
+    return done ? queueMicrotask(done) : Promise.resolve();
+  }
+
+  /** Does nothing, like `close`. */
+  override destroy(error?: Error | null): Promise<void>;
+  override destroy(done: () => void): void;
+  override destroy(error: Error | null, done: () => void): void;
+  override destroy(first?: Error | null | (() => void), second?: () => void): Promise<void> | void {
+    const done = typeof first === 'function' ? first : second;
+    return done ? this.close(done) : this.close();
+  }
+
+  end(): void {
+    this.#isEnded = true;
+    for (const name of [...this.#services.keys()]) this.#forget(name);
+  }
+
+  #open(name: string): Named {
+    this.#makeRoom(1);
+    const opened = this.#isEnded ? Promise.reject(closedError('the client')) : this.#firstView(name);
+    const service: Named = { lastCall: 0, opened };
+    this.#services.set(name, service);
+    opened.then(
+      (calls) => {
+        service.calls = calls;
+      },
+      () => {
+        if (this.#services.get(name) === service) this.#services.delete(name);
+      },
+    );
+    return service;
+  }
+
+  async #firstView(name: string): Promise<ServiceCalls> {
+    const signal = AbortSignal.timeout(CALL_TIMEOUT_MS);
+    try {
+      return await this.#instancesOf(name, signal);
+    } catch (cause) {
+      if (!signal.aborted) throw cause;
+      const text = `the registry did not list the instances of ${name} within ${CALL_TIMEOUT_MS} ms`;
+      throw new MusterError('DEADLINE', `${text}${this.#options.trouble()}`, { retryable: true, cause });
+    }
+  }
+
+  async #instancesOf(name: string, signal: AbortSignal): Promise<ServiceCalls> {
+    const { open, openShared } = this.#options;
+    if (this.#maySeeAll && this.#services.size >= NAMES_ALONE_MAX) {
+      try {
+        return await openShared(name, signal);
+      } catch (error) {
+        if ((error as MusterError).code !== 'PERMISSION_DENIED') throw error;
+        this.#maySeeAll = false;
+        this.#makeRoom(0);
+      }
+    }
+    return this.#maySeeAll ? open(name, signal) : this.#opening.run(undefined, () => open(name, signal));
+  }
+
+  /** Evicts the least recently used services. The bound matters because names may come from untrusted input, as in a proxy. */
+  #makeRoom(wanted: number): void {
+    const surplus = this.#services.size + wanted - (this.#maySeeAll ? NAMES_IN_VIEW_MAX : NAMES_ALONE_MAX);
+    if (surplus <= 0) return;
+    const byAge = [...this.#services].sort(([, a], [, b]) => a.lastCall - b.lastCall);
+    for (const [oldest] of byAge.slice(0, surplus)) this.#forget(oldest);
+  }
+
+  #forget(name: string): void {
+    const service = this.#services.get(name);
+    this.#services.delete(name);
+    service?.opened.then((calls) => calls.close()).catch(() => {});
+  }
+}

@@ -1,0 +1,70 @@
+import type { Timer } from '@muster/base';
+import { type InstancesAtUrls, socketAddress } from '@muster/contract';
+import { PROBE_EVERY_MS, RENEW_AFTER, SUCCESSOR_CHECK } from '../../core/limits.ts';
+import type { Instance } from '../../services/service-view.ts';
+import { jsonOf, type RestCaller } from '../../transport/rest-client.ts';
+import type { ServiceCalls } from '../calls/service-pool.ts';
+import { nodeClock } from '../process/node-clock.ts';
+
+/**
+ * Asks the registry whether another instance has the address of a suspect, and ends the suspect if so. A probe cannot
+ * tell, because the successor accepts connections too. If the registry does not respond or refuses, the suspects stay.
+ */
+export function watchSuccessors(calls: ServiceCalls, caller: RestCaller): void {
+  /** The URLs that were asked for, with the time of that, and since when another instance has been seen there. */
+  let asked = new Map<string, { readonly atMs: number; readonly sharedSinceMs: number | undefined }>();
+  let suspects: readonly Instance[] = [];
+  let timer: Timer | undefined;
+  let isBusy = false;
+  const check = async () => {
+    isBusy = true;
+    const atMs = nodeClock.nowMs();
+    const urls = new Set(suspects.map(({ url }) => url));
+    asked = new Map([...asked].filter(([url]) => urls.has(url)));
+    const isDue = ({ url = '' }: Instance) => {
+      const last = asked.get(url);
+      return !last || last.sharedSinceMs !== undefined || atMs - last.atMs >= PROBE_EVERY_MS;
+    };
+    for (const due = suspects.filter(isDue); due.length > 0; ) {
+      const some = due.splice(0, SUCCESSOR_CHECK.urls);
+      const registered = await registeredAt(some, caller);
+      for (const suspect of some) {
+        const { url = '' } = suspect;
+        const others = registered.filter((one) => socketAddress(one.url ?? '') === socketAddress(url));
+        const sharedSinceMs = asked.get(url)?.sharedSinceMs ?? atMs;
+        if (others.some((other) => isSuccessor(other, suspect, atMs - sharedSinceMs)))
+          calls.replaced(suspect);
+        asked.set(url, { atMs, sharedSinceMs: others.length > 0 ? sharedSinceMs : undefined });
+      }
+    }
+    timer = suspects.length > 0 ? nodeClock.schedule(SUCCESSOR_CHECK.pauseMs, check) : undefined;
+    isBusy = timer !== undefined;
+    if (!isBusy) asked.clear();
+  };
+  calls.suspects.add((now) => {
+    suspects = now;
+    if (!isBusy && now.length > 0) void check();
+  });
+  calls.ended.add(() => {
+    suspects = [];
+    if (timer) nodeClock.cancel(timer);
+  });
+}
+
+/** Another name of the suspect's own server was registered at about the same time, and expires soon after it. */
+function isSuccessor(other: Instance, { registeredAt = '', ttl = 0 }: Instance, outlivedMs: number): boolean {
+  if (Date.parse(other.registeredAt ?? '') - Date.parse(registeredAt) > SUCCESSOR_CHECK.siblingMs)
+    return true;
+  const longerSeconds = Math.max(0, (other.ttl ?? 0) - ttl);
+  return outlivedMs > (longerSeconds + ttl * RENEW_AFTER) * 1000;
+}
+
+async function registeredAt(suspects: readonly Instance[], caller: RestCaller): Promise<readonly Instance[]> {
+  const query = suspects.map(({ url = '' }) => `url=${encodeURIComponent(`tcp://${socketAddress(url)}`)}`);
+  try {
+    const path = `/v1/instances?${query.join('&')}`;
+    return jsonOf<InstancesAtUrls>(await caller.call({ method: 'GET', path, repeat: 'safe' })).instances;
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,154 @@
+import { randomUUID } from 'node:crypto';
+import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { DEFAULT_NAMESPACE } from '@muster/contract';
+import type { Candidate } from '../../balancer/retained-view.ts';
+import { MusterError } from '../../core/errors.ts';
+import type { Logger } from '../../core/events.ts';
+import { CACHE_WRITE_MS, NAMES_IN_VIEW_MAX } from '../../core/limits.ts';
+import { pause } from '../../core/sleep.ts';
+import type { Instance, InstanceFilter } from '../../services/service-view.ts';
+import { nodeClock } from '../process/node-clock.ts';
+
+/** What a view held at some time. `savedAt` is in milliseconds since 1970, and `epoch` and `revision` are the store's. */
+export type Saved = {
+  readonly savedAt: number;
+  /** The members that the client was configured with. */
+  readonly endpoints: readonly string[];
+  readonly epoch: string;
+  readonly revision: number;
+  readonly instances: readonly Candidate[];
+};
+
+const FORMAT = 'muster-cache-1';
+/** The writer rests this many times as long as a write took, so that a huge file cannot occupy the process. */
+const REST = 20;
+
+/**
+ * Keeps the last known instances of each view in one JSON file. The file is replaced atomically, and processes may share
+ * it. No method rejects: a file that cannot be read or written causes a warning.
+ */
+export class CacheFile {
+  readonly path: string;
+  readonly #namespace: string;
+  readonly #logger: Logger;
+  /** The views that have changed since the last write. */
+  readonly #changed = new Map<string, () => Saved>();
+  readonly #closed = new AbortController();
+  #reading: Promise<Map<string, Saved>> | undefined;
+  #writing: Promise<void> | undefined;
+  readonly #warned = new Set<string>();
+
+  constructor(path: string | URL, namespace: string | undefined, logger: Logger) {
+    if (!(path instanceof URL) && (typeof path !== 'string' || path === '')) {
+      throw new MusterError(
+        'BAD_REQUEST',
+        `cacheFile: expected the path of a file, got ${JSON.stringify(path)}`,
+      );
+    }
+    this.path = path instanceof URL ? fileURLToPath(path) : resolve(path);
+    this.#namespace = namespace ?? DEFAULT_NAMESPACE;
+    this.#logger = logger;
+  }
+
+  /** Resolves with what was last saved for this view, if that has any instance. */
+  async load(name: string, filter: InstanceFilter): Promise<Saved | undefined> {
+    this.#reading ??= this.#read().finally(() => (this.#reading = undefined));
+    const views = await this.#reading;
+    const key = this.#keyOf(name, filter);
+    const saved = this.#changed.get(key)?.() ?? views.get(key);
+    if (saved) return saved.instances.length > 0 ? saved : undefined;
+    // Which names share the view of all services depends on the order of the first calls.
+    const all = views.get(this.#keyOf('*', filter));
+    const instances = all?.instances.filter(({ service }) => service === name) ?? [];
+    return all && instances.length > 0 ? { ...all, instances } : undefined;
+  }
+
+  /** Notes that a view has changed. `current` is called when the file is next written. */
+  save(name: string, filter: InstanceFilter, current: () => Saved): void {
+    if (this.#closed.signal.aborted) return;
+    this.#changed.set(this.#keyOf(name, filter), current);
+    this.#writing ??= this.#writeAll();
+  }
+
+  /** Writes what is pending, and ignores later changes. */
+  async close(): Promise<void> {
+    this.#closed.abort();
+    await this.#writing;
+  }
+
+  #keyOf(name: string, { status, zone, tag, version }: InstanceFilter): string {
+    return JSON.stringify({ namespace: this.#namespace, name, status, zone, tag, version });
+  }
+
+  async #writeAll(): Promise<void> {
+    while (this.#changed.size > 0) {
+      const views = await this.#read();
+      const sinceMs = nodeClock.nowMs();
+      for (const [key, current] of this.#changed) {
+        const saved = current();
+        views.delete(key);
+        if (saved.instances.length > 0) views.set(key, saved);
+      }
+      const written = [...this.#changed].filter(([key]) => views.has(key));
+      this.#changed.clear();
+      const text = JSON.stringify({ format: FORMAT, views: [...views].slice(-NAMES_IN_VIEW_MAX) });
+      const restMs = Math.max(CACHE_WRITE_MS, REST * (nodeClock.nowMs() - sinceMs));
+      await this.#replace(text);
+      // The pause differs between processes that started together, and may just have overwritten each other's views.
+      await pause(nodeClock, restMs * (1 + Math.random() / 2), this.#closed.signal);
+      if (this.#closed.signal.aborted) continue;
+      const kept = await this.#read();
+      for (const [key, current] of written)
+        if (kept.size > 0 && kept.size < NAMES_IN_VIEW_MAX && !kept.has(key)) this.#changed.set(key, current);
+    }
+    this.#writing = undefined;
+  }
+
+  async #replace(text: string): Promise<void> {
+    const temporary = `${this.path}.${randomUUID()}.tmp`;
+    try {
+      await mkdir(dirname(this.path), { recursive: true });
+      await writeFile(temporary, text, { mode: 0o600, flag: 'wx', flush: true });
+      await rename(temporary, this.path);
+    } catch (error) {
+      this.#warn('cannot be written, so it will not help at the next start', error);
+      await rm(temporary, { force: true }).catch(() => {});
+    }
+  }
+
+  async #read(): Promise<Map<string, Saved>> {
+    try {
+      const { format, views } = JSON.parse(await readFile(this.path, 'utf8'));
+      if (format !== FORMAT || !views.every(isEntry)) throw new Error(`expected the format ${FORMAT}`);
+      return new Map(views);
+    } catch (error) {
+      if ((error as { code?: unknown }).code !== 'ENOENT')
+        this.#warn('is damaged or unreadable, so it is ignored until the registry has replaced it', error);
+      return new Map();
+    }
+  }
+
+  #warn(problem: string, error: unknown): void {
+    if (this.#warned.has(problem)) return;
+    this.#warned.add(problem);
+    this.#logger.warn(`Muster: the cacheFile ${this.path} ${problem}: ${(error as Error).message}`);
+  }
+}
+
+function isEntry([key, { savedAt, endpoints, epoch, revision, instances }]: [string, Saved]): boolean {
+  return (
+    areAll('string', key, epoch, ...endpoints) &&
+    areAll('number', savedAt, revision) &&
+    instances.every(isInstance)
+  );
+}
+
+function isInstance({ service, id, status, health, url = '', weight, tags, metadata }: Instance): boolean {
+  const hasLists = Array.isArray(tags) && metadata instanceof Object;
+  return areAll('string', service, id, status, health, url) && areAll('number', weight) && hasLists;
+}
+
+const areAll = (type: string, ...values: readonly unknown[]) =>
+  values.every((value) => typeof value === type);

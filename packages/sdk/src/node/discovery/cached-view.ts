@@ -1,0 +1,183 @@
+import { errorOf } from '../../core/errors.ts';
+import { Listeners, type Logger, type Off } from '../../core/events.ts';
+import { CACHE_PATIENCE_MS, CONFIG_RETRY_MS } from '../../core/limits.ts';
+import { checkEvent } from '../../core/options.ts';
+import { pause } from '../../core/sleep.ts';
+import type { Diff, DiscoverOptions, Instance, OwnView, Stale } from '../../services/service-view.ts';
+import type { Endpoints } from '../../transport/endpoints.ts';
+import { instanceIdentity } from '../../watch/item-shapes.ts';
+import { nodeClock } from '../process/node-clock.ts';
+import type { CacheFile, Saved } from './cache-file.ts';
+
+export type Discover = (name: string, options: DiscoverOptions) => Promise<OwnView>;
+
+/** Returns a `discover` that starts from the file if the registry does not list the instances soon. */
+export function withCache(
+  discover: Discover,
+  cache: CacheFile,
+  endpoints: Endpoints,
+  logger: Logger,
+): Discover {
+  /** While a view waits for the registry, further ones need not find that out again. */
+  let waiting = 0;
+  return async (name, { signal, ...filter }) => {
+    const closed = new AbortController();
+    const abort = () => closed.abort(signal?.reason);
+    if (signal?.aborted) abort();
+    signal?.addEventListener('abort', abort);
+    const open = () => discover(name, { ...filter, signal: closed.signal });
+    const live = open();
+    const settled = new AbortController();
+    const cached = pause(nodeClock, waiting > 0 ? 0 : CACHE_PATIENCE_MS, settled.signal).then(() =>
+      settled.signal.aborted ? undefined : cache.load(name, filter),
+    );
+    const first = await Promise.race([live, cached.then<Saved | OwnView>((saved) => saved ?? live)]).finally(
+      () => {
+        settled.abort(0);
+        signal?.removeEventListener('abort', abort);
+      },
+    );
+    if (!('savedAt' in first)) return first;
+    const view = new CachedView(
+      first,
+      cache.path,
+      filter.status !== undefined,
+      isSameCluster(endpoints, first),
+      closed,
+    );
+    const saved = new Date(first.savedAt).toISOString();
+    logger.warn(
+      `Muster: the registry has not listed ${name} yet, so the instances saved at ${saved} in ${cache.path} are used`,
+    );
+    waiting++;
+    void view.follow(live, open, logger).finally(() => waiting--);
+    return view;
+  };
+}
+
+/** Whether the view shows the store that the instances were saved from, and not one that was wiped or restored since. */
+export const isSameStore = (view: OwnView, { epoch, revision }: Saved): boolean =>
+  view.epoch === epoch && view.revision >= revision;
+
+/** A wiped store and another cluster, such as that of staging, differ only in their addresses. */
+export const isSameCluster = ({ urls }: Endpoints, { endpoints }: Saved): boolean =>
+  urls.some((url) => endpoints.includes(url));
+
+/** Returns the saved instances that the view lacks. */
+export function missingFrom(view: OwnView, saved: Saved): readonly Instance[] {
+  const shown = new Set(view.all.map(instanceIdentity));
+  return saved.instances.filter((instance) => !shown.has(instanceIdentity(instance)));
+}
+
+/** Shows saved instances as a stale view until the live view has loaded, and is that view from then on. */
+class CachedView implements OwnView {
+  readonly #closed: AbortController;
+  readonly #changes = new Listeners<Diff>();
+  readonly #staleness = new Listeners<Stale>();
+  #shown: Pick<OwnView, 'instances' | 'all' | 'stale' | 'revision' | 'epoch'>;
+  #live: OwnView | undefined;
+  readonly #saved: Saved;
+  readonly #isOwnCluster: boolean;
+
+  constructor(
+    saved: Saved,
+    path: string,
+    anyStatus: boolean,
+    isOwnCluster: boolean,
+    closed: AbortController,
+  ) {
+    const { savedAt, epoch, revision, instances } = saved;
+    const all = instances.map(({ suspect: _, trusted: __, ...instance }) => instance);
+    const stale = { since: new Date(savedAt), cause: `the instances are those saved in ${path}` };
+    this.#shown = {
+      all,
+      instances: all.filter(({ status }) => anyStatus || status === 'up'),
+      stale,
+      revision,
+      epoch,
+    };
+    this.#saved = saved;
+    this.#isOwnCluster = isOwnCluster;
+    this.#closed = closed;
+  }
+
+  get instances(): readonly Instance[] {
+    return this.#shown.instances;
+  }
+
+  get all(): readonly Instance[] {
+    return this.#shown.all;
+  }
+
+  get stale(): Stale {
+    return this.#shown.stale;
+  }
+
+  get revision(): number {
+    return this.#shown.revision;
+  }
+
+  get epoch(): string {
+    return this.#shown.epoch;
+  }
+
+  on(event: 'change', listener: (diff: Diff) => void): Off;
+  on(event: 'stale', listener: (stale: Stale) => void): Off;
+  on(event: 'change' | 'stale', listener: (value: never) => void): Off {
+    checkEvent('a view', event, 'change', 'stale');
+    return (event === 'change' ? this.#changes : this.#staleness).add(listener as (value: unknown) => void);
+  }
+
+  async close(): Promise<void> {
+    this.#closed.abort();
+    await this.#live?.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Resolves when the live view has taken over, or either was closed. A refusal may be mended, so it is retried. */
+  async follow(first: Promise<OwnView>, open: () => Promise<OwnView>, logger: Logger): Promise<void> {
+    const { signal } = this.#closed;
+    for (let opening = first; ; opening = open()) {
+      try {
+        const live = await opening;
+        return await (signal.aborted ? live.close() : this.#switchTo(live));
+      } catch (thrown) {
+        const { code, message } = errorOf(thrown);
+        if (signal.aborted || code === 'CLOSED') return;
+        if (opening === first)
+          logger.warn(`Muster: the saved instances stay in use, because the registry refuses: ${message}`);
+        await new Promise((resolve) => setTimeout(resolve, CONFIG_RETRY_MS).unref());
+      }
+    }
+  }
+
+  #switchTo(live: OwnView): void {
+    const saved = this.#saved;
+    const before = new Map(this.all.map((instance) => [instanceIdentity(instance), instance]));
+    const added = live.all.filter((instance) => !before.has(instanceIdentity(instance)));
+    const changed = live.all.flatMap((after) => {
+      const known = before.get(instanceIdentity(after));
+      return known && (!isSameStore(live, saved) || known.modRevision !== after.modRevision)
+        ? [{ before: known, after }]
+        : [];
+    });
+    // The registry does not say why an instance is gone. Newcomers suggest a deployment rather than an outage.
+    const isReplaced = isSameStore(live, saved) && added.length > 0;
+    const removed = missingFrom(live, saved).map((gone) => ({
+      instance: before.get(instanceIdentity(gone)) as Instance,
+      reason:
+        !this.#isOwnCluster || (isReplaced && !gone.suspect)
+          ? ('deregistered' as const)
+          : ('expired' as const),
+    }));
+    this.#shown = this.#live = live;
+    live.on('change', (diff) => this.#changes.emit(diff));
+    live.on('stale', (stale) => this.#staleness.emit(stale));
+    if (added.length + changed.length + removed.length > 0)
+      this.#changes.emit({ added, changed, removed, revision: live.revision });
+    this.#staleness.emit(live.stale);
+  }
+}

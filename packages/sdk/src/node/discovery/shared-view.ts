@@ -1,0 +1,106 @@
+import type { InstanceList } from '@muster/contract';
+import type { Change, Shown } from '../../balancer/retained-view.ts';
+import { NAME_CHECK_MS } from '../../core/limits.ts';
+import { pause } from '../../core/sleep.ts';
+import type { Diff, Instance, ServiceView } from '../../services/service-view.ts';
+import { jsonOf, type RestCaller } from '../../transport/rest-client.ts';
+import { nodeClock } from '../process/node-clock.ts';
+
+/**
+ * Splits the view of all services into one view per service, for clients that call more services than they can
+ * subscribe to. The cost of a change does not depend on the number of services.
+ */
+export class SharedView {
+  readonly #services = new Map<string, Part>();
+  readonly #view: Pick<ServiceView, 'on'>;
+
+  constructor(view: Pick<ServiceView, 'all' | 'on'>) {
+    this.#view = view;
+    for (const instance of view.all) this.#partOf(instance.service).add(instance);
+    view.on('change', ({ added, changed, removed }) => {
+      for (const instance of added) this.#partOf(instance.service).add(instance);
+      for (const one of changed) this.#partOf(one.after.service).change(one);
+      for (const one of removed) {
+        this.#partOf(one.instance.service).remove(one);
+        this.#forgetUnused(one.instance.service);
+      }
+    });
+  }
+
+  /**
+   * A subscription of its own would start with all instances that are registered by now, but this view may lag. So if it
+   * has none, this asks the registry, and waits for the view if there are some. It never rejects.
+   */
+  async catchUp(service: string, caller: RestCaller): Promise<void> {
+    const isShown = () => (this.#services.get(service)?.all.length ?? 0) > 0;
+    if (isShown()) return;
+    const path = `/v1/services/${encodeURIComponent(service)}/instances`;
+    const isRegistered = await caller
+      .call({ method: 'GET', path, repeat: 'safe' }, { timeout: NAME_CHECK_MS })
+      .then((answer) => jsonOf<InstanceList>(answer).instances.length > 0)
+      .catch(() => false);
+    if (!isRegistered || isShown()) return;
+    const shown = new AbortController();
+    const off = this.#view.on('change', () => isShown() && shown.abort(0));
+    await pause(nodeClock, NAME_CHECK_MS, shown.signal);
+    off();
+  }
+
+  of(service: string): Shown {
+    const part = this.#partOf(service);
+    return {
+      get all() {
+        return part.all;
+      },
+      on: (_event, listener) => {
+        part.listeners.add(listener);
+        return () => part.listeners.delete(listener);
+      },
+      close: async () => this.#forgetUnused(service),
+    };
+  }
+
+  #partOf(service: string): Part {
+    const part = this.#services.get(service) ?? new Part();
+    this.#services.set(service, part);
+    return part;
+  }
+
+  #forgetUnused(service: string): void {
+    const part = this.#services.get(service);
+    if (part?.all.length === 0 && part.listeners.size === 0) this.#services.delete(service);
+  }
+}
+
+/** The instances of one service. */
+class Part {
+  readonly listeners = new Set<(change: Change) => void>();
+  readonly #instances = new Map<string, Instance>();
+  #all: readonly Instance[] | undefined;
+
+  /** Each change creates a new array. */
+  get all(): readonly Instance[] {
+    this.#all ??= [...this.#instances.values()];
+    return this.#all;
+  }
+
+  add(instance: Instance): void {
+    this.#instances.set(instance.id, instance);
+    this.#changed({ added: [instance], changed: [], removed: [] });
+  }
+
+  change(one: Diff['changed'][number]): void {
+    this.#instances.set(one.after.id, one.after);
+    this.#changed({ added: [], changed: [one], removed: [] });
+  }
+
+  remove(one: Diff['removed'][number]): void {
+    this.#instances.delete(one.instance.id);
+    this.#changed({ added: [], changed: [], removed: [one] });
+  }
+
+  #changed(change: Change): void {
+    this.#all = undefined;
+    for (const listener of this.listeners) listener(change);
+  }
+}

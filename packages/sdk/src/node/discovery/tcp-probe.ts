@@ -1,0 +1,33 @@
+import { connect } from 'node:net';
+import { Limiter } from '@muster/admission';
+import { parseUrl, portOf } from '@muster/contract';
+import type { Probe, ProbeResult } from '../../balancer/retained-view.ts';
+import { INSTANCE_CONNECT_TIMEOUT_MS, PROBES_AT_ONCE } from '../../core/limits.ts';
+import { codeOf } from '../calls/attempt.ts';
+
+/** Returns a probe that opens TCP connections, a bounded number at a time. */
+export function tcpProbe(): Probe {
+  const turns = new Limiter(PROBES_AT_ONCE);
+  return (url, done) => {
+    const cancelled = new AbortController();
+    const { signal } = cancelled;
+    void turns.run(undefined, async () => {
+      const result = signal.aborted ? 'silent' : await connectTo(url, signal);
+      if (!signal.aborted) done(result);
+    });
+    return () => cancelled.abort();
+  };
+}
+
+async function connectTo(url: string, signal: AbortSignal): Promise<ProbeResult> {
+  const host = parseUrl(url)?.hostname.replace(/^\[|\]$/g, '');
+  const port = portOf(url);
+  if (!host || !port) return 'refused';
+  const socket = connect({ host, port, signal, timeout: INSTANCE_CONNECT_TIMEOUT_MS });
+  return new Promise<ProbeResult>((resolve) => {
+    socket.on('connect', () => resolve('accepted'));
+    // After a stall of this process, the timer runs before a connection that is ready is noticed.
+    socket.on('timeout', () => setImmediate(resolve, 'silent'));
+    socket.on('error', (error) => resolve(codeOf(error) === 'ECONNREFUSED' ? 'refused' : 'silent'));
+  }).finally(() => socket.destroy());
+}

@@ -1,0 +1,72 @@
+import { once } from 'node:events';
+import type { CompetitionOptions } from '../locks/lock-manager.ts';
+import { createLocks, type LeaderOptions, type Locks, optionsAndRun, type Run } from '../locks/locks.ts';
+import { withEither } from './process/any-signal.ts';
+import { nodeClock } from './process/node-clock.ts';
+import {
+  beforeEnd,
+  interruptible,
+  onShutdown,
+  onWorkerDisconnect,
+  SIGNALS,
+  TOLD_TO_STOP,
+} from './process/shutdown-hooks.ts';
+import type { Client as CallingClient } from './service-client.ts';
+
+/** A client of a Muster cluster. It connects on first use. */
+export interface Client extends CallingClient, Locks {}
+
+type Options = Omit<CompetitionOptions, 'client' | 'clock' | 'whileBusy'>;
+
+/** Adds locks and leaders to a client. */
+export function withLocks(client: CallingClient, options: Options): Client {
+  // Locks are released before the process exits, so that others need not wait for the ttl.
+  const whileBusy = () =>
+    beforeEnd(SIGNALS, async (cut) => {
+      await Promise.race([closeLocks(TOLD_TO_STOP), cut.aborted || once(cut, 'abort')]);
+    });
+  const {
+    close: closeLocks,
+    isRunning,
+    ...locks
+  } = createLocks({ ...options, client, clock: nodeClock, whileBusy });
+  const { close } = client;
+  const closeAll = async () => {
+    offDisconnect();
+    await closeLocks();
+    await close();
+  };
+  let closing: Promise<void> | undefined;
+  const leader = async <T>(name: string, given: LeaderOptions | Run<T>, last?: Run<T>) => {
+    const [what, run] = optionsAndRun('leader', given, last);
+    return untilShutdown(what, (ending) => locks.leader(name, ending, run as Run<T>));
+  };
+  // A call may be nested in the function of another lock, which is released only when that function returns.
+  const holding = <K extends 'lock' | 'semaphore'>(kind: K) =>
+    ((...given: unknown[]) =>
+      interruptible(kind, Reflect.apply(locks[kind], locks, given), isRunning)) as Locks[K];
+  const offDisconnect = onWorkerDisconnect(() => client.close());
+  return Object.assign(client, {
+    ...locks,
+    lock: holding('lock'),
+    semaphore: holding('semaphore'),
+    leader,
+    close: () => (closing ??= closeAll()),
+  });
+}
+
+/** Resigns on a shutdown signal, so that the next leader need not wait for the ttl. */
+async function untilShutdown<T>(
+  options: LeaderOptions,
+  lead: (options: LeaderOptions) => Promise<T>,
+): Promise<T> {
+  const stop = new AbortController();
+  const led = withEither(stop.signal, options.signal, (signal) => lead({ ...options, signal }));
+  // This hook does not wait. The hook that releases all locks gives the function time to return.
+  const off = onShutdown(SIGNALS, async () => stop.abort(TOLD_TO_STOP));
+  try {
+    return await led;
+  } finally {
+    off();
+  }
+}

@@ -1,0 +1,173 @@
+/** Derives an instance's URL, health check and shutdown from a server of this process. */
+import http, { type IncomingMessage, type ServerResponse } from 'node:http';
+import https from 'node:https';
+import type { Server } from 'node:net';
+import { isDeepStrictEqual } from 'node:util';
+import { deferred } from '@muster/base';
+import { isWildcard } from '@muster/contract';
+import { abortedError, MusterError } from '../../core/errors.ts';
+import { CHECK_TIMEOUT_MS, IDLE_LOOK_MS } from '../../core/limits.ts';
+import type { Health } from '../../services/reconciler.ts';
+import { interfaceWith } from './local-address.ts';
+
+/** A `Server` of `node:net`, `node:http` or `node:https`. The type is structural because some programs lack Node's types. */
+export type NodeServer = {
+  readonly listening: boolean;
+  address(): object | string | null;
+  close(done?: (error?: Error) => void): object;
+};
+
+/** Node's `AddressInfo`, which the published declarations must not import, for the same reason. */
+export type BoundAddress = { readonly address: string; readonly family: string; readonly port: number };
+
+/** What a registration does when its server is closed or the process is told to stop. */
+type Duty = {
+  readonly leave: () => Promise<void>;
+  /** Duties with equal `steps` stop the server in the same way. */
+  readonly steps: readonly unknown[];
+  /** Whether the instance is gone, and no shutdown is running for it. */
+  readonly isIdle: () => boolean;
+  /** Removes the hook for signals. */
+  readonly off: () => void;
+};
+
+/** For each server, its original `close` and the duties of its registrations, oldest first. */
+const guards = new WeakMap<Server, { readonly close: Server['close']; readonly duties: Duty[] }>();
+
+export class OwnServer {
+  readonly #server: Server & Partial<Pick<http.Server, 'closeIdleConnections' | 'closeAllConnections'>>;
+  #duty: Duty | undefined;
+
+  constructor(given: NodeServer) {
+    const server = given as Server;
+    if (typeof server?.address !== 'function' || typeof server.close !== 'function') {
+      const example = 'such as the result of createServer() or app.listen()';
+      throw new MusterError('BAD_REQUEST', `server: expected a server of node:http, ${example}`);
+    }
+    this.#server = server;
+  }
+
+  get isListening(): boolean {
+    return this.#server.listening;
+  }
+
+  /** Returns the URL at which this process reaches its own server. */
+  async ownUrl(): Promise<string> {
+    const bound = await this.bound();
+    // In a container with IPv6 disabled, a server can listen on `::` although `::1` is unreachable.
+    const loopback = bound.family === 'IPv6' && interfaceWith('::1') ? '::1' : '127.0.0.1';
+    return this.urlAt(isWildcard(bound.address) ? loopback : bound.address, bound.port);
+  }
+
+  /** Adds `Connection: close` to further responses, so that keep-alive clients reconnect elsewhere. */
+  announceEnd(): void {
+    const tell = ({ httpVersionMajor }: IncomingMessage, response: ServerResponse) => {
+      if (httpVersionMajor === 1) response.setHeader('connection', 'close');
+    };
+    this.#server.prependListener('request', tell);
+  }
+
+  /** Stops accepting connections. Resolves when the requests in flight have finished, or after `patienceMs`. */
+  async finish(patienceMs: number): Promise<void> {
+    const server = this.#server;
+    const closed = deferred<void>();
+    closeAfter(server, this.#duty, () => closed.resolve());
+    // A keep-alive connection would otherwise stay open after its last response.
+    const idle = setInterval(() => server.closeIdleConnections?.(), IDLE_LOOK_MS);
+    const late = setTimeout(() => {
+      server.closeAllConnections?.();
+      closed.resolve();
+    }, patienceMs);
+    await closed.promise;
+    clearInterval(idle);
+    clearTimeout(late);
+  }
+
+  /** Makes `server.close()` drain first, because many programs call it as soon as they get SIGTERM. */
+  beforeClose(duty: Duty): void {
+    const server = this.#server;
+    if (!guards.has(server)) guard(server);
+    this.#duty = duty;
+    guards.get(server)?.duties.push(duty);
+    dropNeedless(server);
+  }
+
+  /** Call this when the instance is gone. A signal still stops the server gracefully, as long as it listens. */
+  retire({ off }: Duty): void {
+    if (this.#server.listening) this.#server.once('close', off);
+    else off();
+    dropNeedless(this.#server);
+  }
+
+  /** Resolves with the server's address once it listens. */
+  async bound(signal?: AbortSignal): Promise<BoundAddress> {
+    const server = this.#server;
+    if (!server.listening) await untilListening(server, signal);
+    const address = server.address();
+    if (typeof address === 'object' && address !== null) return address;
+    throw new MusterError(
+      'BAD_REQUEST',
+      `server: expected one that listens on a port, and this one is at ${address}`,
+    );
+  }
+
+  urlAt(host: string, port: number): string {
+    const scheme = 'setSecureContext' in this.#server ? 'https' : 'http';
+    return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`;
+  }
+}
+
+/** Replaces the server's `close`, once for all its registrations. */
+function guard(server: Server): void {
+  guards.set(server, { close: server.close.bind(server), duties: [] });
+  server.close = (done) => {
+    closeAfter(server, undefined, done);
+    return server;
+  };
+}
+
+/** Closes the server after the duties that are older than `own`, or after all. Each of them waits for the one before. */
+function closeAfter(server: Server, own: Duty | undefined, done?: (error?: Error) => void): void {
+  const { close, duties = [] } = guards.get(server) ?? {};
+  const before = duties[(own ? duties.indexOf(own) : duties.length) - 1];
+  if (own && !before) close?.(done);
+  else void Promise.resolve(before?.leave()).then(() => (server.listening ? close?.(done) : done?.()));
+}
+
+/** Drops each idle duty that another one repeats, so that a server can be registered any number of times. */
+function dropNeedless(server: Server): void {
+  const duties = guards.get(server)?.duties ?? [];
+  for (const duty of duties.filter((each) => each.isIdle())) {
+    if (!duties.some((other) => other !== duty && isDeepStrictEqual(other.steps, duty.steps))) continue;
+    duties.splice(duties.indexOf(duty), 1);
+    server.off('close', duty.off);
+    duty.off();
+  }
+}
+
+/** Unlike `events.once`, this leaves the server's `error` event to the application. */
+async function untilListening(server: Server, signal: AbortSignal | undefined): Promise<void> {
+  const woken = deferred<void>();
+  const wake = () => woken.resolve();
+  server.on('listening', wake);
+  signal?.addEventListener('abort', wake);
+  if (!signal?.aborted) await woken.promise;
+  server.off('listening', wake);
+  signal?.removeEventListener('abort', wake);
+  if (signal?.aborted) throw abortedError(signal);
+}
+
+/** Returns a health check that requests `path` from the instance. */
+export function healthAt(path: string, base: () => string | Promise<string>): () => Promise<Health> {
+  return async () => {
+    const url = new URL(path, await base());
+    const { get } = url.protocol === 'https:' ? https : http;
+    const answered = deferred<IncomingMessage>();
+    // The process is calling itself, usually at an address that its certificate does not name.
+    const how = { agent: false, rejectUnauthorized: false, signal: AbortSignal.timeout(CHECK_TIMEOUT_MS) };
+    get(url, how, answered.resolve).on('error', answered.reject);
+    const { statusCode = 500 } = (await answered.promise).resume();
+    if (statusCode === 429) return 'warning';
+    return statusCode < 400 ? 'passing' : 'critical';
+  };
+}

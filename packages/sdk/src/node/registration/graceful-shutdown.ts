@@ -1,0 +1,173 @@
+import { deferred } from '@muster/base';
+import type { ObserverList } from '@muster/contract';
+import { type Duration, durationMs } from '../../core/duration.ts';
+import { errorOf } from '../../core/errors.ts';
+import {
+  DRAIN_MS,
+  LAST_CALLS_MS,
+  OBSERVERS_HELD_MS,
+  OBSERVERS_LATE_MS,
+  STOP_LINGER_MS,
+} from '../../core/limits.ts';
+import { checkOptions } from '../../core/options.ts';
+import { pause } from '../../core/sleep.ts';
+import type { OwnRegistration } from '../../services/services.ts';
+import { jsonOf, type RestCaller } from '../../transport/rest-client.ts';
+import { withEither } from '../process/any-signal.ts';
+import { nodeClock } from '../process/node-clock.ts';
+import { settingMs } from './validation.ts';
+
+export type DrainOptions = {
+  /** Waits until all callers of the service have seen the drain, or until `timeout`. Default: false. */
+  readonly waitForObservers?: boolean;
+  /** The longest wait for observers. Default: 5 s. */
+  readonly timeout?: Duration;
+  /** The minimum time to stay registered as `draining`. Default: 0. */
+  readonly linger?: Duration;
+  /** Called after the wait and before deregistering. Use it to finish requests in flight. */
+  readonly stop?: () => void | Promise<void>;
+  /** Skips the remaining waits and deregisters at once. */
+  readonly signal?: AbortSignal;
+};
+
+/** Lists the callers of the service and whether each had seen the drain. */
+export type DrainReport = Omit<ObserverList, 'service' | 'revision'>;
+
+/** The hooks that stop an instance's work. */
+export type Work = {
+  /** Announces the shutdown to clients that do not watch the registry. */
+  announceEnd?(): void;
+  /** Finishes the requests in flight. */
+  stop(): void | Promise<void>;
+};
+
+type Wait = {
+  /** The longest wait for observers. */
+  readonly patienceMs: number;
+  /** With `undefined`, the instance lingers briefly unless all callers are known to have seen the drain. */
+  readonly lingerMs: number | undefined;
+};
+
+/** Shuts an instance down in order: it waits for callers to see the drain, stops the work, and deregisters. */
+export class Departure {
+  readonly #leave: OwnRegistration['drain'];
+  readonly #registration: OwnRegistration;
+  readonly #caller: RestCaller;
+  readonly #work: Work | undefined;
+  #stopped: Promise<void> | undefined;
+  #left: Promise<DrainReport> | undefined;
+
+  constructor(registration: OwnRegistration, caller: RestCaller, work?: Work) {
+    this.#leave = registration.drain.bind(registration);
+    this.#registration = registration;
+    this.#caller = caller;
+    this.#work = work;
+  }
+
+  drain(options: DrainOptions = {}): Promise<DrainReport> {
+    checkOptions('drain', options, { waitForObservers: 1, timeout: 1, linger: 1, stop: 1, signal: 1 });
+    const { waitForObservers = false, timeout = DRAIN_MS, linger = 0, stop, signal } = options;
+    const timeoutMs = durationMs(timeout, 'timeout');
+    const wait = { patienceMs: waitForObservers ? timeoutMs : 0, lingerMs: settingMs(linger, 'linger') };
+    this.#left ??= this.#depart((closed) =>
+      withEither(closed, signal, async (cut) => {
+        const report = await this.#waitFor(wait, cut);
+        if (stop && !cut.aborted) await ended(stop, cut);
+        return report;
+      }),
+    );
+    return this.#left;
+  }
+
+  /**
+   * Runs when the process gets a signal or the server is closed. `patience` cuts it short. Closing the client does so
+   * only if no `patience` is given, because many programs close their client on SIGTERM while they still have requests
+   * to finish.
+   */
+  async shutDown(wait: Wait, patience?: AbortSignal): Promise<void> {
+    patience?.addEventListener('abort', () => void this.#registration.close(), { once: true });
+    this.#left ??= this.#depart(async (closed) => {
+      const cut = patience ?? closed;
+      this.#work?.announceEnd?.();
+      const report = await this.#waitFor(wait, cut);
+      await this.#stopNow(cut);
+      return report;
+    });
+    await this.#left;
+    // An earlier `drain` deregistered the instance without stopping its work.
+    await this.#stopNow(patience);
+  }
+
+  async #depart(meanwhile: (cut: AbortSignal) => Promise<DrainReport>): Promise<DrainReport> {
+    let report = nothingKnown('the observers were not queried');
+    await this.#leave(async (cut) => {
+      report = await meanwhile(cut);
+    });
+    return report;
+  }
+
+  async #waitFor({ patienceMs, lingerMs }: Wait, cut: AbortSignal): Promise<DrainReport> {
+    const sinceMs = nodeClock.nowMs();
+    // Callers cannot see a drain that the registry has not recorded, so waiting for them would be pointless.
+    const isTold = this.#registration.state === 'draining';
+    const report = isTold ? await this.#observers(patienceMs, cut) : nothingKnown(UNCONFIRMED);
+    const leastMs = lingerMs ?? (this.#work && isTold && !report.allSeen ? STOP_LINGER_MS : 0);
+    const leftMs = leastMs - (nodeClock.nowMs() - sinceMs);
+    await pause(nodeClock, Math.max(leftMs, report.seen > 0 ? LAST_CALLS_MS : 0), cut);
+    return report;
+  }
+
+  /** Waits for the observers in short polls, so that one frozen member cannot block the drain. */
+  async #observers(patienceMs: number, cut: AbortSignal): Promise<DrainReport> {
+    const endMs = nodeClock.nowMs() + patienceMs;
+    const path = `/v1/services/${encodeURIComponent(this.#registration.name)}/observers`;
+    let report = nothingKnown('the observers were not queried');
+    let revision = '';
+    for (let leftMs = patienceMs; leftMs > 0 && !cut.aborted; leftMs = endMs - nodeClock.nowMs()) {
+      const heldMs = Math.ceil(Math.min(leftMs, OBSERVERS_HELD_MS));
+      try {
+        const answer = await this.#caller.call(
+          { method: 'GET', path: `${path}?wait=${heldMs}ms${revision}`, repeat: 'safe' },
+          { timeout: heldMs + OBSERVERS_LATE_MS, signal: cut },
+        );
+        const { service: _, revision: asked, ...found } = jsonOf<ObserverList>(answer);
+        report = found;
+        // Later polls keep this revision, so that changes to other instances do not extend the wait.
+        revision = `&revision=${asked}`;
+      } catch (error) {
+        return { ...report, allSeen: false, unknown: [...report.unknown, errorOf(error).message] };
+      }
+      if (report.waiting > 0 || report.reconnecting) continue;
+      if (!report.memberSilent) break;
+      // The callers of that member go on calling until they have moved, and the registry does not hold a poll for them.
+      await pause(nodeClock, Math.min(OBSERVERS_HELD_MS, endMs - nodeClock.nowMs()), cut);
+    }
+    return report;
+  }
+
+  async #stopNow(cut?: AbortSignal): Promise<void> {
+    const work = this.#work;
+    if (!work || cut?.aborted) return;
+    await ended(() => (this.#stopped ??= Promise.resolve(work.stop())), cut);
+  }
+}
+
+/** Runs `stop`, and resolves when it settles or `cut` fires. */
+async function ended(stop: () => void | Promise<void>, cut?: AbortSignal): Promise<void> {
+  const over = deferred<void>();
+  cut?.addEventListener('abort', () => over.resolve(), { once: true });
+  const stopped = Promise.resolve()
+    .then(stop)
+    .catch(() => {});
+  await Promise.race([stopped, over.promise]);
+}
+
+const UNCONFIRMED = 'the registry has not confirmed that this instance is draining';
+
+const nothingKnown = (why: string): DrainReport => ({
+  allSeen: false,
+  seen: 0,
+  waiting: 0,
+  unknown: [why],
+  observers: [],
+});

@@ -1,0 +1,219 @@
+import { portOf } from '@muster/contract';
+import type { Duration } from '../../core/duration.ts';
+import { MusterError } from '../../core/errors.ts';
+import type { Logger } from '../../core/events.ts';
+import { DRAIN_MS, FINISH_MS, WAIT_WARN_MS } from '../../core/limits.ts';
+import { checkOptions } from '../../core/options.ts';
+import { checkName } from '../../services/service-view.ts';
+import {
+  type RegisterOptions as CommonOptions,
+  type Registration as CommonRegistration,
+  type InstanceDescription,
+  type OwnRegistration,
+  type OwnServices,
+  REGISTER_OPTIONS,
+} from '../../services/services.ts';
+import type { RestCaller } from '../../transport/rest-client.ts';
+import { qualifiedName, serveName } from '../calls/misdirected.ts';
+import { onShutdown, SIGNALS } from '../process/shutdown-hooks.ts';
+import { healthAt, type NodeServer, OwnServer } from './app-server.ts';
+import { ResolverKey, type ResolverKeyParts } from './etcd-naming-key.ts';
+import { Departure, type DrainOptions, type DrainReport, type Work } from './graceful-shutdown.ts';
+import { ServerUrl } from './server-url.ts';
+import { checkDescription, checkSegment, intervalMs, settingMs } from './validation.ts';
+
+/**
+ * Controls the shutdown on a signal. The instance is marked as `draining` and keeps serving until its callers have seen
+ * that. Then it stops and is deregistered.
+ */
+export type ShutdownOptions = {
+  /** The signals that start the shutdown. Default: SIGTERM and SIGINT. */
+  readonly signals?: readonly string[];
+  /** The longest wait for callers to see the drain. Default: 5 s. */
+  readonly drain?: Duration;
+  /**
+   * The minimum time to keep serving, for callers that send no acknowledgements. The default is 0, or 1 s if `server`
+   * or `stop` is given and some callers may not have seen the drain.
+   */
+  readonly linger?: Duration;
+  /** How long `server` may take to finish its requests in flight. Default: 20 s. */
+  readonly finish?: Duration;
+  /** Called after `server` has closed and before deregistering. Use it to finish other work. A second signal cuts it short. */
+  readonly stop?: () => void | Promise<void>;
+};
+
+/** An HTTP health check of the instance. A status below 400 is `passing`, 429 is `warning`, and anything else is `critical`. */
+export type Check = {
+  /** A path, such as `/healthz`. */
+  readonly http: string;
+  /** The time between health checks. Default: a third of the ttl. */
+  readonly every?: Duration;
+};
+
+export type RegisterOptions = CommonOptions & {
+  /**
+   * The instance's server, from `node:http`, Express, Fastify, Hono or Nest. The URL is derived from it once it
+   * listens. A shutdown signal or `server.close()` drains the instance before the server stops. The server responds
+   * with 421 to calls by name that are meant for another service.
+   */
+  readonly server?: NodeServer;
+  /** An alternative to `health`. */
+  readonly check?: Check;
+  readonly shutdown?: false | ShutdownOptions;
+};
+
+/** An instance that the client keeps registered until it is drained or closed. */
+export interface Registration extends Omit<CommonRegistration, 'drain'> {
+  /**
+   * Marks the instance as `draining`, waits as the options say, and deregisters it. It never rejects: if the delete
+   * fails, the lease expires instead.
+   */
+  drain(options?: DrainOptions): Promise<DrainReport>;
+}
+
+const SHUTDOWN_OPTIONS = { signals: 1, drain: 1, linger: 1, finish: 1, stop: 1 } as const;
+
+export function registrar(services: OwnServices, caller: RestCaller, parts: ResolverKeyParts) {
+  const { logger } = parts;
+  return async (what: RegisterOptions): Promise<Registration> => {
+    const { server, check, shutdown, ...common } = what;
+    checkName(what.name);
+    checkSegment('name', what.name);
+    checkSegment('id', what.id);
+    checkOptions('services.register', what, { ...REGISTER_OPTIONS, server: 1, check: 1, shutdown: 1 });
+    checkDescription(`register ${what.name}`, what);
+    if (what.healthEvery !== undefined) intervalMs(what.healthEvery, 'healthEvery');
+    const leaving = leavingOf(shutdown);
+    const own = server && new OwnServer(server);
+    const derived =
+      own && what.url === undefined
+        ? new ServerUrl(own, what, { ...parts, endpoints: caller.endpoints })
+        : undefined;
+    let departure: Departure | undefined;
+    const begin = async (served: (begun: OwnRegistration) => void) => {
+      const url = what.url ?? (derived && (await derived.first()));
+      const all = { ...common, ...(url !== undefined && { url }), ...(check && checked(check, what, own)) };
+      return services.register(all, (begun) => {
+        served(begun);
+        departure = departing(begun, { caller, shutdown, leaving, own });
+      });
+    };
+    const registration = await serving(what, parts.namespace, begin);
+    warnOfLoss(registration, logger);
+    const resolverKey = new ResolverKey(registration, parts);
+    resolverKey.follow(what.etcdNaming);
+    const update = registration.update.bind(registration);
+    derived?.follow(registration, update);
+    return Object.assign(registration, {
+      update: async (part: InstanceDescription) => {
+        checkDescription('update', part);
+        if (part.url !== undefined) derived?.stop();
+        await update(part);
+        resolverKey.follow(part.etcdNaming);
+      },
+      drain: (options?: DrainOptions) => (departure as Departure).drain(options),
+    });
+  };
+}
+
+/** Lets the server accept calls for the name while `register` runs, and for as long as the registration lasts. */
+async function serving(
+  { name, server, url = '', port }: RegisterOptions,
+  namespace: string | undefined,
+  register: (served: (begun: OwnRegistration) => void) => Promise<OwnRegistration>,
+): Promise<OwnRegistration> {
+  const end = serveName(qualifiedName(namespace, name), server, port ?? portOf(url));
+  let hasBegun = false;
+  return register((begun) => {
+    hasBegun = true;
+    let isDraining = false;
+    begun.on('state', ({ state }) => {
+      if (state === 'gone') end(isDraining);
+      isDraining = state === 'draining';
+    });
+  }).finally(() => hasBegun || end(false));
+}
+
+/** Warns if the instance is gone without being deregistered, or stays lost. A loss that is repaired at once is no news. */
+function warnOfLoss(registration: CommonRegistration, logger: Logger): void {
+  const instance = `Muster: ${registration.name}/${registration.id}`;
+  let late: NodeJS.Timeout | undefined;
+  registration.on('state', ({ state, cause }) => {
+    clearTimeout(late);
+    if (state === 'gone' && cause !== 'deregistered') logger.warn(`${instance} was ${cause}`);
+    if (state !== 'lost') return;
+    const text = `${instance} may be missing from the registry until a member with a leader accepts it again: ${cause}`;
+    const warn = () => logger.warn([text, registration.lastError?.message].filter(Boolean).join('; '));
+    late = setTimeout(warn, WAIT_WARN_MS).unref();
+  });
+}
+
+type Leaving = {
+  readonly patienceMs: number;
+  readonly lingerMs: number | undefined;
+  readonly finishMs: number;
+};
+
+function leavingOf(shutdown: RegisterOptions['shutdown']): Leaving {
+  const { drain = DRAIN_MS, linger, finish = FINISH_MS } = shutdown || {};
+  if (shutdown) checkOptions('shutdown', shutdown, SHUTDOWN_OPTIONS);
+  return {
+    patienceMs: settingMs(drain, 'drain'),
+    lingerMs: linger === undefined ? undefined : settingMs(linger, 'linger'),
+    finishMs: settingMs(finish, 'finish'),
+  };
+}
+
+function checked(check: Check, { name, url, health }: RegisterOptions, own: OwnServer | undefined) {
+  if (typeof check !== 'object') {
+    const expected = "expected a value such as { http: '/healthz', every: '5s' }";
+    throw new MusterError('BAD_REQUEST', `check: ${expected}, got ${JSON.stringify(check)}`);
+  }
+  checkOptions('check', check, { http: 1, every: 1 });
+  if (health || (!own && url === undefined)) {
+    const expected = health ? 'health or check, not both' : 'server or url with check';
+    throw new MusterError('BAD_REQUEST', `register ${name}: expected ${expected}`);
+  }
+  return {
+    health: healthAt(check.http, () => own?.ownUrl() ?? (url as string)),
+    ...(check.every !== undefined && { healthEvery: intervalMs(check.every, 'every') }),
+  };
+}
+
+function departing(
+  begun: OwnRegistration,
+  options: {
+    readonly caller: RestCaller;
+    readonly shutdown: RegisterOptions['shutdown'];
+    readonly leaving: Leaving;
+    readonly own: OwnServer | undefined;
+  },
+): Departure {
+  const { caller, shutdown, leaving, own } = options;
+  const { signals = SIGNALS, stop } = shutdown || {};
+  const work: Work | undefined = own
+    ? {
+        announceEnd: () => own.announceEnd(),
+        stop: async () => {
+          await own.finish(leaving.finishMs);
+          await stop?.();
+        },
+      }
+    : stop && { stop };
+  const departure = new Departure(begun, caller, work);
+  if (shutdown === false) return departure;
+  let running = 0;
+  const leave = (cut?: AbortSignal) => {
+    running++;
+    return departure.shutDown(leaving, cut).finally(() => running--);
+  };
+  const off = onShutdown(signals, leave);
+  const duty = { leave, off, steps: [signals, stop], isIdle: () => begun.state === 'gone' && running === 0 };
+  own?.beforeClose(duty);
+  begun.on('state', ({ state }) => {
+    if (state !== 'gone') return;
+    if (own) own.retire(duty);
+    else off();
+  });
+  return departure;
+}

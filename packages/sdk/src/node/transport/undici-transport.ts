@@ -1,0 +1,204 @@
+import { setImmediate } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { Limiter } from '@muster/admission';
+import { Agent, buildConnector, request, WebSocket } from 'undici';
+import { RESPONSE_BYTES_MAX, SOCKET_OPEN_TIMEOUT_MS } from '../../core/limits.ts';
+import {
+  type HttpRequest,
+  type HttpResponse,
+  type HttpStream,
+  type Socket,
+  type SocketHandlers,
+  type Transport,
+  TransportError,
+} from '../../transport/transport.ts';
+import type { Tls } from '../process/environment.ts';
+import { nodeClock } from '../process/node-clock.ts';
+import { sharedLookup } from './dns-lookup.ts';
+
+/** The error code for a port that another project's registry has taken. */
+export const OTHER_PROJECT = 'OTHER_PROJECT';
+
+/** Failures after which the server cannot have seen the request. */
+const NOT_SENT: ReadonlySet<string> = new Set([
+  'ECONNREFUSED',
+  'ENOTFOUND',
+  'EAI_AGAIN',
+  'EHOSTUNREACH',
+  'ENETUNREACH',
+  'EADDRNOTAVAIL',
+  'UND_ERR_CONNECT_TIMEOUT',
+  OTHER_PROJECT,
+]);
+
+/** These codes mean that the server's certificate was rejected, so no request was sent. */
+const NOT_TRUSTED = /^(CERT_|DEPTH_ZERO_|SELF_SIGNED_|UNABLE_TO_|ERR_TLS_CERT_)/;
+
+/** The size of the connection pool for each member. */
+const CONNECTIONS_PER_ENDPOINT = 16;
+/** An idle connection is closed after this long. It outlasts the time between renewals over HTTP at the default ttl. */
+const IDLE_MS = 10_000;
+
+/** Called before each connection. It returns a reason if the port must not be used. */
+type Refusal = (port: string) => string | undefined;
+
+/** Asks for the TLS settings before each connection. A change also drops the TLS sessions, which stand for the old certificates. */
+function connectorOf(current: () => Tls): buildConnector.connector {
+  let built: { readonly tls: Tls; readonly dial: buildConnector.connector } | undefined;
+  return (to, callback) => {
+    const tls = { ...current() };
+    if (!built || !isDeepStrictEqual(tls, built.tls)) {
+      const options = { ...tls, lookup: sharedLookup, timeout: SOCKET_OPEN_TIMEOUT_MS };
+      built = { tls, dial: buildConnector(options as buildConnector.BuildOptions) };
+    }
+    built.dial(to, callback);
+  };
+}
+
+/** Creates a transport over undici. It has its own agent, so the application's global dispatcher does not affect it. */
+export function createUndiciTransport(
+  tls: Tls | (() => Tls) = {},
+  refusal: Refusal = () => undefined,
+): Transport {
+  const dial = connectorOf(typeof tls === 'function' ? tls : () => tls);
+  const connect: buildConnector.connector = (to, callback) => {
+    const text = refusal(to.port);
+    if (text === undefined) dial(to, callback);
+    else queueMicrotask(() => callback(Object.assign(new Error(text), { code: OTHER_PROJECT }), null));
+  };
+  const pooled = {
+    connect,
+    connections: CONNECTIONS_PER_ENDPOINT,
+    keepAliveMaxTimeout: IDLE_MS,
+    maxResponseSize: RESPONSE_BYTES_MAX,
+    // `RestCaller` enforces the deadlines.
+    headersTimeout: 0,
+    bodyTimeout: 0,
+  };
+  const agent = new Agent(pooled);
+  /** Behind a load balancer, one frozen member can hold every connection of the first pool. */
+  const urgent = new Agent(pooled);
+  const [sendOrdinary, sendUrgent] = [queued(agent), queued(urgent)];
+  /** Event streams stay open indefinitely, so they must not occupy the pool. */
+  let streams: Agent | undefined;
+  return {
+    request: (what) => (what.urgent ? sendUrgent : sendOrdinary)(what),
+    stream: (what) => {
+      streams ??= new Agent({ connect, headersTimeout: 0, bodyTimeout: 0 });
+      return stream(streams, what);
+    },
+    openSocket: (url, protocols, headers, handlers) => openSocket(agent, url, protocols, headers, handlers),
+    close: async () => void (await Promise.all([agent.destroy(), urgent.destroy(), streams?.destroy()])),
+  };
+}
+
+/**
+ * Holds requests back until the pool has a connection for them. undici's own queue would keep an aborted request, and
+ * close a connection to get rid of it. A request waits here only as long as its call lasts.
+ */
+function queued(agent: Agent): Transport['request'] {
+  const queues = new Map<string, Limiter>();
+  return (what) => {
+    const { url, signal } = what;
+    const origin = url.split('/', 3).join('/');
+    const queue = queues.get(origin) ?? new Limiter(CONNECTIONS_PER_ENDPOINT);
+    queues.set(origin, queue);
+    const caller = {
+      connection: agent,
+      get over() {
+        return signal.aborted;
+      },
+    };
+    const giveUp = () => Promise.reject(signal.reason);
+    return queue.run(caller, () => send(agent, what), { clock: nodeClock, giveUp });
+  };
+}
+
+function requested(dispatcher: Agent, { url, method, headers, body, signal }: HttpRequest) {
+  return request(url, { dispatcher, method, headers, body: body ?? null, signal });
+}
+
+type Headers = Awaited<ReturnType<typeof requested>>['headers'];
+
+function headerOf(headers: Headers, name: string): string | undefined {
+  const value = headers[name];
+  return Array.isArray(value) ? value.join(', ') : value;
+}
+
+async function stream(agent: Agent, what: HttpRequest): Promise<HttpStream> {
+  const { statusCode: status, headers, body } = await requested(agent, what);
+  const pieces = body[Symbol.asyncIterator]();
+  return {
+    status,
+    header: (name) => headerOf(headers, name),
+    read: async () => (await pieces.next()).value,
+  };
+}
+
+async function send(agent: Agent, what: HttpRequest): Promise<HttpResponse> {
+  try {
+    const { statusCode: status, headers, body } = await requested(agent, what);
+    const bytes = await body.bytes();
+    // undici frees the connection only then, and would open another for a request or socket that follows at once.
+    await setImmediate();
+    return { status, body: bytes, header: (name) => headerOf(headers, name) };
+  } catch (error) {
+    throw Object.assign(new TransportError(describe(error), !notSent(error), error), { code: codeOf(error) });
+  }
+}
+
+function openSocket(
+  agent: Agent,
+  url: string,
+  protocols: readonly string[],
+  headers: Readonly<Record<string, string>>,
+  handlers: SocketHandlers,
+): Socket {
+  const socket = new WebSocket(url, { protocols: [...protocols], dispatcher: agent, headers });
+  let over = false;
+  let failure = '';
+  socket.addEventListener('open', () => over || handlers.onOpen());
+  socket.addEventListener('message', ({ data }) => {
+    if (!over && typeof data === 'string') handlers.onMessage(data);
+  });
+  socket.addEventListener('error', (event) => {
+    failure = describe(event.error ?? event.message);
+  });
+  socket.addEventListener('close', ({ code, reason }) => {
+    if (over) return;
+    over = true;
+    handlers.onClose(code, reason || failure);
+  });
+  return {
+    send: (text) => {
+      if (socket.readyState === WebSocket.OPEN) socket.send(text);
+    },
+    close(code, reason) {
+      over = true;
+      socket.close(code, reason);
+    },
+  };
+}
+
+function notSent(error: unknown): boolean {
+  const code = (error as { code?: unknown } | undefined)?.code;
+  if (typeof code === 'string') return NOT_SENT.has(code) || NOT_TRUSTED.test(code);
+  const inner = error instanceof AggregateError ? error.errors : [];
+  return inner.length > 0 && inner.every(notSent);
+}
+
+function describe(error: unknown): string {
+  if (error instanceof AggregateError && error.message === '') return error.errors.map(describe).join('; ');
+  if (error instanceof Error)
+    return error.cause ? `${error.message} (${describe(error.cause)})` : error.message;
+  return String(error ?? '');
+}
+
+/** Returns the system's error code, such as `ECONNREFUSED`. */
+export function codeOf(error: unknown): string | undefined {
+  if (!(error instanceof Error)) return undefined;
+  const { code } = error as { code?: unknown };
+  if (typeof code === 'string') return code;
+  // An `AggregateError` means that every address of the host failed.
+  return codeOf(error instanceof AggregateError ? error.errors[0] : error.cause);
+}

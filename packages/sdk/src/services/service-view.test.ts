@@ -1,0 +1,263 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ServiceEvent, Instance as WireInstance } from '@muster/contract';
+import { instance, setup } from '../../test/view-harness.ts';
+import { MusterError } from '../core/errors.ts';
+import type { Tokens } from '../transport/login.ts';
+import type { Stale } from './service-view.ts';
+
+const put =
+  (id: string, status: WireInstance['status'] = 'up') =>
+  (rev: number): ServiceEvent => ({
+    type: 'put',
+    instance: instance(id, rev, status),
+  });
+const gone =
+  (id: string) =>
+  (rev: number): ServiceEvent => ({ type: 'delete', service: 'orders', id, modRevision: rev });
+
+test('a view shows the snapshot, then every change, and says what changed', async () => {
+  const setupView = setup();
+  const { view, diffs, begin, event } = setupView;
+  assert.notEqual(view.stale, false);
+  begin(['a', 'b']);
+  await view.loaded();
+  assert.equal(view.stale, false);
+  assert.deepEqual(setupView.ids, ['a', 'b']);
+  event(put('c'));
+  event(put('a', 'draining'));
+  event(gone('a'));
+  event(gone('b'));
+  assert.deepEqual(setupView.ids, ['c']);
+  assert.deepEqual(
+    diffs[1]?.added.map(({ id }) => id),
+    ['c'],
+  );
+  assert.deepEqual(
+    diffs[2]?.changed.map(({ before, after }) => [before.status, after.status]),
+    [['up', 'draining']],
+  );
+  assert.deepEqual(
+    diffs.slice(3).map(({ removed }) => removed[0]?.reason),
+    ['deregistered', 'expired'],
+  );
+});
+
+test('a refused login ends a view that waits for its first answer, and no other', async () => {
+  const refusal = new MusterError('AUTH_FAILED', 'wrong password', { status: 401 });
+  let isRight = true;
+  const login: Tokens = {
+    token: async () => {
+      if (isRight) return 'token';
+      throw refusal;
+    },
+    refused: () => true,
+  };
+  const known = setup(login);
+  known.begin(['a']);
+  await known.view.loaded();
+  isRight = false;
+  known.transport.socket.lose();
+  known.clock.advance(1000);
+  const refused = setup(login);
+  for (const { transport } of [known, refused]) transport.socket.open();
+  await assert.rejects(refused.view.loaded(), refusal);
+  assert.deepEqual(known.ids, ['a']);
+  isRight = true;
+  known.clock.advance(1000);
+  known.begin(['a', 'b']);
+  assert.deepEqual(known.ids, ['a', 'b']);
+});
+
+test('a view whose right is taken away keeps what it knows, and goes on when it is given back', async () => {
+  const known = setup();
+  const { view, transport, clock } = known;
+  known.begin(['a']);
+  await view.loaded();
+  const problem = { type: '', title: 'denied', status: 403, code: 'PERMISSION_DENIED', grpcCode: 7 };
+  const end = () => {
+    const { id } = transport.socket.subs.at(-1) as { id: string };
+    transport.socket.say({ t: 'end', id, problem: { ...problem, retryable: false } });
+  };
+  end();
+  assert.ok(view.stale);
+  assert.equal(view.stale.cause, 'denied');
+  assert.deepEqual(known.ids, ['a']);
+  clock.advance(1000);
+  end();
+  clock.advance(1000);
+  assert.equal(transport.socket.subs.length, 3);
+  known.snapshot(['a', 'b']);
+  assert.deepEqual(known.ids, ['a', 'b']);
+  assert.equal(view.stale, false);
+});
+
+test('without a connection a view keeps what it knows and says since when and why it may be stale', () => {
+  const setupView = setup();
+  const { view, transport, clock, begin } = setupView;
+  begin(['a']);
+  clock.advance(5_000);
+  transport.socket.lose();
+  assert.deepEqual(setupView.ids, ['a']);
+  assert(view.stale && view.stale.since.getTime() === clock.wallMs() && view.stale.cause.includes('1006'));
+  const { since } = view.stale;
+  clock.advance(5_000);
+  const later: Stale = setupView.view.stale;
+  assert.deepEqual(
+    later === false ? undefined : later.since,
+    since,
+    'since it was lost, whatever was tried in between',
+  );
+  transport.socket.welcome();
+  transport.socket.say({ t: 'subd', id: transport.socket.subs[0]?.id ?? '', mode: 'resume', rev: 10 });
+  assert.equal(view.stale, false);
+});
+
+test('after a reconnect a view is stale until what it missed has come', () => {
+  const { view, transport, clock, begin, event, diffs } = setup();
+  const staleness: boolean[] = [];
+  const again = (newest: number) => {
+    transport.socket.lose();
+    clock.advance(1_000);
+    transport.socket.welcome('e1', newest);
+    const id = transport.socket.subs.at(-1)?.id ?? '';
+    transport.socket.say({ t: 'subd', id, mode: 'resume', rev: view.revision, newest });
+    return id;
+  };
+  begin(['a']);
+  view.on('stale', (stale) => staleness.push(stale !== false));
+  again(12);
+  event(put('b'));
+  assert.notEqual(view.stale, false, 'one of two revisions has come');
+  event(put('c'));
+  assert.equal(view.stale, false);
+  assert.equal(diffs.length, 3);
+  // If no missed revision concerns the service, the member says so in response to `progress`.
+  const id = again(20);
+  assert.deepEqual(transport.socket.sent.at(-1), { t: 'progress', id });
+  assert.notEqual(view.stale, false);
+  transport.socket.say({ t: 'bm', id, rev: 20 });
+  assert.equal(view.stale, false);
+  assert.deepEqual(staleness, [true, false, true, false]);
+});
+
+test('a view that subscribes again on the same socket is stale until what it missed has come, too', () => {
+  const { view, transport, clock, begin } = setup();
+  begin(['a']);
+  transport.socket.say({ t: 'end', id: transport.socket.subs[0]?.id ?? '' });
+  clock.advance(5_000);
+  const id = transport.socket.subs[1]?.id ?? '';
+  transport.socket.say({ t: 'subd', id, mode: 'resume', rev: 10, newest: 20 });
+  assert.notEqual(view.stale, false);
+  transport.socket.say({ t: 'bm', id, rev: 20 });
+  assert.equal(view.stale, false);
+});
+
+test('a view that has to be compared with the whole is stale until then', () => {
+  const { view, transport, begin } = setup();
+  begin(['a']);
+  const id = transport.socket.subs[0]?.id ?? '';
+  transport.socket.say({ t: 'gap', id, reason: 'compacted', from: 'e1.10', to: 90 });
+  assert(view.stale !== false && view.stale.cause.includes('history'));
+  transport.socket.say({ t: 'snap', id, rev: 90, items: [], more: false, replace: true });
+  assert.equal(view.stale, false);
+});
+
+test('when most of a service expires at once, it stays for a minute as suspect, after the live ones', () => {
+  const setupView = setup();
+  const { clock, begin, event, diffs } = setupView;
+  begin(['a', 'b', 'c', 'd']);
+  event(gone('a'));
+  event(gone('b'));
+  assert.deepEqual(setupView.ids, ['c', 'd'], 'two are not a mass');
+  event(gone('c'));
+  assert.deepEqual(setupView.ids, ['d', 'a?', 'b?', 'c?']);
+  assert.deepEqual(diffs.at(-1)?.removed, []);
+  assert.deepEqual(
+    diffs.at(-1)?.added.map(({ id }) => id),
+    ['a', 'b'],
+  );
+  event(put('b'));
+  assert.deepEqual(setupView.ids, ['b', 'd', 'a?', 'c?'], 'one that registers again is live again');
+  clock.advance(60_000);
+  assert.deepEqual(setupView.ids, ['b', 'd']);
+  assert.deepEqual(
+    diffs.at(-1)?.removed.map(({ reason }) => reason),
+    ['expired', 'expired'],
+  );
+});
+
+test('a suspect that registers again outside the filter leaves the view', () => {
+  const setupView = setup();
+  const { begin, event } = setupView;
+  begin(['a', 'b', 'c', 'd']);
+  event(gone('a'), gone('b'), gone('c'));
+  event((rev) => ({ ...gone('a')(rev), filtered: true }) as ServiceEvent, gone('b'));
+  event(gone('d'));
+  assert.deepEqual(setupView.ids, ['b?', 'c?', 'd?']);
+});
+
+test('the guard does not hold back what goes on purpose, slowly, or is filtered out', () => {
+  const onPurpose = setup();
+  onPurpose.begin(['a', 'b', 'c']);
+  for (const id of ['a', 'b', 'c']) onPurpose.event(put(id, 'draining'));
+  for (const id of ['a', 'b', 'c']) onPurpose.event(gone(id));
+  assert.deepEqual(onPurpose.ids, []);
+  const slowly = setup();
+  slowly.begin(['a', 'b', 'c', 'd']);
+  for (const id of ['a', 'b', 'c', 'd']) {
+    slowly.event(gone(id));
+    slowly.clock.advance(6_000);
+  }
+  assert.deepEqual(slowly.ids, []);
+  const filtered = setup();
+  filtered.begin(['a', 'b', 'c']);
+  filtered.event(
+    ...['a', 'b', 'c'].map(
+      (id) =>
+        (rev: number): ServiceEvent =>
+          ({ ...gone(id)(rev), filtered: true }) as ServiceEvent,
+    ),
+  );
+  assert.deepEqual(filtered.ids, []);
+});
+
+test('a store that was replaced is news only where somebody is gone or different', () => {
+  const { transport, view, diffs, begin, clock } = setup();
+  begin(['a', 'b']);
+  diffs.length = 0;
+  transport.socket.lose();
+  clock.advance(1000);
+  transport.socket.welcome('e2', 3);
+  const id = transport.socket.subs.at(-1)?.id ?? '';
+  transport.socket.say({ t: 'subd', id, mode: 'snapshot', rev: 3 });
+  transport.socket.say({ t: 'gap', id, reason: 'epoch', from: 'e1.10', to: 0 });
+  transport.socket.say({ t: 'snap', id, rev: 3, items: [instance('a', 2)], more: false, replace: true });
+  assert.deepEqual(
+    diffs.map(({ added, changed, removed }) => [
+      added.length,
+      changed.length,
+      removed.map((r) => r.instance.id),
+    ]),
+    [[0, 0, ['b']]],
+  );
+  assert.deepEqual(
+    view.instances.map((each) => [each.id, each.modRevision]),
+    [['a', 2]],
+  );
+  assert.equal(view.stale, false);
+});
+
+test('those to call are up, and all are there to be seen', () => {
+  const { begin, event, view } = setup();
+  begin(['a', 'b']);
+  event((rev) => ({ type: 'put', instance: instance('a', rev, 'draining') }));
+  assert.deepEqual(
+    view.instances.map(({ id }) => id),
+    ['b'],
+  );
+  assert.deepEqual(
+    view.all.map(({ id, status }) => `${id} ${status}`),
+    ['a draining', 'b up'],
+  );
+});

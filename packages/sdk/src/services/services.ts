@@ -1,0 +1,319 @@
+import { deferred, type Timer } from '@muster/base';
+import { type InstancePut, idToHex } from '@muster/contract';
+import { type Duration, durationMs } from '../core/duration.ts';
+import { abortedError, MusterError } from '../core/errors.ts';
+import type { Off } from '../core/events.ts';
+import { DEREGISTER_TIMEOUT_MS, LEAVE_WAIT_MS, REGISTRATION_TTL_MS, WAIT_WARN_MS } from '../core/limits.ts';
+import { checkEvent, checkOptions, checkWatchable, definedOf } from '../core/options.ts';
+import { pause } from '../core/sleep.ts';
+import { ttlSeconds } from '../leases/leases.ts';
+import type { Connection } from '../transport/connection.ts';
+import { CONSOLE, type Waits } from '../transport/slow-call-warnings.ts';
+import { type Health, Reconciler, type RegistrarOptions, type RegistrationEvent } from './reconciler.ts';
+import type { RegistrationState } from './registration-session.ts';
+import { checkName, type DiscoverOptions, discover, type OwnView, type ServiceView } from './service-view.ts';
+
+/** The fields of an instance that `update` can change. */
+export type InstanceDescription = {
+  readonly url?: string;
+  readonly address?: string;
+  readonly port?: number;
+  readonly version?: string;
+  readonly zone?: string;
+  readonly weight?: number;
+  readonly tags?: readonly string[];
+  readonly metadata?: Readonly<Record<string, string>>;
+  /**
+   * Also publishes the instance for etcd's Go resolver. With `true` the target is `etcd:///<service>`, and with a
+   * string it is `etcd:///<string>`.
+   */
+  readonly etcdNaming?: boolean | string;
+  /** Default: `up`. */
+  readonly status?: 'starting' | 'up' | 'draining' | 'down' | 'maintenance';
+};
+
+/** Give either `url`, or `address` and `port`. */
+export type RegisterOptions = InstanceDescription & {
+  /** The name of the service. */
+  readonly name: string;
+  /** Names this instance within its service. Default: chosen at random. */
+  readonly id?: string;
+  /** How long the registry keeps the instance without a renewal, in whole seconds and at least 1 s. Default: 15 s. */
+  readonly ttl?: Duration;
+  /**
+   * Called periodically; the result is published when it changes. If it throws or takes longer than the ttl, the health
+   * is `critical`. The instance is `starting` until the first result.
+   */
+  readonly health?: () => Health | Promise<Health>;
+  /** The time between health checks. Default: a third of the ttl. */
+  readonly healthEvery?: Duration;
+  /** Cancels the registration if it is not confirmed yet. Without a signal, `register` waits indefinitely. */
+  readonly signal?: AbortSignal;
+};
+
+/** An instance that the client keeps registered until it is drained or closed. */
+export interface Registration extends AsyncDisposable {
+  readonly name: string;
+  readonly id: string;
+  readonly state: RegistrationState;
+  /** The current lease. A lost lease is replaced by one with a new id. */
+  readonly leaseId: string;
+  readonly lastError: MusterError | undefined;
+  /** Resolves when the registry has confirmed the change. */
+  update(part: InstanceDescription): Promise<void>;
+  /**
+   * Marks the instance as `draining`, then deregisters it. It never rejects: if the delete fails, the lease expires
+   * instead.
+   */
+  drain(): Promise<void>;
+  on(event: 'state', listener: (event: RegistrationEvent) => void): Off;
+  /** Deregisters like `drain`, and cuts short a drain in progress. */
+  close(): Promise<void>;
+}
+
+/** A registration with a hook for the platform's shutdown steps. */
+export interface OwnRegistration extends Registration {
+  /** `meanwhile` runs between marking and deregistering. Its signal fires if the registration is closed. */
+  drain(meanwhile?: (cut: AbortSignal) => Promise<void>): Promise<void>;
+}
+
+export interface Services {
+  /**
+   * Registers an instance and resolves at the first confirmation. It retries through outages, and rejects if the
+   * registry refuses.
+   */
+  register(options: RegisterOptions): Promise<Registration>;
+  /** Returns a live view of a service once the first snapshot is complete. `*` selects all services. */
+  discover(name: string, options?: DiscoverOptions): Promise<ServiceView>;
+}
+
+export interface OwnServices extends Services {
+  /** `begun` receives the registration before it is confirmed. */
+  register(
+    options: RegisterOptions,
+    begun?: (registration: OwnRegistration) => void,
+  ): Promise<OwnRegistration>;
+  discover(name: string, options?: DiscoverOptions): Promise<OwnView>;
+}
+
+type ServicesOptions = RegistrarOptions & {
+  /** The functions to run when the client closes. */
+  readonly closers: Set<() => Promise<void>>;
+  readonly waits: Waits;
+  readonly connection: Connection;
+};
+
+const DESCRIPTION = {
+  url: 1,
+  address: 1,
+  port: 1,
+  version: 1,
+  zone: 1,
+  weight: 1,
+  tags: 1,
+  metadata: 1,
+  etcdNaming: 1,
+  status: 1,
+} as const;
+
+/** The option names, for `checkOptions`. */
+export const REGISTER_OPTIONS = {
+  ...DESCRIPTION,
+  name: 1,
+  id: 1,
+  ttl: 1,
+  health: 1,
+  healthEvery: 1,
+  signal: 1,
+} as const;
+
+export function createServices(options: ServicesOptions): OwnServices {
+  return {
+    register: async (what, begun) =>
+      calledHere(`register(${JSON.stringify(what.name)})`, register(what, options, begun)),
+    discover: async (name, filter = {}) => {
+      checkWatchable(name, filter);
+      const call = `discover(${JSON.stringify(name)})`;
+      const view = discover(name, filter, options).then((loaded) => warnIfStale(name, loaded, options));
+      return calledHere(call, options.waits.follow(call, view));
+    },
+  };
+}
+
+/** Calls by name have no `stale` to look at. A lost connection has its own warning. */
+function warnIfStale(
+  name: string,
+  view: OwnView,
+  { clock, connection, warnings = CONSOLE }: ServicesOptions,
+): OwnView {
+  let timer: Timer | undefined;
+  let wasOpen = true;
+  const check = () => {
+    const { stale } = view;
+    const isOpen = connection.status.state === 'open';
+    // A socket that has just come back needs time to catch up.
+    const isSettled = isOpen && wasOpen;
+    wasOpen = isOpen;
+    if (!isSettled) timer = clock.schedule(WAIT_WARN_MS, check);
+    else if (stale)
+      warnings.warn(
+        `Muster: the instances of ${name} are not up to date, so calls may go to former ones: ${stale.cause}`,
+      );
+  };
+  view.on('stale', (stale) => {
+    if (stale && stale.cause !== 'closed') timer ??= clock.schedule(WAIT_WARN_MS, check);
+    else if (timer) {
+      clock.cancel(timer);
+      timer = undefined;
+    }
+  });
+  return view;
+}
+
+/** Creates the `CLOSED` error in advance, so that its stack trace points to the call that lacks an `await`. */
+function calledHere<T>(call: string, answer: Promise<T>): Promise<T> {
+  const closed = new MusterError('CLOSED', `${call}: the client was closed. Is an await missing?`);
+  return answer.catch((error) => {
+    throw error instanceof MusterError && error.code === 'CLOSED' ? closed : error;
+  });
+}
+
+async function register(
+  what: RegisterOptions,
+  options: ServicesOptions,
+  begun?: (registration: OwnRegistration) => void,
+): Promise<OwnRegistration> {
+  const { name, id, ttl = REGISTRATION_TTL_MS, health, healthEvery, signal, ...description } = what;
+  checkName(name);
+  checkOptions('services.register', what, REGISTER_OPTIONS);
+  if (what.url === undefined && (what.address === undefined || what.port === undefined)) {
+    const expected = 'expected url, or address and port, so that the instance can be called';
+    throw new MusterError('BAD_REQUEST', `register ${name}: ${expected}`);
+  }
+  const reconciler = new Reconciler(
+    {
+      name,
+      // An id, like a name, has at most 128 characters.
+      id: id ?? `${name.slice(0, 119)}-${idToHex(options.randomId()).slice(-8)}`,
+      ttlSeconds: ttlSeconds(ttl),
+      document: { status: 'up', ...documentOf(description) },
+      ...(health && { health }),
+      ...(healthEvery && { healthEveryMs: durationMs(healthEvery, 'healthEvery') }),
+    },
+    options,
+  );
+  const registration = new ReconciledRegistration(reconciler, options);
+  begun?.(registration);
+  const givenUp = deferred<never>();
+  const onAbort = () => givenUp.reject(abortedError(signal as AbortSignal));
+  signal?.addEventListener('abort', onAbort, { once: true });
+  if (signal?.aborted) onAbort();
+  try {
+    const call = `register(${JSON.stringify(name)})`;
+    const confirmed = Promise.race([givenUp.promise, reconciler.nextConfirmation()]);
+    await options.waits.follow(call, confirmed, () => reconciler.lastError);
+    void options.waits.follow(`the watch of ${call}`, reconciler.watched.promise);
+  } catch (error) {
+    const closed = registration.close();
+    // After an abort, the cleanup runs in the background, because the registry may be unreachable.
+    if (!signal?.aborted) await closed;
+    throw error;
+  } finally {
+    signal?.removeEventListener('abort', onAbort);
+  }
+  return registration;
+}
+
+function documentOf(what: InstanceDescription): Omit<InstancePut, 'ttl' | 'leaseId'> {
+  const { url, address, port, version, zone, weight, tags, metadata, etcdNaming, status } = what;
+  return {
+    ...definedOf({ url, address, port, version, zone, weight, etcdNaming, status }),
+    ...(tags !== undefined && { tags: [...tags] }),
+    ...(metadata !== undefined && { metadata: { ...metadata } }),
+  };
+}
+
+class ReconciledRegistration implements OwnRegistration {
+  readonly #reconciler: Reconciler;
+  readonly #options: ServicesOptions;
+  readonly #close = () => this.close();
+  #leaving: Promise<void> | undefined;
+  readonly #cut = new AbortController();
+
+  constructor(reconciler: Reconciler, options: ServicesOptions) {
+    this.#reconciler = reconciler;
+    this.#options = options;
+    options.closers.add(this.#close);
+  }
+
+  get name(): string {
+    return this.#reconciler.name;
+  }
+
+  get id(): string {
+    return this.#reconciler.id;
+  }
+
+  get state(): RegistrationState {
+    return this.#reconciler.state;
+  }
+
+  get leaseId(): string {
+    return this.#reconciler.leaseId;
+  }
+
+  get lastError(): MusterError | undefined {
+    return this.#reconciler.lastError;
+  }
+
+  on(event: 'state', listener: (event: RegistrationEvent) => void): Off {
+    checkEvent('a registration', event, 'state');
+    return this.#reconciler.onState(listener);
+  }
+
+  async update(part: InstanceDescription): Promise<void> {
+    checkOptions('update', part, DESCRIPTION);
+    const changed = this.#reconciler.change(documentOf(part));
+    const call = `update of ${this.name}/${this.id}`;
+    return this.#options.waits.follow(call, changed, () => this.#reconciler.lastError);
+  }
+
+  drain(meanwhile?: (cut: AbortSignal) => Promise<void>): Promise<void> {
+    this.#leaving ??= this.#leave(meanwhile);
+    return this.#leaving;
+  }
+
+  /** Cuts short a drain in progress. */
+  close(): Promise<void> {
+    this.#cut.abort();
+    this.#leaving ??= this.#leave();
+    return this.#leaving;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #leave(meanwhile?: (cut: AbortSignal) => Promise<void>): Promise<void> {
+    const { clock, closers } = this.#options;
+    const sinceMs = clock.nowMs();
+    await this.#mark();
+    const leftMs = DEREGISTER_TIMEOUT_MS - (clock.nowMs() - sinceMs);
+    await meanwhile?.(this.#cut.signal);
+    await this.#reconciler.leave(leftMs);
+    closers.delete(this.#close);
+  }
+
+  /** Sets the status to `draining`, which tells watchers that the coming deletion is deliberate. */
+  async #mark(): Promise<void> {
+    const { state } = this.#reconciler;
+    if (state !== 'registered' && state !== 'lost') return;
+    const marked = new AbortController();
+    this.#reconciler
+      .change({ status: 'draining' })
+      .catch(() => {})
+      .finally(() => marked.abort());
+    // A lost registration must not come back as `up`, but its confirmation is not worth waiting for.
+    if (state === 'registered') await pause(this.#options.clock, LEAVE_WAIT_MS, marked.signal);
+  }
+}

@@ -1,0 +1,419 @@
+import { backoffDelayMs, type Chance, type Clock, type Timer } from '@muster/base';
+import type { ClientFrame, ServerFrame, SubFrame } from '@muster/contract';
+import { closedError, type MusterError, type ProblemLike } from '../core/errors.ts';
+import { type ConnectionStatus, Listeners, type Logger, type Off } from '../core/events.ts';
+import { SOCKET_BACKOFF, SOCKET_SOUND_MS, SUBSCRIBE_BACKOFF } from '../core/limits.ts';
+import type { Endpoints } from './endpoints.ts';
+import type { Tokens } from './login.ts';
+import { type LinkHandlers, SocketLink } from './socket-session.ts';
+import { type Transport, UPGRADE } from './transport.ts';
+
+/** A frame that names a subscription. */
+export type NamedFrame = Extract<ServerFrame, { readonly id: string }>;
+
+/** What to do after a frame: continue, resubscribe after a backoff, or leave this member. */
+export type Verdict = 'ok' | 'again' | { readonly violation: string };
+
+/** A subscription as the connection sees it. It is resubscribed on each new socket. */
+export interface Subscriber {
+  /** Returns the `sub` frame, or `undefined` to wait for `Attachment.subscribe`. */
+  subscribe(id: string, epoch: string): SubFrame | undefined;
+  receive(frame: NamedFrame): Verdict;
+  bookmark(rev: number): void;
+  /** The socket is gone; `subscribe` follows when there is another. */
+  detached(cause: string): void;
+  /**
+   * The credentials were rejected. A subscriber that already has data keeps retrying, because users and passwords can
+   * change.
+   */
+  refused?(error: MusterError): void;
+  /** The client was closed. No other call follows. */
+  closed(): void;
+}
+
+export type Attachment = {
+  /** Sends a frame of this subscription. Without a socket the frame is dropped, because the next `sub` frame supersedes it. */
+  send(frame: ClientFrame): void;
+  /** Subscribes now if a socket is open and no subscription is active or scheduled. */
+  subscribe(): void;
+  close(): void;
+};
+
+/** The last failure of a socket or of a subscription on it. */
+export type Trouble = {
+  readonly endpoint: string;
+  readonly cause: string;
+  readonly opened: boolean;
+  /** The problem document that the member sent. */
+  readonly problem: ProblemLike | undefined;
+};
+
+type ConnectionOptions = {
+  readonly endpoints: Endpoints;
+  readonly transport: Pick<Transport, 'openSocket'>;
+  readonly clock: Clock;
+  readonly prng: Chance;
+  readonly logger: Logger;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly clientName: string;
+  readonly login?: Tokens | undefined;
+};
+
+type State =
+  | { readonly kind: 'idle' }
+  | { readonly kind: 'paused' }
+  | { readonly kind: 'connecting'; readonly link: SocketLink }
+  | { readonly kind: 'open'; readonly link: SocketLink; readonly sinceMs: number }
+  /** `link` still delivers; `next` is the socket that will follow it, once it is being opened. */
+  | {
+      readonly kind: 'draining';
+      readonly link: SocketLink;
+      readonly sinceMs: number;
+      /** Whether `next` may go to the same member. */
+      readonly mayStay: boolean;
+      next?: SocketLink | undefined;
+      timer?: Timer | undefined;
+    }
+  | { readonly kind: 'backoff'; readonly timer: Timer; readonly delayMs: number; readonly cause: string }
+  | { readonly kind: 'closed' };
+
+type Slot = { id: string | undefined; timer: Timer | undefined; attempts: number };
+
+/**
+ * Manages the socket that all subscriptions of a client share. The socket exists only while there are subscriptions.
+ * When it is lost, the connection reconnects to any member, with full-jitter backoff and no limit on attempts.
+ */
+export class Connection {
+  readonly #options: ConnectionOptions;
+  readonly #slots = new Map<Subscriber, Slot>();
+  readonly #byId = new Map<string, Subscriber>();
+  readonly #listeners = new Listeners<ConnectionStatus>();
+  #state: State = { kind: 'idle' };
+  #attempt = 0;
+  /** Whether the open socket has delivered data. If so, its loss resets the backoff. */
+  #progressed = false;
+  /** Whether a member has refused a token since the last welcome. */
+  #wasRefused = false;
+  #nextId = 0;
+  #revision = 0;
+  #trouble: Trouble | undefined;
+
+  constructor(options: ConnectionOptions) {
+    this.#options = options;
+  }
+
+  get status(): ConnectionStatus {
+    const state = this.#state;
+    switch (state.kind) {
+      case 'connecting':
+        return { state: 'connecting', endpoint: state.link.endpoint, attempt: this.#attempt };
+      case 'open': {
+        const { endpoint, welcome } = state.link;
+        return { state: 'open', endpoint, revision: this.#revision, epoch: welcome?.epoch ?? '' };
+      }
+      case 'draining':
+        return { state: 'draining', endpoint: state.link.endpoint };
+      case 'backoff':
+        return { state: 'backoff', attempt: this.#attempt, delayMs: state.delayMs, cause: state.cause };
+      default:
+        return { state: state.kind };
+    }
+  }
+
+  /** The number of subscriptions. */
+  get size(): number {
+    return this.#slots.size;
+  }
+
+  /** This is `undefined` while the connection is healthy. */
+  get trouble(): Trouble | undefined {
+    return this.#trouble;
+  }
+
+  onStatus(listener: (status: ConnectionStatus) => void): Off {
+    return this.#listeners.add(listener);
+  }
+
+  attach(subscriber: Subscriber): Attachment {
+    if (this.#state.kind === 'closed') throw closedError('the client');
+    this.#slots.set(subscriber, { id: undefined, timer: undefined, attempts: 0 });
+    const link = this.link();
+    if (link) this.#subscribe(subscriber, link);
+    else if (this.#state.kind === 'idle') this.#dial();
+    return {
+      send: (frame) => this.#slots.get(subscriber)?.id !== undefined && this.link()?.send(frame),
+      subscribe: () => {
+        const slot = this.#slots.get(subscriber);
+        const live = this.link();
+        if (live && slot?.id === undefined && !slot?.timer) this.#subscribe(subscriber, live);
+      },
+      close: () => this.#detach(subscriber),
+    };
+  }
+
+  /** Closes the socket until `resume`. Hidden pages use this. */
+  pause(): void {
+    if (this.#state.kind === 'closed' || this.#state.kind === 'paused') return;
+    this.#letGo('paused');
+    this.#setState({ kind: 'paused' });
+  }
+
+  resume(): void {
+    if (this.#state.kind !== 'paused') return;
+    this.#setState({ kind: 'idle' });
+    this.#attempt = 0;
+    if (this.#slots.size > 0) this.#dial();
+  }
+
+  /** Skips the current backoff, or checks that the socket is alive. Call it when the network may have changed. */
+  nudge(): void {
+    const state = this.#state;
+    if (state.kind === 'backoff') {
+      this.#options.clock.cancel(state.timer);
+      this.#dial();
+    } else {
+      this.link()?.check();
+    }
+  }
+
+  close(): void {
+    if (this.#state.kind === 'closed') return;
+    this.#letGo('closed');
+    this.#setState({ kind: 'closed' });
+    const subscribers = [...this.#slots.keys()];
+    this.#slots.clear();
+    for (const subscriber of subscribers) subscriber.closed();
+    this.#listeners.clear();
+  }
+
+  #detach(subscriber: Subscriber): void {
+    const slot = this.#slots.get(subscriber);
+    if (!slot) return;
+    this.#slots.delete(subscriber);
+    if (slot.timer) this.#options.clock.cancel(slot.timer);
+    if (slot.id !== undefined) {
+      this.#byId.delete(slot.id);
+      this.link()?.send({ t: 'unsub', id: slot.id });
+    }
+    if (this.#slots.size > 0 || this.#state.kind === 'closed' || this.#state.kind === 'paused') return;
+    this.#letGo('idle');
+    this.#setState({ kind: 'idle' });
+  }
+
+  #dial(): void {
+    this.#setState({ kind: 'connecting', link: this.#open([]) });
+  }
+
+  #open(avoid: readonly string[]): SocketLink {
+    const endpoint = this.#options.endpoints.pick(new Set(avoid));
+    const handlers: LinkHandlers = {
+      onWelcome: () => this.#adopt(link),
+      onFrame: (frame) => this.#onFrame(link, frame),
+      onGone: (cause) => this.#onGone(link, cause),
+      onRefused: (error) => {
+        for (const subscriber of [...this.#slots.keys()]) subscriber.refused?.(error);
+      },
+    };
+    const link: SocketLink = new SocketLink({ ...this.#options, endpoint }, handlers);
+    return link;
+  }
+
+  #adopt(link: SocketLink): void {
+    const state = this.#state;
+    const wanted =
+      state.kind === 'connecting' ? state.link : state.kind === 'draining' ? state.next : undefined;
+    if (wanted !== link) return;
+    const before = this.link();
+    this.#options.endpoints.succeeded(link.endpoint);
+    this.#revision = link.welcome?.rev ?? 0;
+    this.#progressed = false;
+    this.#wasRefused = false;
+    this.#trouble = undefined;
+    // A planned move is not reported as a loss. The subscriptions simply resume on the new socket.
+    if (before) this.#unbind();
+    this.#setState({ kind: 'open', link, sinceMs: this.#options.clock.nowMs() });
+    before?.close('moved');
+    for (const subscriber of [...this.#slots.keys()]) this.#subscribe(subscriber, link);
+  }
+
+  #subscribe(subscriber: Subscriber, link: SocketLink): void {
+    const slot = this.#slots.get(subscriber);
+    if (!slot || !link.welcome) return;
+    if (slot.timer) this.#options.clock.cancel(slot.timer);
+    slot.timer = undefined;
+    const id = `s${++this.#nextId}`;
+    const frame = subscriber.subscribe(id, link.welcome.epoch);
+    if (!frame) return;
+    slot.id = id;
+    this.#byId.set(id, subscriber);
+    link.send(frame);
+  }
+
+  #onFrame(link: SocketLink, frame: ServerFrame): void {
+    if (link !== this.link()) return;
+    if (frame.t === 'goaway')
+      this.#drain(this.#options.prng.float() * frame.afterMs, frame.reason === UPGRADE);
+    else if (frame.t === 'err')
+      this.#options.logger.warn('the server reports a problem', { ...frame.problem });
+    else if (frame.t === 'bm') this.#onBookmark(frame.rev, frame.id);
+    else if ('id' in frame) this.#onNamed(link, frame as NamedFrame);
+  }
+
+  #onBookmark(rev: number, id: string | undefined): void {
+    this.#revision = Math.max(this.#revision, rev);
+    if (id !== undefined) this.#byId.get(id)?.bookmark(rev);
+    else for (const subscriber of [...this.#byId.values()]) subscriber.bookmark(rev);
+  }
+
+  #onNamed(link: SocketLink, frame: NamedFrame): void {
+    const subscriber = this.#byId.get(frame.id);
+    const slot = subscriber && this.#slots.get(subscriber);
+    if (!slot) return;
+    const isData = frame.t === 'ev' || frame.t === 'snap';
+    if (isData) this.#revision = Math.max(this.#revision, frame.rev);
+    const problem = frame.t === 'end' ? frame.problem : undefined;
+    if (problem && link.tokenRefused(problem.status)) return this.#again(subscriber, slot, link, true);
+    const verdict = subscriber.receive(frame);
+    // The frame may have closed the subscriber.
+    if (!this.#slots.has(subscriber)) return;
+    if (verdict === 'ok') {
+      if (isData || frame.t === 'cluster') slot.attempts = 0;
+      if (isData) {
+        this.#progressed = true;
+        this.#trouble = undefined;
+      }
+    } else if (verdict === 'again') {
+      this.#trouble = { endpoint: link.endpoint, cause: 'the watch was ended', opened: true, problem };
+      this.#again(subscriber, slot, link);
+      // A 503 means that the member is cut off from its cluster, which affects all subscriptions.
+      if (problem?.status === 503) this.#moveOn(link);
+    } else {
+      this.#options.logger.warn('leaving a member that breaks the protocol', {
+        endpoint: link.endpoint,
+        violation: verdict.violation,
+      });
+      link.fail(verdict.violation);
+    }
+  }
+
+  /** Resubscribes after a pause. A login follows the pause, because any change of users or roles ends a JWT. */
+  #again(subscriber: Subscriber, slot: Slot, link: SocketLink, needsLogin?: boolean): void {
+    const { clock, prng } = this.#options;
+    const id = slot.id as string;
+    this.#byId.delete(id);
+    slot.id = undefined;
+    link.send({ t: 'unsub', id });
+    const subscribe = (error?: MusterError): void => {
+      if (slot.timer !== timer) return;
+      if (error?.status === 401) subscriber.refused?.(error);
+      if (error) subscriber.detached(`login failed: ${error.message}`);
+      this.#subscribe(subscriber, link);
+    };
+    const delayMs = backoffDelayMs(SUBSCRIBE_BACKOFF, slot.attempts++, prng);
+    // The loss of the link clears this timer.
+    const timer = clock.schedule(delayMs, () =>
+      needsLogin ? link.authorize().then(subscribe, subscribe) : subscribe(),
+    );
+    slot.timer = timer;
+  }
+
+  /** Leaves a member that cannot serve. A single endpoint is dialled again, because it may be a load balancer. */
+  #moveOn(link: SocketLink): void {
+    const { endpoints, prng } = this.#options;
+    const state = this.#state;
+    if (state.kind !== 'open') return;
+    endpoints.failed(link.endpoint);
+    this.#countLoss(state.sinceMs);
+    const delayMs = this.#attempt === 0 ? 0 : backoffDelayMs(SUBSCRIBE_BACKOFF, this.#attempt - 1, prng);
+    this.#drain(delayMs);
+  }
+
+  /** Resets the backoff if the socket delivered data or stayed open for a while, and increases it otherwise. */
+  #countLoss(sinceMs: number): void {
+    const sound = this.#progressed || this.#options.clock.nowMs() - sinceMs >= SOCKET_SOUND_MS;
+    this.#attempt = sound ? 0 : this.#attempt + 1;
+  }
+
+  /** Opens the next socket before closing the current one, so that delivery does not pause. */
+  #drain(delayMs: number, mayStay = false): void {
+    const state = this.#state;
+    if (state.kind !== 'open') return;
+    const { link, sinceMs } = state;
+    this.#setState({ kind: 'draining', link, sinceMs, mayStay });
+    this.#openNext(delayMs);
+  }
+
+  #openNext(delayMs: number): void {
+    const state = this.#state;
+    if (state.kind !== 'draining') return;
+    state.timer = this.#options.clock.schedule(delayMs, () => {
+      if (this.#state !== state) return;
+      state.timer = undefined;
+      state.next = this.#open(state.mayStay ? [] : [state.link.endpoint]);
+    });
+  }
+
+  #onGone(link: SocketLink, cause: string): void {
+    const { clock, endpoints, prng } = this.#options;
+    const state = this.#state;
+    const { endpoint, opened, problem } = link;
+    this.#trouble = { endpoint, cause, opened, problem };
+    if (state.kind === 'draining' && link === state.next) {
+      endpoints.failed(endpoint);
+      state.next = undefined;
+      this.#openNext(backoffDelayMs(SOCKET_BACKOFF, this.#attempt++, prng));
+      return;
+    }
+    if (state.kind === 'draining' && link === state.link) {
+      this.#unbind(cause);
+      if (state.timer) clock.cancel(state.timer);
+      if (state.next) this.#setState({ kind: 'connecting', link: state.next });
+      else this.#dial();
+      return;
+    }
+    if ((state.kind !== 'open' && state.kind !== 'connecting') || state.link !== link) return;
+    endpoints.failed(endpoint);
+    if (state.kind === 'open') this.#countLoss(state.sinceMs);
+    else this.#attempt++;
+    this.#unbind(`${endpoint}: ${cause}`);
+    // A restarted member has forgotten its tokens. It is back, so the login does not wait out a second long backoff.
+    const isFirstRefusal = problem?.status === 401 && !this.#wasRefused;
+    this.#wasRefused ||= isFirstRefusal;
+    const delayMs = backoffDelayMs(SOCKET_BACKOFF, isFirstRefusal ? 0 : Math.max(0, this.#attempt - 1), prng);
+    const timer = clock.schedule(delayMs, () => this.#dial());
+    this.#setState({ kind: 'backoff', timer, delayMs, cause });
+  }
+
+  /** Detaches all subscriptions from the socket. A planned move gives no `cause`, and subscribers are not notified of it. */
+  #unbind(cause?: string): void {
+    this.#byId.clear();
+    for (const [subscriber, slot] of [...this.#slots]) {
+      if (slot.timer) this.#options.clock.cancel(slot.timer);
+      slot.timer = undefined;
+      if (cause !== undefined && slot.id !== undefined) subscriber.detached(cause);
+      slot.id = undefined;
+    }
+  }
+
+  #letGo(cause: string): void {
+    const state = this.#state;
+    if (state.kind === 'backoff') this.#options.clock.cancel(state.timer);
+    if (state.kind === 'draining') {
+      if (state.timer) this.#options.clock.cancel(state.timer);
+      state.next?.close();
+    }
+    if ('link' in state) state.link.close(cause);
+    this.#unbind(cause);
+  }
+
+  /** Returns the socket that delivers at present. */
+  link(): SocketLink | undefined {
+    const state = this.#state;
+    return state.kind === 'open' || state.kind === 'draining' ? state.link : undefined;
+  }
+
+  #setState(state: State): void {
+    this.#state = state;
+    this.#listeners.emit(this.status);
+  }
+}

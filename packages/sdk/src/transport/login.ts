@@ -1,0 +1,79 @@
+import type { LoginRequest, LoginResult } from '@muster/contract';
+import { errorOf } from '../core/errors.ts';
+import { jsonOf, type RestCaller } from './rest-client.ts';
+
+/**
+ * A user name and password, with which the client logs in as needed, or a token that it cannot renew. The client reads
+ * them again after a refusal, so a getter can supply a rotated secret.
+ */
+export type Auth = { readonly name: string; readonly password: string } | { readonly token: string };
+
+/** Supplies a socket with tokens. */
+export interface Tokens {
+  /** Resolves with a token, or with `undefined` if none is needed. Rejects if the login fails. */
+  token(): Promise<string | undefined>;
+  /** Reports that a request with `token` failed with the HTTP `status`, if it had one. Returns whether another token may mend that. */
+  refused(token: string | undefined, status: unknown): boolean;
+}
+
+/**
+ * Holds the client's token. It logs in on first use and again when a server rejects the token. Concurrent requests
+ * share one login.
+ */
+export class Login implements Tokens {
+  readonly #caller: RestCaller;
+  readonly #auth: Auth;
+  #token: string | undefined;
+  #known = false;
+  /** The password of the last successful login. */
+  #accepted: string | undefined;
+  #running: Promise<string | undefined> | undefined;
+
+  /** `caller` makes calls without a token. */
+  constructor(auth: Auth, caller: RestCaller) {
+    this.#auth = auth;
+    this.#caller = caller;
+  }
+
+  async token(): Promise<string | undefined> {
+    if ('token' in this.#auth) return (this.#token ??= this.#auth.token);
+    if (this.#known) return this.#token;
+    this.#running ??= this.#login(this.#auth).finally(() => {
+      this.#running = undefined;
+    });
+    return this.#running;
+  }
+
+  refused(token: string | undefined, status: unknown): boolean {
+    // Once authentication is enabled, a gateway with a user of its own runs calls without a token as that user.
+    const needsLogin = status === 401 || (status === 403 && token === undefined);
+    if (!needsLogin) return false;
+    if ('token' in this.#auth) return (this.#token = this.#auth.token) !== token;
+    if (token === this.#token) this.#known = false;
+    return true;
+  }
+
+  async #login({ name, password }: LoginRequest): Promise<string | undefined> {
+    try {
+      const response = await this.#caller.call({
+        method: 'POST',
+        path: '/v1/auth/login',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify({ name, password }),
+        repeat: 'safe',
+        lacksRevision: true,
+      });
+      this.#token = jsonOf<LoginResult>(response).token;
+      this.#accepted = password;
+    } catch (error) {
+      const { code } = errorOf(error);
+      // A new password may reach the client before it reaches the registry.
+      if (code === 'AUTH_FAILED' && this.#accepted && this.#accepted !== password)
+        return this.#login({ name, password: this.#accepted });
+      if (code !== 'AUTH_NOT_ENABLED') throw error;
+      this.#token = undefined;
+    }
+    this.#known = true;
+    return this.#token;
+  }
+}

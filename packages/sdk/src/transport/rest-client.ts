@@ -1,0 +1,387 @@
+import { backoffDelayMs, type Chance, type Clock, utf8Text } from '@muster/base';
+import { type Duration, durationMs } from '../core/duration.ts';
+import {
+  abortedError,
+  errorOf,
+  MusterError,
+  type MusterErrorCode,
+  objectOf,
+  REQUEST_TIMEOUT,
+} from '../core/errors.ts';
+import {
+  ATTEMPTS_AT_ONE_MAX,
+  CALL_BACKOFF,
+  CALL_TIMEOUT_MS,
+  PATIENCE_MS,
+  SERVER_TIMEOUT_MAX_MS,
+} from '../core/limits.ts';
+import { pause } from '../core/sleep.ts';
+import type { Endpoints } from './endpoints.ts';
+import type { Login } from './login.ts';
+import { afterFailure, mayHaveActed, type Repeat, retryAfterMs } from './retry.ts';
+import { type HttpRequest, type HttpResponse, type Transport, TransportError } from './transport.ts';
+
+/** Options that every call to the registry accepts. */
+export type CallOptions = {
+  /** The time allowed for the whole call, including retries. After it the call rejects with `DEADLINE`. Default: 10 s. */
+  readonly timeout?: Duration;
+  readonly signal?: AbortSignal;
+  /**
+   * Declares that applying this write twice is harmless, so it is retried even if the server may have received it.
+   * Default: false.
+   */
+  readonly idempotent?: boolean;
+};
+
+/** The option names, for `checkOptions`. */
+export const CALL_OPTIONS = { timeout: 1, signal: 1, idempotent: 1 } as const;
+
+/** The headers of a call that sends and receives JSON. */
+export const JSON_BOTH_WAYS = { accept: 'application/json', 'content-type': 'application/json' } as const;
+
+/** Calls share this abort reason, because a stack trace is costly. With a falsy one, undici would still send the request. */
+const OVER = /* @__PURE__ */ new Error('aborted');
+
+type CallSpec = {
+  /**
+   * Proxies repeat PUT and DELETE when a member fails, and do not say so. A write must be a POST if a second copy could
+   * do harm, or if its caller relies on `repeated`.
+   */
+  readonly method: Exclude<HttpRequest['method'], 'PUT'>;
+  /** The path and query, starting with `/v1`. */
+  readonly path: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string | Uint8Array;
+  readonly repeat: Repeat;
+  /**
+   * After this long without a response, the request also goes to another member. Default: `PATIENCE_MS`. It is cut
+   * to a third of the call's timeout, so that two silent members leave time for a third. A call that sets it is in a
+   * hurry, so its further attempts do not queue behind other calls.
+   */
+  readonly patienceMs?: number | undefined;
+  /** The codes of problems that are returned instead of thrown. A status would not do, since a proxy can send any. */
+  readonly accept?: readonly MusterErrorCode[];
+  /** The response does not name a revision, by which a member is otherwise recognised. */
+  readonly lacksRevision?: boolean;
+};
+
+export type CallResult = HttpResponse & {
+  readonly endpoint: string;
+  /** An earlier attempt of this call may have taken effect before the one that answered. */
+  readonly repeated: boolean;
+};
+
+type CallerOptions = {
+  readonly endpoints: Endpoints;
+  readonly transport: Transport;
+  readonly clock: Clock;
+  readonly prng: Chance;
+  readonly headers: Readonly<Record<string, string>>;
+  /** Without a login, requests carry no token. */
+  readonly login?: Login | undefined;
+};
+
+type Attempt =
+  | { readonly ok: true; readonly endpoint: string; readonly response: HttpResponse }
+  | {
+      readonly ok: false;
+      readonly endpoint: string;
+      readonly error: MusterError;
+      readonly maybeSent: boolean;
+      readonly pauseMs: number;
+    };
+
+/** An attempt in flight. Its outcome names it, because an endpoint can have several. */
+type Flight = Promise<Attempt & { readonly flight: Flight }>;
+
+/** The state that all attempts of one call share. */
+type Course = {
+  readonly spec: CallSpec;
+  readonly repeat: Repeat;
+  readonly timeoutMs: number;
+  readonly deadlineMs: number;
+  /** Fires when the call ends for any reason, and aborts its attempts. */
+  readonly over: AbortSignal;
+  /** The application's signal. */
+  readonly signal: AbortSignal | undefined;
+};
+
+/**
+ * Makes HTTP calls to the registry. One deadline covers a call and its retries, which `retry.ts` governs. A slow
+ * attempt is hedged rather than cancelled: the request also goes to another member, and the first response wins. A call
+ * therefore survives both a frozen member and a slow cluster.
+ */
+export class RestCaller {
+  readonly #options: CallerOptions;
+  /** Each call in flight has a controller here, so that `close` can abort it. */
+  readonly #active = new Set<AbortController>();
+  #closed = false;
+
+  constructor(options: CallerOptions) {
+    this.#options = options;
+  }
+
+  get endpoints(): Endpoints {
+    return this.#options.endpoints;
+  }
+
+  async call(spec: CallSpec, options: CallOptions = {}): Promise<CallResult> {
+    const { clock } = this.#options;
+    const { signal } = options;
+    const timeoutMs = durationMs(options.timeout ?? CALL_TIMEOUT_MS, 'timeout');
+    const repeat = spec.repeat === 'once' && options.idempotent === true ? 'safe' : spec.repeat;
+    const controller = new AbortController();
+    const end = () => controller.abort(OVER);
+    const timer = clock.schedule(timeoutMs, end);
+    this.#active.add(controller);
+    signal?.addEventListener('abort', end, { once: true });
+    const deadlineMs = clock.nowMs() + timeoutMs;
+    try {
+      this.#throwIfEnded(spec, signal);
+      return await this.#run({ spec, repeat, timeoutMs, deadlineMs, over: controller.signal, signal });
+    } finally {
+      end();
+      clock.cancel(timer);
+      this.#active.delete(controller);
+      signal?.removeEventListener('abort', end);
+    }
+  }
+
+  /** Starts a deadline for an operation made of several calls. The returned function tells whether it has passed. */
+  deadline({ timeout = CALL_TIMEOUT_MS }: CallOptions): () => boolean {
+    const { clock } = this.#options;
+    const endMs = clock.nowMs() + durationMs(timeout, 'timeout');
+    return () => clock.nowMs() >= endMs;
+  }
+
+  /** Rejects every call in flight with `CLOSED`. */
+  close(): void {
+    this.#closed = true;
+    for (const controller of this.#active) controller.abort();
+  }
+
+  async #run(course: Course): Promise<CallResult> {
+    const { clock, endpoints } = this.#options;
+    const { spec, repeat, timeoutMs, deadlineMs, over } = course;
+    const { length: members } = endpoints.urls;
+    const patienceMs =
+      repeat === 'once' ? Number.POSITIVE_INFINITY : Math.min(spec.patienceMs ?? PATIENCE_MS, timeoutMs / 3);
+    const asked = new Map<Flight, string>();
+    const tried = new Set<string>();
+    let failures = 0;
+    let ambiguous = false;
+    /** The error to report at the deadline. */
+    let failed: MusterError | undefined;
+    /** The refusal of a conditional write. An earlier attempt that is still in flight may have caused it. */
+    let refusal: MusterError | undefined;
+    /** The member that got the most recent attempt. */
+    let latest: string | undefined;
+    /** The time until the next attempt. */
+    let waitMs = 0;
+    for (;;) {
+      const attempt = await first(clock, asked.keys(), waitMs, over);
+      const inDoubt = (ambiguous || asked.size > 0) && repeat !== 'safe';
+      this.#throwIfEnded(spec, course.signal, inDoubt);
+      if (attempt?.ok) {
+        return { ...attempt.response, endpoint: attempt.endpoint, repeated: ambiguous || asked.size > 1 };
+      }
+      if (attempt === undefined) {
+        if (latest !== undefined) endpoints.failed(latest);
+        if (refusal) throw inDoubtAfter(refusal);
+        if (over.aborted) {
+          if (!failed) throw overdue(course, [...new Set(asked.values())]);
+          throw inDoubtAfter(failed, inDoubt);
+        }
+        // If the deadline cuts a late retry short, the error before it says more than that there was no answer.
+        if (deadlineMs - clock.nowMs() > timeoutMs / 2) failed = undefined;
+        latest = endpoints.pick(tried);
+        tried.add(latest);
+        const urgent = asked.size > 0 && spec.patienceMs !== undefined;
+        const flight: Flight = this.#attempt(course, latest, urgent).then((ended) => ({ ...ended, flight }));
+        asked.set(flight, latest);
+        waitMs =
+          asked.size < (members > 1 ? members : ATTEMPTS_AT_ONE_MAX) ? patienceMs : Number.POSITIVE_INFINITY;
+        continue;
+      }
+      asked.delete(attempt.flight);
+      latest = undefined;
+      const { error, maybeSent } = attempt;
+      const failure = { maybeSent, retryable: error.retryable, code: error.code };
+      const verdict = afterFailure(repeat, failure, ambiguous || asked.size > 0);
+      ambiguous ||= mayHaveActed(failure);
+      const delayMs = Math.max(attempt.pauseMs, this.#pause(tried, failures++));
+      const late = clock.nowMs() + delayMs >= deadlineMs;
+      if (asked.size > 0 && (refusal || late || verdict === 'fail-ambiguous')) {
+        // An earlier attempt may still succeed.
+        if (verdict === 'fail-ambiguous') refusal ??= error;
+        waitMs = refusal ? PATIENCE_MS : Number.POSITIVE_INFINITY;
+      } else if (refusal) {
+        throw inDoubtAfter(refusal);
+      } else if (verdict === 'again' && !late) {
+        if (tried.size >= members) forget(tried, asked);
+        failed = error;
+        waitMs = delayMs;
+      } else {
+        throw inDoubtAfter(error, verdict === 'fail-ambiguous' || (late && ambiguous && repeat !== 'safe'));
+      }
+    }
+  }
+
+  /** The next endpoint is tried at once. Backoff starts only after all of them have failed. */
+  #pause(tried: ReadonlySet<string>, failures: number): number {
+    const { endpoints, prng } = this.#options;
+    const { length: members } = endpoints.urls;
+    return tried.size < members ? 0 : backoffDelayMs(CALL_BACKOFF, Math.floor(failures / members), prng);
+  }
+
+  /** Never rejects. */
+  async #attempt(course: Course, endpoint: string, urgent: boolean): Promise<Attempt> {
+    const { login } = this.#options;
+    try {
+      const token = await login?.token();
+      const outcome = await this.#send(course, endpoint, token, urgent);
+      // A request with a rejected token had no effect, so it is safe to resend with a new token.
+      if (outcome.ok || !login?.refused(token, outcome.error.status)) return outcome;
+      return await this.#send(course, endpoint, await login.token(), urgent);
+    } catch (thrown) {
+      // The login failed, so the request had no effect.
+      return { ok: false, endpoint, error: errorOf(thrown), maybeSent: false, pauseMs: 0 };
+    }
+  }
+
+  async #send(
+    { spec, deadlineMs, over }: Course,
+    endpoint: string,
+    token: string | undefined,
+    urgent: boolean,
+  ): Promise<Attempt> {
+    const { clock, transport, endpoints, headers } = this.#options;
+    const leftMs = Math.max(1, Math.ceil(deadlineMs - clock.nowMs()));
+    try {
+      const response = await transport.request({
+        method: spec.method,
+        url: endpoint + spec.path,
+        headers: {
+          ...headers,
+          'x-timeout': `${Math.min(SERVER_TIMEOUT_MAX_MS, leftMs)}ms`,
+          ...spec.headers,
+          ...(token !== undefined && { authorization: `Bearer ${token}` }),
+        },
+        ...(spec.body !== undefined && { body: spec.body }),
+        signal: over,
+        urgent,
+      });
+      return this.#judge(spec, endpoint, response);
+    } catch (thrown) {
+      if (!over.aborted) endpoints.failed(endpoint);
+      return failedAttempt(thrown, endpoint);
+    }
+  }
+
+  #judge(spec: CallSpec, endpoint: string, response: HttpResponse): Attempt {
+    const { endpoints } = this.#options;
+    const { status } = response;
+    const isOk = status >= 200 && status < 300;
+    const problem = isOk ? undefined : objectOf(utf8Text(response.body));
+    // A stale endpoint or a wrong route may lead to a server that agrees to everything.
+    const isAstray = isOk
+      ? !spec.lacksRevision && !response.header('x-store-revision')
+      : status === 404 && !problem?.code;
+    if (status >= 500 || isAstray) endpoints.failed(endpoint);
+    else endpoints.succeeded(endpoint);
+    if (isOk ? !isAstray : spec.accept?.includes(problem?.code as MusterErrorCode))
+      return { ok: true, endpoint, response };
+    const told = isAstray
+      ? {
+          title: `${endpoint} answers ${status}, but not as a member: check endpoints and the routes of any proxy`,
+        }
+      : // A member refuses a host name in plain text, which names the flag.
+        { ...(status === 421 && { title: utf8Text(response.body).trim() }), ...problem };
+    const error = MusterError.fromProblem(told, status, endpoint, codeOfStatus(status));
+    return {
+      ok: false,
+      endpoint,
+      error,
+      maybeSent: response.status !== REQUEST_TIMEOUT,
+      // Only a 429 sets the pause. A 503 during an election is retried sooner, with the normal backoff.
+      pauseMs: error.retryable && error.status === 429 ? retryAfterMs(response) : 0,
+    };
+  }
+
+  #throwIfEnded({ method, path }: CallSpec, signal: AbortSignal | undefined, inDoubt = false): void {
+    if (signal?.aborted) throw inDoubtAfter(abortedError(signal), inDoubt);
+    if (this.#closed) {
+      const text = `${method} ${path}: the client was closed. Is an await missing?`;
+      throw inDoubtAfter(new MusterError('CLOSED', text), inDoubt);
+    }
+  }
+}
+
+/** Resolves with the first attempt to finish, or with `undefined` after `waitMs` or when the call ends. */
+async function first(
+  clock: Clock,
+  attempts: Iterable<Flight>,
+  waitMs: number,
+  over: AbortSignal,
+): Promise<Awaited<Flight> | undefined> {
+  const known = new AbortController();
+  const patience = pause(clock, waitMs, AbortSignal.any([known.signal, over]));
+  try {
+    return await Promise.race([...attempts, patience.then(() => undefined)]);
+  } finally {
+    known.abort(0);
+  }
+}
+
+/** Returns the error marked as `ambiguous`, unless `inDoubt` is false. */
+function inDoubtAfter(error: MusterError, inDoubt = true): MusterError {
+  if (error.ambiguous || !inDoubt) return error;
+  const { code, message, cause } = error;
+  const options = { ...error, ambiguous: true, ...(cause !== undefined && { cause }) };
+  return new MusterError(code, `${message} (the write may have been carried out)`, options);
+}
+
+function overdue({ repeat, timeoutMs }: Course, asked: readonly string[]): MusterError {
+  const [endpoint] = asked;
+  const text = `no answer from ${asked.join(', ')} within ${Math.round(timeoutMs)} ms`;
+  const error = new MusterError('DEADLINE', text, { retryable: true, ...(endpoint && { endpoint }) });
+  return inDoubtAfter(error, repeat !== 'safe');
+}
+
+/** Starts another round over the members, skipping those that still have an attempt in flight. */
+function forget(tried: Set<string>, asked: ReadonlyMap<Flight, string>): void {
+  tried.clear();
+  for (const endpoint of asked.values()) tried.add(endpoint);
+}
+
+/** Parses the body as JSON. Its shape is checked by the contract's tests, not at run time. */
+export function jsonOf<T>(response: HttpResponse): T {
+  try {
+    return JSON.parse(utf8Text(response.body)) as T;
+  } catch (cause) {
+    throw new MusterError('BAD_RESPONSE', 'expected a JSON body', { status: response.status, cause });
+  }
+}
+
+/** Derives an error code for a response that has none, such as one from a proxy. */
+function codeOfStatus(status: number): MusterErrorCode {
+  if (status < 300) return 'BAD_RESPONSE';
+  if (status === 404) return 'NOT_FOUND';
+  if (status === REQUEST_TIMEOUT) return 'CONNECT_FAILED';
+  if (status === 412) return 'PRECONDITION_FAILED';
+  if (status === 429) return 'RATE_LIMITED';
+  if (status === 504) return 'DEADLINE';
+  return status >= 500 ? 'INTERNAL' : 'BAD_REQUEST';
+}
+
+function failedAttempt(thrown: unknown, endpoint: string): Attempt {
+  const sent = thrown instanceof TransportError ? thrown.sent : true;
+  const reason = errorOf(thrown).message;
+  const text = sent ? `the connection to ${endpoint} broke` : `cannot connect to ${endpoint}`;
+  const error = new MusterError(sent ? 'CONNECTION_LOST' : 'CONNECT_FAILED', `${text}: ${reason}`, {
+    retryable: true,
+    endpoint,
+    cause: thrown,
+  });
+  return { ok: false, endpoint, error, maybeSent: sent, pauseMs: 0 };
+}

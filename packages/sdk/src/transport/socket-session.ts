@@ -1,0 +1,200 @@
+import type { Clock, Timer } from '@muster/base';
+import {
+  CLOSE_BAD_FRAME,
+  CLOSE_SILENT,
+  type ClientFrame,
+  encodeFrame,
+  parseServerFrame,
+  type ServerFrame,
+  WATCH_PROTOCOL,
+  WATCH_VERSION,
+} from '@muster/contract';
+import { MusterError, type ProblemLike } from '../core/errors.ts';
+import { HEARTBEAT_GRACE_MS, PING_ANSWER_MS, SOCKET_OPEN_TIMEOUT_MS } from '../core/limits.ts';
+import type { Tokens } from './login.ts';
+import type { Socket, Transport } from './transport.ts';
+
+export type Welcome = Extract<ServerFrame, { readonly t: 'welcome' }>;
+type Renewed = Extract<ServerFrame, { readonly t: 'renewed' }>;
+
+export type LinkHandlers = {
+  onWelcome(): void;
+  /** Receives every frame except `welcome`, `renewed` and `pong`. */
+  onFrame(frame: ServerFrame): void;
+  /** The socket has failed. This is the last call, and it does not happen after `close`. */
+  onGone(cause: string): void;
+  /** The credentials were rejected, and a retry will not help. `onGone` may follow. */
+  onRefused(error: MusterError): void;
+};
+
+type LinkOptions = {
+  readonly endpoint: string;
+  readonly transport: Pick<Transport, 'openSocket'>;
+  readonly clock: Clock;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly clientName: string;
+  readonly login?: Tokens | undefined;
+};
+
+/** Manages one socket: the deadline for opening it, the handshake, pings, and the detection of silence. */
+export class SocketLink {
+  declare readonly endpoint: string;
+  readonly #clock: Clock;
+  readonly #handlers: LinkHandlers;
+  readonly #socket: Socket;
+  declare welcome: Welcome | undefined;
+  #gone = false;
+  /** Whether the socket ever opened. */
+  opened = false;
+  /** The last problem that the server reported for this socket. */
+  declare problem: ProblemLike | undefined;
+  /** It is set while a renewal awaits its answer. */
+  declare onRenewed: ((frame: Renewed) => void) | undefined;
+  #timer: Timer;
+  #lastHeardMs = 0;
+  #lastSentMs = 0;
+  /** Whether the member has been silent since the watchdog's ping. */
+  #asked = false;
+  readonly #login: Tokens | undefined;
+  /** The token that was sent last. */
+  #token: string | undefined;
+
+  constructor(options: LinkOptions, handlers: LinkHandlers) {
+    this.endpoint = options.endpoint;
+    this.#clock = options.clock;
+    this.#handlers = handlers;
+    this.#login = options.login;
+    const url = `${options.endpoint.replace(/^http/, 'ws')}/v1/watch`;
+    this.#socket = options.transport.openSocket(url, [WATCH_PROTOCOL], options.headers, {
+      onOpen: () => {
+        this.opened = true;
+        this.#hello(options.clientName);
+      },
+      onMessage: (text) => this.#onMessage(text),
+      onClose: (code, reason) => this.#end(`closed with ${code}${reason ? ` (${reason})` : ''}`),
+    });
+    this.#timer = this.#clock.schedule(SOCKET_OPEN_TIMEOUT_MS, () => this.fail('no welcome in time'));
+  }
+
+  send(frame: ClientFrame): void {
+    if (this.#gone) return;
+    this.#lastSentMs = this.#clock.nowMs();
+    this.#socket.send(encodeFrame(frame));
+  }
+
+  /** Sends the client's token, unless the server has it. Rejects if the login fails. */
+  async authorize(): Promise<undefined> {
+    const token = await this.#login?.token();
+    if (token === undefined || token === this.#token) return;
+    this.#token = token;
+    this.send({ t: 'auth', token });
+  }
+
+  /** Reports a problem's status. Returns true if another token may mend it. */
+  tokenRefused(status: unknown): boolean | undefined {
+    return this.#login?.refused(this.#token, status);
+  }
+
+  #hello(client: string): void {
+    const hello = (): void => this.send({ t: 'hello', v: WATCH_VERSION, client });
+    // Without a login there is nothing to wait for.
+    if (!this.#login) hello();
+    else
+      this.authorize().then(hello, (error: MusterError) => {
+        this.problem = error.problem;
+        if (error.status === 401) this.#handlers.onRefused(error);
+        this.fail(`login failed: ${error.message}`);
+      });
+  }
+
+  /** Closes the socket without calling `onGone`. It is idempotent. */
+  close(reason?: string): void {
+    if (this.#gone) return;
+    this.#gone = true;
+    this.#clock.cancel(this.#timer);
+    this.#socket.close(1000, reason);
+  }
+
+  /** Checks now whether the member has been silent for too long. Call it when a tab or a laptop wakes up. */
+  check(): void {
+    if (this.welcome && this.#silentFor() >= this.#quietMs() + PING_ANSWER_MS) this.#failSilent();
+  }
+
+  #onMessage(text: string): void {
+    if (this.#gone) return;
+    this.#lastHeardMs = this.#clock.nowMs();
+    this.#asked = false;
+    const parsed = parseServerFrame(text);
+    if (!parsed.ok) return this.fail(`sent an invalid frame: ${parsed.pointer} ${parsed.expected} expected`);
+    const { frame } = parsed;
+    if (!frame || frame.t === 'pong') return;
+    if (frame.t === 'err') {
+      this.problem = frame.problem;
+      if (frame.problem.status === 401 && !this.tokenRefused(401))
+        this.#handlers.onRefused(MusterError.fromProblem(frame.problem));
+    } else if ((frame.t === 'welcome') === (this.welcome !== undefined)) {
+      this.fail(`sent ${frame.t} out of turn`);
+      return;
+    }
+    if (frame.t === 'welcome') {
+      this.welcome = frame;
+      this.#clock.cancel(this.#timer);
+      this.#watch(this.#quietMs());
+      this.#handlers.onWelcome();
+    } else if (frame.t === 'renewed') this.onRenewed?.(frame);
+    else this.#handlers.onFrame(frame);
+    // Bookmarks trigger the pings, because browsers throttle the timers of a hidden tab.
+    if (frame.t === 'bm' && this.#clock.nowMs() - this.#lastSentMs >= (this.welcome?.heartbeatMs ?? 0) / 2)
+      this.#ping();
+  }
+
+  #ping(): void {
+    this.send({ t: 'ping', n: 0 });
+  }
+
+  /** Returns how long a healthy member may be silent. */
+  #quietMs(): number {
+    return (this.welcome?.heartbeatMs ?? 0) + HEARTBEAT_GRACE_MS;
+  }
+
+  #silentFor(): number {
+    return this.#clock.nowMs() - this.#lastHeardMs;
+  }
+
+  /** The check is deferred so that frames which arrived during an event loop stall are read first. */
+  #watch(delayMs: number): void {
+    this.#timer = this.#clock.schedule(delayMs, () => this.#clock.defer(() => this.#judgeSilence()));
+  }
+
+  #judgeSilence(): void {
+    if (this.#gone) return;
+    const leftMs = this.#quietMs() - this.#silentFor();
+    if (leftMs > 0) {
+      this.#watch(leftMs);
+    } else if (this.#asked) {
+      this.#failSilent();
+    } else {
+      this.#asked = true;
+      this.#ping();
+      this.#watch(PING_ANSWER_MS);
+    }
+  }
+
+  #failSilent(): void {
+    this.fail(`nothing heard for ${Math.round(this.#silentFor() / 1000)} s`, CLOSE_SILENT);
+  }
+
+  /** Closes the socket and calls `onGone`. */
+  fail(cause: string, code: number = CLOSE_BAD_FRAME): void {
+    if (this.#gone) return;
+    this.#socket.close(code, cause.slice(0, 100));
+    this.#end(cause);
+  }
+
+  #end(cause: string): void {
+    if (this.#gone) return;
+    this.#gone = true;
+    this.#clock.cancel(this.#timer);
+    this.#handlers.onGone(cause);
+  }
+}

@@ -1,0 +1,27 @@
+import type { KvEvent, KvItem, ServiceEvent, ServiceItem } from '@muster/contract';
+import { wireKeyIdentity } from '../kv/entry.ts';
+import type { WireShape } from './watch-session.ts';
+
+/** Describes the items and events of a key watch. */
+export const KV_SHAPE: WireShape<KvItem, KvEvent> = {
+  identity: wireKeyIdentity,
+  modRevision: (item) => item.modRevision,
+  event: (event) =>
+    event.type === 'put'
+      ? { ...event, identity: wireKeyIdentity(event.entry), item: event.entry }
+      : { ...event, identity: wireKeyIdentity(event) },
+};
+
+/** The result is unique because neither part can contain a slash. */
+export const instanceIdentity = ({ service, id }: { readonly service: string; readonly id: string }) =>
+  `${service}/${id}`;
+
+/** Describes the items and events of a service watch. */
+export const SERVICE_SHAPE: WireShape<ServiceItem, ServiceEvent> = {
+  identity: instanceIdentity,
+  modRevision: (item) => item.modRevision,
+  event: (event) =>
+    event.type === 'put'
+      ? { ...event, identity: instanceIdentity(event.instance), item: event.instance }
+      : { ...event, identity: instanceIdentity(event) },
+};

@@ -1,0 +1,151 @@
+import type { Clock } from '@muster/base';
+import type { SubFrame, WatchSelection } from '@muster/contract';
+import { closedError, type MusterError } from '../core/errors.ts';
+import { WATCH_CREDIT } from '../core/limits.ts';
+import type { Attachment, Connection, NamedFrame, Subscriber, Verdict } from '../transport/connection.ts';
+import type { Position } from './cursor.ts';
+import {
+  type KeyMapClass,
+  type SessionBatch,
+  type SessionStatus,
+  WatchSession,
+  type WireShape,
+} from './watch-session.ts';
+
+type SubscriptionHandlers<I> = {
+  /** Receives a complete batch. The handler must pass it to `consumed` when it is done. */
+  onBatch(batch: SessionBatch<I>): void;
+  onBookmark?(at: Position): void;
+  onStatus?(status: SessionStatus, cause: string | undefined): void;
+  /** The server refused the subscription. It is retried unless the handler closes it. */
+  onFailed(error: MusterError): void;
+};
+
+type SubscriptionOptions<I, E> = {
+  readonly connection: Connection;
+  readonly clock: Clock;
+  readonly keyMap?: KeyMapClass | undefined;
+  readonly selection: WatchSelection;
+  readonly shape: WireShape<I, E>;
+  readonly from?: Position | undefined;
+  readonly snapshot: boolean;
+  readonly keepItems: boolean;
+  /** Whether to report the difference after a gap. Default: true. */
+  readonly repair?: boolean;
+};
+
+/** Connects a watch session to the client's socket. It passes outputs to the handlers and sends acknowledgements back. */
+export class Subscription<I, E> implements Subscriber {
+  readonly #session: WatchSession<I, E>;
+  readonly #handlers: SubscriptionHandlers<I>;
+  readonly #clock: Clock;
+  readonly #attachment: Attachment;
+  #ack: { at: Position; credit: number } | undefined;
+  #closed = false;
+
+  constructor(options: SubscriptionOptions<I, E>, handlers: SubscriptionHandlers<I>) {
+    this.#handlers = handlers;
+    this.#clock = options.clock;
+    this.#session = new WatchSession({ repair: true, ...options, credit: WATCH_CREDIT });
+    this.#attachment = options.connection.attach(this);
+  }
+
+  get status(): SessionStatus {
+    return this.#session.status;
+  }
+
+  /** The number of known items. After a snapshot, that is the whole selection. */
+  get size(): number {
+    return this.#session.size;
+  }
+
+  /** Acknowledges a batch. Acknowledgements made together share one frame. */
+  consumed(batch: SessionBatch<I>): void {
+    if (this.#ack) {
+      this.#ack.at = batch.at;
+      this.#ack.credit += batch.credit;
+      return;
+    }
+    this.#ack = { at: batch.at, credit: batch.credit };
+    this.#clock.defer(() => {
+      const ack = this.#ack;
+      this.#ack = undefined;
+      if (this.#closed || !ack) return;
+      const frame = this.#session.consumed(ack.at, ack.credit);
+      if (frame) this.#attachment.send(frame);
+      else if (this.#session.status.state === 'detached' && !this.#session.full) this.#attachment.subscribe();
+    });
+  }
+
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#session.end();
+    this.#attachment.close();
+  }
+
+  subscribe(id: string, epoch: string): SubFrame | undefined {
+    // A planned move does not detach the session, and `consumed` subscribes only a detached one.
+    const frame = this.#session.full ? void this.#session.detach() : this.#session.subscribe(id, epoch);
+    this.#tellStatus();
+    return frame;
+  }
+
+  detached(cause: string): void {
+    if (this.#closed) return;
+    this.#session.detach();
+    this.#tellStatus(cause);
+  }
+
+  refused(error: MusterError): void {
+    if (!this.#session.hasBegun) this.#fail(error);
+  }
+
+  closed(): void {
+    this.#fail(closedError('the client'));
+  }
+
+  #tellStatus(cause?: string): void {
+    this.#handlers.onStatus?.(this.#session.status, cause);
+  }
+
+  #fail(error: MusterError): void {
+    if (this.#closed) return;
+    this.close();
+    this.#handlers.onFailed(error);
+  }
+
+  bookmark(rev: number): void {
+    this.#handle(this.#session.bookmark(rev));
+  }
+
+  receive(frame: NamedFrame): Verdict {
+    return this.#handle(this.#session.receive(frame as Parameters<WatchSession<I, E>['receive']>[0]));
+  }
+
+  #handle(outputs: ReturnType<WatchSession<I, E>['receive']>): Verdict {
+    for (const output of outputs) {
+      switch (output.type) {
+        case 'batch':
+          this.#handlers.onBatch(output.batch);
+          break;
+        case 'bookmark':
+          this.#handlers.onBookmark?.(output.at);
+          break;
+        case 'status':
+          this.#tellStatus();
+          break;
+        case 'send':
+          this.#attachment.send(output.frame);
+          break;
+        case 'violation':
+          return { violation: output.detail };
+        case 'ended':
+          if (output.error.retryable) this.#tellStatus(output.error.message);
+          else this.#handlers.onFailed(output.error);
+          return 'again';
+      }
+    }
+    return 'ok';
+  }
+}
