@@ -4,7 +4,7 @@ import { MemoryBudget } from '@muster/admission';
 import { deferred, utf8 } from '@muster/base';
 import type { RequestOp, TxnRequest } from '@muster/kv';
 import { chargedRoute } from './charged-route.ts';
-import { METHODS } from './methods.ts';
+import { METHODS } from './rpc/methods.ts';
 
 const READ: RequestOp = { type: 'range', range: { key: utf8('a') } };
 const txnOf = (success: RequestOp[]): TxnRequest => ({ compare: [], success, failure: [] });

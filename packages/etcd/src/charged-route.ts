@@ -1,6 +1,6 @@
 import { type Holder, keyCharge, type MemoryBudget } from '@muster/admission';
+import { tooManyRequests } from './messages/status.ts';
 import type { UnaryRoute } from './routes.ts';
-import { tooManyRequests } from './status.ts';
 
 /** Smaller requests are bounded well enough by the limits on pending reads and writes. */
 export const FREE_BYTES = 16 * 1024;

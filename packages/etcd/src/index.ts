@@ -1,24 +1,13 @@
 export { chargedRoute, FREE_BYTES } from './charged-route.ts';
-export { JSON_LINES, PROTOBUF_FRAMES } from './encoding.ts';
-export { chained } from './event-chain.ts';
 export { errorBody, streamErrorBody } from './json/errors.ts';
-export type { TextParts } from './json/long-responses.ts';
+export type { TextParts } from './json/incremental-responses.ts';
 export { type JsonValue, parseFirst, parseFirstInSteps, parseMessage } from './json/requests.ts';
 export type { JsonLine } from './json/responses.ts';
 export { JsonScanner, TOO_DEEP } from './json/scanner.ts';
-export { chargeForEvents } from './long-batches.ts';
-export { callWhenDecoded, LONG_REQUEST_BYTES } from './long-requests.ts';
-export { type GrpcMethod, METHOD_ROWS, METHODS, type Method } from './methods.ts';
-export type { GrpcObserver } from './observer.ts';
-export { type Codec, encode, encodeFramed, framed } from './protobuf/codec.ts';
-export { NO_HEADER } from './protobuf/header.ts';
-export type { RangePart } from './protobuf/kv-responses.ts';
-export { ProtoError } from './protobuf/reader.ts';
-export type { WatchMessage, WatchStreamRequest } from './protobuf/watch.ts';
-export { FRAME_BYTES } from './protobuf/writer.ts';
-export { createRoutes, type Route, type StreamRoute, type UnaryRoute } from './routes.ts';
-export { type Sample, SCAN_LIMITS, type ScanLimits, type Slice, scan, startingOver } from './scan.ts';
-export { bytesOf, ITEM_BYTES, LEASE_ID_BYTES, txnBytes } from './sizes.ts';
+export { chargeForEvents } from './messages/event-batches.ts';
+export { chained } from './messages/event-chain.ts';
+export { callWhenDecoded, LONG_REQUEST_BYTES } from './messages/incremental-decoding.ts';
+export { bytesOf, ITEM_BYTES, LEASE_ID_BYTES, txnBytes } from './messages/sizes.ts';
 export {
   evicted,
   GrpcStatus,
@@ -28,5 +17,16 @@ export {
   TIMEOUT_UNIT_MS,
   tooManyRequests,
   transportClosing,
-} from './status.ts';
+} from './messages/status.ts';
+export { type Codec, encode, encodeFramed, framed } from './protobuf/codec.ts';
+export { NO_HEADER } from './protobuf/header.ts';
+export type { RangePart } from './protobuf/kv-responses.ts';
+export { ProtoError } from './protobuf/reader.ts';
+export type { WatchMessage, WatchStreamRequest } from './protobuf/watch.ts';
+export { FRAME_BYTES } from './protobuf/writer.ts';
+export { createRoutes, type Route, type StreamRoute, type UnaryRoute } from './routes.ts';
+export { JSON_LINES, PROTOBUF_FRAMES } from './rpc/encoding.ts';
+export { type GrpcMethod, METHOD_ROWS, METHODS, type Method } from './rpc/methods.ts';
+export type { GrpcObserver } from './rpc/observer.ts';
+export { type Sample, SCAN_LIMITS, type ScanLimits, type Slice, scan, startingOver } from './scan.ts';
 export type { CallStream, StreamSession } from './streams/session.ts';

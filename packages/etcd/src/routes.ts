@@ -1,26 +1,15 @@
 /** Binds the table of methods to a store. A transport looks a route up by path and feeds it requests. */
-import { assert, type Clock } from '@muster/base';
+import { assert } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions, ConcurrencyApi, EtcdApi, RangeRequest } from '@muster/kv';
-import type { Encoding } from './encoding.ts';
-import { METHOD_ROWS, type Method, type MethodName } from './methods.ts';
+import type { CallOptions, RangeRequest } from '@muster/kv';
+import type { Encoding } from './rpc/encoding.ts';
+import { METHOD_ROWS, type Method, type MethodName } from './rpc/methods.ts';
 import { KeepAliveSession } from './streams/keep-alive-session.ts';
 import { rangeInParts } from './streams/range-stream.ts';
 import { RenewalWindows } from './streams/renewal-windows.ts';
 import { ServerStreamSession } from './streams/server-stream-session.ts';
-import type { CallStream, StreamSession } from './streams/session.ts';
+import type { Backend, CallStream, StreamSession } from './streams/session.ts';
 import { WatchStreamSession } from './streams/watch-session.ts';
-
-/** The store that serves the calls, and the limits of its watch streams. */
-export type Backend = {
-  readonly api: EtcdApi;
-  readonly concurrency: ConcurrencyApi;
-  readonly clock: Clock;
-  /** Further watches on a stream are refused. */
-  readonly watchesPerStream: number;
-  /** The protobuf size at which a response is split for a watch that allows fragments. */
-  readonly fragmentBytes: number;
-};
 
 export type UnaryRoute = {
   readonly type: 'unary';

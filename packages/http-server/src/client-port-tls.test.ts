@@ -14,8 +14,8 @@ import { CertificateAuthority, type KeyPair } from '../../../test/support/certif
 import { HTTP2_PREFACE, http2Frame } from '../../../test/support/http2-frames.ts';
 import { freePorts } from '../../../test/support/ports.ts';
 import { ClientPort, type GrpcHandler, type HttpHandler } from './client-port.ts';
+import { Places } from './connections/connection-limiter.ts';
 import { encodeFields } from './http2/hpack.ts';
-import { Places } from './places.ts';
 import { TlsIdentity, type TlsIdentityOptions } from './tls/identity.ts';
 
 const LIMITS = { headerBytes: 8192, headersTimeoutMs: 2000 };

@@ -5,10 +5,10 @@ import { type IncomingMessage, request, type ServerResponse } from 'node:http';
 import { connect, Server, type Socket } from 'node:net';
 import { describe, it, type TestContext } from 'node:test';
 import { until } from '../../../test/support/until.ts';
-import { bindAddress } from './bind.ts';
 import { ClientPort, type HttpHandler } from './client-port.ts';
-import { Places } from './places.ts';
-import { StartRefused } from './start-refused.ts';
+import { bindAddress } from './connections/bind.ts';
+import { Places } from './connections/connection-limiter.ts';
+import { StartRefused } from './process/start-refused.ts';
 
 /** Clients share this process and stall with it, so real time never reaches their deadline. Tests advance mock timers. */
 const LIMITS = { headerBytes: 2048, headersTimeoutMs: 2 ** 31 - 1 };

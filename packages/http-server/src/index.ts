@@ -1,13 +1,13 @@
-export { bindRefusal, tcpAddress } from './bind.ts';
 export { ClientPort, type GrpcHandler, type HttpHandler } from './client-port.ts';
-export { connectionsThatFit, descriptorLimit } from './descriptors.ts';
+export { bindRefusal, tcpAddress } from './connections/bind.ts';
+export { Places } from './connections/connection-limiter.ts';
 export type { Http2Connection, ServerStream } from './http2/connection.ts';
 export { encodeFields } from './http2/hpack.ts';
 export { Http2Code } from './http2/protocol.ts';
 export type { RequestHeaders } from './http2/request-head.ts';
 export type { StreamListener } from './http2/stream.ts';
-export { Places } from './places.ts';
+export { connectionsThatFit, descriptorLimit } from './process/descriptor-limit.ts';
+export { guardTls } from './tls/acceptor.ts';
 export { tlsReason } from './tls/alerts.ts';
-export { guardTls } from './tls/guard.ts';
 export { TlsIdentity, type TlsIdentityOptions } from './tls/identity.ts';
 export { selfSigned } from './tls/self-signed.ts';

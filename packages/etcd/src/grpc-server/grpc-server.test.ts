@@ -10,10 +10,10 @@ import { NodeClock } from '@muster/http-server/clock';
 import { type CallOptions, type ConcurrencyApi, createConcurrency, type PutRequest } from '@muster/kv';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { exchange, RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
-import { METHODS } from '../methods.ts';
 import { encodeFramed } from '../protobuf/codec.ts';
 import { putRequest } from '../protobuf/kv-requests.ts';
 import { watchRequest, watchResponse } from '../protobuf/watch.ts';
+import { METHODS } from '../rpc/methods.ts';
 import { percentEncoded } from './reply.ts';
 
 const PUT = METHODS.put.path;

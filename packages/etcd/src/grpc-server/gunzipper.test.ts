@@ -5,8 +5,8 @@ import { gzipSync } from 'node:zlib';
 import { deferred, ManualClock, utf8 } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import { exchange, RawCall, startGrpc } from '../../test/grpc-harness.ts';
-import { METHODS } from '../methods.ts';
 import { type Codec, encodeFramed } from '../protobuf/codec.ts';
+import { METHODS } from '../rpc/methods.ts';
 import { Gunzipper } from './gunzipper.ts';
 
 const GZIP = { 'grpc-encoding': 'gzip' };

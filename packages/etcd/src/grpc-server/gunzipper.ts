@@ -3,7 +3,7 @@ import { gunzip, gunzipSync } from 'node:zlib';
 import { Limiter, type Owner, Shares } from '@muster/admission';
 import type { Clock } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
-import { GrpcStatus, tooManyRequests } from '../status.ts';
+import { GrpcStatus, tooManyRequests } from '../messages/status.ts';
 
 /** A message is decompressed at once if it is at most this long, and grows by at most this factor. */
 const SHORT_BYTES = 4096;

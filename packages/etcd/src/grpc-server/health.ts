@@ -1,9 +1,9 @@
 /** Implements gRPC's health service. It knows only the empty service name, which means the whole server. */
 import { GrpcCode } from '@muster/contract';
-import { METHODS } from '../methods.ts';
+import { GrpcStatus } from '../messages/status.ts';
 import { encodeFramed } from '../protobuf/codec.ts';
 import type { Route } from '../routes.ts';
-import { GrpcStatus } from '../status.ts';
+import { METHODS } from '../rpc/methods.ts';
 import type { CallStream, StreamSession } from '../streams/session.ts';
 
 /** Returns the server's current health. If it throws, the check fails with that error. */

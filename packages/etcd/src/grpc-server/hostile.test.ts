@@ -12,9 +12,9 @@ import { HTTP2_PREFACE, http2Fields, http2Frame } from '../../../../test/support
 import { until } from '../../../../test/support/until.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
-import { METHODS } from '../methods.ts';
 import { encodeFramed } from '../protobuf/codec.ts';
 import { watchRequest, watchResponse } from '../protobuf/watch.ts';
+import { METHODS } from '../rpc/methods.ts';
 
 const TYPE = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goaway: 7, continuation: 9 } as const;
 const CANCEL = 8;

@@ -1,9 +1,9 @@
 import type { BudgetShare, Owner } from '@muster/admission';
 import { concatBytes, EMPTY_BYTES } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
+import { GrpcStatus, messageTooLarge, statusOf } from '../messages/status.ts';
 import { ProtoError } from '../protobuf/reader.ts';
 import { FRAME_BYTES } from '../protobuf/writer.ts';
-import { GrpcStatus, messageTooLarge, statusOf } from '../status.ts';
 import type { Gunzipper } from './gunzipper.ts';
 
 const COMPRESSED = 1;

@@ -2,7 +2,7 @@
 import { ANY_EPOCH, EPOCH_METADATA, GrpcCode } from '@muster/contract';
 import type { RequestHeaders } from '@muster/http-server';
 import type { CallOptions } from '@muster/kv';
-import { GrpcStatus, TIMEOUT_UNIT_MS } from '../status.ts';
+import { GrpcStatus, TIMEOUT_UNIT_MS } from '../messages/status.ts';
 
 /** Returns whether requests can be compressed. Only gzip is supported, as in etcd since 3.5. */
 export function takesGzip(headers: RequestHeaders): boolean {

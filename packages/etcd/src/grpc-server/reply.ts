@@ -2,7 +2,7 @@
 import { abridged } from '@muster/base';
 import { EPOCH_METADATA } from '@muster/contract';
 import { encodeFields, type ServerStream } from '@muster/http-server';
-import type { GrpcStatus } from '../status.ts';
+import type { GrpcStatus } from '../messages/status.ts';
 
 const HEADERS = [':status', '200', 'content-type', 'application/grpc'];
 const PLAIN_HEADERS = encodeFields(HEADERS);

@@ -7,8 +7,8 @@ import { deferred, utf8 } from '@muster/base';
 import { GrpcCode } from '@muster/contract';
 import type { WatchRequest } from '@muster/kv';
 import { RawCall, type Rig, startGrpc, unary } from '../../test/grpc-harness.ts';
-import { METHODS } from '../methods.ts';
 import { encodeFramed } from '../protobuf/codec.ts';
+import { METHODS } from '../rpc/methods.ts';
 import { StreamCall } from './stream-call.ts';
 
 const LONG = utf8('k'.repeat(20_000));

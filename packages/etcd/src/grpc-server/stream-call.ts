@@ -1,7 +1,7 @@
 import { type BudgetShare, keyCharge } from '@muster/admission';
 import { GrpcCode, KvError } from '@muster/contract';
+import type { GrpcStatus } from '../messages/status.ts';
 import type { StreamRoute } from '../routes.ts';
-import type { GrpcStatus } from '../status.ts';
 import type { CallStream, StreamSession } from '../streams/session.ts';
 import { decodeFailure, type MessageReader } from './message-reader.ts';
 import { begin, finish, refuse } from './reply.ts';

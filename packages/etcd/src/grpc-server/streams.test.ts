@@ -7,9 +7,9 @@ import { NodeClock } from '@muster/http-server/clock';
 import type { CallOptions, RangeRequest, SnapshotChunk } from '@muster/kv';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { RawCall, startGrpc } from '../../test/grpc-harness.ts';
-import { METHODS } from '../methods.ts';
 import { encodeFramed } from '../protobuf/codec.ts';
 import type { RangePart } from '../protobuf/kv-responses.ts';
+import { METHODS } from '../rpc/methods.ts';
 
 const { leaseKeepAlive, rangeStream, snapshot, observe } = METHODS;
 

@@ -7,8 +7,8 @@ import { NodeClock } from '@muster/http-server/clock';
 import type { CallOptions, Event, ResponseHeader, WatchRequest, WatchSink } from '@muster/kv';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { RawCall, type Rig, startGrpc } from '../../test/grpc-harness.ts';
-import { METHODS } from '../methods.ts';
 import { type WatchMessage, watchRequest, watchResponse } from '../protobuf/watch.ts';
+import { METHODS } from '../rpc/methods.ts';
 import type { GrpcLimits } from './grpc-limits.ts';
 
 class Watching {

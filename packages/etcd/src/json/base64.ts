@@ -1,4 +1,4 @@
-import { invalidArgument } from '../status.ts';
+import { invalidArgument } from '../messages/status.ts';
 
 /**
  * Decodes every base64 form that some etcd version accepts: the standard alphabet with padding and optional line breaks

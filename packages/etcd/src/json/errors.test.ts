@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { invalidArgument } from '../status.ts';
+import { invalidArgument } from '../messages/status.ts';
 import { errorBody, streamErrorBody } from './errors.ts';
 
 test('an error that quotes a huge input keeps only its beginning and its end', () => {

@@ -1,6 +1,6 @@
 import { abridged } from '@muster/base';
 import { httpStatusOfGrpc } from '@muster/contract';
-import type { GrpcStatus } from '../status.ts';
+import type { GrpcStatus } from '../messages/status.ts';
 
 /** Quotes a string as Go does, which also escapes `<`, `>`, `&`, U+2028 and U+2029. */
 export function goString(text: string): string {

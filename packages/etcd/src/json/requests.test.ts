@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { httpStatusOfGrpc } from '@muster/contract';
 import { fc } from '../../../../test/support/fast-check.ts';
-import { METHODS } from '../methods.ts';
-import { statusOf } from '../status.ts';
+import { statusOf } from '../messages/status.ts';
+import { METHODS } from '../rpc/methods.ts';
 import { decodeBase64, encodeBase64 } from './base64.ts';
 import {
   type JsonValue,

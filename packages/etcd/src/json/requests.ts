@@ -14,8 +14,8 @@ import type {
   TxnRequest,
   WatchRequest,
 } from '@muster/kv';
-import { COMPARE_RESULTS, COMPARE_TARGETS, filtersOf, SORT_ORDERS, SORT_TARGETS } from '../enums.ts';
 import * as rpc from '../gen/rpc_pb.js';
+import { COMPARE_RESULTS, COMPARE_TARGETS, filtersOf, SORT_ORDERS, SORT_TARGETS } from '../messages/enums.ts';
 import {
   type EnumLayout,
   type Field,
@@ -23,10 +23,10 @@ import {
   type Layout,
   layoutOf,
   nearestSafe,
-} from '../layout.ts';
-import { ITEM_STEP_BYTES, ItemCount } from '../long-requests.ts';
+} from '../messages/field-layout.ts';
+import { ITEM_STEP_BYTES, ItemCount } from '../messages/incremental-decoding.ts';
+import { invalidArgument } from '../messages/status.ts';
 import type { WatchStreamRequest } from '../protobuf/watch.ts';
-import { invalidArgument } from '../status.ts';
 import { decodeBase64 } from './base64.ts';
 import { JsonScanner, MAX_JSON_DEPTH, TOO_DEEP } from './scanner.ts';
 import { buildValue, type JsonValue, RawNumber } from './values.ts';

@@ -15,7 +15,7 @@ import type {
   WatchBatch,
   WithHeader,
 } from '@muster/kv';
-import { partEncoder } from '../long-batches.ts';
+import { partEncoder } from '../messages/event-batches.ts';
 import { sameHeader, splitBatch, type WatchMessage } from '../protobuf/watch.ts';
 import { encodeBase64 } from './base64.ts';
 import { goString } from './errors.ts';

@@ -1,7 +1,7 @@
 /** Tests that no request makes its decoder visit an unbounded number of fields in one step. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { METHOD_ROWS, METHODS } from '../methods.ts';
+import { METHOD_ROWS, METHODS } from '../rpc/methods.ts';
 import { encodeWith } from './codec.ts';
 
 const repeated = (bytes: Uint8Array, count: number) => Buffer.alloc(bytes.length * count, bytes);

@@ -4,9 +4,15 @@ import { describe, test } from 'node:test';
 import { type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
 import type { Compare, Event, KeyValue, RequestOp, ResponseHeader, ResponseOp, TxnResult } from '@muster/kv';
 import { fc } from '../../../../test/support/fast-check.ts';
-import { COMPARE_RESULTS, COMPARE_TARGETS, SORT_ORDERS, SORT_TARGETS, WATCH_FILTERS } from '../enums.ts';
 import * as rpc from '../gen/rpc_pb.js';
-import { METHODS } from '../methods.ts';
+import {
+  COMPARE_RESULTS,
+  COMPARE_TARGETS,
+  SORT_ORDERS,
+  SORT_TARGETS,
+  WATCH_FILTERS,
+} from '../messages/enums.ts';
+import { METHODS } from '../rpc/methods.ts';
 import { type Codec, encode, encodeFramed } from './codec.ts';
 import { compactRequest, deleteRangeRequest, putRequest, rangeRequest } from './kv-requests.ts';
 import { deleteRangeResponse, putResponse, rangePart, rangeResponse } from './kv-responses.ts';

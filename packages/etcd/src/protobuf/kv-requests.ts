@@ -2,7 +2,7 @@
 import { EMPTY_BYTES } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { CompactRequest, DeleteRangeRequest, PutRequest, RangeRequest } from '@muster/kv';
-import { SORT_ORDERS, SORT_TARGETS } from '../enums.ts';
+import { SORT_ORDERS, SORT_TARGETS } from '../messages/enums.ts';
 import { handRequestCodec } from './codec.ts';
 import type { ProtoReader } from './reader.ts';
 import type { ProtoWriter } from './writer.ts';

@@ -9,8 +9,8 @@ import type {
   TxnResult,
   WithHeader,
 } from '@muster/kv';
-import { COMPARE_RESULTS, COMPARE_TARGETS, numberOfName } from '../enums.ts';
-import { ITEM_STEP_BYTES, ItemCount } from '../long-requests.ts';
+import { COMPARE_RESULTS, COMPARE_TARGETS, numberOfName } from '../messages/enums.ts';
+import { ITEM_STEP_BYTES, ItemCount } from '../messages/incremental-decoding.ts';
 import type { Codec } from './codec.ts';
 import { NO_HEADER, readHeader, writeRevisionHeader } from './header.ts';
 import {

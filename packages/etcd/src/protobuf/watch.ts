@@ -1,8 +1,8 @@
 /** Messages of a watch stream. */
 import { EMPTY_BYTES, runSteps, type Steps } from '@muster/base';
 import type { Event, ResponseHeader, WatchBatch, WatchRequest } from '@muster/kv';
-import { filtersOf, WATCH_FILTERS } from '../enums.ts';
-import { partEncoder } from '../long-batches.ts';
+import { filtersOf, WATCH_FILTERS } from '../messages/enums.ts';
+import { partEncoder } from '../messages/event-batches.ts';
 import { encode, encodeFramed, encodeWith, handCodec, handRequestCodec } from './codec.ts';
 import { NO_HEADER, readHeader, writeHeader } from './header.ts';
 import { readEvent, writeEvent } from './key-value.ts';

@@ -3,9 +3,10 @@ import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { deferred, ManualClock } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { Encoding } from '../encoding.ts';
-import { METHODS } from '../methods.ts';
-import { type Backend, createRoutes, type StreamRoute } from '../routes.ts';
+import { createRoutes, type StreamRoute } from '../routes.ts';
+import type { Encoding } from '../rpc/encoding.ts';
+import { METHODS } from '../rpc/methods.ts';
+import type { Backend } from './session.ts';
 
 type Lease = { readonly id: bigint };
 const PLAIN = { decode: (_: unknown, input: Lease) => input, encode: (_: unknown, out: Lease) => out };

@@ -1,7 +1,7 @@
 import type { EtcdApi } from '@muster/kv';
-import type { Encoding } from '../encoding.ts';
-import { METHODS } from '../methods.ts';
-import { type GrpcStatus, statusOf } from '../status.ts';
+import { type GrpcStatus, statusOf } from '../messages/status.ts';
+import type { Encoding } from '../rpc/encoding.ts';
+import { METHODS } from '../rpc/methods.ts';
 import type { RenewalWindow, RenewalWindows } from './renewal-windows.ts';
 import type { CallStream, StreamSession } from './session.ts';
 

@@ -1,6 +1,6 @@
 import type { EtcdApi } from '@muster/kv';
+import { ITEM_BYTES, payloadBytes, sum } from '../messages/sizes.ts';
 import type { RangePart } from '../protobuf/kv-responses.ts';
-import { ITEM_BYTES, payloadBytes, sum } from '../sizes.ts';
 
 /** A part ends once its keys and values reach this size, so that it fits gRPC's default message limit. */
 const PART_BYTES = 512 * 1024;

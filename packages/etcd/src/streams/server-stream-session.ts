@@ -2,9 +2,9 @@ import { schedulerOf } from '@muster/admission';
 import { type Clock, type Deferred, deferred } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Caller, CallOptions } from '@muster/kv';
-import type { Encoding } from '../encoding.ts';
-import type { Method } from '../methods.ts';
-import { invalidArgument, statusOf } from '../status.ts';
+import { invalidArgument, statusOf } from '../messages/status.ts';
+import type { Encoding } from '../rpc/encoding.ts';
+import type { Method } from '../rpc/methods.ts';
 import type { CallStream, StreamSession } from './session.ts';
 
 type Responses = (request: unknown, options: CallOptions) => AsyncIterable<unknown>;

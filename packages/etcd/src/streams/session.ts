@@ -1,6 +1,19 @@
 /** The contract between a transport, which moves bytes, and a session, which implements a streaming method. */
-import type { CallOptions } from '@muster/kv';
-import type { GrpcStatus } from '../status.ts';
+
+import type { Clock } from '@muster/base';
+import type { CallOptions, ConcurrencyApi, EtcdApi } from '@muster/kv';
+import type { GrpcStatus } from '../messages/status.ts';
+
+/** The store that serves the calls, and the limits of its watch streams. */
+export type Backend = {
+  readonly api: EtcdApi;
+  readonly concurrency: ConcurrencyApi;
+  readonly clock: Clock;
+  /** Further watches on a stream are refused. */
+  readonly watchesPerStream: number;
+  /** The protobuf size at which a response is split for a watch that allows fragments. */
+  readonly fragmentBytes: number;
+};
 
 /** The transport's side of one streaming call. */
 export interface CallStream<Out> {

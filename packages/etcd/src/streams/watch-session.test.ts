@@ -4,10 +4,9 @@ import { ManualClock, utf8 } from '@muster/base';
 import { ERRORS } from '@muster/contract';
 import type { Event, WatchSink } from '@muster/kv';
 import { collectionWorkOf } from '../../../../test/support/collection-work.ts';
-import { type Encoding, JSON_LINES, PROTOBUF_FRAMES } from '../encoding.ts';
 import type { WatchMessage } from '../protobuf/watch.ts';
-import type { Backend } from '../routes.ts';
-import type { CallStream } from './session.ts';
+import { type Encoding, JSON_LINES, PROTOBUF_FRAMES } from '../rpc/encoding.ts';
+import type { Backend, CallStream } from './session.ts';
 import { WatchStreamSession } from './watch-session.ts';
 
 const EVENTS = 10_000;

@@ -2,14 +2,13 @@ import { keyCharge, schedulerOf, WaitQueue } from '@muster/admission';
 import { IntegerMap, runSteps, type Steps } from '@muster/base';
 import { ERRORS, KvError } from '@muster/contract';
 import type { CallOptions, ResponseHeader, WatchHandle, WatchRequest, WatchResponse } from '@muster/kv';
-import type { Encoding } from '../encoding.ts';
-import { areLong, chargeForEvents } from '../long-batches.ts';
-import { METHODS } from '../methods.ts';
+import { areLong, chargeForEvents } from '../messages/event-batches.ts';
+import { statusOf, tooManyRequests } from '../messages/status.ts';
 import { splitInSteps, type WatchMessage, type WatchStreamRequest } from '../protobuf/watch.ts';
-import type { Backend } from '../routes.ts';
-import { statusOf, tooManyRequests } from '../status.ts';
-import { ProgressHold } from './progress-hold.ts';
-import type { CallStream, StreamSession } from './session.ts';
+import type { Encoding } from '../rpc/encoding.ts';
+import { METHODS } from '../rpc/methods.ts';
+import { ProgressHold } from './progress-barrier.ts';
+import type { Backend, CallStream, StreamSession } from './session.ts';
 
 /** A stream that closes cancels this many of its watches in one step. 180,000 at once took 0.7 s. */
 const CANCELS_PER_STEP = 256;

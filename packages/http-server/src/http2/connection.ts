@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import type { BudgetShare, Holder, MemoryBudget } from '@muster/admission';
 import { HASHED_CHARS_MAX, IntegerMap } from '@muster/base';
-import { ControlFrames } from './control-frames.ts';
+import { ControlFrames } from './control-frame-limiter.ts';
 import { type FieldBlock, FieldBlockReader, listBytesMax } from './field-block.ts';
 import { FrameReader, protocolError, unpadded } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';

@@ -4,7 +4,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { connect } from 'node:http2';
 import { test } from 'node:test';
 import { ClientPort } from '../client-port.ts';
-import { Places } from '../places.ts';
+import { Places } from '../connections/connection-limiter.ts';
 import { encodeFields, HpackDecoder } from './hpack.ts';
 import { Http2Code } from './protocol.ts';
 

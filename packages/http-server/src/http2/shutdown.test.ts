@@ -7,8 +7,8 @@ import { GrpcServer } from '../../../etcd/src/grpc-server/index.ts';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
 import { createConcurrency } from '../../../kv/src/index.ts';
 import { ClientPort } from '../client-port.ts';
-import { NodeClock } from '../node-clock.ts';
-import { Places } from '../places.ts';
+import { Places } from '../connections/connection-limiter.ts';
+import { NodeClock } from '../process/node-clock.ts';
 
 const [DATA, HEADERS, SETTINGS, PING, GOAWAY] = [0, 1, 4, 6, 7];
 const [ACK, END_STREAM, END_HEADERS] = [1, 1, 4];

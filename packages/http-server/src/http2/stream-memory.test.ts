@@ -4,7 +4,7 @@ import { connect } from 'node:http2';
 import { type TestContext, test } from 'node:test';
 import { MemoryBudget } from '@muster/admission';
 import { ClientPort } from '../client-port.ts';
-import { Places } from '../places.ts';
+import { Places } from '../connections/connection-limiter.ts';
 
 const OPTIONS = { timeout: 30_000 };
 

@@ -2,9 +2,9 @@ import type { Socket } from 'node:net';
 import type { BudgetShare, Holder, MemoryBudget } from '@muster/admission';
 import { assert } from '@muster/base';
 import { Flag, FrameType, Http2Code, NO_BYTES, UINT31_MAX, uint32s } from './protocol.ts';
+import { UnreadInput } from './receive-buffer.ts';
 import type { RequestHead, RequestHeaders } from './request-head.ts';
 import type { Sender } from './sender.ts';
-import { UnreadInput } from './unread-input.ts';
 
 /** How much of a request's body a client may send ahead of its handler. It fits etcd's largest message. */
 export const STREAM_WINDOW = 2.5 * 1024 * 1024;

@@ -10,8 +10,8 @@ import { type ConnectionOptions, connect, createServer, type TLSSocket } from 'n
 import { deflateSync } from 'node:zlib';
 import { MemoryBudget } from '@muster/admission';
 import { CertificateAuthority, type KeyPair } from '../../../../test/support/certificates.ts';
+import { guardTls } from './acceptor.ts';
 import { chainRefusal } from './chain.ts';
-import { guardTls } from './guard.ts';
 import { HandshakeScreen } from './handshake-screen.ts';
 import { TlsIdentity } from './identity.ts';
 

@@ -5,7 +5,7 @@
 import type { X509Certificate } from 'node:crypto';
 import zlib from 'node:zlib';
 import { CERTIFICATES_MAX, certificateOf } from './chain.ts';
-import { RecordOpener } from './record-opener.ts';
+import { RecordOpener } from './record-decryptor.ts';
 
 const Content = { changeCipherSpec: 20, alert: 21, handshake: 22, encrypted: 23 } as const;
 const Message = { clientHello: 1, certificate: 11, compressedCertificate: 25 } as const;

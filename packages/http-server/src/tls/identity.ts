@@ -13,15 +13,15 @@ import {
 import { isDeepStrictEqual } from 'node:util';
 import type { Log } from '@muster/base';
 import { LogThrottle } from '@muster/base';
-import { StartRefused } from '../start-refused.ts';
+import { StartRefused } from '../process/start-refused.ts';
 import { AddressCheck } from './address-check.ts';
 import { tlsReason } from './alerts.ts';
+import { type CertificateFile, Validity } from './certificate-expiry.ts';
 import { chainRefusal, VERIFY_REASONS } from './chain.ts';
 import { cipherList, opensslCipher } from './cipher-suites.ts';
 import { type ChainCheck, HandshakeRefused } from './handshake-screen.ts';
 import { checkHost } from './host-check.ts';
 import { chainOf, type Issued, Revocations, revocationLists, shownBy } from './revocations.ts';
-import { type CertificateFile, Validity } from './validity.ts';
 
 type TlsFiles = {
   /** PEM, the leaf first. */

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import { CertificateAuthority, type KeyPair, VALIDITY_MS } from '../../../../test/support/certificates.ts';
-import { guardTls } from './guard.ts';
+import { guardTls } from './acceptor.ts';
 import { TlsIdentity } from './identity.ts';
 
 const POLICY = {

@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect } from 'node:http2';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { MemoryBudget } from '@muster/admission';
+import { deferred } from '@muster/base';
+import { ClientPort } from '../client-port.ts';
+import { Places } from '../connections/connection-limiter.ts';
+import type { ServerStream } from './connection.ts';
+import { Http2Stream, type StreamHost } from './stream.ts';
+
+const STREAMS = 200;
+
+test('streams that resume together do not get their buffered input in one turn of the event loop', async (t) => {
+  const streams: ServerStream[] = [];
+  let delivered = 0;
+  const [opened, ignore] = [deferred<void>(), () => {}];
+  const serve = (stream: ServerStream): void => {
+    const onData = () => void delivered++;
+    stream.listener = { onData, onEnd: ignore, onDrain: ignore, onEarlyResponse: ignore, onClose: ignore };
+    stream.pause();
+    if (streams.push(stream) > STREAMS) opened.resolve();
+  };
+  const port = await ClientPort.open({
+    urls: ['http://127.0.0.1:0'],
+    http: undefined,
+    grpc: { serve, endStreams: ignore, concurrentStreams: 1000 },
+    limits: { headerBytes: 16_384, headersTimeoutMs: 60_000 },
+    places: new Places(1),
+  });
+  const session = connect(`http://${port.addresses[0]}`);
+  t.after(() => {
+    session.destroy();
+    port.destroy();
+  });
+  await once(session, 'remoteSettings');
+  const open = () =>
+    session.request({ ':method': 'POST', 'content-type': 'application/grpc' }).on('error', ignore);
+  await Promise.all(Array.from({ length: STREAMS }, () => new Promise((sent) => open().write('a', sent))));
+  // The server reads this request after the input of all others.
+  open();
+  await opened.promise;
+  for (const stream of streams) stream.resume();
+  await nextTurn();
+  assert.ok(delivered < STREAMS / 2, `${delivered} streams in one turn`);
+  while (delivered < STREAMS) await nextTurn(undefined, { signal: t.signal });
+});
+
+test('a stream that closes does not stay in the queue for its turn', () => {
+  const queue = new Set<() => void>();
+  const host: Partial<StreamHost> = {
+    holder: { address: '', connection: {} },
+    budget: new MemoryBudget(),
+    forgetStream() {},
+    later(work) {
+      queue.add(work);
+      return () => void queue.delete(work);
+    },
+  };
+  const head = { headers: {}, rawHeaders: [], contentLength: undefined };
+  const stream = new Http2Stream(host as StreamHost, 1, head, false);
+  stream.pause();
+  stream.receive(Buffer.from('a'), 1, false);
+  stream.resume();
+  assert.equal(queue.size, 1);
+  stream.close();
+  assert.equal(queue.size, 0);
+});

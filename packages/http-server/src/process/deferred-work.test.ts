@@ -1,0 +1,92 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Places } from '../connections/connection-limiter.ts';
+import { connectionCame, deferWork } from './deferred-work.ts';
+
+const CLIENTS = 100;
+
+/** Counts the pieces of deferred work that run while a burst of connections is accepted, each in `acceptMs`. */
+async function piecesDuringBurst(t: TestContext, acceptMs: number): Promise<number> {
+  const places = new Places(1000);
+  const taken: Socket[] = [];
+  t.mock.method(performance, 'now', () => taken.length * acceptMs);
+  const server = createServer((socket) => {
+    taken.push(socket);
+    places.admit(socket);
+  });
+  server.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  const clients = Array.from({ length: CLIENTS }, () => connect(port, '127.0.0.1'));
+  let pieces = 0;
+  await new Promise<void>((resolve) => {
+    const work = (): void => {
+      pieces++;
+      if (taken.length < CLIENTS) deferWork(work);
+      else resolve();
+    };
+    deferWork(work);
+  });
+  for (const socket of [...clients, ...taken]) socket.destroy();
+  server.close();
+  return pieces;
+}
+
+test('who connects does not wait for a turn full of work behind each connection that another opened', async (t) => {
+  const pieces = await piecesDuringBurst(t, 1);
+  // The clients themselves take turns to begin.
+  assert.ok(pieces < CLIENTS / 4, `${pieces} pieces of work came between ${CLIENTS} connections`);
+  assert.ok(pieces > CLIENTS / 20, `${pieces} pieces of work: it waits for connections without end`);
+});
+
+test('while accepting is quick, it goes on for 10 ms, so that it outruns a flood', async (t) => {
+  const pieces = await piecesDuringBurst(t, 0.01);
+  assert.ok(pieces < CLIENTS / 20, `${pieces} pieces of work came between ${CLIENTS} connections`);
+});
+
+/** Counts the turns that deferred work waits while each turn accepts a connection and takes `turnMs(turn)`. */
+async function turnsSkipped(t: TestContext, turnMs: (turn: number) => number): Promise<number> {
+  // Whatever an earlier test has begun ends within these turns.
+  for (let i = 0; i < 4; i++) await nextTurn();
+  let nowMs = 0;
+  const clock = t.mock.method(performance, 'now', () => nowMs);
+  let isDone = false;
+  deferWork(() => {
+    isDone = true;
+  });
+  let turns = 0;
+  for (; !isDone && turns < 1000; turns++) {
+    connectionCame();
+    nowMs += turnMs(turns);
+    await nextTurn();
+  }
+  clock.mock.restore();
+  return turns - 1;
+}
+
+test('a long turn that reads the responses to earlier work does not use up the time for accepting', async (t) => {
+  assert.equal(await turnsSkipped(t, (turn) => (turn === 2 ? 20 : 0.125)), 81);
+});
+
+test('connections that never stop coming do not starve deferred work, however long the turns are', async (t) => {
+  assert.equal(await turnsSkipped(t, () => 0.125), 80);
+  assert.equal(await turnsSkipped(t, () => 50), 16);
+  assert.equal(await turnsSkipped(t, (turn) => (turn % 2 === 0 ? 0.125 : 50)), 32);
+});
+
+test('work that is put off keeps its order, and its promises come before the next', async () => {
+  const order: string[] = [];
+  await new Promise<void>((resolve) => {
+    for (const name of ['a', 'b', 'c']) {
+      deferWork(() => {
+        order.push(name);
+        Promise.resolve().then(() => order.push(`${name} after`));
+      });
+    }
+    deferWork(resolve);
+  });
+  assert.deepEqual(order, ['a', 'a after', 'b', 'b after', 'c', 'c after']);
+});

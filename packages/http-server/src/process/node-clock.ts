@@ -1,0 +1,38 @@
+import { type Clock, longTimers, type Timer } from '@muster/base';
+import { deferWork } from './deferred-work.ts';
+
+/** Node has this function since 23.9. */
+const { threadCpuUsage } = process as { readonly threadCpuUsage?: () => NodeJS.CpuUsage };
+
+const timers = longTimers(
+  (run, delayMs) => setTimeout(run, delayMs),
+  (handle) => clearTimeout(handle),
+);
+
+/** The real clock. Its timers keep the process alive. */
+export class NodeClock implements Clock {
+  nowMs(): number {
+    return performance.now();
+  }
+
+  wallMs(): number {
+    return Date.now();
+  }
+
+  busyMs(): number {
+    const used = threadCpuUsage?.();
+    return used === undefined ? performance.now() : (used.user + used.system) / 1000;
+  }
+
+  schedule(delayMs: number, run: () => void): Timer {
+    return timers.schedule(delayMs, run);
+  }
+
+  cancel(timer: Timer): void {
+    timers.cancel(timer);
+  }
+
+  defer(run: () => void): void {
+    deferWork(run);
+  }
+}
