@@ -33,7 +33,7 @@ const FILL_BY_HAND_BYTES = 512 * 1024;
 const FILLING = Buffer.alloc(4096);
 const DISK_BYTES = 400 * 1024 * 1024;
 
-/** Small enough that members that were away need an image, and that logs are cut all the time. */
+/** Small enough that members that were away need a snapshot, and that logs are cut all the time. */
 const FLAGS = [
   '--snapshot-count=400',
   '--snapshot-catchup-entries=100',

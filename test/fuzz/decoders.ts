@@ -25,7 +25,7 @@ import {
   encodeCall,
 } from '../../packages/member/src/requests/member-call-codec.ts';
 import { configOutcome } from './config.ts';
-import { boltFile, command, image, leaderAnswer, leaderCall } from './examples.ts';
+import { boltFile, command, leaderAnswer, leaderCall, snapshot } from './examples.ts';
 import { joined, mutateBytes, randomBytes } from './mutate.ts';
 import { type Open, Tally, Violation } from './target.ts';
 
@@ -115,7 +115,7 @@ const DECODERS: Readonly<Record<string, Decoder>> = {
   },
 
   snapshot(prng) {
-    const bytes = prng.chance(0.5) ? changed(prng, image(prng)) : wrongRecords(prng);
+    const bytes = prng.chance(0.5) ? changed(prng, snapshot(prng)) : wrongRecords(prng);
     return outcomeOf([SnapshotDamaged], () => {
       const parser = new SnapshotParser('fuzz');
       const records: SnapshotRecord[] = [];
@@ -173,7 +173,7 @@ function wrongRecords(prng: Prng): Uint8Array {
   let crc = crc32c(header);
   const parts: Uint8Array[] = [header];
   for (let n = prng.int(0, 4); n > 0; n--) {
-    const whole = image(prng);
+    const whole = snapshot(prng);
     const block = mutateBytes(prng, prng.chance(0.5) ? whole.subarray(32, -16) : randomBytes(prng, 200));
     if (block.length === 0) continue;
     crc = crc32c(block, crc);

@@ -77,8 +77,8 @@ function txn(prng: Prng, depth: number): TxnRequest {
   };
 }
 
-/** An image of the state as members send it to each other. */
-export function image(prng: Prng): Uint8Array {
+/** A snapshot of the state as members send it to each other. */
+export function snapshot(prng: Prng): Uint8Array {
   const header = encodeSnapshotHeader(prng.int(0, 2 ** 31));
   const writer = new BlockWriter(header);
   const parts: Uint8Array[] = [header];

@@ -7,7 +7,7 @@ import type { PeerMessage } from '@muster/member';
 import { encodePeerMessage } from '../../packages/peer/src/codec.ts';
 import { FRAME, FrameReader, frameOf } from '../../packages/peer/src/frames.ts';
 import { encodeHello } from '../../packages/peer/src/handshake.ts';
-import { encodeImageHead } from '../../packages/peer/src/snapshot-receiver.ts';
+import { encodeSnapshotHead } from '../../packages/peer/src/snapshot-receiver.ts';
 import { Station } from '../../packages/peer/test/harness.ts';
 import { joined, mutateBytes, randomBytes } from './mutate.ts';
 import { peerMessage } from './peer-messages.ts';
@@ -33,7 +33,7 @@ export class KnownPeer {
   }
 
   static async open(): Promise<KnownPeer> {
-    return new KnownPeer(await Station.open(SELF, { limits: { handshakeMs: 500, imageStallMs: 300 } }));
+    return new KnownPeer(await Station.open(SELF, { limits: { handshakeMs: 500, snapshotStallMs: 300 } }));
   }
 
   run(prng: Prng): Promise<string> {
@@ -72,7 +72,7 @@ export class KnownPeer {
 
   /** A snapshot with something wrong, or nothing; a result comes, or the connection ends. */
   async #snapshot(prng: Prng): Promise<string> {
-    const image = randomBytes(prng, 3000);
+    const bytes = randomBytes(prng, 3000);
     const name = prng.chance(0.8) ? 's-1.snap' : prng.pick(['', '..', '../x', 'a/b', '\0', 'x'.repeat(300)]);
     const message = peerMessage(prng, prng.chance(0.9) ? SENDER : 9n, SELF);
     const link = await this.#dial('snapshot');
@@ -85,10 +85,10 @@ export class KnownPeer {
       snapshot: { index: 9, term: 2, confState },
     };
     const said = message.type === 'raft' && prng.chance(0.3) ? message.message : snapshot;
-    const size = prng.chance(0.8) ? image.length : prng.pick([0, 1, 2 ** 40, image.length + 1]);
-    const head = encodeImageHead({ name, size, message: said as never });
-    const chunk = frameOf(FRAME.imageChunk, (writer) => writer.raw(image));
-    const frames = [head, chunk, frameOf(FRAME.imageEnd)];
+    const size = prng.chance(0.8) ? bytes.length : prng.pick([0, 1, 2 ** 40, bytes.length + 1]);
+    const head = encodeSnapshotHead({ name, size, message: said as never });
+    const chunk = frameOf(FRAME.snapshotChunk, (writer) => writer.raw(bytes));
+    const frames = [head, chunk, frameOf(FRAME.snapshotEnd)];
     let broken = false;
     for (const frame of frames) {
       const odd = prng.chance(0.15);
@@ -96,8 +96,8 @@ export class KnownPeer {
       link.socket.write(odd ? oddFrame(prng) : frame);
     }
     // What is cut short waits for more; what is whole is answered.
-    const end = await link.settled(broken || size !== image.length ? 5 : 200);
-    this.#station.snapshots.images.clear();
+    const end = await link.settled(broken || size !== bytes.length ? 5 : 200);
+    this.#station.snapshots.snapshots.clear();
     this.#station.snapshots.log.length = 0;
     await this.#stillServes(prng);
     return `snapshot ${end}`;

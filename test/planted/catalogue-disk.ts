@@ -1,4 +1,4 @@
-/** The write-ahead log and the images. */
+/** The write-ahead log and the snapshots. */
 import type { Planted } from './planted.ts';
 
 const READER = 'packages/disk/src/wal/reader.ts';
@@ -143,8 +143,8 @@ export const DISK: readonly Planted[] = [
     oracle: ['durability', 'fatal'],
   },
   {
-    id: 'image-not-checked',
-    what: 'An image is installed as it came, its checksums unread.',
+    id: 'snapshot-not-checked',
+    what: 'A snapshot is installed as it came, its checksums unread.',
     source: 'Ganesan et al., "Redundancy Does Not Imply Fault Tolerance" (FAST 2017)',
     edits: [
       {

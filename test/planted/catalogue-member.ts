@@ -1,4 +1,4 @@
-/** Between raft and the state: applying, proposing, images, queues. */
+/** Between raft and the state: applying, proposing, snapshots, queues. */
 import type { Planted } from './planted.ts';
 
 const APPLY_LOOP = 'packages/member/src/apply/apply-loop.ts';
@@ -122,14 +122,14 @@ export const MEMBER: readonly Planted[] = [
     oracle: ['raft', 'durability', 'fatal'],
   },
   {
-    id: 'image-named-by-an-older-index',
-    what: 'An image is sent under the index that raft asked for, though it was made later.',
+    id: 'snapshot-named-by-an-older-index',
+    what: 'A snapshot is sent under the index that raft asked for, though it was made later.',
     source: 'Raft, section 7: lastIncludedIndex is of the entry that the snapshot ends with',
     edits: [
       {
         file: 'packages/member/src/replication/snapshot-sender.ts',
-        find: '{ ...message, snapshot: image.meta }, image.name,',
-        replace: 'message, image.name,',
+        find: '{ ...message, snapshot: snapshot.meta }, snapshot.name,',
+        replace: 'message, snapshot.name,',
       },
     ],
     oracle: ['store-hash', 'linearizability', 'fatal', 'raft'],

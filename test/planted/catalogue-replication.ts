@@ -24,8 +24,8 @@ const ONE_STEP_TOO_FAR_BACK = {
   replace: 'this.next = Math.max(Math.min(rejected, hint), this.match + 1);',
 };
 
-/** No bug of its own: who is behind at a heartbeat is sent an image, though the log would do. */
-const IMAGES_FOR_ALL_WHO_LAG = {
+/** No bug of its own: who is behind at a heartbeat is sent a snapshot, though the log would do. */
+const SNAPSHOTS_FOR_ALL_WHO_LAG = {
   file: APPEND,
   find: '  if (prevTerm === undefined) {\n',
   replace:
@@ -186,7 +186,7 @@ export const REPLICATION: readonly Planted[] = [
     what: 'A snapshot that the log already holds takes the place of the log, acknowledged entries behind it included.',
     source: 'Raft, figure 13, step 6: log entries that follow are retained',
     edits: [
-      IMAGES_FOR_ALL_WHO_LAG,
+      SNAPSHOTS_FOR_ALL_WHO_LAG,
       {
         file: APPEND,
         find: '  if (log.matches(snapshot.index, snapshot.term)) {\n',

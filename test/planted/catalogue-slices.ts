@@ -1,4 +1,4 @@
-/** Reads that take several turns of the event loop, while writes, compactions and images go on. */
+/** Reads that take several turns of the event loop, while writes, compactions and snapshots go on. */
 import type { Planted } from './planted.ts';
 
 const STATE_MACHINE = 'packages/kv/src/state-machine.ts';
@@ -30,7 +30,7 @@ export const SLICES: readonly Planted[] = [
   },
   {
     id: 'reader-goes-on-in-a-replaced-state',
-    what: 'A long read goes on after an image has replaced the state, although the image may lack its revision.',
+    what: 'A long read goes on after a snapshot has replaced the state, although the snapshot may lack its revision.',
     source: 'Ongaro, thesis, section 5.1: a snapshot replaces the state machine',
     edits: [
       { file: CALLS, find: '        if (this.member.machine !== machine) return REPLACED;\n', replace: '' },
@@ -53,8 +53,8 @@ export const SLICES: readonly Planted[] = [
     oracle: ['linearizability'],
   },
   {
-    id: 'image-answers-reads-of-a-later-index',
-    what: 'An installed image releases all waiting reads, including those whose read index is newer than the image.',
+    id: 'snapshot-answers-reads-of-a-later-index',
+    what: 'An installed snapshot releases all waiting reads, including those whose read index is newer than the snapshot.',
     source: 'Ongaro, thesis, section 6.4, step 4',
     edits: [
       {

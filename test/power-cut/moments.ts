@@ -24,7 +24,7 @@ export class Moments {
   readonly #inPlaceAt: ReadonlyMap<NodeId, number>;
   readonly #replacement: Moment;
 
-  /** @param isLearner it gets its data as images; others only replace them by defragmenting */
+  /** @param isLearner it gets its data as snapshots; others only replace them by defragmenting */
   constructor({ names, lives, sent, ops }: Recording, isLearner: boolean) {
     this.#names = names;
     this.#replacement = isLearner ? 'snapshot install' : 'defragment';

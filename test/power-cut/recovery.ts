@@ -6,7 +6,7 @@ import {
   nodeFs,
   openDataDir,
   openEngine,
-  openImageStore,
+  openSnapshotStore,
   openWal,
 } from '@muster/disk';
 import { type MemberInfo, StateMachine } from '@muster/kv';
@@ -49,7 +49,7 @@ export type Recovered = {
     readonly keys: string;
     readonly leases: string[];
   };
-  readonly images: readonly string[];
+  readonly snapshots: readonly string[];
 };
 
 export type Outcome = Recovered | { readonly refused: string };
@@ -122,7 +122,7 @@ function recoverMember(directory: DataDir, request: RecoveryRequest): Promise<Re
           .map(({ id }) => id.toString())
           .sort(),
       },
-      images: await checkedImages(directory, engine),
+      snapshots: await checkedSnapshots(directory, engine),
     };
   });
 }
@@ -158,12 +158,12 @@ export function entryHash(entry: Entry): string {
   return createHash('sha1').update(entry.type).update(entry.data).digest('base64').slice(0, 12);
 }
 
-/** An image that has its name is whole. */
-async function checkedImages(directory: DataDir, engine: LmdbEngine): Promise<string[]> {
-  const store = await openImageStore(directory.snapPath, engine);
+/** A snapshot that has its name is whole. */
+async function checkedSnapshots(directory: DataDir, engine: LmdbEngine): Promise<string[]> {
+  const store = await openSnapshotStore(directory.snapPath, engine);
   const names = await called<readonly string[]>((done) => nodeFs.list(directory.snapPath, done));
-  const images = names.filter((name) => name.endsWith('.snap')).sort();
-  for (const name of images) {
+  const snapshots = names.filter((name) => name.endsWith('.snap')).sort();
+  for (const name of snapshots) {
     const reader = await store.openRead(name);
     try {
       const parser = new SnapshotParser(name);
@@ -177,7 +177,7 @@ async function checkedImages(directory: DataDir, engine: LmdbEngine): Promise<st
       await reader.close();
     }
   }
-  return images;
+  return snapshots;
 }
 
 /** A life after the cut: writes on, and the next start finds what the first found, and that. */

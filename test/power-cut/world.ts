@@ -1,4 +1,4 @@
-/** Members that run and are recorded: one that founds a cluster, and a learner that is sent the state as an image. */
+/** Members that run and are recorded: one that founds a cluster, and a learner that is sent the state as a snapshot. */
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Prng } from '@muster/base';
@@ -17,7 +17,7 @@ import { StoreModel } from './store-model.ts';
 import { straceTo } from './syscalls.ts';
 import { Workload } from './workload.ts';
 
-/** Log entries between compactions, and those kept: segments go, and a learner that was away needs an image. */
+/** Log entries between compactions, and those kept: segments go, and a learner that was away needs a snapshot. */
 const FLAGS: readonly string[] = ['--snapshot-count=60', '--snapshot-catchup-entries=20'];
 const CATCH_UP_MS = 60_000;
 

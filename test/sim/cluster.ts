@@ -14,7 +14,7 @@ import { Roster } from './roster.ts';
 import { Scheduler } from './scheduler.ts';
 import type { Settings } from './settings.ts';
 import { SimFs } from './sim-fs.ts';
-import { afterCrash, SimEngine, SimImages } from './storage.ts';
+import { afterCrash, SimEngine, SimSnapshots } from './storage.ts';
 import type { Timeline } from './timeline.ts';
 import { SimTransport } from './transport.ts';
 import { Violation } from './violation.ts';
@@ -40,7 +40,7 @@ export class SimCluster {
   readonly history = new History(() => this.scheduler.now);
   /** The first violation found, which ends the run. */
   violation: Violation | undefined;
-  readonly counts = { crashes: 0, powerCuts: 0, starts: 0, elections: 0, fatal: 0, images: 0 };
+  readonly counts = { crashes: 0, powerCuts: 0, starts: 0, elections: 0, fatal: 0, snapshots: 0 };
   readonly #prng: Prng;
   readonly #initial: readonly MemberInfo[];
   readonly #disks: WalShadow[] = [];
@@ -113,8 +113,8 @@ export class SimCluster {
     node.engine.attach(process, this.#prng, settings.flushMs);
     const fs = new SimFs(node.disk, process, scheduler);
     const { installMs, segmentBytes } = settings;
-    const images = new SimImages({ fs, engine: node.engine, process, installMs });
-    const life: Life = { process, images };
+    const snapshots = new SimSnapshots({ fs, engine: node.engine, process, installMs });
+    const life: Life = { process, snapshots };
     node.life = life;
     const salt = () => Uint8Array.from({ length: SALT_BYTES }, () => this.#prng.int(0, 255));
     // Opening may write a seal. If that were misdirected, a successful start would no longer prove the log sound.
@@ -222,15 +222,15 @@ export class SimCluster {
     node.shadow.compare(contents);
     const joining = this.#joining(node);
     if (joining === 'unknown') return this.#end(node, life);
-    const { process, images } = life;
+    const { process, snapshots } = life;
     const { scheduler, network, settings } = this;
     const transport = new SimTransport({
       id: node.id,
       process,
       network,
       scheduler,
-      images,
-      imagesOf: (id) => this.node(id)?.life?.images,
+      snapshots,
+      snapshotsOf: (id) => this.node(id)?.life?.snapshots,
     });
     const limits = settings.limits[node.lives % settings.limits.length] ?? {};
     let term = 0;
@@ -261,13 +261,13 @@ export class SimCluster {
       wal: node.shadow.over(wal),
       walContents: contents,
       transport,
-      snapshots: images,
+      snapshots,
       log: (level, text, fields) => {
         if (text === 'leader changed' && Number(fields?.term) > term) {
           term = Number(fields?.term);
           if (fields?.to === node.id.toString(16)) this.counts.elections++;
         }
-        if (text === 'installing an image') this.counts.images++;
+        if (text === 'installing a snapshot') this.counts.snapshots++;
         this.note(
           `m${node.id} ${level === 'info' ? '' : `${level}: `}${text} ${this.timeline.fields(fields)}`,
         );

@@ -162,7 +162,7 @@ export class SimDisk {
   }
 
   /**
-   * Flips one bit in a log segment or an image. The log's newest write is spared, because damage there cannot be told
+   * Flips one bit in a log segment or a snapshot. The log's newest write is spared, because damage there cannot be told
    * from a torn write. Returns false if there is nothing to damage.
    */
   rot(suffix: '.wal' | '.snap'): boolean {

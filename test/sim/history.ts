@@ -41,7 +41,7 @@ export class History {
   follow({ id, hub }: Member): void {
     const publish = hub.publish.bind(hub);
     const preview = hub.preview.bind(hub);
-    // An image can end a long command half way. Its revision is then never published, and its changes are ignored.
+    // A snapshot can end a long command half way. Its revision is then never published, and its changes are ignored.
     let previewed: Event[] = [];
     hub.preview = (event, readPrevious) => {
       previewed.push(event);

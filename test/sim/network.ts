@@ -40,10 +40,10 @@ export type NetworkTemper = {
   duplicate: number;
   /** Chance that a message is overtaken by those behind it. */
   reorder: number;
-  /** Bytes a millisecond, for images. */
+  /** Bytes a millisecond, for snapshots. */
   bytesPerMs: number;
-  /** Chance that an image is damaged on its way. */
-  corruptImage: number;
+  /** Chance that a snapshot is damaged on its way. */
+  corruptSnapshot: number;
   /** Messages travel as the bytes of the peer protocol. */
   encoded: boolean;
 };
@@ -185,9 +185,9 @@ export class SimNetwork {
     return this.#delayMs() + bytes / this.temper.bytesPerMs;
   }
 
-  /** Returns an image's bytes as they arrive, possibly corrupted. */
+  /** Returns a snapshot's bytes as they arrive, possibly corrupted. */
   transmitted(bytes: Uint8Array): Uint8Array {
-    if (!this.#prng.chance(this.temper.corruptImage)) return bytes;
+    if (!this.#prng.chance(this.temper.corruptSnapshot)) return bytes;
     const copy = bytes.slice();
     const at = this.#prng.int(0, copy.length - 1);
     copy[at] = (copy[at] as number) ^ 0x10;

@@ -4,14 +4,14 @@ import type { Member } from '@muster/member';
 import type { ConfState } from '@muster/raft';
 import { SimDisk } from './disk.ts';
 import type { SimProcess } from './process.ts';
-import { SimEngine, type SimImages } from './storage.ts';
+import { SimEngine, type SimSnapshots } from './storage.ts';
 import type { SimTransport } from './transport.ts';
 import { WalShadow } from './wal-shadow.ts';
 
 /** One run of a member's process. The optional fields are set once the log has been read. */
 export type Life = {
   readonly process: SimProcess;
-  readonly images: SimImages;
+  readonly snapshots: SimSnapshots;
   member?: Member;
   api?: EtcdApi;
   transport?: SimTransport;

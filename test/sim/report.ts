@@ -1,7 +1,7 @@
 import type { SeedTally } from './seeds.ts';
 
 /** Counts that say how much was tried, in this order; all others follow. */
-const FIRST = ['operations', 'of unknown outcome', 'crashes', 'powerCuts', 'elections', 'images'];
+const FIRST = ['operations', 'of unknown outcome', 'crashes', 'powerCuts', 'elections', 'snapshots'];
 const FAULT = 'fault ';
 
 /** Sums up seeds that ran. */

@@ -51,7 +51,7 @@ export class Roster {
   /** Raft's configuration and the table of members say the same, on every member. */
   audit(): void {
     for (const { id, member } of this.#machines) {
-      // While an image is put in place one is newer than the other.
+      // While a snapshot is put in place one is newer than the other.
       if (!member || member.installer.busy) continue;
       const table = member.machine.members();
       const idsOf = (isLearner: boolean) =>

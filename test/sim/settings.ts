@@ -85,7 +85,7 @@ function networkOf(prng: Prng): NetworkTemper {
     duplicate: odds(0.4, prng.pick([0.02, 0.1])),
     reorder: odds(0.4, prng.pick([0.02, 0.1])),
     bytesPerMs: prng.pick([100, 1000, 10_000]),
-    corruptImage: odds(0.3, 0.3),
+    corruptSnapshot: odds(0.3, 0.3),
     encoded: prng.chance(0.15),
   };
 }

@@ -1,8 +1,8 @@
-/** The simulator's stand-ins for LMDB and its images: the reference engine with delayed flushes, and SimFs files. */
+/** The simulator's stand-ins for LMDB and its snapshots: the reference engine with delayed flushes, and SimFs files. */
 import type { Prng } from '@muster/base';
 import type { Fs, FsFile } from '@muster/disk';
 import { type Entry, MemoryEngine, TABLES, type Table } from '@muster/kv';
-import { type ImageStore, RAFT_META_KEY } from '@muster/member';
+import { RAFT_META_KEY, type SnapshotStore } from '@muster/member';
 import { called } from '../../packages/disk/src/fs/fs.ts';
 import {
   BlockWriter,
@@ -12,7 +12,7 @@ import {
 } from '../../packages/disk/src/snapshot/format.ts';
 import type { SimProcess } from './process.ts';
 
-const IMAGES = 'snap';
+const SNAPSHOTS = 'snap';
 
 /** An engine whose units become durable some time after they are sealed, in order, as LMDB's background commits. */
 export class SimEngine extends MemoryEngine {
@@ -62,8 +62,8 @@ export function afterCrash(engine: SimEngine, loseSealed: number): SimEngine {
   return left;
 }
 
-/** Images in the format that the disk package writes, as files that a crash may lose. */
-export class SimImages implements ImageStore {
+/** Snapshots in the format that the disk package writes, as files that a crash may lose. */
+export class SimSnapshots implements SnapshotStore {
   readonly #fs: Fs;
   readonly #engine: SimEngine;
   readonly #process: SimProcess;
@@ -82,10 +82,10 @@ export class SimImages implements ImageStore {
     this.#installMs = options.installMs;
   }
 
-  create(done: Parameters<ImageStore['create']>[0]): void {
+  create(done: Parameters<SnapshotStore['create']>[0]): void {
     this.#engine.flush((error) => {
       if (error) return done(error, undefined as never);
-      const { bytes, tag, raftMeta } = encodeImage(this.#engine);
+      const { bytes, tag, raftMeta } = encodeSnapshot(this.#engine);
       const name = `${String(tag).padStart(16, '0')}.snap`;
       this.#write(name, bytes).then(
         () => this.#process.run(() => done(undefined, { name, raftMeta })),
@@ -99,7 +99,7 @@ export class SimImages implements ImageStore {
       (bytes) =>
         this.#process.schedule(this.#installMs, () => {
           try {
-            this.#engine.replaceBy(decodeImage(name, bytes));
+            this.#engine.replaceBy(decodeSnapshot(name, bytes));
           } catch (error) {
             return done(error as Error);
           }
@@ -110,22 +110,22 @@ export class SimImages implements ImageStore {
   }
 
   prune(last: string): void {
-    this.#fs.list(IMAGES, (_error, names = []) => {
-      const images = names.filter((name) => name <= last).sort();
-      for (const name of images) this.#fs.remove(`${IMAGES}/${name}`, () => {});
+    this.#fs.list(SNAPSHOTS, (_error, names = []) => {
+      const snapshots = names.filter((name) => name <= last).sort();
+      for (const name of snapshots) this.#fs.remove(`${SNAPSHOTS}/${name}`, () => {});
     });
   }
 
-  /** The bytes of an image. */
+  /** The bytes of a snapshot. */
   async read(name: string): Promise<Uint8Array> {
-    const file = await called<FsFile>((done) => this.#fs.open(`${IMAGES}/${name}`, 'read', done));
+    const file = await called<FsFile>((done) => this.#fs.open(`${SNAPSHOTS}/${name}`, 'read', done));
     const size = await called<number>((done) => file.size(done));
     const bytes = new Uint8Array(size);
     await called<number>((done) => file.read(bytes, 0, done));
     return bytes;
   }
 
-  /** Verifies a received image and stores it durably. Rejects if the process ends first. */
+  /** Verifies a received snapshot and stores it durably. Rejects if the process ends first. */
   async receive(name: string, bytes: Uint8Array): Promise<void> {
     const parser = new SnapshotParser(name);
     parser.push(bytes);
@@ -141,16 +141,16 @@ export class SimImages implements ImageStore {
   }
 
   async #publish(name: string, bytes: Uint8Array): Promise<void> {
-    const draft = `${IMAGES}/${name}.${++this.#drafts}.part`;
+    const draft = `${SNAPSHOTS}/${name}.${++this.#drafts}.part`;
     const file = await called<FsFile>((done) => this.#fs.open(draft, 'create', done));
     await called((done) => file.write(bytes, 0, done));
     await called((done) => file.sync(done));
-    await called((done) => this.#fs.rename(draft, `${IMAGES}/${name}`, done));
-    await called((done) => this.#fs.syncDirectory(IMAGES, done));
+    await called((done) => this.#fs.rename(draft, `${SNAPSHOTS}/${name}`, done));
+    await called((done) => this.#fs.syncDirectory(SNAPSHOTS, done));
   }
 }
 
-function encodeImage(engine: MemoryEngine): { bytes: Uint8Array; tag: number; raftMeta: Uint8Array } {
+function encodeSnapshot(engine: MemoryEngine): { bytes: Uint8Array; tag: number; raftMeta: Uint8Array } {
   const copy = engine.crashCopy();
   const header = encodeSnapshotHeader(copy.flushedTag);
   const blocks = new BlockWriter(header);
@@ -166,7 +166,7 @@ function encodeImage(engine: MemoryEngine): { bytes: Uint8Array; tag: number; ra
   return { bytes: Buffer.concat(parts), tag: copy.flushedTag, raftMeta };
 }
 
-function decodeImage(name: string, bytes: Uint8Array): MemoryEngine {
+function decodeSnapshot(name: string, bytes: Uint8Array): MemoryEngine {
   const parser = new SnapshotParser(name);
   const records: SnapshotRecord[] = [];
   parser.push(bytes, records);

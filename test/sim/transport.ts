@@ -4,7 +4,7 @@ import type { Message } from '@muster/raft';
 import type { SimNetwork } from './network.ts';
 import type { SimProcess } from './process.ts';
 import type { Scheduler } from './scheduler.ts';
-import type { SimImages } from './storage.ts';
+import type { SimSnapshots } from './storage.ts';
 
 type SnapshotMessage = Message & { readonly type: 'snapshot' };
 
@@ -15,9 +15,9 @@ export class SimTransport implements PeerTransport {
   removed: ReadonlySet<bigint> = new Set();
   readonly #network: SimNetwork;
   readonly #scheduler: Scheduler;
-  readonly #images: SimImages;
-  /** Another member's images, where it runs. */
-  readonly #imagesOf: (id: bigint) => SimImages | undefined;
+  readonly #snapshots: SimSnapshots;
+  /** Another member's snapshots, where it runs. */
+  readonly #snapshotsOf: (id: bigint) => SimSnapshots | undefined;
   #handler: ((event: PeerEvent) => void) | undefined;
 
   constructor(options: {
@@ -25,15 +25,15 @@ export class SimTransport implements PeerTransport {
     readonly process: SimProcess;
     readonly network: SimNetwork;
     readonly scheduler: Scheduler;
-    readonly images: SimImages;
-    readonly imagesOf: (id: bigint) => SimImages | undefined;
+    readonly snapshots: SimSnapshots;
+    readonly snapshotsOf: (id: bigint) => SimSnapshots | undefined;
   }) {
     this.id = options.id;
     this.process = options.process;
     this.#network = options.network;
     this.#scheduler = options.scheduler;
-    this.#images = options.images;
-    this.#imagesOf = options.imagesOf;
+    this.#snapshots = options.snapshots;
+    this.#snapshotsOf = options.snapshotsOf;
   }
 
   onEvent(handler: (event: PeerEvent) => void): void {
@@ -60,7 +60,7 @@ export class SimTransport implements PeerTransport {
     return this.#network.send(this.id, to, message);
   }
 
-  sendImage(to: bigint, message: SnapshotMessage, name: string, done: (error?: Error) => void): void {
+  sendSnapshot(to: bigint, message: SnapshotMessage, name: string, done: (error?: Error) => void): void {
     const transfer = this.#transfer(to, message, name);
     this.process.track(transfer).then(
       () => this.process.run(() => done()),
@@ -70,7 +70,7 @@ export class SimTransport implements PeerTransport {
 
   async #transfer(to: bigint, message: SnapshotMessage, name: string): Promise<void> {
     const network = this.#network;
-    const bytes = await this.#images.read(name);
+    const bytes = await this.#snapshots.read(name);
     if (!network.reaches(this.id, to)) throw new Error('not connected');
     const since = network.connectedForMs(this.id, to) as number;
     const startedMs = this.#scheduler.now;
@@ -79,11 +79,11 @@ export class SimTransport implements PeerTransport {
     const stays = (network.connectedForMs(this.id, to) ?? -1) >= since + passed;
     if (!stays || !network.reaches(this.id, to) || network.loses())
       throw new Error('the connection was lost');
-    const images = this.#imagesOf(to);
-    if (!images) throw new Error('nobody takes it');
-    // Keep the sender's name for the image, because pruning goes by name.
-    await images.receive(name, network.transmitted(bytes));
-    network.carry(this.id, to, { type: 'imageReceived', from: this.id, name, message });
+    const snapshots = this.#snapshotsOf(to);
+    if (!snapshots) throw new Error('nobody takes it');
+    // Keep the sender's name for the snapshot, because pruning goes by name.
+    await snapshots.receive(name, network.transmitted(bytes));
+    network.carry(this.id, to, { type: 'snapshotReceived', from: this.id, name, message });
   }
 
   connectedForMs(peer: bigint): number | undefined {

@@ -32,7 +32,7 @@ export type MemberSample = ProcessSample & {
   readonly collections: number;
   /** The 99th percentile since the last look, beyond what an idle loop shows. */
   readonly loopDelayMs: number;
-  /** Log, store and images. */
+  /** Log, store and snapshots. */
   readonly diskBytes: number;
 };
 
@@ -138,7 +138,7 @@ function bytesBelow(dir: string): number {
   let bytes = 0;
   for (const entry of readdirSync(dir, { withFileTypes: true, recursive: true })) {
     if (!entry.isFile()) continue;
-    // Segments of the log and images come and go.
+    // Segments of the log and snapshots come and go.
     bytes += (statSync(join(entry.parentPath, entry.name), { throwIfNoEntry: false })?.blocks ?? 0) * 512;
   }
   return bytes;

@@ -24,8 +24,8 @@ export { type LmdbEngine, type OpenEngineOptions, openEngine } from './lmdb/engi
 export { NameNotDurable, StoreError } from './lmdb/store.ts';
 export { SnapshotDamaged } from './snapshot/format.ts';
 export {
-  type DiskImageStore,
-  openImageStore,
+  type DiskSnapshotStore,
+  openSnapshotStore,
   type SnapshotReader,
   type SnapshotWriter,
 } from './snapshot/snapshot-store.ts';

@@ -131,7 +131,7 @@ export type CallOptions = {
   readonly caller?: Caller;
   /**
    * Called if a transaction was applied although its call fails or has failed. It is not called if this member received
-   * the result in an image, or stopped before applying it.
+   * the result in a snapshot, or stopped before applying it.
    */
   readonly tookPlace?: (result: TxnResult) => void;
   /** Credential as it came with the request; checked where authentication is on. */

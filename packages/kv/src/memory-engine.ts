@@ -137,7 +137,7 @@ export class MemoryEngine implements Engine {
     return copy;
   }
 
-  /** Replaces the whole state, durably, as the installation of an image does. `source` is not changed. */
+  /** Replaces the whole state, durably, as the installation of a snapshot does. `source` is not changed. */
   replaceBy(source: MemoryEngine): void {
     const copy = source.crashCopy();
     this.#tables = copy.#tables;

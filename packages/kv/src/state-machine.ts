@@ -124,7 +124,7 @@ export class StateMachine {
 
   /**
    * Identifies this store: a revision is meaningful only together with its epoch. It is `undefined` until the leader
-   * has proposed one. Images carry it. Backups do not, so a restored store gets a new one.
+   * has proposed one. Snapshots carry it. Backups do not, so a restored store gets a new one.
    */
   get epoch(): string | undefined {
     const name = this.#names[0] ?? 0n;

@@ -488,7 +488,7 @@ test('a sink may start a watch and resume another', () => {
 });
 
 test('reset: every watcher goes on from where it was, or is canceled when that is gone', (t) => {
-  expectMarks(t, 'kv: image-makes-a-watch-a-cursor');
+  expectMarks(t, 'kv: snapshot-makes-a-watch-a-cursor');
   const world = new World();
   const live = world.watch({ key: 'a' });
   const late = world.watch({ key: 'a' });

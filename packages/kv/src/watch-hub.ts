@@ -214,7 +214,7 @@ export class WatchHub implements WatcherOwner, Audience {
   }
 
   /**
-   * Must be called when an image has replaced the store. Every watcher catches up from where it was, or is canceled
+   * Must be called when a snapshot has replaced the store. Every watcher catches up from where it was, or is canceled
    * with the compact revision if that history is gone.
    */
   reset(): void {
@@ -233,7 +233,7 @@ export class WatchHub implements WatcherOwner, Audience {
     for (const watcher of this.#watchers) {
       if (watcher.state === 'synced') watcher.leave();
       if (watcher.state !== 'synced' && watcher.state !== 'future') continue;
-      mark('kv: image-makes-a-watch-a-cursor');
+      mark('kv: snapshot-makes-a-watch-a-cursor');
       watcher.state = 'lagging';
       this.#enqueue(watcher);
     }

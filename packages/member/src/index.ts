@@ -3,11 +3,11 @@ export { type LocalApi, localApi } from './api/local-api.ts';
 export { DEFAULT_LIMITS, type MemberLimits } from './host/limits.ts';
 export type { MemberOptions, MembershipPolicy, Observation } from './host/options.ts';
 export {
-  type ImageStore,
   type MemberLog,
   type PeerEvent,
   type PeerMessage,
   type PeerTransport,
+  type SnapshotStore,
   type StorageUpkeep,
   type Wal,
   type WalBatch,

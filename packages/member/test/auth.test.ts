@@ -114,7 +114,7 @@ describe('tokens', () => {
       assert.equal(await cluster.wait(codeOf(a.api.authenticate({ name: 'ann', password }))), 'AUTH_FAILED');
   });
 
-  test('outlast an image that changes no rights, but those issued meanwhile need a new login', async () => {
+  test('outlast a snapshot that changes no rights, but those issued meanwhile need a new login', async () => {
     const cluster = await cluster3(7);
     const leader = await cluster.elect();
     const cut = cluster.members.find((m) => m !== leader) as SimMember;
@@ -124,7 +124,7 @@ describe('tokens', () => {
       for (const m of cluster.members) if (m !== cut) cluster.network.cut(m.id, cut.id);
       const result = await missed();
       await cluster.wait(put(leader, 'a', INTERNAL));
-      cluster.deliverImage(leader, cut);
+      cluster.deliverSnapshot(leader, cut);
       assert.ok(await cluster.run(2000, () => cut.member?.applied === leader.member?.applied));
       cluster.network.heal();
       return result;
@@ -573,7 +573,7 @@ describe('watches', () => {
     assert.deepEqual(named, ['created', 'put a@3', 'put a@4']);
   });
 
-  test('a member that got an image in place of the log ends watches whose right went meanwhile', async (t) => {
+  test('a member that got a snapshot in place of the log ends watches whose right went meanwhile', async (t) => {
     expectMarks(t, 'kv: deleted-role-taken-from-a-user');
     const cluster = await cluster3(36);
     const leader = await cluster.elect();
@@ -585,7 +585,7 @@ describe('watches', () => {
     for (const m of cluster.members) if (m !== cut) cluster.network.cut(m.id, cut.id);
     await cluster.wait(leader.api.roleDelete({ role: 'r' }, root));
     await cluster.wait(put(leader, 'a', root));
-    cluster.deliverImage(leader, cut);
+    cluster.deliverSnapshot(leader, cut);
     const applied = (leader.member as Member).applied;
     await cluster.run(2000, () => (cut.member as Member).applied >= applied);
     assert.deepEqual(seen, ['created', DENIED]);
@@ -594,7 +594,7 @@ describe('watches', () => {
     assert.equal(await cluster.wait(codeOf(get(cut, 'a', ann))), 'INVALID_AUTH_TOKEN');
   });
 
-  test('an image in which a user was deleted and added again ends what the old user held, at once', async (t) => {
+  test('a snapshot in which a user was deleted and added again ends what the old user held, at once', async (t) => {
     const cluster = await cluster3(37);
     const leader = await cluster.elect();
     const cut = cluster.members.find((m) => m !== leader) as SimMember;
@@ -608,7 +608,7 @@ describe('watches', () => {
     await cluster.wait(put(leader, 'a', INTERNAL));
     const { wal } = (cut.member as Member).options;
     const reset = t.mock.method(wal, 'reset', () => {});
-    cluster.deliverImage(leader, cut);
+    cluster.deliverSnapshot(leader, cut);
     await cluster.run(2000, () => reset.mock.callCount() > 0);
     // The new state is readable now, although the log has not started over yet.
     assert.equal(await cluster.wait(codeOf(get(cut, 'a', ann, true))), 'INVALID_AUTH_TOKEN');

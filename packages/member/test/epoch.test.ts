@@ -33,7 +33,7 @@ test('two stores founded with the same flags have different epochs, and each kee
   assert.deepEqual(new Set(again.map(({ header }) => header.epoch)), new Set([epoch]));
 });
 
-test('a member that gets an image has the epoch of the others', async () => {
+test('a member that gets a snapshot has the epoch of the others', async () => {
   const cluster = new SimCluster(1, 3, { logEntriesMax: 20, logCatchUpEntries: 5 });
   const first = await cluster.elect();
   for (let i = 0; i < 60; i++) await cluster.wait(put(first, `k${i}`, 'v'));
@@ -41,7 +41,7 @@ test('a member that gets an image has the epoch of the others', async () => {
   const second = cluster.join(added.member.id, first);
   const { header } = await cluster.wait(read(second));
   assert.equal(header.epoch, epochOf(first));
-  assert.equal(second.member?.counters.imagesReceived, 1);
+  assert.equal(second.member?.counters.snapshotsReceived, 1);
 });
 
 test('one that goes on alone begins another store: acknowledged writes may be missing', async () => {
@@ -184,7 +184,7 @@ test('a new epoch ends the watches that require a leader at a member that kept r
   assert.equal(reasons.length, 1, 'a watch of the new epoch stays');
 });
 
-test('an image of a new epoch ends all watches before they get events of the other history', async () => {
+test('a snapshot of a new epoch ends all watches before they get events of the other history', async () => {
   const cluster = new SimCluster(3, 10, { logEntriesMax: 20, logCatchUpEntries: 5 });
   await cluster.wait(put(await cluster.elect(), 'a', 'common'));
   await cluster.run(2000);
@@ -212,7 +212,7 @@ test('an image of a new epoch ends all watches before they get events of the oth
   await cluster.wait(put(restored[0], 'a', 'new'));
   cluster.network.heal();
   await cluster.run(3000);
-  assert.equal(survivor.member?.counters.imagesReceived, 1);
+  assert.equal(survivor.member?.counters.snapshotsReceived, 1);
   assert.deepEqual(seen, ['1 events', 'the cursor belongs to another store epoch']);
 });
 

@@ -19,7 +19,7 @@ for (const fullCount of [2, 3]) {
   });
 }
 
-test('no image is created again for a member without room, which says so and recovers', async (t) => {
+test('no snapshot is created again for a member without room, which says so and recovers', async (t) => {
   const cluster = new SimCluster(3, 27, { logEntriesMax: 10, logCatchUpEntries: 5 });
   const leader = await cluster.elect();
   const small = cluster.members.find((m) => m !== leader) as SimMember;
@@ -31,7 +31,7 @@ test('no image is created again for a member without room, which says so and rec
   const { transport, member } = leader;
   assert.ok(transport && member);
   const noRoom = systemError('ENOSPC');
-  transport.sendImage = (_to, _message, _name, done) => cluster.clock.defer(() => done(noRoom));
+  transport.sendSnapshot = (_to, _message, _name, done) => cluster.clock.defer(() => done(noRoom));
   const created = t.mock.method(member.options.snapshots, 'create');
   cluster.start(small);
   const store = small.member?.options.snapshots;
@@ -42,7 +42,7 @@ test('no image is created again for a member without room, which says so and rec
   assert.equal(small.member?.diskTrouble, noRoom.message);
   assert.equal(await codeOf(put(small, 'a', 'x')), 'DISK_FULL');
   delete store.checkRoom;
-  delete (transport as Partial<typeof transport>).sendImage;
+  delete (transport as Partial<typeof transport>).sendSnapshot;
   await cluster.run(12_000);
   await cluster.wait(put(small, 'a', 'x'));
   assert.deepEqual((await cluster.wait(get(small, 'k99', {}))).kvs[0]?.value, utf8('x'));

@@ -59,7 +59,7 @@ test('what a long read has found counts for its client while it goes on, and end
   assert.deepEqual(held, [418, 836, 1254, 1672]);
 });
 
-/** Three members, one of them behind a cut and about to get an image; its long reads take hundreds of turns. */
+/** Three members, one of them behind a cut and about to get a snapshot; its long reads take hundreds of turns. */
 async function lagging() {
   const cluster = new SimCluster(3, 3, { readStepWeight: 1 });
   const leader = await cluster.elect();
@@ -76,17 +76,17 @@ async function lagging() {
   return { cluster, leader, follower, cutOff };
 }
 
-test('a long read that an image overtakes begins again in the new state', async (t) => {
+test('a long read that a snapshot overtakes begins again in the new state', async (t) => {
   expectMarks(t, 'member: read-begins-again-in-another-state');
   const { cluster, leader, follower, cutOff } = await lagging();
   await cutOff();
   const read = follower.api.range({ ...ALL, serializable: true });
-  cluster.deliverImage(leader, follower);
+  cluster.deliverSnapshot(leader, follower);
   assert.equal((await cluster.wait(read)).count, 101);
 });
 
-test('a transaction whose reads an image overtakes says that it took place', async (t) => {
-  expectMarks(t, 'member: image-ends-the-reads-of-a-transaction');
+test('a transaction whose reads a snapshot overtakes says that it took place', async (t) => {
+  expectMarks(t, 'member: snapshot-ends-the-reads-of-a-transaction');
   const { cluster, leader, follower, cutOff } = await lagging();
   const ops: RequestOp[] = [{ type: 'put', put: { key: utf8('other'), value: utf8('v') } }];
   for (let i = 0; i < 20; i++) ops.push({ type: 'range', range: ALL });
@@ -97,7 +97,7 @@ test('a transaction whose reads an image overtakes says that it took place', asy
   const { applied } = leader.member as Member;
   await cluster.run(5000, () => (follower.member?.applied ?? 0) > applied);
   await cutOff();
-  cluster.deliverImage(leader, follower);
+  cluster.deliverSnapshot(leader, follower);
   await cluster.wait(asked);
 });
 

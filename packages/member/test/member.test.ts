@@ -220,7 +220,7 @@ describe('three members', () => {
     assert.equal(await get(cluster, away, 'k9'), '99');
     await cluster.run(1000);
     assert.ok(
-      cluster.logs.some((line) => line.includes('installing an image')),
+      cluster.logs.some((line) => line.includes('installing a snapshot')),
       'a snapshot was installed',
     );
     assert.equal(away.member?.machine.hashKv(0).hash, leader.member?.machine.hashKv(0).hash);
@@ -283,7 +283,7 @@ describe('three members', () => {
       t,
       'member: append-dropped-for-a-full-log',
       'member: applying-pauses-for-the-engine',
-      'member: image-not-sent',
+      'member: snapshot-not-sent',
       'member: log-cut-by-its-size',
       'member: log-not-kept-for-a-follower-any-longer',
     );
@@ -298,10 +298,11 @@ describe('three members', () => {
     const [follower, other] = cluster.members.filter((m) => m !== leader) as [SimMember, SimMember];
     const { engine } = follower.disk;
     engine.flush = (done) => cluster.clock.defer(() => done(systemError('ENOSPC')));
-    // An image would replace the stuck state.
+    // A snapshot would replace the stuck state.
     const { transport } = leader;
     assert.ok(transport);
-    transport.sendImage = (_to, _message, _name, done) => cluster.clock.defer(() => done(new Error('later')));
+    transport.sendSnapshot = (_to, _message, _name, done) =>
+      cluster.clock.defer(() => done(new Error('later')));
     const batch = async (from: number) => {
       for (let i = from; i < from + 100; i++) {
         await cluster.wait(put(leader, `k${i}`, 'x'.repeat(1000)));
@@ -315,7 +316,7 @@ describe('three members', () => {
     assert.ok(applied < 20, `${applied} applied`);
     assert.ok(stable > 20 && stable < 60, `${stable} in the log`);
     delete (engine as Partial<typeof engine>).flush;
-    delete (transport as Partial<typeof transport>).sendImage;
+    delete (transport as Partial<typeof transport>).sendSnapshot;
     assert.equal(await get(cluster, follower, 'k199'), 'x'.repeat(1000));
   });
 
@@ -378,24 +379,24 @@ describe('three members', () => {
     writing = false;
     for (const each of loads) await cluster.wait(each);
     assert.ok(caughtUp, `still ${lag()} entries behind`);
-    const sent = cluster.logs.filter((line) => line.includes('sending an image')).length;
+    const sent = cluster.logs.filter((line) => line.includes('sending a snapshot')).length;
     assert.equal(sent, 1, 'one snapshot is enough');
   });
 
   test('a newer snapshot that comes in while one is being installed is installed after it', async (t) => {
     expectMarks(
       t,
-      'member: image-comes-in-while-one-is-installed',
+      'member: snapshot-comes-in-while-one-is-installed',
       'raft: snapshot-overtaken-while-it-is-installed',
     );
     const cluster = new SimCluster(3, 17, { logEntriesMax: 20, logCatchUpEntries: 5 });
     const { leader, away } = await leaveBehind(cluster);
     away.disk.installMs = 300;
     cluster.start(away);
-    const installing = () => cluster.logs.filter((line) => line.includes('installing an image')).length;
+    const installing = () => cluster.logs.filter((line) => line.includes('installing a snapshot')).length;
     await cluster.run(5000, () => installing() === 1);
     for (let i = 0; i < 30; i++) await cluster.wait(put(leader, `l${i}`, 'x'));
-    cluster.deliverImage(leader, away);
+    cluster.deliverSnapshot(leader, away);
     await cluster.run(2000);
     assert.equal(installing(), 2);
     assert.equal(await get(cluster, away, 'l29'), 'x');

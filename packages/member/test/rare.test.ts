@@ -27,26 +27,26 @@ test("the first write that the quota forbids through a member raises that member
   await cluster.wait(other.api.deleteRange({ key: utf8('a') }));
 });
 
-test('an image for which there is no room waits for it, and keeps no member from stopping', async (t) => {
-  expectMarks(t, 'member: image-waits-for-room-on-the-disk');
+test('a snapshot for which there is no room waits for it, and keeps no member from stopping', async (t) => {
+  expectMarks(t, 'member: snapshot-waits-for-room-on-the-disk');
   const cluster = new SimCluster(3, 42);
   const leader = await cluster.elect();
   const away = cluster.live().find((m) => m !== leader) as SimMember;
   for (const m of cluster.members) cluster.network.cut(away.id, m.id);
   for (let i = 0; i < 10; i++) await cluster.wait(put(leader, `k${i}`, 'x'));
   const { applied } = leader.member as Member;
-  away.disk.imageRoom = false;
-  cluster.deliverImage(leader, away);
+  away.disk.snapshotRoom = false;
+  cluster.deliverSnapshot(leader, away);
   await cluster.run(2500);
   const member = away.member as Member;
   assert.ok(member.applied < applied);
   assert.equal(member.diskTrouble, 'no room');
-  away.disk.imageRoom = true;
+  away.disk.snapshotRoom = true;
   assert.ok(await cluster.run(2000, () => member.applied === applied));
   assert.equal(member.diskTrouble, undefined);
   for (let i = 0; i < 10; i++) await cluster.wait(put(leader, `l${i}`, 'x'));
-  away.disk.imageRoom = false;
-  cluster.deliverImage(leader, away);
+  away.disk.snapshotRoom = false;
+  cluster.deliverSnapshot(leader, away);
   await cluster.run(500);
   let stopped = false;
   member.stop(() => {
@@ -55,15 +55,15 @@ test('an image for which there is no room waits for it, and keeps no member from
   assert.ok(await cluster.run(1000, () => stopped));
 });
 
-test('a member told to stop while it installs an image stops when that is done', async (t) => {
-  expectMarks(t, 'member: stop-waits-for-an-image');
+test('a member told to stop while it installs a snapshot stops when that is done', async (t) => {
+  expectMarks(t, 'member: stop-waits-for-a-snapshot');
   const cluster = new SimCluster(3, 42);
   const leader = await cluster.elect();
   const away = cluster.live().find((m) => m !== leader) as SimMember;
   for (const m of cluster.members) cluster.network.cut(away.id, m.id);
   for (let i = 0; i < 10; i++) await cluster.wait(put(leader, `k${i}`, 'x'));
   away.disk.installMs = 300;
-  cluster.deliverImage(leader, away);
+  cluster.deliverSnapshot(leader, away);
   await cluster.run(50);
   const { applied } = leader.member as Member;
   let stopped = false;

@@ -161,14 +161,14 @@ export class SimCluster {
     m.member = undefined;
   }
 
-  /** An image of what `from` has, or had, arrives at `to`, as if its leader had sent one. */
-  deliverImage(from: SimMember, to: SimMember, image = from.disk.engine.crashCopy()): void {
-    const snapshot = decodeRaftMeta(image.get('meta', RAFT_META_KEY) as Uint8Array);
+  /** A snapshot of what `from` has, or had, arrives at `to`, as if its leader had sent one. */
+  deliverSnapshot(from: SimMember, to: SimMember, data = from.disk.engine.crashCopy()): void {
+    const snapshot = decodeRaftMeta(data.get('meta', RAFT_META_KEY) as Uint8Array);
     const name = `direct-${snapshot.index}`;
-    to.disk.images.set(name, image);
+    to.disk.snapshots.set(name, data);
     const term = (from.member as Member).soft.term;
     const message = { type: 'snapshot', from: from.id, to: to.id, term, snapshot } as const;
-    to.transport?.deliver({ type: 'imageReceived', from: from.id, name, message });
+    to.transport?.deliver({ type: 'snapshotReceived', from: from.id, name, message });
   }
 
   get leader(): SimMember | undefined {

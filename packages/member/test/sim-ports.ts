@@ -2,11 +2,11 @@ import type { Clock, Prng } from '@muster/base';
 import { type MemberInfo, MemoryEngine } from '@muster/kv';
 import type { Entry, HardState, Message, NodeId } from '@muster/raft';
 import {
-  type ImageStore,
   type PeerEvent,
   type PeerMessage,
   type PeerTransport,
   RAFT_META_KEY,
+  type SnapshotStore,
   type Wal,
   type WalBatch,
   type WalContents,
@@ -24,22 +24,22 @@ type Durable = {
 /** Holds what survives a crash: the log up to the last completed sync, and the engine's sealed units. */
 export class SimDisk {
   log: Durable = { entries: [], hardState: undefined, compactedIndex: 0, compactedTerm: 0 };
-  readonly images = new Map<string, MemoryEngine>();
+  readonly snapshots = new Map<string, MemoryEngine>();
   engine = new MemoryEngine({ durable: 'onFlush' });
   full = false;
   /** While this is true, no sync of the log ends. */
   hangs = false;
   /** The longest that a sync takes. */
   syncMs = 3;
-  /** How long an image takes to be installed. */
+  /** How long a snapshot takes to be installed. */
   installMs = 2;
-  /** While this is false, installing an image fails as on a full disk. */
-  imageRoom = true;
+  /** While this is false, installing a snapshot fails as on a full disk. */
+  snapshotRoom = true;
 
   /** Erases all data. */
   wipe(): void {
     this.log = { entries: [], hardState: undefined, compactedIndex: 0, compactedTerm: 0 };
-    this.images.clear();
+    this.snapshots.clear();
     this.engine = new MemoryEngine({ durable: 'onFlush' });
   }
 
@@ -122,7 +122,7 @@ export class SimWal implements Wal {
   }
 }
 
-export class SimSnapshots implements ImageStore {
+export class SimSnapshots implements SnapshotStore {
   readonly #disk: SimDisk;
   readonly #clock: Clock;
   #count = 0;
@@ -132,29 +132,29 @@ export class SimSnapshots implements ImageStore {
     this.#clock = clock;
   }
 
-  create(done: (error: Error | undefined, image: { name: string; raftMeta: Uint8Array }) => void): void {
+  create(done: (error: Error | undefined, snapshot: { name: string; raftMeta: Uint8Array }) => void): void {
     this.#clock.schedule(2, () => {
-      const name = `image-${++this.#count}`;
-      const image = this.#disk.engine.crashCopy();
-      this.#disk.images.set(name, image);
-      done(undefined, { name, raftMeta: image.get('meta', RAFT_META_KEY) as Uint8Array });
+      const name = `snapshot-${++this.#count}`;
+      const snapshot = this.#disk.engine.crashCopy();
+      this.#disk.snapshots.set(name, snapshot);
+      done(undefined, { name, raftMeta: snapshot.get('meta', RAFT_META_KEY) as Uint8Array });
     });
   }
 
-  install(name: string, done: Parameters<ImageStore['install']>[1]): void {
-    const image = this.#disk.images.get(name);
+  install(name: string, done: Parameters<SnapshotStore['install']>[1]): void {
+    const snapshot = this.#disk.snapshots.get(name);
     this.#clock.schedule(this.#disk.installMs, () => {
-      if (!this.#disk.imageRoom) return done(Object.assign(new Error('no room'), { retryable: true }));
-      if (!image) return done(new Error(`no image ${name}`));
-      this.#disk.engine.replaceBy(image);
+      if (!this.#disk.snapshotRoom) return done(Object.assign(new Error('no room'), { retryable: true }));
+      if (!snapshot) return done(new Error(`no snapshot ${name}`));
+      this.#disk.engine.replaceBy(snapshot);
       done();
     });
   }
 
   prune(last: string): void {
-    const all = [...this.#disk.images.keys()];
+    const all = [...this.#disk.snapshots.keys()];
     const names = all.slice(0, all.indexOf(last) + 1);
-    for (const name of names) this.#disk.images.delete(name);
+    for (const name of names) this.#disk.snapshots.delete(name);
   }
 }
 
@@ -289,7 +289,7 @@ export class SimTransport implements PeerTransport {
     return this.#network.carry(this.id, to, { type: 'message', from: this.id, message });
   }
 
-  sendImage(
+  sendSnapshot(
     to: NodeId,
     message: Message & { readonly type: 'snapshot' },
     name: string,
@@ -297,11 +297,11 @@ export class SimTransport implements PeerTransport {
   ): void {
     this.#clock.schedule(5, () => {
       if (this.closed) return;
-      const image = this.#disk.images.get(name);
-      if (!image || !this.#network.up(this.id, to)) return done(new Error('not connected'));
+      const snapshot = this.#disk.snapshots.get(name);
+      if (!snapshot || !this.#network.up(this.id, to)) return done(new Error('not connected'));
       const received = `from-${this.id}-${name}`;
-      this.#diskOf(to).images.set(received, image);
-      this.#network.carry(this.id, to, { type: 'imageReceived', from: this.id, name: received, message });
+      this.#diskOf(to).snapshots.set(received, snapshot);
+      this.#network.carry(this.id, to, { type: 'snapshotReceived', from: this.id, name: received, message });
       done();
     });
   }

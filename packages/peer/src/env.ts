@@ -5,7 +5,7 @@ import type { PeerEvent } from '@muster/member';
 import type { NodeId } from '@muster/raft';
 import type { Self } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
-import type { ImageFiles } from './snapshot-files.ts';
+import type { SnapshotFiles } from './snapshot-files.ts';
 
 /** Counts failures since the start. */
 export type PeerCounters = {
@@ -13,8 +13,8 @@ export type PeerCounters = {
   disconnected: number;
   /** Connections that were closed for a malformed frame. */
   malformed: number;
-  /** Images that were not received completely. */
-  imagesLost: number;
+  /** Snapshots that were not received completely. */
+  snapshotsLost: number;
 };
 
 /** What every part of one transport shares. */
@@ -24,7 +24,7 @@ export type PeerEnv = {
   readonly prng: Prng;
   readonly log: Log;
   readonly limits: PeerLimits;
-  readonly snapshots: ImageFiles;
+  readonly snapshots: SnapshotFiles;
   /** Required if any address uses TLS. */
   readonly tls: TlsIdentity | undefined;
   readonly emit: (event: PeerEvent) => void;

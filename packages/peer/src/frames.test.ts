@@ -93,8 +93,8 @@ describe('frames', () => {
 
   it('may carry a payload that is written apart from their head', () => {
     const payload = new Uint8Array(100).fill(9);
-    const [frame] = read(concatBytes(frameHead(FRAME.imageChunk, payload), payload), [7]);
-    assert.deepEqual(frame, { type: FRAME.imageChunk, payload });
+    const [frame] = read(concatBytes(frameHead(FRAME.snapshotChunk, payload), payload), [7]);
+    assert.deepEqual(frame, { type: FRAME.snapshotChunk, payload });
   });
 
   it('of batches refuse a message that overruns them', () => {

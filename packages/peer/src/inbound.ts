@@ -20,7 +20,7 @@ import {
   versionSpokenWith,
 } from './handshake.ts';
 import { PeerPlaces } from './peer-places.ts';
-import { ImageReceiver } from './snapshot-receiver.ts';
+import { SnapshotReceiver } from './snapshot-receiver.ts';
 
 /** What the acceptor asks of the transport. */
 type InboundHost = {
@@ -60,7 +60,7 @@ export class Inbound {
   readonly #places: PeerPlaces;
   readonly #bySender = new Map<NodeId, FramedSocket>();
   readonly #hellos = new WeakMap<FramedSocket, Hello>();
-  readonly #receivers = new Map<NodeId, ImageReceiver>();
+  readonly #receivers = new Map<NodeId, SnapshotReceiver>();
   readonly #refused = new Map<string, string>();
   readonly #refusals = new LogThrottle(REFUSALS_LOGGED, REFUSALS_PERIOD_MS);
   #received = 0;
@@ -178,7 +178,7 @@ export class Inbound {
     link.write(encodeWelcome({ version: versionSpokenWith(hello), id, serverVersion, processId }));
     link.trust();
     this.#hellos.set(link, hello);
-    if (hello.kind === 'snapshot') this.#receiveImage(link, hello.from);
+    if (hello.kind === 'snapshot') this.#receiveSnapshot(link, hello.from);
     else this.#receiveMessages(link, hello);
   }
 
@@ -222,14 +222,14 @@ export class Inbound {
   #busy(hello: Hello): Refusal | undefined {
     if (hello.kind !== 'snapshot') return undefined;
     if (this.#receivers.has(hello.from))
-      return { code: 'busy', reason: 'an image from this sender is already being received' };
-    const { imageReceives } = this.#host.env.limits;
-    if (this.#receivers.size < imageReceives) return undefined;
-    return { code: 'busy', reason: `${imageReceives} images are being received` };
+      return { code: 'busy', reason: 'a snapshot from this sender is already being received' };
+    const { snapshotReceives } = this.#host.env.limits;
+    if (this.#receivers.size < snapshotReceives) return undefined;
+    return { code: 'busy', reason: `${snapshotReceives} snapshots are being received` };
   }
 
-  #receiveImage(link: FramedSocket, from: NodeId): void {
-    const receiver = new ImageReceiver(this.#host.env, from, link, () => {
+  #receiveSnapshot(link: FramedSocket, from: NodeId): void {
+    const receiver = new SnapshotReceiver(this.#host.env, from, link, () => {
       this.#receivers.delete(from);
       this.#noteIfGone(from);
     });

@@ -25,13 +25,13 @@ export const PEER_LIMITS = {
   redialMaxMs: 100,
   /** Redial delay after a refusal that names a reason: it will not change within milliseconds. */
   refusedRedialMs: 1000,
-  imageChunkBytes: 256 * 1024,
-  /** An image transfer is aborted after this long without progress. */
-  imageStallMs: 30_000,
+  snapshotChunkBytes: 256 * 1024,
+  /** A snapshot transfer is aborted after this long without progress. */
+  snapshotStallMs: 30_000,
   /** The most connected senders that are not yet in the applied membership. */
   strangers: 16,
-  /** The most images that are received concurrently. */
-  imageReceives: 2,
+  /** The most snapshots that are received concurrently. */
+  snapshotReceives: 2,
   /** The longest URL, version or reason in a control frame. */
   textBytes: 1024,
   /** The most members in one list of a configuration. */
@@ -43,6 +43,6 @@ export const PEER_LIMITS = {
 export type PeerLimits = { readonly [name in keyof typeof PEER_LIMITS]: number };
 
 assert(PEER_LIMITS.queueBytes >= 2 * PEER_LIMITS.batchBytes, 'a queue holds at least two batches');
-assert(PEER_LIMITS.frameBytes > PEER_LIMITS.imageChunkBytes, 'a chunk fits a frame');
+assert(PEER_LIMITS.frameBytes > PEER_LIMITS.snapshotChunkBytes, 'a chunk fits a frame');
 assert(PEER_LIMITS.silenceMs >= 3 * PEER_LIMITS.pingMs, 'two lost pings are not silence');
 assert(PEER_LIMITS.handshakeFrameBytes > 2 * PEER_LIMITS.textBytes, 'a handshake fits its frame');

@@ -8,7 +8,7 @@ import type { SnapshotMessage } from './snapshot-receiver.ts';
 const NOWHERE = 'http://127.0.0.1:1';
 const REQUEST = { type: 'request', id: 1, body: Uint8Array.of(1) } as const;
 const confState = { voters: [1n, 2n], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
-const IMAGE: SnapshotMessage = {
+const SNAPSHOT: SnapshotMessage = {
   type: 'snapshot',
   from: 1n,
   to: 2n,
@@ -42,14 +42,14 @@ async function assertReaches(from: Station, to: Station): Promise<void> {
   const before = to.count('message');
   assert.ok(from.transport.send(to.id, REQUEST));
   await to.until(() => to.count('message') > before);
-  from.snapshots.images.set('s', Uint8Array.of(1));
-  assert.ifError(await new Promise((resolve) => from.transport.sendImage(to.id, IMAGE, 's', resolve)));
+  from.snapshots.snapshots.set('s', Uint8Array.of(1));
+  assert.ifError(await new Promise((resolve) => from.transport.sendSnapshot(to.id, SNAPSHOT, 's', resolve)));
 }
 
 const warnings = (station: Station) => station.logged.filter(({ text }) => /listed URL/.test(text));
 
 describe('a peer whose URL changes', () => {
-  it('is reached by a member that missed the change, also with an image', async (t) => {
+  it('is reached by a member that missed the change, also with a snapshot', async (t) => {
     const [stale, moved] = [await open(t, 1n), await open(t, 2n)];
     stale.know(stale.url, [2n, NOWHERE]);
     moved.know(moved.url, [1n, stale.url]);
@@ -98,7 +98,7 @@ describe('a peer whose URL changes', () => {
     a.transport.setPeers(new Map([[2n, [NOWHERE, relay.url]]]));
     await a.until(() => a.count('connected') >= 2);
     await assertReaches(a, b);
-    assert.ok(relay.sockets.length >= 2, 'both messages and images take the new URL');
+    assert.ok(relay.sockets.length >= 2, 'both messages and snapshots take the new URL');
     assert.equal(b.count('disconnected'), 0);
   });
 

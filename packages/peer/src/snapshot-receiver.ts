@@ -6,12 +6,12 @@ import type { PeerEnv } from './env.ts';
 import type { FramedSocket, SocketEnd } from './framed-socket.ts';
 import { FRAME, type Frame, frameOf, MalformedFrame, readerOf, readText } from './frames.ts';
 import { PEER_LIMITS } from './limits.ts';
-import type { ImageSink } from './snapshot-files.ts';
+import type { SnapshotSink } from './snapshot-files.ts';
 
 export type SnapshotMessage = Message & { readonly type: 'snapshot' };
 
-/** The first frame of an image transfer. */
-type ImageHead = {
+/** The first frame of a snapshot transfer. */
+type SnapshotHead = {
   readonly name: string;
   readonly size: number;
   readonly message: SnapshotMessage;
@@ -20,16 +20,16 @@ type ImageHead = {
 /** The receiver uses the name as a file name, so it must not escape the directory. */
 const SAFE_NAME = /^[0-9A-Za-z_][0-9A-Za-z_.-]{0,199}$/;
 
-export function encodeImageHead(head: ImageHead): Uint8Array {
-  return frameOf(FRAME.imageHead, (writer) => {
+export function encodeSnapshotHead(head: SnapshotHead): Uint8Array {
+  return frameOf(FRAME.snapshotHead, (writer) => {
     writer.text(head.name);
     writer.varint(head.size);
     encodeRaftMessage(writer, head.message);
   });
 }
 
-function decodeImageHead(frame: Frame): ImageHead {
-  if (frame.type !== FRAME.imageHead)
+function decodeSnapshotHead(frame: Frame): SnapshotHead {
+  if (frame.type !== FRAME.snapshotHead)
     throw new MalformedFrame(`expected a snapshot, got frame ${frame.type}`);
   const reader = readerOf(frame);
   const name = readText(reader);
@@ -43,21 +43,21 @@ function decodeImageHead(frame: Frame): ImageHead {
 }
 
 /** An empty `problem` means success. */
-function encodeImageResult(problem: string): Uint8Array {
-  return frameOf(FRAME.imageResult, (writer) => writer.text(problem.slice(0, PEER_LIMITS.textBytes / 4)));
+function encodeSnapshotResult(problem: string): Uint8Array {
+  return frameOf(FRAME.snapshotResult, (writer) => writer.text(problem.slice(0, PEER_LIMITS.textBytes / 4)));
 }
 
-export function decodeImageResult(frame: Frame): string {
-  if (frame.type !== FRAME.imageResult)
+export function decodeSnapshotResult(frame: Frame): string {
+  if (frame.type !== FRAME.snapshotResult)
     throw new MalformedFrame(`expected a result, got frame ${frame.type}`);
   return readText(readerOf(frame));
 }
 
 /**
- * Receives one image. It processes frames in order and pauses the socket meanwhile, so that a fast sender cannot
+ * Receives one snapshot. It processes frames in order and pauses the socket meanwhile, so that a fast sender cannot
  * exhaust the memory.
  */
-export class ImageReceiver {
+export class SnapshotReceiver {
   readonly #env: PeerEnv;
   readonly #from: NodeId;
   readonly #link: FramedSocket;
@@ -65,8 +65,8 @@ export class ImageReceiver {
   readonly #frames: Frame[] = [];
   #working = false;
   #over = false;
-  #head: ImageHead | undefined;
-  #sink: ImageSink | undefined;
+  #head: SnapshotHead | undefined;
+  #sink: SnapshotSink | undefined;
   #received = 0;
   #stall: Timer;
 
@@ -75,7 +75,7 @@ export class ImageReceiver {
     this.#from = from;
     this.#link = link;
     this.#finished = finished;
-    this.#stall = env.clock.schedule(env.limits.imageStallMs, () => this.abort('no progress'));
+    this.#stall = env.clock.schedule(env.limits.snapshotStallMs, () => this.abort('no progress'));
     link.handleWith({
       onFrame: (frame) => this.#onFrame(frame),
       onEnd: (end) => this.#onEnd(end),
@@ -85,7 +85,7 @@ export class ImageReceiver {
   /** Aborts the transfer and sends the reason to the sender. */
   abort(reason: string): void {
     if (this.#over) return;
-    this.#link.endWith(encodeImageResult(reason));
+    this.#link.endWith(encodeSnapshotResult(reason));
     this.#end(reason);
     if (!this.#working) void this.#discard();
   }
@@ -103,7 +103,7 @@ export class ImageReceiver {
         await this.#take(frame);
         this.#env.clock.cancel(this.#stall);
         if (this.#over) break;
-        this.#stall = this.#env.clock.schedule(this.#env.limits.imageStallMs, () =>
+        this.#stall = this.#env.clock.schedule(this.#env.limits.snapshotStallMs, () =>
           this.abort('no progress'),
         );
       }
@@ -118,24 +118,24 @@ export class ImageReceiver {
 
   async #take(frame: Frame): Promise<void> {
     if (this.#head === undefined) {
-      const head = decodeImageHead(frame);
+      const head = decodeSnapshotHead(frame);
       if (head.message.from !== this.#from || head.message.to !== this.#env.self.id) {
         throw new MalformedFrame('the snapshot message is not from this sender to this member');
       }
       this.#head = head;
       this.#sink = await this.#env.snapshots.receive(head.name, head.size);
-    } else if (frame.type === FRAME.imageChunk) {
+    } else if (frame.type === FRAME.snapshotChunk) {
       this.#received += frame.payload.length;
       if (this.#received > this.#head.size) throw new MalformedFrame('more bytes than were announced');
       await this.#sink?.write(frame.payload);
-    } else if (frame.type === FRAME.imageEnd) {
+    } else if (frame.type === FRAME.snapshotEnd) {
       await this.#complete(this.#head);
     } else {
       throw new MalformedFrame(`a frame of type ${frame.type} within a snapshot`);
     }
   }
 
-  async #complete(head: ImageHead): Promise<void> {
+  async #complete(head: SnapshotHead): Promise<void> {
     if (this.#received !== head.size) {
       throw new MalformedFrame(`${this.#received} bytes came in, ${head.size} were announced`);
     }
@@ -144,12 +144,12 @@ export class ImageReceiver {
     this.#sink = undefined;
     await sink?.finish();
     if (this.#over) return;
-    this.#link.endWith(encodeImageResult(''));
+    this.#link.endWith(encodeSnapshotResult(''));
     this.#end(undefined);
     const fields = { from: idText(this.#from), name: head.name, bytes: head.size };
-    this.#env.log.info(fields, 'image received');
+    this.#env.log.info(fields, 'snapshot received');
     const event = {
-      type: 'imageReceived',
+      type: 'snapshotReceived',
       from: this.#from,
       name: head.name,
       message: head.message,
@@ -169,9 +169,9 @@ export class ImageReceiver {
     this.#env.clock.cancel(this.#stall);
     this.#frames.length = 0;
     if (problem !== undefined) {
-      this.#env.counters.imagesLost++;
+      this.#env.counters.snapshotsLost++;
       const fields = { from: idText(this.#from), name: this.#head?.name, reason: problem };
-      this.#env.log.warn(fields, 'image transfer failed');
+      this.#env.log.warn(fields, 'snapshot transfer failed');
     }
     this.#finished();
   }
@@ -183,7 +183,7 @@ export class ImageReceiver {
       await sink?.abort();
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      this.#env.log.warn({ name: this.#head?.name, reason }, 'could not remove a partly received image');
+      this.#env.log.warn({ name: this.#head?.name, reason }, 'could not remove a partly received snapshot');
     }
   }
 }

@@ -7,11 +7,11 @@ import { decodeAnswer } from './handshake.ts';
 import { openSocket } from './open-socket.ts';
 import { helloTo } from './outbound.ts';
 import type { PeerAddress } from './peer-url.ts';
-import type { ImageSource } from './snapshot-files.ts';
-import { decodeImageResult, encodeImageHead, type SnapshotMessage } from './snapshot-receiver.ts';
+import type { SnapshotSource } from './snapshot-files.ts';
+import { decodeSnapshotResult, encodeSnapshotHead, type SnapshotMessage } from './snapshot-receiver.ts';
 
-/** Streams one image over a connection of its own. `send` settles when the receiver reports the result. */
-export class ImageSender {
+/** Streams one snapshot over a connection of its own. `send` settles when the receiver reports the result. */
+export class SnapshotSender {
   readonly #env: PeerEnv;
   readonly #to: NodeId;
   readonly #name: string;
@@ -47,7 +47,7 @@ export class ImageSender {
     this.#fail(new Error(reason));
   }
 
-  async #transfer(source: ImageSource, address: PeerAddress | string): Promise<void> {
+  async #transfer(source: SnapshotSource, address: PeerAddress | string): Promise<void> {
     if (this.#failure) throw this.#failure;
     const env = this.#env;
     this.#link = new FramedSocket(openSocket(address, env), env.clock, env.limits, {
@@ -59,26 +59,27 @@ export class ImageSender {
     const answer = decodeAnswer(await this.#nextFrame());
     if (answer.type === 'refused') throw new Error(`refused: ${answer.refusal.reason}`);
     this.#link.trust();
-    this.#link.write(encodeImageHead({ name: this.#name, size: source.size, message: this.#message }));
+    this.#link.write(encodeSnapshotHead({ name: this.#name, size: source.size, message: this.#message }));
     for (;;) {
-      const chunk = await source.read(env.limits.imageChunkBytes);
+      const chunk = await source.read(env.limits.snapshotChunkBytes);
       if (chunk.length === 0) break;
       await this.#write(this.#link, chunk);
     }
-    this.#link.write(frameOf(FRAME.imageEnd));
-    const problem = decodeImageResult(await this.#nextFrame());
-    if (problem !== '') throw new Error(`the receiver refused the image: ${problem}`);
+    this.#link.write(frameOf(FRAME.snapshotEnd));
+    const problem = decodeSnapshotResult(await this.#nextFrame());
+    if (problem !== '') throw new Error(`the receiver refused the snapshot: ${problem}`);
   }
 
   async #write(link: FramedSocket, chunk: Uint8Array): Promise<void> {
     // A receiver that refuses also closes the connection, and its reason says more than that.
-    if (this.#early) throw new Error(`the receiver refused the image: ${decodeImageResult(this.#early)}`);
+    if (this.#early)
+      throw new Error(`the receiver refused the snapshot: ${decodeSnapshotResult(this.#early)}`);
     if (this.#failure) throw this.#failure;
-    link.write(frameHead(FRAME.imageChunk, chunk));
+    link.write(frameHead(FRAME.snapshotChunk, chunk));
     if (link.write(chunk)) return;
     link.onceDrained(() => this.#wake(undefined));
     const frame = await this.#wait();
-    if (frame) throw new Error(`the receiver refused the image: ${decodeImageResult(frame)}`);
+    if (frame) throw new Error(`the receiver refused the snapshot: ${decodeSnapshotResult(frame)}`);
     this.#progress();
   }
 
@@ -120,7 +121,7 @@ export class ImageSender {
   #progress(): void {
     const { clock, limits } = this.#env;
     if (this.#stall) clock.cancel(this.#stall);
-    this.#stall = clock.schedule(limits.imageStallMs, () => this.#fail(new Error('no progress')));
+    this.#stall = clock.schedule(limits.snapshotStallMs, () => this.#fail(new Error('no progress')));
   }
 }
 

@@ -5,7 +5,7 @@ import { describe, it, mock } from 'node:test';
 import { introduce, Station } from '../test/harness.ts';
 import { FRAME, frameHead, frameOf } from './frames.ts';
 import { encodeHello } from './handshake.ts';
-import { encodeImageHead, type SnapshotMessage } from './snapshot-receiver.ts';
+import { encodeSnapshotHead, type SnapshotMessage } from './snapshot-receiver.ts';
 
 const message: SnapshotMessage = {
   type: 'snapshot',
@@ -19,14 +19,14 @@ const message: SnapshotMessage = {
   },
 };
 
-const image = new Uint8Array(3_000_000).map((_, i) => (i * 7) % 253);
+const snapshot = new Uint8Array(3_000_000).map((_, i) => (i * 7) % 253);
 
 async function pair(run: (a: Station, b: Station) => Promise<void>): Promise<void> {
-  const a = await Station.open(1n, { limits: { imageStallMs: 2000 } });
-  const b = await Station.open(2n, { limits: { imageStallMs: 300 } });
+  const a = await Station.open(1n, { limits: { snapshotStallMs: 2000 } });
+  const b = await Station.open(2n, { limits: { snapshotStallMs: 300 } });
   try {
     await introduce(a, b);
-    a.snapshots.images.set('s-1.snap', image);
+    a.snapshots.snapshots.set('s-1.snap', snapshot);
     await run(a, b);
   } finally {
     await Promise.all([a.close(), b.close()]);
@@ -34,7 +34,7 @@ async function pair(run: (a: Station, b: Station) => Promise<void>): Promise<voi
 }
 
 const send = (a: Station, name = 's-1.snap'): Promise<Error | undefined> =>
-  new Promise((resolve) => a.transport.sendImage(2n, message, name, resolve));
+  new Promise((resolve) => a.transport.sendSnapshot(2n, message, name, resolve));
 
 /** Greets station 2 as member 1 for a snapshot, announces `size` bytes, and sends `bytes` of them. */
 async function halfASnapshot(b: Station, name: string, size: number, bytes: Uint8Array) {
@@ -43,8 +43,8 @@ async function halfASnapshot(b: Station, name: string, size: number, bytes: Uint
   const versions = { versionMin: 1, versionMax: 1, serverVersion: 'x', urls: [], epochs: [] };
   socket.write(encodeHello({ ...versions, kind: 'snapshot', clusterId: 7n, from: 1n, to: 2n }));
   await once(socket, 'data');
-  socket.write(encodeImageHead({ name, size, message }));
-  socket.write(frameHead(FRAME.imageChunk, bytes));
+  socket.write(encodeSnapshotHead({ name, size, message }));
+  socket.write(frameHead(FRAME.snapshotChunk, bytes));
   socket.write(bytes);
   return socket;
 }
@@ -53,19 +53,19 @@ async function logged(station: Station, line: string): Promise<void> {
   while (!station.snapshots.log.includes(line)) await new Promise((resolve) => setImmediate(resolve));
 }
 
-describe('image transfer', () => {
-  it('brings the image over whole, and then the message', async () => {
+describe('snapshot transfer', () => {
+  it('brings the snapshot over whole, and then the message', async () => {
     await pair(async (a, b) => {
       assert.equal(await send(a), undefined);
-      const event = await b.event((one) => one.type === 'imageReceived');
-      assert.deepEqual(event, { type: 'imageReceived', from: 1n, name: 's-1.snap', message });
-      assert.deepEqual(b.snapshots.images.get('s-1.snap'), image);
+      const event = await b.event((one) => one.type === 'snapshotReceived');
+      assert.deepEqual(event, { type: 'snapshotReceived', from: 1n, name: 's-1.snap', message });
+      assert.deepEqual(b.snapshots.snapshots.get('s-1.snap'), snapshot);
       assert.deepEqual(a.snapshots.log, ['closed s-1.snap']);
       assert.equal(a.count('disconnected') + b.count('disconnected'), 0);
     });
   });
 
-  it('says what is wrong: no such image, not a peer, one already under way', async () => {
+  it('says what is wrong: no such snapshot, not a peer, one already under way', async () => {
     await pair(async (a, b) => {
       assert.match(String(await send(a, 'none')), /no snapshot none/);
       let open = (): void => {};
@@ -73,20 +73,20 @@ describe('image transfer', () => {
         open = resolve;
       });
       const first = send(a);
-      assert.match(String(await send(a)), /an image is already on its way to member 2/);
+      assert.match(String(await send(a)), /a snapshot is already on its way to member 2/);
       open();
       assert.equal(await first, undefined);
-      const stranger = new Promise((resolve) => a.transport.sendImage(9n, message, 's-1.snap', resolve));
+      const stranger = new Promise((resolve) => a.transport.sendSnapshot(9n, message, 's-1.snap', resolve));
       assert.match(String(await stranger), /member 9 is not a peer/);
     });
   });
 
-  it('reports what the receiver finds wrong with the image', async () => {
+  it('reports what the receiver finds wrong with the snapshot', async () => {
     await pair(async (a, b) => {
       b.snapshots.rejectFinish = 'checksum differs';
-      assert.match(String(await send(a)), /the receiver refused the image: checksum differs/);
+      assert.match(String(await send(a)), /the receiver refused the snapshot: checksum differs/);
       assert.deepEqual(b.snapshots.log, ['receiving s-1.snap 3000000']);
-      assert.equal(b.count('imageReceived'), 0);
+      assert.equal(b.count('snapshotReceived'), 0);
     });
   });
 
@@ -106,27 +106,27 @@ describe('image transfer', () => {
       });
       const failure = await send(a);
       ending.mock.restore();
-      assert.match(String(failure), /the receiver refused the image: the disk is full/);
+      assert.match(String(failure), /the receiver refused the snapshot: the disk is full/);
     });
   });
 
   it('cut midway never appears', async () => {
     await pair(async (_, b) => {
       for (const bytes of [1, 1000, 999_999]) {
-        const socket = await halfASnapshot(b, 'cut.snap', 1_000_000, image.subarray(0, bytes));
+        const socket = await halfASnapshot(b, 'cut.snap', 1_000_000, snapshot.subarray(0, bytes));
         await logged(b, 'receiving cut.snap 1000000');
         socket.destroy();
         await logged(b, 'aborted cut.snap');
         b.snapshots.log.length = 0;
       }
-      assert.equal(b.snapshots.images.size, 0);
-      assert.equal(b.count('imageReceived'), 0);
+      assert.equal(b.snapshots.snapshots.size, 0);
+      assert.equal(b.count('snapshotReceived'), 0);
     });
   });
 
   it('is given up when the sender stalls', async () => {
     await pair(async (_, b) => {
-      const socket = await halfASnapshot(b, 'slow.snap', 1_000_000, image.subarray(0, 10));
+      const socket = await halfASnapshot(b, 'slow.snap', 1_000_000, snapshot.subarray(0, 10));
       await once(socket, 'close');
       await logged(b, 'aborted slow.snap');
     });
@@ -134,19 +134,19 @@ describe('image transfer', () => {
 
   it('is refused when it is longer or shorter than announced, or its name could leave the directory', async () => {
     await pair(async (_, b) => {
-      const long = await halfASnapshot(b, 'long.snap', 9, image.subarray(0, 10));
+      const long = await halfASnapshot(b, 'long.snap', 9, snapshot.subarray(0, 10));
       await once(long, 'end');
-      const short = await halfASnapshot(b, 'short.snap', 11, image.subarray(0, 10));
-      short.write(frameOf(FRAME.imageEnd));
+      const short = await halfASnapshot(b, 'short.snap', 11, snapshot.subarray(0, 10));
+      short.write(frameOf(FRAME.snapshotEnd));
       await once(short, 'end');
       for (const name of ['../x.snap', '/etc/x', '.hidden', 'a/b', '']) {
-        await once(await halfASnapshot(b, name, 10, image.subarray(0, 10)), 'end');
+        await once(await halfASnapshot(b, name, 10, snapshot.subarray(0, 10)), 'end');
       }
       const reasons = b.logged.map((line) => String(line.fields.reason)).join('\n');
       assert.match(reasons, /more bytes than were announced/);
       assert.match(reasons, /10 bytes came in, 11 were announced/);
       assert.equal(reasons.match(/unsafe snapshot name/g)?.length, 5);
-      assert.equal(b.snapshots.images.size, 0);
+      assert.equal(b.snapshots.snapshots.size, 0);
     });
   });
 
@@ -156,7 +156,7 @@ describe('image transfer', () => {
       b.snapshots.gate = new Promise((resolve) => {
         open = resolve;
       });
-      a.snapshots.images.set('big.snap', new Uint8Array(40 << 20));
+      a.snapshots.snapshots.set('big.snap', new Uint8Array(40 << 20));
       const before = process.memoryUsage().arrayBuffers;
       const sent = send(a, 'big.snap');
       await logged(b, 'receiving big.snap 41943040');

@@ -73,13 +73,13 @@ describe('the peer transport over TLS', () => {
     ];
     await withStations([a, b], async () => {
       await introduce(a, b);
-      const image = new Uint8Array(3_000_000).map((_, i) => i % 251);
-      a.snapshots.images.set('s', image);
-      const arrived = b.event((event) => event.type === 'imageReceived');
-      const error = await new Promise((resolve) => a.transport.sendImage(2n, MESSAGE, 's', resolve));
+      const snapshot = new Uint8Array(3_000_000).map((_, i) => i % 251);
+      a.snapshots.snapshots.set('s', snapshot);
+      const arrived = b.event((event) => event.type === 'snapshotReceived');
+      const error = await new Promise((resolve) => a.transport.sendSnapshot(2n, MESSAGE, 's', resolve));
       assert.equal(error, undefined);
       await arrived;
-      assert.deepEqual(b.snapshots.images.get('s'), image);
+      assert.deepEqual(b.snapshots.snapshots.get('s'), snapshot);
     });
   });
 

@@ -224,7 +224,7 @@ describe('the peer transport', () => {
 
   for (const [what, kind, epoch] of [
     ['that is refused', 'messages', 5n],
-    ['whose image has ended', 'snapshot', 6n],
+    ['whose snapshot has ended', 'snapshot', 6n],
   ] as const) {
     it(`frees the place of a stranger ${what}`, async () => {
       await withStations([await Station.open(1n, { epochs: [6n] })], async (a) => {
@@ -232,7 +232,7 @@ describe('the peer transport', () => {
         const socket = connect(a.port, '127.0.0.1').resume();
         const self = { serverVersion: 'x', urls: ['http://127.0.0.1:1'], epochs: [epoch], from: 2n };
         socket.write(encodeHello({ ...self, versionMin: 1, versionMax: 1, kind, clusterId: 7n, to: 1n }));
-        socket.write(frameOf(FRAME.imageEnd));
+        socket.write(frameOf(FRAME.snapshotEnd));
         await once(socket, 'close');
         assert.deepEqual(a.transport.peerStats(), []);
       });
@@ -479,7 +479,7 @@ describe('the peer transport', () => {
       const socket = connect(a.port, '127.0.0.1');
       const versions = { versionMin: 1, versionMax: 1, serverVersion: 'x', urls: [], epochs: [] };
       socket.write(encodeHello({ ...versions, kind: 'messages', clusterId: 7n, from: 2n, to: 1n }));
-      socket.write(frameOf(FRAME.imageEnd));
+      socket.write(frameOf(FRAME.snapshotEnd));
       socket.resume();
       await once(socket, 'end');
       assert.ok(a.logged.some((line) => /frame of type 10 among messages/.test(String(line.fields.reason))));

@@ -14,9 +14,9 @@ import { PEER_LIMITS, type PeerLimits } from './limits.ts';
 import { Outbound, type PeerStats } from './outbound.ts';
 import { PeerPlaces } from './peer-places.ts';
 import type { PeerAddress } from './peer-url.ts';
-import type { ImageFiles } from './snapshot-files.ts';
+import type { SnapshotFiles } from './snapshot-files.ts';
 import type { SnapshotMessage } from './snapshot-receiver.ts';
-import { ImageSender } from './snapshot-sender.ts';
+import { SnapshotSender } from './snapshot-sender.ts';
 
 export type TcpPeerTransportOptions = {
   readonly clusterId: bigint;
@@ -32,7 +32,7 @@ export type TcpPeerTransportOptions = {
   readonly advertised?: readonly string[];
   readonly clock: Clock;
   readonly prng: Prng;
-  readonly snapshots: ImageFiles;
+  readonly snapshots: SnapshotFiles;
   /** Required if any address uses TLS. */
   readonly tls?: TlsIdentity;
   readonly log: Log;
@@ -59,7 +59,7 @@ export class TcpPeerTransport implements PeerTransport {
   readonly #outbound = new Map<NodeId, Outbound>();
   /** Senders from this cluster that `setPeers` has not named yet. */
   readonly #strangers = new Set<NodeId>();
-  readonly #senders = new Map<NodeId, ImageSender>();
+  readonly #senders = new Map<NodeId, SnapshotSender>();
   readonly #servers: Server[] = [];
   #handler: ((event: PeerEvent) => void) | undefined;
   #ticker: Timer | undefined;
@@ -82,7 +82,7 @@ export class TcpPeerTransport implements PeerTransport {
       mayDial: (url) => !this.onlyTls || url.startsWith('https:'),
       isFromPeer: ({ remoteAddress }) =>
         [...this.#outbound.values()].some(({ hosts }) => hosts.has(remoteAddress)),
-      counters: { disconnected: 0, malformed: 0, imagesLost: 0 },
+      counters: { disconnected: 0, malformed: 0, snapshotsLost: 0 },
       onRoundTrip: options.onRoundTrip ?? (() => {}),
       onTwin: options.onTwin ?? (() => {}),
     };
@@ -168,19 +168,19 @@ export class TcpPeerTransport implements PeerTransport {
     return this.#outbound.get(to)?.send(message) ?? false;
   }
 
-  sendImage(to: NodeId, message: SnapshotMessage, name: string, done: (error?: Error) => void): void {
+  sendSnapshot(to: NodeId, message: SnapshotMessage, name: string, done: (error?: Error) => void): void {
     const address = this.#outbound.get(to)?.address;
     const refusal =
       address === undefined || this.#closed
         ? `member ${idText(to)} is not a peer`
         : this.#senders.has(to)
-          ? `an image is already on its way to member ${idText(to)}`
+          ? `a snapshot is already on its way to member ${idText(to)}`
           : undefined;
     if (address === undefined || refusal !== undefined) {
       this.#env.clock.defer(() => done(new Error(refusal)));
       return;
     }
-    const sender = new ImageSender(this.#env, to, message, name);
+    const sender = new SnapshotSender(this.#env, to, message, name);
     this.#senders.set(to, sender);
     // Defer `done`, so that an exception in it is not swallowed by this promise.
     const settle = (error?: Error): void => {

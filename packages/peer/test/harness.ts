@@ -1,4 +1,4 @@
-/** What the transport's tests share: real time, images in memory, and a transport that records its events. */
+/** What the transport's tests share: real time, snapshots in memory, and a transport that records its events. */
 
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
@@ -7,7 +7,7 @@ import { type Clock, concatBytes, Prng, type Timer } from '@muster/base';
 import { TlsIdentity, type TlsIdentityOptions } from '@muster/http-server';
 import type { PeerEvent } from '@muster/member';
 import type { PeerLimits } from '../src/limits.ts';
-import type { ImageFiles, ImageSink, ImageSource } from '../src/snapshot-files.ts';
+import type { SnapshotFiles, SnapshotSink, SnapshotSource } from '../src/snapshot-files.ts';
 import { TcpPeerTransport } from '../src/transport.ts';
 
 /** What has not come by then never will. */
@@ -29,30 +29,30 @@ export const realClock: Clock = {
   defer: (run) => void setImmediate(run),
 };
 
-/** Images in memory, with the rule that matters: what is not finished is not there. */
-class MemorySnapshots implements ImageFiles {
-  readonly images = new Map<string, Uint8Array>();
+/** Snapshots in memory, with the rule that matters: what is not finished is not there. */
+class MemorySnapshots implements SnapshotFiles {
+  readonly snapshots = new Map<string, Uint8Array>();
   readonly log: string[] = [];
-  /** Set to hold up every write of incoming images until it resolves. */
+  /** Set to hold up every write of incoming snapshots until it resolves. */
   gate: Promise<void> = Promise.resolve();
   /** Set to make `finish` fail, as a bad checksum would. */
   rejectFinish: string | undefined;
 
-  async openRead(name: string): Promise<ImageSource> {
-    const image = this.images.get(name);
-    if (image === undefined) throw new Error(`no snapshot ${name}`);
+  async openRead(name: string): Promise<SnapshotSource> {
+    const snapshot = this.snapshots.get(name);
+    if (snapshot === undefined) throw new Error(`no snapshot ${name}`);
     let at = 0;
     return {
-      size: image.length,
+      size: snapshot.length,
       read: async (maxBytes) => {
         at += maxBytes;
-        return image.subarray(at - maxBytes, at);
+        return snapshot.subarray(at - maxBytes, at);
       },
       close: async () => void this.log.push(`closed ${name}`),
     };
   }
 
-  async receive(name: string, size: number): Promise<ImageSink> {
+  async receive(name: string, size: number): Promise<SnapshotSink> {
     const chunks: Uint8Array[] = [];
     this.log.push(`receiving ${name} ${size}`);
     return {
@@ -62,7 +62,7 @@ class MemorySnapshots implements ImageFiles {
       },
       finish: async () => {
         if (this.rejectFinish !== undefined) throw new Error(this.rejectFinish);
-        this.images.set(name, concatBytes(...chunks));
+        this.snapshots.set(name, concatBytes(...chunks));
       },
       abort: async () => void this.log.push(`aborted ${name}`),
     };

@@ -185,7 +185,7 @@ class Model {
     );
   }
 
-  /** The member comes back by an image, and its tokens may be gone. */
+  /** The member comes back by a snapshot, and its tokens may be gone. */
   async #cutOrHeal(): Promise<void> {
     const { network, members, leader } = this.#cluster;
     network.heal();
@@ -205,7 +205,7 @@ class Model {
       const copies = cluster.members.map(({ disk }) => ({
         engine: disk.engine.crashCopy(),
         log: structuredClone(disk.log),
-        images: new Map(disk.images),
+        snapshots: new Map(disk.snapshots),
       }));
       this.#restore = () => {
         for (const [i, { disk }] of cluster.members.entries()) Object.assign(disk, copies[i]);

@@ -70,8 +70,8 @@ export const DISK_FAULTS: Readonly<Record<string, Fault>> = {
     node.disk.trap = { bytesMin: prng.pick([0, 200, 500]), partMin: prng.pick([0, 0.7]), spring };
   },
   rottenLog: damaging((node) => node.disk.rot('.wal')),
-  // An image is a copy of what its maker has: nothing is lost with it.
-  rottenImage: ({ node }) => void node.disk.rot('.snap'),
+  // A snapshot is a copy of what its maker has: nothing is lost with it.
+  rottenSnapshot: ({ node }) => void node.disk.rot('.snap'),
   misdirectedWrite: damaging((node) => {
     if (node.member) node.disk.temper.misdirected = 1;
     return node.member !== undefined;

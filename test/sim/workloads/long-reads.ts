@@ -17,8 +17,8 @@ type Read = { readonly revision: number; readonly kvs: readonly KeyValue[] };
 
 /**
  * Rewrites a table of keys with one transaction and compacts the old values away at once. It reads the table in slices
- * whenever the state may change under a reader: at every member during a rewrite, and at a member that installs an
- * image. A read must find the whole table as one write left it.
+ * whenever the state may change under a reader: at every member during a rewrite, and at a member that installs a
+ * snapshot. A read must find the whole table as one write left it.
  */
 export class LongReads implements Workload {
   readonly #client: SimClient;
@@ -104,7 +104,7 @@ function tableFault({ revision, kvs }: Read, written: readonly number[]): string
   return `found ${kvs.length} keys of the table from revisions [${found.join(', ')}], expected ${expected}`;
 }
 
-/** The reads are serializable, because a member that installs an image answers no others. */
+/** The reads are serializable, because a member that installs a snapshot answers no others. */
 const READS: Readonly<Record<string, (api: EtcdApi) => Promise<Read>>> = {
   async range(api) {
     const { header, kvs } = await api.range({ key: PREFIX, rangeEnd: prefixEnd(PREFIX), serializable: true });

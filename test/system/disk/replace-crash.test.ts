@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { openEngine, openImageStore } from '../../../packages/disk/src/index.ts';
+import { openEngine, openSnapshotStore } from '../../../packages/disk/src/index.ts';
 import { unitOf } from '../../../packages/disk/src/testing/units.ts';
 
 const CHILD = fileURLToPath(new URL('./replace.child.ts', import.meta.url));
@@ -33,7 +33,7 @@ async function check(root: string, what: string, { tag }: Life): Promise<void> {
     assert.deepEqual(Buffer.from(engine.get(table, key) as Uint8Array), Buffer.from(value));
   }
   assert.deepEqual(readdirSync(`${root}/kv`).sort(), ['data.mdb', 'data.mdb-lock'], what);
-  const store = await openImageStore(`${root}/snap`, engine);
+  const store = await openSnapshotStore(`${root}/snap`, engine);
   await store.defragment();
   assert.equal([...engine.iterate('revisions')].length, found);
   await engine.close();

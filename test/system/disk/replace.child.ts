@@ -1,11 +1,11 @@
 /**
- * Child process of replace-crash.test.ts: replaces its data file by a defragmented one or by an image, and kills itself
+ * Child process of replace-crash.test.ts: replaces its data file by a defragmented one or by a snapshot, and kills itself
  * before a given step of that. Prints what is durable, `e <tag>`, and which step it was killed before.
  */
 import { called, type Fs } from '../../../packages/disk/src/fs/fs.ts';
 import { nodeFs } from '../../../packages/disk/src/fs/node-fs.ts';
 import { openEngine } from '../../../packages/disk/src/lmdb/engine.ts';
-import { openImageStore } from '../../../packages/disk/src/snapshot/snapshot-store.ts';
+import { openSnapshotStore } from '../../../packages/disk/src/snapshot/snapshot-store.ts';
 import { unitOf } from '../../../packages/disk/src/testing/units.ts';
 
 const [root, what, killBefore] = process.argv.slice(2) as [string, 'defragment' | 'install', string];
@@ -24,7 +24,7 @@ function write(count: number): void {
 
 const flush = () => called((done) => engine.flush(done));
 
-/** These writes go into the image. */
+/** These writes go into the snapshot. */
 write(40);
 await flush();
 let steps = 0;
@@ -43,9 +43,9 @@ const fs: Fs = new Proxy(nodeFs, {
     };
   },
 });
-const store = await openImageStore(`${root}/snap`, engine, { fs });
+const store = await openSnapshotStore(`${root}/snap`, engine, { fs });
 const { name } = await new Promise<{ name: string }>((resolve, reject) =>
-  store.create((error, image) => (error ? reject(error) : resolve(image))),
+  store.create((error, snapshot) => (error ? reject(error) : resolve(snapshot))),
 );
 if (what === 'install') say(`e ${engine.flushedTag}`);
 write(40);

@@ -10,18 +10,18 @@ import {
   type LmdbEngine,
   nodeFs,
   openEngine,
-  openImageStore,
+  openSnapshotStore,
   SnapshotDamaged,
 } from '../../../packages/disk/src/index.ts';
-import type { DiskImageStore } from '../../../packages/disk/src/snapshot/snapshot-store.ts';
+import type { DiskSnapshotStore } from '../../../packages/disk/src/snapshot/snapshot-store.ts';
 import { canLimitFiles, limitFiles } from '../../../packages/disk/src/testing/limit-files.ts';
 
-type Site = { readonly root: string; readonly engine: LmdbEngine; readonly store: DiskImageStore };
+type Site = { readonly root: string; readonly engine: LmdbEngine; readonly store: DiskSnapshotStore };
 
 async function site(fs?: Fs): Promise<Site & { readonly close: () => Promise<void> }> {
   const root = mkdtempSync(`${tmpdir()}/muster-snap-`);
   const engine = openEngine(`${root}/kv`);
-  const store = await openImageStore(`${root}/snap`, engine, fs ? { fs } : {});
+  const store = await openSnapshotStore(`${root}/snap`, engine, fs ? { fs } : {});
   const close = async (): Promise<void> => {
     await engine.close();
     rmSync(root, { recursive: true });
@@ -29,9 +29,11 @@ async function site(fs?: Fs): Promise<Site & { readonly close: () => Promise<voi
   return { root, engine, store, close };
 }
 
-const create = (store: DiskImageStore): Promise<{ name: string; raftMeta: Uint8Array }> =>
-  new Promise((resolve, reject) => store.create((error, image) => (error ? reject(error) : resolve(image))));
-const install = (store: DiskImageStore, name: string): Promise<void> =>
+const create = (store: DiskSnapshotStore): Promise<{ name: string; raftMeta: Uint8Array }> =>
+  new Promise((resolve, reject) =>
+    store.create((error, snapshot) => (error ? reject(error) : resolve(snapshot))),
+  );
+const install = (store: DiskSnapshotStore, name: string): Promise<void> =>
   new Promise((resolve, reject) => store.install(name, (error) => (error ? reject(error) : resolve())));
 const flush = (engine: LmdbEngine): Promise<void> =>
   new Promise((resolve, reject) => engine.flush((error) => (error ? reject(error) : resolve())));
@@ -53,7 +55,12 @@ function fill(engine: LmdbEngine, seed: number, tag: number): void {
   engine.commit(tag);
 }
 
-async function send(from: DiskImageStore, to: DiskImageStore, name: string, chunk: number): Promise<void> {
+async function send(
+  from: DiskSnapshotStore,
+  to: DiskSnapshotStore,
+  name: string,
+  chunk: number,
+): Promise<void> {
   const reader = await from.openRead(name);
   const writer = await to.receive(name, reader.size);
   for (let bytes = await reader.read(chunk); bytes.length > 0; bytes = await reader.read(chunk))
@@ -62,7 +69,7 @@ async function send(from: DiskImageStore, to: DiskImageStore, name: string, chun
   await reader.close();
 }
 
-test('an image made here, sent and installed there gives the same state, which stays after a restart', async () => {
+test('a snapshot made here, sent and installed there gives the same state, which stays after a restart', async () => {
   const [a, b] = [await site(), await site()];
   fill(a.engine, 1, 42);
   fill(b.engine, 2, 7);
@@ -85,7 +92,7 @@ test('an image made here, sent and installed there gives the same state, which s
   await a.close();
 });
 
-test('an image stands at one commit, however many follow while it is made', async () => {
+test('a snapshot stands at one commit, however many follow while it is made', async () => {
   const { engine, store, close } = await site();
   fill(engine, 3, 10);
   await flush(engine);
@@ -97,7 +104,7 @@ test('an image stands at one commit, however many follow while it is made', asyn
   void made.then(() => {
     finished = true;
   });
-  // The image may stand at any of these commits; each replaces one key by its tag.
+  // The snapshot may stand at any of these commits; each replaces one key by its tag.
   while (!finished) {
     engine.put('keys', utf8('~moving'), utf8(String(++tag)));
     engine.put('meta', utf8('raft'), utf8(String(tag)));
@@ -121,12 +128,12 @@ test('an image stands at one commit, however many follow while it is made', asyn
   await close();
 });
 
-test('a damaged image is refused wherever it is damaged, and the state stays', async (t) => {
+test('a damaged snapshot is refused wherever it is damaged, and the state stays', async (t) => {
   expectMarks(
     t,
-    'disk: image-cannot-be-installed',
-    'disk: image-damaged',
-    'disk: received-image-is-not-whole',
+    'disk: snapshot-cannot-be-installed',
+    'disk: snapshot-damaged',
+    'disk: received-snapshot-is-not-whole',
   );
   const [a, b] = [await site(), await site()];
   fill(a.engine, 4, 42);
@@ -156,8 +163,8 @@ test('a damaged image is refused wherever it is damaged, and the state stays', a
   await b.close();
 });
 
-test('prune keeps later images and what is being sent', async (t) => {
-  expectMarks(t, 'disk: image-being-read-is-kept');
+test('prune keeps later snapshots and what is being sent', async (t) => {
+  expectMarks(t, 'disk: snapshot-being-read-is-kept');
   const { engine, store, root, close } = await site();
   for (let tag = 1; tag <= 8; tag++) {
     engine.put('keys', utf8('k'), utf8(String(tag)));
@@ -180,10 +187,10 @@ test('prune keeps later images and what is being sent', async (t) => {
   await close();
 });
 
-test('an image that would fill the disk is refused before a byte of it is written', async (t) => {
+test('a snapshot that would fill the disk is refused before a byte of it is written', async (t) => {
   const { engine, store, root, close } = await site();
   const bytes = 2 ** 52;
-  const refusal = { code: 'ENOSPC', message: /^make room for an image in .*snap: the disk is full/ };
+  const refusal = { code: 'ENOSPC', message: /^make room for a snapshot in .*snap: the disk is full/ };
   await assert.rejects(store.receive('1.snap', bytes), refusal);
   t.mock.method(engine, 'size', () => ({ total: bytes, inUse: bytes }));
   await assert.rejects(create(store), refusal);
@@ -196,7 +203,7 @@ test('a failure while installing, at any step, leaves the old state or the new o
   const a = await site();
   fill(a.engine, 6, 42);
   const { name } = await create(a.store);
-  const image = readFileSync(a.store.path(name));
+  const snapshot = readFileSync(a.store.path(name));
   for (const step of ['rename', 'remove', 'syncDirectory'] as const) {
     let armed = false;
     const fs: Fs = new Proxy(nodeFs, {
@@ -215,7 +222,7 @@ test('a failure while installing, at any step, leaves the old state or the new o
     const b = await site(fs);
     fill(b.engine, 7, 7);
     const before = content(b.engine);
-    writeFileSync(b.store.path(name), image);
+    writeFileSync(b.store.path(name), snapshot);
     armed = true;
     await assert.rejects(install(b.store, name), /told to fail/);
     armed = false;
@@ -229,7 +236,7 @@ test('a failure while installing, at any step, leaves the old state or the new o
   await a.close();
 });
 
-test('an image that cannot get its name leaves nothing behind', async () => {
+test('a snapshot that cannot get its name leaves nothing behind', async () => {
   const rename: Fs['rename'] = (_from, _to, done) => setImmediate(() => done(new Error('no space')));
   const fs: Fs = new Proxy(nodeFs, {
     get: (target, name: keyof Fs) => (name === 'rename' ? rename : target[name].bind(target)),
@@ -241,11 +248,11 @@ test('an image that cannot get its name leaves nothing behind', async () => {
 });
 
 test('leftovers of an interrupted making are removed at the next start', async (t) => {
-  expectMarks(t, 'disk: leftover-image-removed');
+  expectMarks(t, 'disk: leftover-snapshot-removed');
   const { root, engine, store, close } = await site();
   const writer = await store.receive('5.snap', 100);
   assert.equal(readdirSync(`${root}/snap`).length, 1);
-  await openImageStore(`${root}/snap`, engine);
+  await openSnapshotStore(`${root}/snap`, engine);
   assert.deepEqual(readdirSync(`${root}/snap`), []);
   await writer.abort();
   await close();
@@ -289,7 +296,7 @@ for (const what of ['a defragmented file', 'an installed file'] as const) {
     });
     const { mock } = t.mock.method(engine, 'hold');
     holds = () => mock.callCount();
-    const store = await openImageStore(`${root}/snap`, engine);
+    const store = await openSnapshotStore(`${root}/snap`, engine);
     fill(engine, 31, 7);
     const { name } = await create(store);
     if (what === 'a defragmented file') await assert.rejects(store.defragment(), /no space left/);
@@ -307,7 +314,9 @@ for (const what of ['a defragmented file', 'an installed file'] as const) {
   });
 }
 
-test('an image for which there is no room is installed once there is', { skip: !canLimitFiles }, async () => {
+test('a snapshot for which there is no room is installed once there is', {
+  skip: !canLimitFiles,
+}, async () => {
   const [a, b] = [await site(), await site()];
   fill(a.engine, 1, 42);
   fill(b.engine, 2, 7);
@@ -318,7 +327,7 @@ test('an image for which there is no room is installed once there is', { skip: !
   try {
     for (let i = 0; i < 3; i++) {
       await assert.rejects(install(b.store, name), (error: Error & { retryable?: boolean }) => {
-        assert.match(error.message, /^cannot install image .*make room/);
+        assert.match(error.message, /^cannot install snapshot .*make room/);
         return error.retryable === true;
       });
     }
@@ -365,7 +374,7 @@ test('without descriptors for a new data file the old one is not replaced', asyn
   await close();
 });
 
-test('defragmentations that wait together run once, so that a flood of them does not hold up an image', async (t) => {
+test('defragmentations that wait together run once, so that a flood of them does not hold up a snapshot', async (t) => {
   const { engine, store, close } = await site();
   fill(engine, 1, 42);
   const held = t.mock.method(engine, 'hold').mock;
@@ -389,7 +398,7 @@ test('a defragmented file has a list of free pages before it is written to', asy
   assert.ok(free.entryCount > 0);
 });
 
-test('an image whose new data file could not be opened is closed again, and can be pruned', async (t) => {
+test('a snapshot whose new data file could not be opened is closed again, and can be pruned', async (t) => {
   const a = await site();
   t.after(a.close);
   fill(a.engine, 1, 42);
@@ -404,7 +413,7 @@ test('an image whose new data file could not be opened is closed again, and can 
   assert.deepEqual(readdirSync(`${a.root}/snap`), []);
 });
 
-test('images are made and received after somebody has removed their empty directory', async () => {
+test('snapshots are made and received after somebody has removed their empty directory', async () => {
   const [a, b] = [await site(), await site()];
   fill(a.engine, 1, 42);
   for (const { root } of [a, b]) rmSync(`${root}/snap`, { recursive: true });

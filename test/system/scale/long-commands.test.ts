@@ -91,8 +91,8 @@ test('a member that dies within a long command applies it whole after its restar
   assert.equal(new Set(hashes).size, 1, String(hashes));
 });
 
-test('an image that comes in within a long command takes its place', async (t) => {
-  expectMarks(t, 'member: long-command-left-for-other-work', 'member: image-ends-a-long-command');
+test('a snapshot that comes in within a long command takes its place', async (t) => {
+  expectMarks(t, 'member: long-command-left-for-other-work', 'member: snapshot-ends-a-long-command');
   const { cluster, leader } = await slowCluster();
   const [follower, other] = cluster.members.filter((m) => m !== leader) as [SimMember, SimMember];
   // Only that member is slow.
@@ -101,7 +101,7 @@ test('an image that comes in within a long command takes its place', async (t) =
   assert.notEqual(follower.member?.applied, leader.member?.applied);
   for (const m of [leader, other]) cluster.network.cut(m.id, follower.id);
   await cluster.wait(put(leader, 'k', 'new'));
-  cluster.deliverImage(leader, follower);
+  cluster.deliverSnapshot(leader, follower);
   await cluster.run(60_000, () => follower.member?.applied === leader.member?.applied);
   assert.equal(await cluster.wait(count(follower, true)), 1);
   cluster.network.heal();

@@ -11,7 +11,7 @@ const WANTED = [
   'members removed',
   'removed members started',
   'lost members replaced',
-  'images',
+  'snapshots',
 ];
 
 test('members come and go, and lost ones are replaced, in worlds that stay well', async (t) => {

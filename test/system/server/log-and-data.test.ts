@@ -24,7 +24,7 @@ type Places = { readonly dataDir: string; readonly walDir: string | undefined };
 const FOREIGN = /the log in .* does not belong to the data in .*--wal-dir/;
 const GONE = /the log of this member is gone.*--wal-dir/;
 const logger = createLogger({ level: 'fatal', format: 'json', outputs: ['stderr'] });
-const hooks = { onLogSync() {}, onEngineCommit() {}, onImageSync() {}, onFatal() {} };
+const hooks = { onLogSync() {}, onEngineCommit() {}, onSnapshotSync() {}, onFatal() {} };
 const root = mkdtempSync(`${tmpdir()}/muster-pair-`);
 after(() => rmSync(root, { recursive: true }));
 

@@ -18,7 +18,7 @@ export async function openData({ config, logger, runtime, undo, openStorage, pla
       logBytes += bytes;
     },
     onEngineCommit: (seconds) => metrics.observe('etcd_disk_backend_commit_duration_seconds', seconds),
-    onImageSync: (seconds) => metrics.observe('etcd_snap_fsync_duration_seconds', seconds),
+    onSnapshotSync: (seconds) => metrics.observe('etcd_snap_fsync_duration_seconds', seconds),
     onFatal,
   });
   undo.push(() => storage.close());

@@ -53,7 +53,7 @@ function sample(
     peers.reduce((total, peer) => total + pick(peer), 0);
   const watches = member.hub.stats();
   const store = member.machine.counters;
-  const { disconnected, malformed, imagesLost } = transport.counters;
+  const { disconnected, malformed, snapshotsLost } = transport.counters;
   return {
     etcd_server_has_leader: member.soft.leader === 0n ? 0 : 1,
     etcd_server_is_leader: member.isLeader ? 1 : 0,
@@ -91,10 +91,10 @@ function sample(
     etcd_network_peer_sent_bytes_total: sum((peer) => peer.sentBytes),
     etcd_network_peer_received_bytes_total: transport.receivedBytes,
     etcd_network_peer_sent_failures_total: sum((peer) => peer.droppedMessages),
-    etcd_network_snapshot_send_success: counters.imagesSent,
-    etcd_network_snapshot_send_failures: counters.imagesFailed,
-    etcd_network_snapshot_receive_success: counters.imagesReceived,
-    etcd_network_snapshot_receive_failures: imagesLost,
+    etcd_network_snapshot_send_success: counters.snapshotsSent,
+    etcd_network_snapshot_send_failures: counters.snapshotsFailed,
+    etcd_network_snapshot_receive_success: counters.snapshotsReceived,
+    etcd_network_snapshot_receive_failures: snapshotsLost,
     etcd_network_disconnected_peers_total: disconnected,
     etcd_network_peer_received_failures_total: malformed,
     etcd_mvcc_db_open_read_transactions: parts.engine.openViews,

@@ -130,7 +130,7 @@ async function openTransport(
       advertised: parts.place.isCopy ? [] : config.advertisePeerUrls,
       clock: runtime.clock,
       prng: runtime.prng,
-      snapshots: parts.imageFiles,
+      snapshots: parts.snapshotFiles,
       ...(tls.peer && { tls: tls.peer }),
       // If two processes claim one id, only the newcomer exits. The one with the original data keeps running.
       onTwin: (reason) => isNewcomer() && onTwin?.(reason),

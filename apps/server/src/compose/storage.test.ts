@@ -13,7 +13,7 @@ async function opened(t: TestContext) {
   const storage = await openStorage({ dataDir, walDir: undefined }, logger, {
     onLogSync() {},
     onEngineCommit() {},
-    onImageSync() {},
+    onSnapshotSync() {},
     onFatal: (error) => void fatal.push(error),
   });
   t.after(() => storage.close().then(() => rmSync(dataDir, { recursive: true })));

@@ -9,7 +9,7 @@ import {
   openBackups,
   openDataDir,
   openEngine,
-  openImageStore,
+  openSnapshotStore,
   openStrays,
   openWal,
   type Place,
@@ -18,8 +18,8 @@ import {
 } from '@muster/disk';
 import { StartRefused } from '@muster/http-server/start-refused';
 import type { Engine } from '@muster/kv';
-import type { ImageStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
-import type { ImageFiles } from '@muster/peer';
+import type { SnapshotStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
+import type { SnapshotFiles } from '@muster/peer';
 import type { Identity } from '../bootstrap/bootstrap.ts';
 import { ETCD_BACKUP_VERSION } from '../config/version.ts';
 
@@ -33,8 +33,8 @@ export type OpenParts = {
   readonly engine: Engine & { readonly openViews: number };
   readonly wal: Wal;
   readonly walContents: WalContents;
-  readonly snapshots: ImageStore;
-  readonly imageFiles: ImageFiles;
+  readonly snapshots: SnapshotStore;
+  readonly snapshotFiles: SnapshotFiles;
   readonly upkeep: StorageUpkeep;
   readonly place: Place;
   readonly strays: StraysFile;
@@ -43,7 +43,7 @@ export type OpenParts = {
 export type Storage = {
   /** `undefined` in a directory that has not been used. */
   readonly identity: Identity | undefined;
-  /** Opens the WAL, the engine and the images. The first call records the member's identity and name. */
+  /** Opens the WAL, the engine and the snapshots. The first call records the member's identity and name. */
   open(identity: Identity, name: string): Promise<OpenParts>;
   close(): Promise<void>;
 };
@@ -52,7 +52,7 @@ export type Storage = {
 type StorageHooks = {
   readonly onLogSync: (seconds: number, bytes: number) => void;
   readonly onEngineCommit: (seconds: number) => void;
-  readonly onImageSync: (seconds: number) => void;
+  readonly onSnapshotSync: (seconds: number) => void;
   /** Must end the process. */
   readonly onFatal: (error: Error) => void;
 };
@@ -101,8 +101,8 @@ export const openStorage: OpenStorage = async (places, logger, hooks) => {
     await renewPair(directory);
     // The two still match if this fails, so it must not fail the stop.
     closers.push(() => directory.renewPair().catch(() => {}));
-    const snapshots = await openImageStore(directory.snapPath, engine, {
-      onSync: hooks.onImageSync,
+    const snapshots = await openSnapshotStore(directory.snapPath, engine, {
+      onSync: hooks.onSnapshotSync,
     });
     await snapshots.clear();
     const backups = await openBackups({
@@ -127,7 +127,7 @@ export const openStorage: OpenStorage = async (places, logger, hooks) => {
     if (!place.isCopy) await place.settle();
     closers.push(keepRenewed(place));
     const strays = await openStrays(directory.path);
-    return { engine, wal, walContents: contents, snapshots, imageFiles: snapshots, upkeep, place, strays };
+    return { engine, wal, walContents: contents, snapshots, snapshotFiles: snapshots, upkeep, place, strays };
   }
 };
 

@@ -1,13 +1,13 @@
 /** Replaces the data directory with memory, for tests. */
 import { KvError } from '@muster/contract';
 import { MemoryEngine } from '@muster/kv';
-import type { ImageStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
-import type { ImageFiles } from '@muster/peer';
+import type { SnapshotStore, StorageUpkeep, Wal, WalContents } from '@muster/member';
+import type { SnapshotFiles } from '@muster/peer';
 import { type HardState, MemoryLog } from '@muster/raft';
 import type { Identity } from '../bootstrap/bootstrap.ts';
 import type { OpenStorage } from '../compose/storage.ts';
 
-const IN_MEMORY = 'this member keeps its data in memory alone: it makes no images and no backups';
+const IN_MEMORY = 'this member keeps its data in memory alone: it makes no snapshots and no backups';
 
 /** The data survives restarts of the member within this process. */
 export function memoryStorage(): OpenStorage {
@@ -24,8 +24,8 @@ export function memoryStorage(): OpenStorage {
         engine: Object.assign(engine, { openViews: 0 }),
         wal,
         walContents: wal.contents(),
-        snapshots: noImages,
-        imageFiles: noImages,
+        snapshots: noSnapshots,
+        snapshotFiles: noSnapshots,
         upkeep,
         place: { isCopy: false, settle: async () => {}, renew: async () => {} },
         strays: { ids: [], save: async () => {} },
@@ -73,8 +73,8 @@ class MemoryWal implements Wal {
 
 const refused = (): Promise<never> => Promise.reject(new KvError('UNIMPLEMENTED', { detail: IN_MEMORY }));
 
-/** A cluster of one member needs no images. */
-const noImages: ImageStore & ImageFiles = {
+/** A cluster of one member needs no snapshots. */
+const noSnapshots: SnapshotStore & SnapshotFiles = {
   create: (done) => queueMicrotask(() => done(new Error(IN_MEMORY), undefined as never)),
   install: (_, done) => queueMicrotask(() => done(new Error(IN_MEMORY))),
   prune: () => {},

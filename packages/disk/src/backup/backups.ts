@@ -24,7 +24,7 @@ const SUFFIX = '.backup.part';
 
 export type BackupOptions = {
   readonly engine: LmdbEngine;
-  /** Holds the file while it is sent. This is the image directory, on the same disk as the data. */
+  /** Holds the file while it is sent. This is the snapshot directory, on the same disk as the data. */
   readonly directory: string;
   /** etcd's versions that the file claims, such as `3.6.0`. */
   readonly clusterVersion: string;

@@ -1,5 +1,5 @@
 /**
- * The file system port of the log and the images. It uses callbacks so that a simulated disk can be stepped
+ * The file system port of the log and the snapshots. It uses callbacks so that a simulated disk can be stepped
  * synchronously. No callback runs inside the call that takes it. Errors carry Node's `code` ('ENOSPC', 'EIO').
  */
 export type Done = (error?: Error) => void;

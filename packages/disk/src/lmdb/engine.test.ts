@@ -7,7 +7,7 @@ import { expectMarks, utf8, utf8Text } from '@muster/base';
 import type { EngineView } from '@muster/kv';
 import { engineSuite } from '../../../kv/src/engine-suite.ts';
 import { called } from '../fs/fs.ts';
-import { openImageStore } from '../snapshot/snapshot-store.ts';
+import { openSnapshotStore } from '../snapshot/snapshot-store.ts';
 import { openEngine } from './engine.ts';
 
 engineSuite('LmdbEngine', () => {
@@ -67,7 +67,7 @@ test('a view goes on over a file that was replaced', async (t) => {
   engine.put('keys', key, utf8('old'));
   engine.commit(1);
   const view = await called<EngineView>((done) => engine.view(done));
-  const store = await openImageStore(`${root}/snap`, engine);
+  const store = await openSnapshotStore(`${root}/snap`, engine);
   const replaced = engine.environment;
   const defragmented = store.defragment();
   while (engine.environment === replaced) await new Promise((resolve) => setImmediate(resolve));
@@ -82,7 +82,7 @@ test('a view goes on over a file that was replaced', async (t) => {
 });
 
 test('closed while a file is put in its place, it is closed once that is over', async (t) => {
-  expectMarks(t, 'disk: hold-waits-for-a-commit', 'disk: closing-waits-for-an-image');
+  expectMarks(t, 'disk: hold-waits-for-a-commit', 'disk: closing-waits-for-a-snapshot');
   const root = mkdtempSync(`${tmpdir()}/muster-engine-`);
   const engine = openEngine(`${root}/kv`);
   engine.put('keys', utf8('k'), utf8('v'));
@@ -108,7 +108,7 @@ test('closed at any moment of a defragmentation, it is closed once that is over'
   for (let turns = 0; turns < 12; turns++) {
     const root = mkdtempSync(`${tmpdir()}/muster-engine-`);
     const engine = openEngine(`${root}/kv`);
-    const store = await openImageStore(`${root}/snap`, engine);
+    const store = await openSnapshotStore(`${root}/snap`, engine);
     for (let i = 0; i < 300; i++) engine.put('keys', utf8(`k${i}`), new Uint8Array(3000));
     engine.commit(1);
     await called((done) => engine.flush(done));
@@ -133,7 +133,7 @@ test('no new file is opened on a full disk, but one that was in use is, even aft
   const root = mkdtempSync(`${tmpdir()}/muster-engine-`);
   t.after(() => rmSync(root, { recursive: true }));
   const engine = openEngine(`${root}/used`);
-  await (await openImageStore(`${root}/snap`, engine)).defragment();
+  await (await openSnapshotStore(`${root}/snap`, engine)).defragment();
   await engine.close();
   const full = t.mock.method(fs, 'statfsSync', () => ({ blocks: 100, bavail: 1, bsize: 4096 }));
   syncBuiltinESMExports();

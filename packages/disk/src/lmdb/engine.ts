@@ -187,17 +187,17 @@ export class LmdbEngine implements Engine {
     close();
   }
 
-  /** For the image store: stops commits to the file until `resume`. */
+  /** For the snapshot store: stops commits to the file until `resume`. */
   hold(done: (error?: Error) => void): void {
     this.#store.hold(done);
   }
 
-  /** For the image store: ends `hold`. A `replacement` takes the place of the state, and the old one is returned. */
+  /** For the snapshot store: ends `hold`. A `replacement` takes the place of the state, and the old one is returned. */
   resume(replacement?: Environment): Environment | undefined {
     return this.#store.resume(replacement);
   }
 
-  /** For the image store: ends `hold` after the data file was replaced by a copy of itself. Returns the old one. */
+  /** For the snapshot store: ends `hold` after the data file was replaced by a copy of itself. Returns the old one. */
   exchange(copy: Environment): Environment {
     return this.#store.exchange(copy);
   }
@@ -206,7 +206,7 @@ export class LmdbEngine implements Engine {
     return this.#options.mapBytes;
   }
 
-  /** For the image store: the flushed state. */
+  /** For the snapshot store: the flushed state. */
   get environment(): Environment {
     return this.#store.environment;
   }

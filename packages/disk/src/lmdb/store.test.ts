@@ -184,7 +184,7 @@ test('after a failure that will not pass, flushes fail instead of waiting and re
   });
 });
 
-// lmdb commits a waiting transaction early when this thread starts one in another file, as images and copies do.
+// lmdb commits a waiting transaction early when this thread starts one in another file, as snapshots and copies do.
 for (const count of [5000, 12_000]) {
   test(`a layer of ${count} changes is one commit although another file is written meanwhile`, () =>
     withEngine({}, async (engine, directory) => {

@@ -305,7 +305,7 @@ export class Store {
   async #close(): Promise<void> {
     clearTimeout(this.#timer);
     if (this.#held) {
-      mark('disk: closing-waits-for-an-image');
+      mark('disk: closing-waits-for-a-snapshot');
       await new Promise<void>((resolve) => {
         this.#onReleased = resolve;
       });

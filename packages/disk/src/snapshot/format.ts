@@ -1,5 +1,5 @@
 /**
- * An image of the whole state as one stream, little-endian:
+ * A snapshot of the whole state as one stream, little-endian:
  *
  *     header     "MUSTSNAP", version u32, page kind u32 (0), tag u64
  *     blocks     length u32, crc u32 (CRC-32C of the bytes, continued from the block before), bytes
@@ -12,7 +12,7 @@ import { Collector, crc32c, mark } from '@muster/base';
 import { readU64, writeU64 } from '../wal/record.ts';
 
 const MAGIC = Buffer.from('MUSTSNAP', 'latin1');
-/** An image holds the records of the data file, so it has the same versions (lmdb/schema.ts). */
+/** A snapshot holds the records of the data file, so it has the same versions (lmdb/schema.ts). */
 const VERSION = 2;
 const SNAPSHOT_HEADER_BYTES = 24;
 const BLOCK_HEADER_BYTES = 8;
@@ -23,7 +23,7 @@ const BLOCK_BYTES: number = 256 * 1024;
 /** Larger than any record can be; a length above it is damage. */
 const BLOCK_BYTES_MAX: number = 64 * 1024 * 1024;
 
-/** The image cannot be used; the message says where it is wrong. */
+/** The snapshot cannot be used; the message says where it is wrong. */
 export class SnapshotDamaged extends Error {
   override readonly name = 'SnapshotDamaged';
 }
@@ -90,7 +90,7 @@ export class BlockWriter {
 
 export type SnapshotRecord = { readonly table: number; readonly key: Uint8Array; readonly value: Uint8Array };
 
-/** Parses and verifies an image that arrives in chunks of any size. Throws `SnapshotDamaged`. */
+/** Parses and verifies a snapshot that arrives in chunks of any size. Throws `SnapshotDamaged`. */
 export class SnapshotParser {
   readonly #name: string;
   /** Input that has not been parsed yet. */
@@ -101,7 +101,7 @@ export class SnapshotParser {
   #tag = 0;
   #ended = false;
 
-  /** @param name what to call the image in errors */
+  /** @param name what to call the snapshot in errors */
   constructor(name: string) {
     this.#name = name;
   }
@@ -156,7 +156,7 @@ export class SnapshotParser {
 
   #header(b: Buffer): boolean {
     if (b.length < SNAPSHOT_HEADER_BYTES) return false;
-    if (b.compare(MAGIC, 0, 8, 0, 8) !== 0) throw this.#damaged('it does not begin like an image');
+    if (b.compare(MAGIC, 0, 8, 0, 8) !== 0) throw this.#damaged('it does not begin like a snapshot');
     const version = b.readUInt32LE(8);
     if (version < 1 || version > VERSION)
       throw this.#damaged(`its version is ${version}, this program reads ${VERSION}`);
@@ -201,9 +201,9 @@ export class SnapshotParser {
   }
 
   #damaged(what: string): SnapshotDamaged {
-    mark('disk: image-damaged');
+    mark('disk: snapshot-damaged');
     return new SnapshotDamaged(
-      `image ${this.#name}: damaged at offset ${this.#offset}: ${what}; have it sent again`,
+      `snapshot ${this.#name}: damaged at offset ${this.#offset}: ${what}; have it sent again`,
     );
   }
 }

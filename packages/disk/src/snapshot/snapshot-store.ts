@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert, mark, utf8 } from '@muster/base';
-import type { ImageStore } from '@muster/member';
+import type { SnapshotStore } from '@muster/member';
 import { called, type Fs, type FsFile, inDirectory, isFull } from '../fs/fs.ts';
 import { nodeFs } from '../fs/node-fs.ts';
 import { Draft } from '../fs/temp-file.ts';
@@ -29,10 +29,10 @@ import {
 
 /** Opening a data file takes three descriptors (data, lock, synchronous writes). The fourth is a reserve. */
 const DATA_FILE_DESCRIPTORS = 4;
-/** While a large image is on the disk, there must still be room for this much of new writes. */
+/** While a large snapshot is on the disk, there must still be room for this much of new writes. */
 const WRITES_BYTES = 32 * 1024 * 1024;
 const READ_CHUNK_BYTES = 1024 * 1024;
-/** The longest time for which writing an image blocks the event loop. */
+/** The longest time for which writing a snapshot blocks the event loop. */
 const SLICE_MS = 2;
 /** The clock is read once per this many records. */
 const LOOK_EVERY = 64;
@@ -47,20 +47,20 @@ export interface SnapshotReader {
   readonly size: number;
   /** The next bytes, at most `maxBytes`; empty at the end. */
   read(maxBytes: number): Promise<Uint8Array>;
-  /** From now on the image may be pruned. */
+  /** From now on the snapshot may be pruned. */
   close(): Promise<void>;
 }
 
 export interface SnapshotWriter {
-  /** Rejects as soon as the image is found to be damaged. Calls must not overlap. */
+  /** Rejects as soon as the snapshot is found to be damaged. Calls must not overlap. */
   write(chunk: Uint8Array): Promise<void>;
-  /** Makes the image durable under its name. An incomplete image is rejected and removed. */
+  /** Makes the snapshot durable under its name. An incomplete snapshot is rejected and removed. */
   finish(): Promise<void>;
   abort(): Promise<void>;
 }
 
-/** A directory of images that are made from and installed into an `LmdbEngine`, one operation at a time. */
-export class DiskImageStore implements ImageStore {
+/** A directory of snapshots that are made from and installed into an `LmdbEngine`, one operation at a time. */
+export class DiskSnapshotStore implements SnapshotStore {
   readonly #directory: string;
   readonly #engine: LmdbEngine;
   readonly #fs: Fs;
@@ -78,9 +78,9 @@ export class DiskImageStore implements ImageStore {
     this.#onSync = onSync;
   }
 
-  create(done: Parameters<ImageStore['create']>[0]): void {
+  create(done: Parameters<SnapshotStore['create']>[0]): void {
     this.#inTurn(() => this.#create()).then(
-      (image) => done(undefined, image),
+      (snapshot) => done(undefined, snapshot),
       (error: unknown) => done(asError(error), undefined as never),
     );
   }
@@ -107,7 +107,7 @@ export class DiskImageStore implements ImageStore {
   /**
    * Replaces the data file with a copy that has no free pages. Reads and writes go on meanwhile. Writes wait in memory,
    * and the member pauses applying if too many pile up. A crash leaves either file, with the same content. Calls that wait
-   * together share one run, because images wait in the same queue.
+   * together share one run, because snapshots wait in the same queue.
    */
   defragment(): Promise<void> {
     this.#queuedDefragment ??= this.#inTurn(() => {
@@ -123,17 +123,17 @@ export class DiskImageStore implements ImageStore {
     });
   }
 
-  /** Removes all images. A member that starts has no use for those of its last run. */
+  /** Removes all snapshots. A member that starts has no use for those of its last run. */
   clear(): Promise<void> {
     return this.#inTurn(() => this.#prune(undefined));
   }
 
   path(name: string): string {
-    assert(NAME.test(name), () => `unsafe image name ${JSON.stringify(name)}`);
+    assert(NAME.test(name), () => `unsafe snapshot name ${JSON.stringify(name)}`);
     return `${this.#directory}/${name}`;
   }
 
-  /** Opens an image to send it; it is not pruned until it is closed. */
+  /** Opens a snapshot to send it; it is not pruned until it is closed. */
   async openRead(name: string): Promise<SnapshotReader> {
     const file = await called<FsFile>((done) => this.#fs.open(this.path(name), 'read', done));
     const size = await called<number>((done) => file.size(done));
@@ -142,7 +142,7 @@ export class DiskImageStore implements ImageStore {
     return {
       size,
       read: async (maxBytes) => {
-        assert(maxBytes > 0, 'a read of no bytes would look like the end of the image');
+        assert(maxBytes > 0, 'a read of no bytes would look like the end of the snapshot');
         const chunk = new Uint8Array(Math.min(maxBytes, size - position));
         if (chunk.length === 0) return chunk;
         const read = await called<number>((done) => file.read(chunk, position, done));
@@ -158,7 +158,7 @@ export class DiskImageStore implements ImageStore {
     };
   }
 
-  /** Starts receiving an image of `size` bytes. It appears under `name` once it is complete and durable. */
+  /** Starts receiving a snapshot of `size` bytes. It appears under `name` once it is complete and durable. */
   async receive(name: string, size: number): Promise<SnapshotWriter> {
     const target = this.path(name);
     const parser = new SnapshotParser(name);
@@ -172,9 +172,9 @@ export class DiskImageStore implements ImageStore {
         try {
           parser.finish();
           if (draft.bytes !== size)
-            throw new SnapshotDamaged(`image ${name}: ${draft.bytes} of ${size} bytes`);
+            throw new SnapshotDamaged(`snapshot ${name}: ${draft.bytes} of ${size} bytes`);
         } catch (error) {
-          mark('disk: received-image-is-not-whole');
+          mark('disk: received-snapshot-is-not-whole');
           await draft.discard();
           throw error;
         }
@@ -197,7 +197,7 @@ export class DiskImageStore implements ImageStore {
       const raftMeta = (tables[tableNumber('meta')] as StoreDatabase).get(RAFT_META_KEY, at);
       const draft = await this.#draft(this.path(name), this.#engine.size().inUse);
       try {
-        await writeImage(draft, number, tables, transaction);
+        await writeSnapshot(draft, number, tables, transaction);
       } catch (error) {
         await draft.discard();
         throw error;
@@ -218,7 +218,7 @@ export class DiskImageStore implements ImageStore {
       await this.#build(name, built);
       await this.#descriptors();
     } catch (error) {
-      mark('disk: image-cannot-be-installed');
+      mark('disk: snapshot-cannot-be-installed');
       await this.#removeFiles(built, built + LOCK_SUFFIX);
       throw this.#notInstalled(name, error);
     }
@@ -234,7 +234,7 @@ export class DiskImageStore implements ImageStore {
   /** The error of an installation that has changed nothing. */
   #notInstalled(name: string, error: unknown): unknown {
     if (!isPassing(error)) return error;
-    const reason = `cannot install image ${name} in ${this.#engine.directory} (${(error as Error).message}): ${remedyOf(error)}`;
+    const reason = `cannot install snapshot ${name} in ${this.#engine.directory} (${(error as Error).message}): ${remedyOf(error)}`;
     return new StoreError(reason, { retryable: true, cause: error });
   }
 
@@ -306,7 +306,7 @@ export class DiskImageStore implements ImageStore {
     }
   }
 
-  /** Reads the image, checks it and writes it to a new data file. */
+  /** Reads the snapshot, checks it and writes it to a new data file. */
   async #build(name: string, path: string): Promise<void> {
     const reader = await this.openRead(name);
     let environment: Environment;
@@ -342,7 +342,7 @@ export class DiskImageStore implements ImageStore {
     for (const name of names) {
       if (!name.endsWith(SUFFIX) || (last !== undefined && name > last)) continue;
       if (!this.#reading.has(name)) await this.#removeFiles(this.path(name));
-      else mark('disk: image-being-read-is-kept');
+      else mark('disk: snapshot-being-read-is-kept');
     }
   }
 
@@ -356,11 +356,11 @@ export class DiskImageStore implements ImageStore {
     return result;
   }
 
-  /** Rejects if an image of `bytes` would fill the disk. */
+  /** Rejects if a snapshot of `bytes` would fill the disk. */
   #ensureRoom(bytes: number): Promise<void> {
     const check = () => ensureRoom(this.#directory, bytes + Math.min(bytes, WRITES_BYTES));
     return inDirectory(this.#fs, this.#directory, check).catch((error: Error) => {
-      if (isFull(error)) error.message = `make room for an image in ${this.#directory}: ${error.message}`;
+      if (isFull(error)) error.message = `make room for a snapshot in ${this.#directory}: ${error.message}`;
       throw error;
     });
   }
@@ -373,7 +373,7 @@ export class DiskImageStore implements ImageStore {
   }
 }
 
-async function writeImage(
+async function writeSnapshot(
   draft: Draft,
   tag: number,
   tables: readonly StoreDatabase[],
@@ -411,7 +411,7 @@ async function putRecords(
       const database = environment.tables[table];
       if (!database || table === SYSTEM) {
         throw new SnapshotDamaged(
-          `image ${name}: a record of table ${table}, there are ${STORE_TABLES.length}`,
+          `snapshot ${name}: a record of table ${table}, there are ${STORE_TABLES.length}`,
         );
       }
       database.put(key, value);
@@ -423,23 +423,23 @@ function asError(error: unknown): Error {
   return error instanceof Error ? error : new Error(String(error));
 }
 
-/** Opens the images in `directory` for `engine`, and removes partial files left by an interruption. */
-export async function openImageStore(
+/** Opens the snapshots in `directory` for `engine`, and removes partial files left by an interruption. */
+export async function openSnapshotStore(
   directory: string,
   engine: LmdbEngine,
   options: {
     readonly fs?: Fs;
-    /** Receives the duration of each image's sync, in seconds. */
+    /** Receives the duration of each snapshot's sync, in seconds. */
     readonly onSync?: (seconds: number) => void;
   } = {},
-): Promise<DiskImageStore> {
+): Promise<DiskSnapshotStore> {
   const fs = options.fs ?? nodeFs;
   await called((done) => fs.makeDirectory(directory, done));
   const names = await called<readonly string[]>((done) => fs.list(directory, done));
   for (const name of names) {
     if (!name.endsWith(TEMPORARY)) continue;
-    mark('disk: leftover-image-removed');
+    mark('disk: leftover-snapshot-removed');
     await called((done) => fs.remove(`${directory}/${name}`, done));
   }
-  return new DiskImageStore(directory, engine, fs, options.onSync ?? (() => {}));
+  return new DiskSnapshotStore(directory, engine, fs, options.onSync ?? (() => {}));
 }

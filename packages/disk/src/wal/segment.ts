@@ -41,7 +41,7 @@ export type SegmentHeader = {
   readonly salt: Uint8Array;
   /** Checksum of the last frame of the segment before. */
   readonly previousCrc: number;
-  /** An image replaced the log, so earlier segments are obsolete. */
+  /** A snapshot replaced the log, so earlier segments are obsolete. */
   readonly startOver: boolean;
 };
 

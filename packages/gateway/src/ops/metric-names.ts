@@ -83,7 +83,7 @@ export const HISTOGRAMS = {
     buckets: doubling(0.001, 14),
   },
   etcd_disk_backend_snapshot_duration_seconds: {
-    help: 'Durations of writing a snapshot image.',
+    help: 'Durations of writing a snapshot.',
     buckets: doubling(0.01, 17),
   },
   etcd_disk_backend_defrag_duration_seconds: {

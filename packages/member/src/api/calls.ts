@@ -41,7 +41,7 @@ const tooMany = () => new KvError('TOO_MANY_REQUESTS');
 const needsLeader = ({ requireLeader, internal }: CallOptions): boolean =>
   Boolean(requireLeader) && !internal;
 
-/** A read returns this if an image replaced the state under it, so that it has to start over. */
+/** A read returns this if a snapshot replaced the state under it, so that it has to start over. */
 const REPLACED = Symbol('replaced');
 
 /** Throws if `origin` lacks the right for a call. */
@@ -424,7 +424,7 @@ export class Calls {
       const isSame = this.member.machine === machine;
       const read = isSame ? await this.inSlices(options, () => ending(reads, result)) : REPLACED;
       if (read !== REPLACED) return result;
-      mark('member: image-ends-the-reads-of-a-transaction');
+      mark('member: snapshot-ends-the-reads-of-a-transaction');
       throw new KvError('TIMEOUT', { detail: 'the write was applied, but the values it read are lost' });
     } catch (error) {
       if (result.type === 'txn') options.tookPlace?.(result.txn);

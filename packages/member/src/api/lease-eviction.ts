@@ -107,7 +107,7 @@ export class LeaseEviction {
     return this.#found.length < countMax;
   }
 
-  /** The table is looked up each time, because an installed image replaces it. */
+  /** The table is looked up each time, because an installed snapshot replaces it. */
   get #leases(): LeaseTable {
     return this.#calls.member.machine.leases;
   }

@@ -62,9 +62,9 @@ export class ApplyLoop {
     this.#member.counters.proposalsCommitted += entries.length;
   }
 
-  /** Drops the queue and continues from `meta`, after an image has replaced the state. */
+  /** Drops the queue and continues from `meta`, after a snapshot has replaced the state. */
   restart(meta: SnapshotMeta): void {
-    if (this.#long) mark('member: image-ends-a-long-command');
+    if (this.#long) mark('member: snapshot-ends-a-long-command');
     this.#long = undefined;
     this.#member.committed = meta.index;
     this.#revision = this.#member.machine.currentRevision;

@@ -31,7 +31,7 @@ export class Compactions {
     else done();
   }
 
-  /** Calls the waiters if nothing is left to remove, which an installed image can also bring about. */
+  /** Calls the waiters if nothing is left to remove, which an installed snapshot can also bring about. */
   settle(): void {
     if (this.#member.machine.compactionPending) return;
     const waiting = this.#waiting;

@@ -4,13 +4,13 @@ import { expectMarks } from '@muster/base';
 import { EMPTY_CONF_STATE, type Ready } from '@muster/raft';
 import { standIn } from '../../test/stand-in.ts';
 import { DEFAULT_LIMITS } from '../host/limits.ts';
-import type { ImageStore } from '../host/ports.ts';
+import type { SnapshotStore } from '../host/ports.ts';
 import type { Member } from '../main-loop/member.ts';
 import { PendingWrites } from '../requests/pending.ts';
-import { ImageInstaller } from './snapshot-installer.ts';
+import { SnapshotInstaller } from './snapshot-installer.ts';
 
-/** `finish` reports that the log has started over after the installed image. */
-function installing(snapshots: Partial<ImageStore>) {
+/** `finish` reports that the log has started over after the installed snapshot. */
+function installing(snapshots: Partial<SnapshotStore>) {
   const resets: (() => void)[] = [];
   const member: Member = standIn(
     { snapshots },
@@ -28,25 +28,25 @@ function installing(snapshots: Partial<ImageStore>) {
       compactions: { settle() {} },
     },
   );
-  return { member, installer: new ImageInstaller(member), finish: () => resets.shift()?.() };
+  return { member, installer: new SnapshotInstaller(member), finish: () => resets.shift()?.() };
 }
 
-test('images that came in while one was installed stay until raft has said which it wants', () => {
-  const images = new Set<string>();
+test('snapshots that came in while one was installed stay until raft has said which it wants', () => {
+  const snapshots = new Set<string>();
   const installed: string[] = [];
-  const store: Partial<ImageStore> = {
+  const store: Partial<SnapshotStore> = {
     install(name, done) {
       installed.push(name);
-      done(images.has(name) ? undefined : new Error(`${name} is gone`));
+      done(snapshots.has(name) ? undefined : new Error(`${name} is gone`));
     },
     prune(last) {
-      const old = [...images].filter((name) => name <= last).sort();
-      for (const name of old) images.delete(name);
+      const old = [...snapshots].filter((name) => name <= last).sort();
+      for (const name of old) snapshots.delete(name);
     },
   };
   const { installer, finish } = installing(store);
   const receive = (index: number) => {
-    images.add(`${index}.snap`);
+    snapshots.add(`${index}.snap`);
     installer.onReceived(index, `${index}.snap`);
   };
   const metaOf = (index: number) => ({ index, term: 1, confState: EMPTY_CONF_STATE });
@@ -62,23 +62,23 @@ test('images that came in while one was installed stay until raft has said which
   finish();
   install(30);
   finish();
-  assert.deepEqual([...images], [], 'an installed image stays on the disk');
+  assert.deepEqual([...snapshots], [], 'an installed snapshot stays on the disk');
   receive(25);
   receive(40);
   installer.onTick(0);
-  assert.deepEqual([...images], ['40.snap'], 'an image that came too late stays on the disk');
+  assert.deepEqual([...snapshots], ['40.snap'], 'a snapshot that came too late stays on the disk');
 });
 
-test('an image for which the disk has no room is installed once there is room, and nothing waits for it to stop', (t) => {
-  expectMarks(t, 'member: image-waits-for-room-on-the-disk');
+test('a snapshot for which the disk has no room is installed once there is room, and nothing waits for it to stop', (t) => {
+  expectMarks(t, 'member: snapshot-waits-for-room-on-the-disk');
   let isFull = true;
   const full = Object.assign(new Error('no space left'), { retryable: true });
-  const store: Partial<ImageStore> = { install: (_, done) => done(isFull ? full : undefined) };
+  const store: Partial<SnapshotStore> = { install: (_, done) => done(isFull ? full : undefined) };
   const { installer, member } = installing(store);
   const before = member.machine;
   installer.onReceived(10, '10.snap');
   installer.install({ snapshot: { index: 10, term: 1, confState: EMPTY_CONF_STATE } } as Ready);
-  assert.equal(member.imageFailure, full);
+  assert.equal(member.snapshotFailure, full);
   let isIdle = false;
   installer.whenIdle(() => {
     isIdle = true;
@@ -87,5 +87,5 @@ test('an image for which the disk has no room is installed once there is room, a
   isFull = false;
   installer.onTick(60_000);
   assert.notEqual(member.machine, before);
-  assert.equal(member.imageFailure, undefined);
+  assert.equal(member.snapshotFailure, undefined);
 });

@@ -8,11 +8,11 @@ import type { Compactions } from './compactions.ts';
 import type { Applying } from './effects.ts';
 import { revokeWatches } from './watch-permissions.ts';
 
-/** This many received images are remembered. Raft normally picks the newest, but some may arrive late. */
+/** This many received snapshots are remembered. Raft normally picks the newest, but some may arrive late. */
 const RECEIVED_MAX = 4;
-/** The pause between attempts on a full disk. Each attempt writes as much of the image as fits. */
+/** The pause between attempts on a full disk. Each attempt writes as much of the snapshot as fits. */
 const RETRY_MS = 1000;
-/** A refusal for lack of room is forgotten after this time. A leader that still has an image to send asks sooner. */
+/** A refusal for lack of room is forgotten after this time. A leader that still has a snapshot to send asks sooner. */
 const REFUSAL_MS = 30_000;
 
 type Parts = Applying & {
@@ -22,19 +22,19 @@ type Parts = Applying & {
 };
 
 /**
- * Replaces the whole state with an image from the leader. The order is safe against a crash at any point: pending log
+ * Replaces the whole state with a snapshot from the leader. The order is safe against a crash at any point: pending log
  * writes finish, the engine is replaced, and the log starts over. After a crash between the last two steps,
  * `openRaftState` finds the engine ahead of the log.
  */
-export class ImageInstaller {
+export class SnapshotInstaller {
   readonly #member: Parts;
-  /** Maps log indexes to image names, oldest first. Another image may arrive during an installation. */
+  /** Maps log indexes to snapshot names, oldest first. Another snapshot may arrive during an installation. */
   readonly #received = new Map<number, string>();
   #installing = false;
   /** Repeats an installation that failed on a full disk. */
   #again: (() => void) | undefined;
   #triedMs = 0;
-  /** When an image was last refused for lack of room, if `imageFailure` stands for that. */
+  /** When a snapshot was last refused for lack of room, if `snapshotFailure` stands for that. */
   #refusedMs: number | undefined;
   #onIdle: (() => void)[] = [];
 
@@ -47,7 +47,7 @@ export class ImageInstaller {
     return this.#installing;
   }
 
-  /** Answers a leader that has an image to send. Without room for it this member stays behind, so it reports that. */
+  /** Answers a leader that has a snapshot to send. Without room for it this member stays behind, so it reports that. */
   checkRoom(bytes: number, done: (hasRoom: boolean) => void): void {
     const member = this.#member;
     const { snapshots, log } = member.options;
@@ -55,8 +55,9 @@ export class ImageInstaller {
     snapshots.checkRoom(bytes, (error) => {
       if (!error) this.#forgetRefusal();
       else if (!this.#installing) {
-        if (!member.imageFailure) log('error', 'an image cannot be received yet', { error: error.message });
-        member.imageFailure = error;
+        if (!member.snapshotFailure)
+          log('error', 'a snapshot cannot be received yet', { error: error.message });
+        member.snapshotFailure = error;
         this.#refusedMs = member.clock.nowMs();
       }
       done(!error);
@@ -64,14 +65,14 @@ export class ImageInstaller {
   }
 
   #forgetRefusal(): void {
-    if (this.#refusedMs !== undefined) this.#member.imageFailure = undefined;
+    if (this.#refusedMs !== undefined) this.#member.snapshotFailure = undefined;
     this.#refusedMs = undefined;
   }
 
-  /** Records an image that the store holds under `name`, before raft decides whether to install it. */
+  /** Records a snapshot that the store holds under `name`, before raft decides whether to install it. */
   onReceived(index: number, name: string): void {
-    this.#member.counters.imagesReceived++;
-    if (this.#installing) mark('member: image-comes-in-while-one-is-installed');
+    this.#member.counters.snapshotsReceived++;
+    if (this.#installing) mark('member: snapshot-comes-in-while-one-is-installed');
     this.#received.delete(index);
     this.#received.set(index, name);
     for (const oldest of this.#received.keys()) {
@@ -80,16 +81,16 @@ export class ImageInstaller {
     }
   }
 
-  /** Installs the image that a Ready names, and acknowledges the Ready once the result is durable. */
+  /** Installs the snapshot that a Ready names, and acknowledges the Ready once the result is durable. */
   install(ready: Ready): void {
     const meta = ready.snapshot;
-    assert(meta, 'only a Ready with an image is installed');
+    assert(meta, 'only a Ready with a snapshot is installed');
     const name = this.#received.get(meta.index);
-    assert(name !== undefined, () => `raft wants image ${meta.index} installed, which was not received`);
-    assert(!this.#installing, 'a Ready was taken while an image was being installed');
+    assert(name !== undefined, () => `raft wants snapshot ${meta.index} installed, which was not received`);
+    assert(!this.#installing, 'a Ready was taken while a snapshot was being installed');
     this.#installing = true;
     this.#forgetRefusal();
-    this.#member.options.log('info', 'installing an image', { index: meta.index, name });
+    this.#member.options.log('info', 'installing a snapshot', { index: meta.index, name });
     this.#member.persister.whenIdle(() => this.#replace(ready, meta, name));
   }
 
@@ -97,16 +98,16 @@ export class ImageInstaller {
     const member = this.#member;
     member.options.snapshots.install(name, (error) => {
       if (error?.retryable) {
-        mark('member: image-waits-for-room-on-the-disk');
-        if (!member.imageFailure)
-          member.options.log('error', 'an image cannot be installed yet', { error: error.message });
-        member.imageFailure = error;
+        mark('member: snapshot-waits-for-room-on-the-disk');
+        if (!member.snapshotFailure)
+          member.options.log('error', 'a snapshot cannot be installed yet', { error: error.message });
+        member.snapshotFailure = error;
         this.#again = () => this.#replace(ready, meta, name);
         return;
       }
-      member.imageFailure = undefined;
+      member.snapshotFailure = undefined;
       if (error) return member.options.onFatal(error);
-      assert(meta.index > member.applied, () => `image ${meta.index} would undo entry ${member.applied}`);
+      assert(meta.index > member.applied, () => `snapshot ${meta.index} would undo entry ${member.applied}`);
       const { epoch } = member.machine;
       const authRevision = member.machine.auth.revision;
       member.machine = openMachine(member.options, member.limits);
@@ -123,7 +124,7 @@ export class ImageInstaller {
     });
   }
 
-  /** Retries an installation that failed on a full disk, and removes images that raft has not needed. */
+  /** Retries an installation that failed on a full disk, and removes snapshots that raft has not needed. */
   onTick(nowMs: number): void {
     this.#dropApplied();
     if (nowMs - (this.#refusedMs ?? nowMs) >= REFUSAL_MS) this.#forgetRefusal();
@@ -144,14 +145,14 @@ export class ImageInstaller {
 
   #finish(ready: Ready, meta: SnapshotMeta): void {
     const member = this.#member;
-    assert(member.applied === meta.index, 'entries were applied while an image was being installed');
+    assert(member.applied === meta.index, 'entries were applied while a snapshot was being installed');
     this.#installing = false;
     this.#dropApplied();
     const waiting = this.#onIdle;
     this.#onIdle = [];
     for (const run of waiting) run();
     member.persister.acknowledge(ready);
-    // The entries that the image stands for may have changed the members.
+    // The entries that the snapshot stands for may have changed the members.
     member.membership.refresh();
     member.hub.reset();
     member.reads.onApplied(member.applied);
@@ -163,7 +164,7 @@ export class ImageInstaller {
   whenIdle(done: () => void): void {
     // An installation that waits for disk space has changed nothing yet, so it is safe to stop.
     if (!this.#installing || this.#again) return done();
-    mark('member: stop-waits-for-an-image');
+    mark('member: stop-waits-for-a-snapshot');
     this.#onIdle.push(done);
   }
 }

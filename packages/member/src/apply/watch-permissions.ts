@@ -45,7 +45,7 @@ export function reasonAgainstWatch(
 }
 
 /**
- * Returns whether another user has the holder's name by now. The deletion of a user ends no watch if an image stands for
+ * Returns whether another user has the holder's name by now. The deletion of a user ends no watch if a snapshot stands for
  * it, or if authentication is off at the time.
  */
 function isReplaced(auth: AuthStore, holder: Origin): boolean {

@@ -3,7 +3,7 @@ import type { Clock, Prng } from '@muster/base';
 import type { Engine, MemberInfo, WatchLimits } from '@muster/kv';
 import type { NodeId } from '@muster/raft';
 import type { MemberLimits } from './limits.ts';
-import type { ImageStore, MemberLog, PeerTransport, Wal, WalContents } from './ports.ts';
+import type { MemberLog, PeerTransport, SnapshotStore, Wal, WalContents } from './ports.ts';
 
 export type MemberOptions = {
   readonly id: NodeId;
@@ -48,7 +48,7 @@ export type MemberOptions = {
   readonly wal: Wal;
   readonly walContents: WalContents;
   readonly transport: PeerTransport;
-  readonly snapshots: ImageStore;
+  readonly snapshots: SnapshotStore;
   readonly log: MemberLog;
   /** Answers a question from another member's gateway, or returns `undefined` if it does not know the question. */
   readonly answerGateway?: (question: Uint8Array) => Promise<Uint8Array | undefined>;

@@ -57,9 +57,9 @@ export type PeerEvent =
   | { readonly type: 'disconnected'; readonly peer: NodeId; readonly reset: boolean }
   /** A member of the same cluster reports that this member was removed. */
   | { readonly type: 'removed'; readonly by: NodeId }
-  /** An image has arrived and was verified. The `ImageStore` holds it under `name`. */
+  /** A snapshot has arrived and was verified. The `SnapshotStore` holds it under `name`. */
   | {
-      readonly type: 'imageReceived';
+      readonly type: 'snapshotReceived';
       readonly from: NodeId;
       readonly name: string;
       readonly message: Message & { readonly type: 'snapshot' };
@@ -81,8 +81,8 @@ export interface PeerTransport {
    * arrives at most once, even across a reconnect, and in order within its connection.
    */
   send(to: NodeId, message: PeerMessage): boolean;
-  /** Streams an image with the raft message that announces it. `done` gets an error unless all of it arrived. */
-  sendImage(
+  /** Streams a snapshot with the raft message that announces it. `done` gets an error unless all of it arrived. */
+  sendSnapshot(
     to: NodeId,
     message: Message & { readonly type: 'snapshot' },
     name: string,
@@ -103,24 +103,27 @@ export interface StorageUpkeep {
   defragment(): Promise<void>;
 }
 
-/** Stores checksummed images of the whole replicated state, for members that lag. Raft calls them snapshots. */
-export interface ImageStore {
+/** Stores checksummed snapshots of the whole replicated state, for members that lag. Raft calls them snapshots. */
+export interface SnapshotStore {
   /**
-   * Writes and syncs a new image that holds at least every engine unit committed so far. `raftMeta` is the image's
+   * Writes and syncs a new snapshot that holds at least every engine unit committed so far. `raftMeta` is the snapshot's
    * record `raft` of the table `meta`, which gives its log index.
    */
   create(
-    done: (error: Error | undefined, image: { readonly name: string; readonly raftMeta: Uint8Array }) => void,
+    done: (
+      error: Error | undefined,
+      snapshot: { readonly name: string; readonly raftMeta: Uint8Array },
+    ) => void,
   ): void;
-  /** `done` gets an error if an image of `bytes` would be refused for lack of room. A store without limits omits it. */
+  /** `done` gets an error if a snapshot of `bytes` would be refused for lack of room. A store without limits omits it. */
   checkRoom?(bytes: number, done: (error?: Error) => void): void;
   /**
-   * Replaces the engine's whole state with the image, atomically with respect to crashes. After a `retryable` error (a
+   * Replaces the engine's whole state with the snapshot, atomically with respect to crashes. After a `retryable` error (a
    * full disk) nothing has changed, and the call may be repeated.
    */
   install(name: string, done: (error?: Error & { readonly retryable?: boolean }) => void): void;
   /**
-   * Removes the images with names up to `last`, except those being sent. Later ones stay, because
+   * Removes the snapshots with names up to `last`, except those being sent. Later ones stay, because
    * raft may still ask for them to be installed.
    */
   prune(last: string): void;

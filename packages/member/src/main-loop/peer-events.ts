@@ -11,7 +11,7 @@ export function onPeerEvent(member: Member, event: PeerEvent): void {
     case 'message':
       onMessage(member, event.from, event.message);
       break;
-    case 'imageReceived':
+    case 'snapshotReceived':
       if (!admission.heeds(event.from)) break;
       member.installer.onReceived(event.message.snapshot.index, event.name);
       raft.step(event.message);

@@ -59,7 +59,7 @@ export class HandOver {
     this.#member.raft.transferLeadership(target);
   }
 
-  /** Hands over because the disk hangs, or has no room for the log or for an image that a peer needs. */
+  /** Hands over because the disk hangs, or has no room for the log or for a snapshot that a peer needs. */
   giveUp(): void {
     if (this.#givingUp) return;
     mark('member: leader-with-a-full-disk-gives-up');

@@ -16,7 +16,7 @@ function largestLog(connectedForMs: number | undefined): number {
       wal: { release: () => {} },
     },
     {
-      imageSender: { holdIndex: () => Number.POSITIVE_INFINITY },
+      snapshotSender: { holdIndex: () => Number.POSITIVE_INFINITY },
       raft: { confState: { ...EMPTY_CONF_STATE, voters: [1n, 2n] }, status: () => ({ peers: [] }) as never },
     },
   );

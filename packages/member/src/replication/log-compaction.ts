@@ -1,6 +1,6 @@
 import { mark } from '@muster/base';
 import type { MemberState } from '../state/member-state.ts';
-import type { ImageSender } from './snapshot-sender.ts';
+import type { SnapshotSender } from './snapshot-sender.ts';
 
 /** While no member is away, the log keeps only this share of `logCatchUpBytes`. */
 const SHARE_OF_NOBODY_AWAY = 1 / 4;
@@ -11,8 +11,8 @@ const BACK_MS = 5000;
  * Drops old log entries, keeping enough for followers that lag a little. It never drops entries above the engine's
  * flushed index, because a restart replays them. It is cheap when there is nothing to do.
  */
-export function trimLog(member: MemberState & { readonly imageSender: ImageSender }): void {
-  const { memoryLog: log, limits, engine, imageSender } = member;
+export function trimLog(member: MemberState & { readonly snapshotSender: SnapshotSender }): void {
+  const { memoryLog: log, limits, engine, snapshotSender } = member;
   const flushed = engine.flushedTag;
   const entries = flushed - log.compactedIndex;
   const tooMany = entries > limits.logEntriesMax;
@@ -21,7 +21,7 @@ export function trimLog(member: MemberState & { readonly imageSender: ImageSende
   if (!tooMany && !tooLarge) return;
   // A follower that catches up needs the entries after its position, or it would never finish while writes go on.
   const mayHold = log.byteSize <= limits.logHoldBytes;
-  const safe = mayHold ? Math.min(flushed, imageSender.holdIndex(), followersIndex(member)) : flushed;
+  const safe = mayHold ? Math.min(flushed, snapshotSender.holdIndex(), followersIndex(member)) : flushed;
   if (safe < flushed) mark('member: log-kept-for-a-follower');
   if (!mayHold) mark('member: log-not-kept-for-a-follower-any-longer');
   if (tooLarge) mark('member: log-cut-by-its-size');

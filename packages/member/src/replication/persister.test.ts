@@ -43,7 +43,7 @@ test('Readys without anything to write do not pile up while the disk is full, an
 });
 
 test('a log that cannot start over while the disk is full does so once there is room', (t) => {
-  expectMarks(t, 'member: installed-image-waits-for-room-in-the-log');
+  expectMarks(t, 'member: installed-snapshot-waits-for-room-in-the-log');
   let full = true;
   const resets: number[] = [];
   const wal = {
@@ -53,7 +53,7 @@ test('a log that cannot start over while the disk is full does so once there is 
     },
   } as Wal;
   const acknowledged: number[] = [];
-  const { persister, member } = persisting(wal, () => assert.fail('the installer acknowledges an image'));
+  const { persister, member } = persisting(wal, () => assert.fail('the installer acknowledges a snapshot'));
   persister.reset(ready(1, true), 9, 1, () => acknowledged.push(1));
   persister.retry();
   assert.deepEqual([resets, acknowledged], [[], []]);
@@ -64,8 +64,8 @@ test('a log that cannot start over while the disk is full does so once there is 
   assert.equal(member.logFailure, undefined);
 });
 
-test('an image waits until all is written that was handed over before it', (t) => {
-  expectMarks(t, 'member: image-waits-for-the-log');
+test('a snapshot waits until all is written that was handed over before it', (t) => {
+  expectMarks(t, 'member: snapshot-waits-for-the-log');
   const writes: (() => void)[] = [];
   const wal = { append: (_batch, _sync, done) => void writes.push(() => done()) } as Wal;
   const order: string[] = [];

@@ -2,7 +2,7 @@ import { assert, mark } from '@muster/base';
 import type { Message, Ready } from '@muster/raft';
 import type { WalBatch, WalError } from '../host/ports.ts';
 import type { Requesting } from '../requests/requests.ts';
-import type { ImageSender } from './snapshot-sender.ts';
+import type { SnapshotSender } from './snapshot-sender.ts';
 
 /** This many messages are kept while the disk is full. Older ones are dropped, which raft tolerates. */
 const STALLED_MESSAGES_MAX = 256;
@@ -13,7 +13,7 @@ type Job = {
   readonly sync: boolean;
   readonly done?: () => void;
 };
-type Parts = Requesting & { readonly imageSender: ImageSender };
+type Parts = Requesting & { readonly snapshotSender: SnapshotSender };
 
 /**
  * Writes each Ready to the log and sends its messages: some at once, the others when it is durable. Readys are
@@ -36,7 +36,7 @@ export class Persister {
   }
 
   persist(ready: Ready): void {
-    assert(!ready.snapshot, 'a Ready with an image is installed, not appended');
+    assert(!ready.snapshot, 'a Ready with a snapshot is installed, not appended');
     this.#send(ready.messages);
     assert(!this.#stalledReset, 'a Ready was appended before the log had started over');
     if (ready.hardState) this.#member.hardState = ready.hardState;
@@ -53,16 +53,16 @@ export class Persister {
     const { memoryLog, raft } = this.#member;
     if (ready.entries.length > 0) memoryLog.append(ready.entries);
     raft.onPersisted(ready.number);
-    // A Ready with an image has not passed `persist`, so none of its messages has left yet.
+    // A Ready with a snapshot has not passed `persist`, so none of its messages has left yet.
     if (ready.snapshot) this.#send(ready.messages);
     this.#send(ready.messagesAfterPersist);
     if (!ready.snapshot && raft.hasReady) this.#member.wake();
   }
 
   #send(messages: readonly Message[]): void {
-    const { imageSender, options, raft, proposer } = this.#member;
+    const { snapshotSender, options, raft, proposer } = this.#member;
     for (const message of messages) {
-      if (message.type === 'snapshot') imageSender.send(message);
+      if (message.type === 'snapshot') snapshotSender.send(message);
       else if (!options.transport.send(message.to, { type: 'raft', message })) {
         if (message.type === 'append') raft.reportUnreachable(message.to);
         if (message.type === 'propose') proposer.onUnsent(message.context);
@@ -106,12 +106,12 @@ export class Persister {
   /** Calls `done` once no write to the log is pending. */
   whenIdle(done: () => void): void {
     if (this.#outstanding === 0 && !this.#stalledBy) return done();
-    mark('member: image-waits-for-the-log');
-    assert(!this.#onIdle, 'two images wait for the log');
+    mark('member: snapshot-waits-for-the-log');
+    assert(!this.#onIdle, 'two snapshots wait for the log');
     this.#onIdle = done;
   }
 
-  /** Starts the log over after an installed image, appends the Ready's entries, and calls `done` when all is durable. */
+  /** Starts the log over after an installed snapshot, appends the Ready's entries, and calls `done` when all is durable. */
   reset(ready: Ready, index: number, term: number, done: () => void): void {
     assert(
       this.#outstanding === 0 && this.#stalled.length === 0,
@@ -127,11 +127,11 @@ export class Persister {
       this.#member.logFailure = error?.retryable ? error : undefined;
       if (error?.retryable) {
         this.#stalledBy = error;
-        mark('member: installed-image-waits-for-room-in-the-log');
+        mark('member: installed-snapshot-waits-for-room-in-the-log');
         this.#stalledReset = () => this.reset(ready, index, term, done);
       } else if (error) this.#member.options.onFatal(error);
       else if (entries.length > 0) {
-        mark('member: entries-come-with-an-image');
+        mark('member: entries-come-with-a-snapshot');
         this.#append({ ready, batch, sync: true, done });
       } else done();
     });

@@ -31,7 +31,7 @@ const log = (hardTerm: number, terms: readonly number[]): WalContents => ({
   compactedTerm: 0,
 });
 
-test('a crash between an installed image and its log: the log starts over behind the image', (t) => {
+test('a crash between an installed snapshot and its log: the log starts over behind the snapshot', (t) => {
   expectMarks(t, 'member: state-is-ahead-of-the-log');
   for (const terms of [
     [1, 1, 1],
@@ -40,12 +40,12 @@ test('a crash between an installed image and its log: the log starts over behind
     const start = opened(9, 4, log(3, terms));
     assert.equal(start.resetLog, true);
     assert.deepEqual([start.log.compactedIndex, start.log.lastIndex, start.log.term(9)], [9, 9, 4]);
-    // The image has a later term, in which this member has not voted.
+    // The snapshot has a later term, in which this member has not voted.
     assert.deepEqual(start.hardState, { term: 4, vote: 0n, commit: 9 });
   }
 });
 
-test('a vote of a term later than that of the image is kept', () => {
+test('a vote of a term later than that of the snapshot is kept', () => {
   const start = opened(9, 4, log(5, [1, 1, 1]));
   assert.deepEqual(start.hardState, { term: 5, vote: 2n, commit: 9 });
 });

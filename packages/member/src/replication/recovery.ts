@@ -26,7 +26,7 @@ export function recover(options: MemberOptions, limits: MemberLimits): Recovered
   return options.forceNewCluster ? startAlone(found, options) : found;
 }
 
-/** Opens the state machine over what the engine holds: at start, and again after an image is installed. */
+/** Opens the state machine over what the engine holds: at start, and again after a snapshot is installed. */
 export function openMachine({ engine, quotaBytes }: MemberOptions, limits: MemberLimits): StateMachine {
   // `leaseGrant` applies the real minimum before it proposes, because election timeouts may differ between members.
   const minLeaseTtlSeconds = 1;
@@ -35,7 +35,7 @@ export function openMachine({ engine, quotaBytes }: MemberOptions, limits: Membe
 
 /**
  * Reconciles the engine's applied index with the log, or seeds a new cluster. If the engine is behind the log, entries
- * are applied again. It is ahead only after a crash while an image was installed.
+ * are applied again. It is ahead only after a crash while a snapshot was installed.
  *
  * @throws DataUnusable if entries between the two are missing, which means that the data is damaged
  */

@@ -3,17 +3,17 @@ import { test } from 'node:test';
 import { expectMarks, ManualClock } from '@muster/base';
 import { EMPTY_CONF_STATE, type NodeId } from '@muster/raft';
 import { standIn } from '../../test/stand-in.ts';
-import type { ImageStore } from '../host/ports.ts';
+import type { SnapshotStore } from '../host/ports.ts';
 import { encodeRaftMeta } from './raft-meta.ts';
-import { ImageSender } from './snapshot-sender.ts';
+import { SnapshotSender } from './snapshot-sender.ts';
 
 const meta = { index: 50, term: 3, confState: { ...EMPTY_CONF_STATE, voters: [1n] } };
 const withRoom = { lacksRoom: (_to: NodeId, _bytes: number, done: (lacks: boolean) => void) => done(false) };
 
-test('peers that ask while an image is made share it; one that fails is told of later each time', (t) => {
-  expectMarks(t, 'member: peers-share-an-image', 'member: image-not-sent');
+test('peers that ask while a snapshot is made share it; one that fails is told of later each time', (t) => {
+  expectMarks(t, 'member: peers-share-a-snapshot', 'member: snapshot-not-sent');
   const clock = new ManualClock();
-  const made: Parameters<ImageStore['create']>[0][] = [];
+  const made: Parameters<SnapshotStore['create']>[0][] = [];
   const sent: [to: NodeId, name: string, index: number][] = [];
   const reports: [to: NodeId, ok: boolean][] = [];
   const member = standIn(
@@ -23,7 +23,7 @@ test('peers that ask while an image is made share it; one that fails is told of 
         prune: () => {},
       },
       transport: {
-        sendImage(to, { snapshot }, name, done) {
+        sendSnapshot(to, { snapshot }, name, done) {
           sent.push([to, name, snapshot.index]);
           done(to === 3n ? new Error('not connected') : undefined);
         },
@@ -32,7 +32,7 @@ test('peers that ask while an image is made share it; one that fails is told of 
     },
     { raft: { reportSnapshot: (to, ok) => reports.push([to, ok]) } },
   );
-  const sender = new ImageSender(member);
+  const sender = new SnapshotSender(member);
   const message = { type: 'snapshot', from: 1n, term: 3, snapshot: { ...meta, index: 40 } } as const;
   for (const to of [2n, 3n]) sender.send({ ...message, to });
   assert.deepEqual([made.length, sender.holdIndex()], [1, 0]);
@@ -47,10 +47,10 @@ test('peers that ask while an image is made share it; one that fails is told of 
     [2n, true],
     [3n, false],
   ]);
-  assert.deepEqual([member.counters.imagesSent, member.counters.imagesFailed], [1, 1]);
+  assert.deepEqual([member.counters.snapshotsSent, member.counters.snapshotsFailed], [1, 1]);
 });
 
-test('an image is removed when its last transfer ends, also if that fails', () => {
+test('a snapshot is removed when its last transfer ends, also if that fails', () => {
   const pruned: string[] = [];
   const ends = new Map<NodeId, (error?: Error) => void>();
   let made = 0;
@@ -60,12 +60,12 @@ test('an image is removed when its last transfer ends, also if that fails', () =
         create: (done) => done(undefined, { name: `${++made}.snap`, raftMeta: encodeRaftMeta(meta) }),
         prune: (last) => void pruned.push(last),
       },
-      transport: { sendImage: (to, _message, _name, done) => void ends.set(to, done) },
+      transport: { sendSnapshot: (to, _message, _name, done) => void ends.set(to, done) },
       clock: new ManualClock(),
     },
     { raft: { reportSnapshot() {} }, memberCalls: withRoom },
   );
-  const sender = new ImageSender(member);
+  const sender = new SnapshotSender(member);
   const send = (to: NodeId) => sender.send({ type: 'snapshot', from: 1n, to, term: 3, snapshot: meta });
   send(2n);
   send(3n);
@@ -78,7 +78,7 @@ test('an image is removed when its last transfer ends, also if that fails', () =
   assert.equal(sender.holdIndex(), Number.POSITIVE_INFINITY);
 });
 
-test('a leader without room for an image lets another member lead, but only once', () => {
+test('a leader without room for a snapshot lets another member lead, but only once', () => {
   let handOvers = 0;
   const member = standIn(
     {
@@ -87,7 +87,7 @@ test('a leader without room for an image lets another member lead, but only once
     },
     { leadership: { giveUp: () => void handOvers++ }, memberCalls: withRoom },
   );
-  const sender = new ImageSender(member);
+  const sender = new SnapshotSender(member);
   const afterEach = Array.from({ length: 7 }, () => {
     sender.send({ type: 'snapshot', from: 1n, to: 2n, term: 3, snapshot: meta });
     return handOvers;

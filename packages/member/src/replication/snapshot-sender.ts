@@ -7,35 +7,35 @@ import { decodeRaftMeta } from './raft-meta.ts';
 
 type SnapshotMessage = Message & { readonly type: 'snapshot' };
 type Parts = MemberState & { readonly leadership: HandOver; readonly memberCalls: MemberCalls };
-type Image = { readonly name: string; readonly meta: SnapshotMeta };
-type ImageDone = (outcome: Image | Error) => void;
+type Snapshot = { readonly name: string; readonly meta: SnapshotMeta };
+type SnapshotDone = (outcome: Snapshot | Error) => void;
 
 /** The backoff between attempts to send to one peer. */
 const RETRY = { firstMs: 100, maxMs: 10_000 } as const;
-/** A leader that fails this often to create an image hands over. It does so only once, since its peers may fail too. */
+/** A leader that fails this often to create a snapshot hands over. It does so only once, since its peers may fail too. */
 const NOT_CREATED_MAX = 3;
 
 /**
- * Sends an image to a peer whose next entries are no longer in the log. The image may be newer than raft asked for, so
- * the message carries the image's own index.
+ * Sends a snapshot to a peer whose next entries are no longer in the log. The snapshot may be newer than raft asked for, so
+ * the message carries the snapshot's own index.
  */
-export class ImageSender {
+export class SnapshotSender {
   readonly #member: Parts;
-  /** The image of each transfer, or `undefined` while it is being created. */
-  readonly #sending = new Map<NodeId, Image | undefined>();
+  /** The snapshot of each transfer, or `undefined` while it is being created. */
+  readonly #sending = new Map<NodeId, Snapshot | undefined>();
   /** Counts consecutive failures per peer. */
   readonly #failures = new Map<NodeId, number>();
-  #waiters: ImageDone[] = [];
-  /** The attempts to create an image that have failed since the last success. */
+  #waiters: SnapshotDone[] = [];
+  /** The attempts to create a snapshot that have failed since the last success. */
   #notCreated = 0;
 
   constructor(member: Parts) {
     this.#member = member;
   }
 
-  /** Returns the index of the image being sent. Its receiver will need the log entries after it. */
+  /** Returns the index of the snapshot being sent. Its receiver will need the log entries after it. */
   holdIndex(): number {
-    return Math.min(...[...this.#sending.values()].map((image) => image?.meta.index ?? 0));
+    return Math.min(...[...this.#sending.values()].map((snapshot) => snapshot?.meta.index ?? 0));
   }
 
   send(message: SnapshotMessage): void {
@@ -43,7 +43,7 @@ export class ImageSender {
     if (this.#sending.has(to)) return;
     this.#sending.set(to, undefined);
     if (!this.#failures.has(to)) return this.#transfer(message);
-    // Creating an image writes all the data, which is too much to repeat for a peer that will refuse it again.
+    // Creating a snapshot writes all the data, which is too much to repeat for a peer that will refuse it again.
     const bytes = this.#member.engine.size().inUse;
     this.#member.memberCalls.lacksRoom(to, bytes, (lacks) => {
       if (!this.#member.isServing) this.#sending.delete(to);
@@ -58,16 +58,16 @@ export class ImageSender {
 
   #transfer(message: SnapshotMessage): void {
     const to = message.to;
-    this.#withImage(message.snapshot.index, (image) => {
-      if (image instanceof Error) return this.#finish(to, image);
-      this.#sending.set(to, image);
-      this.#member.options.log('info', 'sending an image', {
+    this.#withSnapshot(message.snapshot.index, (snapshot) => {
+      if (snapshot instanceof Error) return this.#finish(to, snapshot);
+      this.#sending.set(to, snapshot);
+      this.#member.options.log('info', 'sending a snapshot', {
         to: to.toString(16),
-        index: image.meta.index,
-        name: image.name,
+        index: snapshot.meta.index,
+        name: snapshot.name,
       });
       const { transport } = this.#member.options;
-      transport.sendImage(to, { ...message, snapshot: image.meta }, image.name, (failure) =>
+      transport.sendSnapshot(to, { ...message, snapshot: snapshot.meta }, snapshot.name, (failure) =>
         this.#finish(to, failure),
       );
     });
@@ -76,20 +76,20 @@ export class ImageSender {
   /** Raft retries as soon as it learns of a failure, so the backoff works by delaying the report. */
   #finish(to: NodeId, error: Error | undefined): void {
     const { snapshots, log, clock, prng } = this.#member.options;
-    const image = this.#sending.get(to);
+    const snapshot = this.#sending.get(to);
     this.#sending.delete(to);
-    // An image is as large as the data. Whether it arrived or not, the next transfer makes a new one.
-    if (image && ![...this.#sending.values()].includes(image)) snapshots.prune(image.name);
+    // A snapshot is as large as the data. Whether it arrived or not, the next transfer makes a new one.
+    if (snapshot && ![...this.#sending.values()].includes(snapshot)) snapshots.prune(snapshot.name);
     if (!error) {
-      this.#member.counters.imagesSent++;
+      this.#member.counters.snapshotsSent++;
       this.#failures.delete(to);
       return this.#report(to, true);
     }
-    mark('member: image-not-sent');
-    this.#member.counters.imagesFailed++;
+    mark('member: snapshot-not-sent');
+    this.#member.counters.snapshotsFailed++;
     const failures = this.#failures.get(to) ?? 0;
     this.#failures.set(to, failures + 1);
-    log('warn', 'sending an image failed', { to: to.toString(16), error: error.message });
+    log('warn', 'sending a snapshot failed', { to: to.toString(16), error: error.message });
     clock.schedule(backoffDelayMs(RETRY, failures, prng), () => this.#report(to, false));
   }
 
@@ -98,16 +98,17 @@ export class ImageSender {
     this.#member.wake();
   }
 
-  /** Provides an image at `index` or later. Peers share one that is being created or sent. */
-  #withImage(index: number, done: ImageDone): void {
-    for (const image of this.#sending.values()) if (image && image.meta.index >= index) return done(image);
+  /** Provides a snapshot at `index` or later. Peers share one that is being created or sent. */
+  #withSnapshot(index: number, done: SnapshotDone): void {
+    for (const snapshot of this.#sending.values())
+      if (snapshot && snapshot.meta.index >= index) return done(snapshot);
     this.#waiters.push(done);
     if (this.#waiters.length > 1) {
-      mark('member: peers-share-an-image');
+      mark('member: peers-share-a-snapshot');
       return;
     }
-    this.#member.options.snapshots.create((error, image) => {
-      const outcome = error ?? { name: image.name, meta: decodeRaftMeta(image.raftMeta) };
+    this.#member.options.snapshots.create((error, snapshot) => {
+      const outcome = error ?? { name: snapshot.name, meta: decodeRaftMeta(snapshot.raftMeta) };
       this.#notCreated = error ? this.#notCreated + 1 : 0;
       if (this.#notCreated === NOT_CREATED_MAX) this.#member.leadership.giveUp();
       const waiters = this.#waiters;

@@ -12,7 +12,7 @@ export type MemberCall =
   | { readonly type: 'learnerReady'; readonly id: bigint }
   /** Here `id` is the revision. */
   | { readonly type: 'hashKv'; readonly id: bigint }
-  /** Asks whether the disk takes writes, or an image of `id` bytes if that is not 0. Older members refuse the call. */
+  /** Asks whether the disk takes writes, or a snapshot of `id` bytes if that is not 0. Older members refuse the call. */
   | { readonly type: 'room'; readonly id: bigint }
   /** One gateway asks another. The bytes are opaque to the members. */
   | { readonly type: 'gateway'; readonly question: Uint8Array };

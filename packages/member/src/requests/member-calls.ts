@@ -64,9 +64,9 @@ export class MemberCalls {
     this.#send(id, waiting);
   }
 
-  /** Asks whether a peer's disk refuses writes, or an image of `imageBytes`. Without an answer it is taken not to. */
-  lacksRoom(peer: NodeId, imageBytes: number, done: (lacks: boolean) => void): void {
-    const call = { type: 'room', id: BigInt(imageBytes) } as const;
+  /** Asks whether a peer's disk refuses writes, or a snapshot of `snapshotBytes`. Without an answer it is taken not to. */
+  lacksRoom(peer: NodeId, snapshotBytes: number, done: (lacks: boolean) => void): void {
+    const call = { type: 'room', id: BigInt(snapshotBytes) } as const;
     this.callPeer(peer, call, this.#member.options.electionMs, (answer) =>
       done(answer?.type === 'room' && !answer.hasRoom),
     );

@@ -106,11 +106,11 @@ export class PendingWrites {
     for (const write of this.#bySequence.values()) write.sawLeaderLoss = true;
   }
 
-  /** An installed image may contain the proposed writes, so they must not be proposed again. They time out instead. */
+  /** An installed snapshot may contain the proposed writes, so they must not be proposed again. They time out instead. */
   forbidRetry(): void {
     for (const write of this.#bySequence.values()) {
       if (write.proposedInTerm === 0) continue;
-      mark('member: write-not-retried-after-an-image');
+      mark('member: write-not-retried-after-a-snapshot');
       write.proposedInTerm = Number.POSITIVE_INFINITY;
     }
   }

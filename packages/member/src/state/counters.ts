@@ -17,9 +17,9 @@ export class Counters {
   readsFailed = 0;
   leasesExpired = 0;
   leasesRenewed = 0;
-  imagesSent = 0;
-  imagesFailed = 0;
-  imagesReceived = 0;
+  snapshotsSent = 0;
+  snapshotsFailed = 0;
+  snapshotsReceived = 0;
   lateHeartbeats = 0;
   learnersPromoted = 0;
   lastCompactionUnixSeconds = 0;

@@ -23,7 +23,7 @@ export type Recovered = {
   readonly log: MemoryLog;
   readonly hardState: HardState;
   readonly meta: SnapshotMeta;
-  /** The write-ahead log must start over after `meta`, for example after a crash while an image was installed. */
+  /** The write-ahead log must start over after `meta`, for example after a crash while a snapshot was installed. */
   readonly resetLog: boolean;
 };
 
@@ -50,17 +50,17 @@ export abstract class MemberState {
   soft: SoftState;
   /** `Persister` keeps the newest term, vote and commit index here. They may not be durable yet. */
   hardState: HardState;
-  /** `ImageInstaller` replaces the machine, so a reference to it goes stale across an `await`. */
+  /** `SnapshotInstaller` replaces the machine, so a reference to it goes stale across an `await`. */
   machine: StateMachine;
   /** `ApplyLoop` keeps the position of the last applied entry, and the index of the last entry in its queue. */
   meta: SnapshotMeta;
   committed: number;
   /** `Membership` sets this once the member knows that it was removed from the cluster. */
   removed = false;
-  /** `Persister`, `EngineGate` and `ImageInstaller` each set one of these while the disk refuses their writes. */
+  /** `Persister`, `EngineGate` and `SnapshotInstaller` each set one of these while the disk refuses their writes. */
   logFailure: Error | undefined;
   engineFailure: Error | undefined;
-  imageFailure: Error | undefined;
+  snapshotFailure: Error | undefined;
   #turnScheduled = false;
 
   constructor(options: MemberOptions, limits: MemberLimits, { machine, log, hardState, meta }: Recovered) {
@@ -148,7 +148,7 @@ export abstract class MemberState {
 
   /** The disk error for which writes are refused, if there is one. */
   get writeFailure(): Error | undefined {
-    return this.logFailure ?? this.engineFailure ?? this.imageFailure;
+    return this.logFailure ?? this.engineFailure ?? this.snapshotFailure;
   }
 
   /** The text of `writeFailure`. A full disk is its usual cause, but not the only one. */
