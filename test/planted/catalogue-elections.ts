@@ -32,7 +32,7 @@ export const ELECTIONS: readonly Planted[] = [
     source: 'Raft, section 5.4.1: the later term of the last entry comes before the length',
     edits: [
       {
-        file: 'packages/raft/src/log.ts',
+        file: 'packages/raft/src/log/log.ts',
         find: 'return lastTerm > own || (lastTerm === own && lastIndex >= this.lastIndex);',
         replace: 'return lastIndex >= this.lastIndex && (lastTerm >= own || lastIndex > this.lastIndex);',
       },

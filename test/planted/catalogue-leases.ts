@@ -2,7 +2,7 @@
 import type { Planted } from './planted.ts';
 
 const LESSOR = 'packages/member/src/leases/lessor.ts';
-const QUEUE = 'packages/kv/src/recipes/queue.ts';
+const QUEUE = 'packages/kv/src/recipes/wait-queue.ts';
 
 export const LEASES: readonly Planted[] = [
   {
@@ -106,7 +106,7 @@ export const LEASES: readonly Planted[] = [
     source: 'etcd-io/etcd#11369: keys that outlived their lease',
     edits: [
       {
-        file: 'packages/kv/src/applier.ts',
+        file: 'packages/kv/src/state-machine/applier.ts',
         find: 'for (const key of keys) {',
         replace: 'for (const key of keys.slice(1)) {',
       },
@@ -119,7 +119,7 @@ export const LEASES: readonly Planted[] = [
     source: 'etcd-io/etcd#6102; etcd-io/etcd#8185: a key put with one lease and then another',
     edits: [
       {
-        file: 'packages/kv/src/mvcc-store.ts',
+        file: 'packages/kv/src/mvcc/mvcc-store.ts',
         find: '      if (oldLease !== 0n) this.#store.leases.detach(oldLease, key);\n',
         replace: '',
       },

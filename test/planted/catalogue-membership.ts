@@ -65,7 +65,7 @@ export const MEMBERSHIP: readonly Planted[] = [
     source: 'Ongaro, thesis, section 4.2.2: the removed server does not count',
     edits: [
       {
-        file: 'packages/raft/src/membership.ts',
+        file: 'packages/raft/src/protocol/membership.ts',
         find: '    voters.delete(node);\n',
         replace: "    if (type !== 'remove') voters.delete(node);\n",
       },

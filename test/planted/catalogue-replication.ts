@@ -3,7 +3,7 @@ import type { Planted } from './planted.ts';
 
 const APPEND = 'packages/raft/src/append.ts';
 const LEADER = 'packages/raft/src/leader.ts';
-const LOG = 'packages/raft/src/log.ts';
+const LOG = 'packages/raft/src/log/log.ts';
 /** No bug of its own: with room for the whole tail in what is under way some bugs cannot show. */
 const ONE_ENTRY_AT_A_TIME = [
   {

@@ -1,7 +1,7 @@
 /** Reads that take several turns of the event loop, while writes, compactions and snapshots go on. */
 import type { Planted } from './planted.ts';
 
-const STATE_MACHINE = 'packages/kv/src/state-machine.ts';
+const STATE_MACHINE = 'packages/kv/src/state-machine/state-machine.ts';
 const CALLS = 'packages/member/src/api/calls.ts';
 
 export const SLICES: readonly Planted[] = [

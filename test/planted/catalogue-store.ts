@@ -1,9 +1,9 @@
 /** The key space: transactions, versions, ranges, compaction. */
 import type { Planted } from './planted.ts';
 
-const TXN = 'packages/kv/src/txn.ts';
-const MVCC = 'packages/kv/src/mvcc-store.ts';
-const COMPACTION = 'packages/kv/src/compaction.ts';
+const TXN = 'packages/kv/src/txn/write-txn.ts';
+const MVCC = 'packages/kv/src/mvcc/mvcc-store.ts';
+const COMPACTION = 'packages/kv/src/mvcc/compaction.ts';
 
 export const STORE: readonly Planted[] = [
   {
@@ -12,7 +12,7 @@ export const STORE: readonly Planted[] = [
     source: 'etcd-io/etcd#14110: an error in the middle of a transaction, found by Jepsen',
     edits: [
       {
-        file: 'packages/kv/src/applier.ts',
+        file: 'packages/kv/src/state-machine/applier.ts',
         find: '      result = yield* runTxn(store, writer, command, limit);\n',
         replace:
           '      try {\n        result = yield* runTxn(store, writer, command, limit);\n      } catch (error) {\n        writer.finish();\n        throw error;\n      }\n',

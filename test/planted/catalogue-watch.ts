@@ -1,10 +1,10 @@
 /** Watches: ordered, unique, reliable, atomic, resumable, bookmarkable. */
 import type { Planted } from './planted.ts';
 
-const HUB = 'packages/kv/src/watch-hub.ts';
+const HUB = 'packages/kv/src/watch/watch-hub.ts';
 /** No bug of its own: a history takes several batches. */
 const SMALL_BATCHES = {
-  file: 'packages/kv/src/watch-limits.ts',
+  file: 'packages/kv/src/watch/watch-limits.ts',
   find: '  batchRevisions: 1000,',
   replace: '  batchRevisions: 3,',
 };
@@ -91,12 +91,12 @@ export const WATCH: readonly Planted[] = [
     source: 'etcd API: prev_kv is absent when the key did not exist',
     edits: [
       {
-        file: 'packages/kv/src/mvcc-store.ts',
+        file: 'packages/kv/src/mvcc/mvcc-store.ts',
         find: 'const readBefore = (wantBefore || wantPrevValues) && parent !== undefined && !parent.deleted;',
         replace: 'const readBefore = (wantBefore || wantPrevValues) && parent !== undefined;',
       },
       {
-        file: 'packages/kv/src/mvcc-store.ts',
+        file: 'packages/kv/src/mvcc/mvcc-store.ts',
         find: '!wantPrevValues || next.version === 1',
         replace: '!wantPrevValues',
       },
@@ -109,7 +109,7 @@ export const WATCH: readonly Planted[] = [
     source: 'etcd API: prev_kv is the key-value before the event; etcd-io/etcd#17352',
     edits: [
       {
-        file: 'packages/kv/src/history.ts',
+        file: 'packages/kv/src/mvcc/history.ts',
         find: 'const prevKv = withPrev && kv.version !== 1 ? store.stateBefore(main, prev) : undefined;',
         replace:
           'const head = store.liveHead(kv.key);\n  const prevKv = withPrev && prev && head ? store.stateAt(head, main) : undefined;',
@@ -136,7 +136,7 @@ export const WATCH: readonly Planted[] = [
     source: 'etcd API guarantees, reliable; etcd-io/etcd#15271',
     edits: [
       {
-        file: 'packages/kv/src/watch-refill.ts',
+        file: 'packages/kv/src/watch/catch-up.ts',
         find: "if (from < this.#source.compactRevision) return 'compacted';",
         replace:
           'if (from < this.#source.compactRevision)\n      return this.slice(watcher, Math.min(this.#source.compactRevision, newest), newest, header);',

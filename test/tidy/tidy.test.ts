@@ -152,7 +152,7 @@ test('raft, kv and member know no clock, no randomness, no timers and nothing of
     withoutComments(text)
       .split('\n')
       .forEach((line, i) => {
-        const allowed = path.endsWith('kv/src/memory-engine.ts') && /queueMicrotask/.test(line);
+        const allowed = path.endsWith('kv/src/storage/memory-engine.ts') && /queueMicrotask/.test(line);
         if (banned.test(line) && !allowed) wrong.push(`${path}:${i + 1} ${line.trim()}`);
       });
   }
@@ -176,7 +176,7 @@ function exportedFiles(path: string): string[] {
 
 test('ids that a client chooses are keys of an IntegerMap, and not of a Map or Set', () => {
   // The ids of members are hashes that the cluster computes.
-  const allowed = /^packages\/kv\/src\/cluster-table\.ts$/;
+  const allowed = /^packages\/kv\/src\/state-machine\/cluster-table\.ts$/;
   const wrong = sources
     .filter(({ path }) => workspace(path) !== undefined && !isTest(path) && !allowed.test(path))
     .filter(({ text }) => /\b(Map|Set)<bigint\b/.test(withoutComments(text)));

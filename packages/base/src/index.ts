@@ -1,6 +1,5 @@
 export { AssertionFailed, assert, assertNever } from './assert.ts';
 export { type BackoffOptions, backoffDelayMs } from './backoff.ts';
-export { pickByWeight } from './by-weight.ts';
 export { ByteReader, ByteWriter } from './byte-codec.ts';
 export {
   binaryString,
@@ -18,22 +17,23 @@ export {
   utf8TextOrUndefined,
 } from './bytes.ts';
 export { type Clock, longTimers, ManualClock, type Timer } from './clock.ts';
+export { InFlightMap } from './collections/in-flight-map.ts';
+export { IntegerMap } from './collections/integer-map.ts';
+export { objectOf, setMember } from './collections/safe-object.ts';
+export { HASHED_CHARS_MAX, TextMap } from './collections/text-map.ts';
 export { Collector } from './collector.ts';
+export { expectMarks, listenToMarks, mark } from './coverage-marks.ts';
 export { crc32c } from './crc32c.ts';
 export { type Deferred, deferred } from './deferred.ts';
+export { nearest } from './did-you-mean.ts';
 export { goDurationMs } from './go-duration.ts';
-export { InFlightMap } from './in-flight-map.ts';
-export { IntegerMap } from './integer-map.ts';
-export { notedPayloadBytes, notePayloadBytes } from './list-sizes.ts';
 export { type Log, LogThrottle } from './log.ts';
-export { expectMarks, listenToMarks, mark } from './marks.ts';
-export { nearest } from './nearest.ts';
 export { networkOf, withDefaultHost } from './network.ts';
 export { credentialsFrom, PASSWORD_BYTES_MAX, passwordOf, reloading } from './password.ts';
+export { notedPayloadBytes, notePayloadBytes } from './payload-sizes.ts';
 export { abridged, printable, printableLines } from './printable.ts';
 export { type Chance, Prng } from './prng.ts';
-export { objectOf, setMember } from './safe-object.ts';
 export { SAME_SIGNAL_MS } from './signals.ts';
 export { Sorter, sortInSteps } from './sorter.ts';
 export { runSteps, type Steps } from './steps.ts';
-export { HASHED_CHARS_MAX, TextMap } from './text-map.ts';
+export { pickByWeight } from './weighted-pick.ts';

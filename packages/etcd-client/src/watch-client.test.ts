@@ -6,7 +6,7 @@ import { ManualClock, Prng, utf8 } from '@muster/base';
 import { ERRORS } from '@muster/contract';
 import { NO_HEADER, type WatchStreamRequest } from '@muster/etcd';
 import type { WatchRequest } from '@muster/kv';
-import { DEFAULT_WATCH_LIMITS } from '../../kv/src/watch-limits.ts';
+import { DEFAULT_WATCH_LIMITS } from '../../kv/src/watch/watch-limits.ts';
 import type { EndpointChannel } from './channel.ts';
 import { CLIENT_LIMITS } from './limits.ts';
 import type { ConnectOptions } from './options.ts';

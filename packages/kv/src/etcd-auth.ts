@@ -3,6 +3,15 @@
  * (docs/internals/etcd-behaviour.md#13-messages).
  */
 import { ByteWriter, prefixEnd, utf8, utf8Text } from '@muster/base';
+import type { Permission } from './api/auth-api.ts';
+import {
+  BackendDamaged,
+  COUNTER_MAX,
+  ProtoReader,
+  writeBytesField,
+  writeElement,
+  writeNumberField,
+} from './mvcc/etcd-proto.ts';
 import {
   AUTH_META_KEY,
   type AuthRole,
@@ -17,17 +26,8 @@ import {
   PERMISSION_TYPES,
   roleKey,
   userKey,
-} from './auth/auth-records.ts';
-import type { Permission } from './auth-api.ts';
-import type { EngineReader, Entry } from './engine.ts';
-import {
-  BackendDamaged,
-  COUNTER_MAX,
-  ProtoReader,
-  writeBytesField,
-  writeElement,
-  writeNumberField,
-} from './etcd-proto.ts';
+} from './storage/auth-records.ts';
+import type { EngineReader, Entry } from './storage/engine.ts';
 
 const ENABLED_KEY = 'authEnabled';
 const REVISION_KEY = 'authRevision';

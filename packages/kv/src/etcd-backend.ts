@@ -3,11 +3,11 @@
  * (docs/internals/etcd-behaviour.md#54-snapshot-stream): records one by one, in the order of the file.
  */
 import { compareBytes, utf8 } from '@muster/base';
-import type { EngineReader, Entry } from './engine.ts';
 import { authBuckets } from './etcd-auth.ts';
-import { etcdAlarm, etcdKeyValue, etcdLease, etcdRevisionKey } from './etcd-records.ts';
-import { decodeChange } from './records.ts';
-import { revisionMain, revisionSub } from './revision.ts';
+import { etcdAlarm, etcdKeyValue, etcdLease, etcdRevisionKey } from './mvcc/etcd-records.ts';
+import type { EngineReader, Entry } from './storage/engine.ts';
+import { decodeChange } from './storage/key-records.ts';
+import { revisionMain, revisionSub } from './storage/revision.ts';
 import {
   alarmOfKey,
   decodeLease,
@@ -16,7 +16,7 @@ import {
   idOfKey,
   type MemberRecord,
   readStoreMeta,
-} from './state-records.ts';
+} from './storage/state-records.ts';
 
 /** Keys are in ascending order. Empty buckets are included, because etcd expects all of them. */
 export type BackendBucket = { readonly name: string; readonly entries: Iterable<Entry> };

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8, utf8Text } from '@muster/base';
 import { BackendImport } from './etcd-import.ts';
-import { BackendDamaged } from './etcd-proto.ts';
-import { etcdKeyValue, etcdLease } from './etcd-records.ts';
-import { MemoryEngine } from './memory-engine.ts';
-import { StateMachine } from './state-machine.ts';
+import { BackendDamaged } from './mvcc/etcd-proto.ts';
+import { etcdKeyValue, etcdLease } from './mvcc/etcd-records.ts';
+import { StateMachine } from './state-machine/state-machine.ts';
+import { MemoryEngine } from './storage/memory-engine.ts';
 
 const u64 = (value: bigint): Uint8Array => {
   const bytes = new Uint8Array(8);

@@ -1,12 +1,13 @@
 /** Imports the buckets of etcd's backend file into the tables of an engine. */
 import { concatBytes, crc32c, utf8Text } from '@muster/base';
-import type { Engine, Entry } from './engine.ts';
+import type { KeyValue, MemberInfo } from './api/types.ts';
 import { authStateRecord, roleRecord, userRecord } from './etcd-auth.ts';
-import { BackendDamaged, COUNTER_MAX } from './etcd-proto.ts';
-import { parseAlarm, parseKeyValue, parseLease, parseRevisionKey } from './etcd-records.ts';
-import { attachmentKey, leaseOfAttachment } from './lease-table.ts';
-import { decodeHead, encodeChange, encodeHead, type KeyHead, nextHead } from './records.ts';
-import { type Revision, revisionKey } from './revision.ts';
+import { attachmentKey, leaseOfAttachment } from './lease/lease-table.ts';
+import { BackendDamaged, COUNTER_MAX } from './mvcc/etcd-proto.ts';
+import { parseAlarm, parseKeyValue, parseLease, parseRevisionKey } from './mvcc/etcd-records.ts';
+import type { Engine, Entry } from './storage/engine.ts';
+import { decodeHead, encodeChange, encodeHead, type KeyHead, nextHead } from './storage/key-records.ts';
+import { type Revision, revisionKey } from './storage/revision.ts';
 import {
   alarmKey,
   EPOCH_KEY,
@@ -18,8 +19,7 @@ import {
   idKey,
   NEVER_COMPACTED,
   STORE_META_KEY,
-} from './state-records.ts';
-import type { KeyValue, MemberInfo } from './types.ts';
+} from './storage/state-records.ts';
 
 const NOTHING = new Uint8Array(0);
 /** The buckets that identify a store's content. The others describe the member that wrote the file. */

@@ -1,6 +1,6 @@
-export type * from './api.ts';
-export type { ApplyResult } from './applier.ts';
-export { commandCost, isReadOnlyTxn, isSerializableTxn } from './apply-guards.ts';
+export type * from './api/auth-api.ts';
+export type * from './api/etcd-api.ts';
+export type * from './api/types.ts';
 export {
   checkLease,
   checkRead,
@@ -11,11 +11,8 @@ export {
   type Identity,
   type Origin,
 } from './auth/auth-checks.ts';
-export type { AuthCommand } from './auth/auth-commands.ts';
-export type { AuthRole, AuthUser } from './auth/auth-records.ts';
 export { type AuthStore, ROOT } from './auth/auth-store.ts';
-export type * from './auth-api.ts';
-export { type OpenRead, workOf } from './command-work.ts';
+export type { AuthCommand } from './commands/auth-commands.ts';
 export {
   type Command,
   changesRights,
@@ -24,7 +21,28 @@ export {
   publishedMemberOf,
   type RequestId,
   revokedLease,
-} from './commands.ts';
+} from './commands/commands.ts';
+export { type BackendBucket, type BackendStamp, etcdBuckets } from './etcd-backend.ts';
+export { BackendImport, type ImportOptions } from './etcd-import.ts';
+export {
+  type Lease,
+  type LeaseCheckpoint,
+  type LeaseTable,
+  MAX_LEASE_TTL_SECONDS,
+} from './lease/lease-table.ts';
+export { BackendDamaged } from './mvcc/etcd-proto.ts';
+export type { EventsOptions } from './mvcc/history.ts';
+export { hashKvOfView, storeHashOfView } from './mvcc/store-hash.ts';
+export { createConcurrency } from './recipes/concurrency.ts';
+export type { ApplyResult } from './state-machine/applier.ts';
+export { type OpenRead, workOf } from './state-machine/command-work.ts';
+export {
+  type ApplyOutcome,
+  COMPACTION_BATCH,
+  StateMachine,
+  type StateMachineOptions,
+} from './state-machine/state-machine.ts';
+export type { AuthRole, AuthUser } from './storage/auth-records.ts';
 export {
   type Bounds,
   type Engine,
@@ -33,32 +51,19 @@ export {
   type Entry,
   TABLES,
   type Table,
-} from './engine.ts';
-export { type BackendBucket, type BackendStamp, etcdBuckets } from './etcd-backend.ts';
-export { BackendImport, type ImportOptions } from './etcd-import.ts';
-export { BackendDamaged } from './etcd-proto.ts';
-export type { EventsOptions } from './history.ts';
-export { keepsValues } from './kept-values.ts';
-export { type Lease, type LeaseCheckpoint, type LeaseTable, MAX_LEASE_TTL_SECONDS } from './lease-table.ts';
-export { MemoryEngine, type MemoryEngineOptions } from './memory-engine.ts';
-export { createConcurrency } from './recipes/concurrency.ts';
+} from './storage/engine.ts';
+export { MemoryEngine, type MemoryEngineOptions } from './storage/memory-engine.ts';
+export { needsTrial } from './txn/dry-run.ts';
+export { keepsValues } from './txn/ignore-value-quota.ts';
+export { commandCost, isReadOnlyTxn, isSerializableTxn } from './txn/preconditions.ts';
 export {
   txnItemsMax,
   validateDeleteRange,
   validatePut,
   validateRange,
   validateTxnSteps,
-} from './request-validation.ts';
-export {
-  type ApplyOutcome,
-  COMPACTION_BATCH,
-  StateMachine,
-  type StateMachineOptions,
-} from './state-machine.ts';
-export { hashKvOfView, storeHashOfView } from './store-hash.ts';
-export { needsTrial } from './txn-trial.ts';
-export type * from './types.ts';
-export { fragmentEvents } from './watch-filter.ts';
+} from './txn/request-validation.ts';
+export { fragmentEvents } from './watch/watch-filter.ts';
 export {
   type HistoryQuery,
   type HistorySlice,
@@ -66,5 +71,5 @@ export {
   WatchHub,
   type WatchHubOptions,
   type WatchStats,
-} from './watch-hub.ts';
-export { DEFAULT_WATCH_LIMITS, type WatchLimits } from './watch-limits.ts';
+} from './watch/watch-hub.ts';
+export { DEFAULT_WATCH_LIMITS, type WatchLimits } from './watch/watch-limits.ts';

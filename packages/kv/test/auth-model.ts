@@ -3,9 +3,9 @@
  * can be said.
  */
 import type { ErrorCode } from '@muster/contract';
-import type { Permission } from '../src/auth-api.ts';
-import type { Command } from '../src/commands.ts';
-import type { RequestOp, TxnRequest } from '../src/types.ts';
+import type { Permission } from '../src/api/auth-api.ts';
+import type { RequestOp, TxnRequest } from '../src/api/types.ts';
+import type { Command } from '../src/commands/commands.ts';
 
 type Verdict = ErrorCode | 'ok';
 type Holder = { readonly name: string; readonly revision: number } | 'anonymous';

@@ -2,9 +2,6 @@
 import assert from 'node:assert/strict';
 import { utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
-import { type Command, decodeCommand, encodeCommand } from '../src/commands.ts';
-import { MemoryEngine } from '../src/memory-engine.ts';
-import { type ApplyOutcome, StateMachine, type StateMachineOptions } from '../src/state-machine.ts';
 import type {
   Compare,
   DeleteRangeRequest,
@@ -14,7 +11,14 @@ import type {
   RangeRequest,
   RequestOp,
   TxnRequest,
-} from '../src/types.ts';
+} from '../src/api/types.ts';
+import { type Command, decodeCommand, encodeCommand } from '../src/commands/commands.ts';
+import {
+  type ApplyOutcome,
+  StateMachine,
+  type StateMachineOptions,
+} from '../src/state-machine/state-machine.ts';
+import { MemoryEngine } from '../src/storage/memory-engine.ts';
 
 /** `key=value@mod`, with what is out of the ordinary after it: create revision, version and lease. */
 export function kvText(kv: KeyValue | undefined): string {

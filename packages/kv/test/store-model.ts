@@ -1,6 +1,5 @@
 /** The store, as simple as it can be told: a full copy of the state for every revision. For tests only. */
 import { utf8Text } from '@muster/base';
-import type { Command } from '../src/commands.ts';
 import type {
   Compare,
   DeleteRangeRequest,
@@ -9,7 +8,8 @@ import type {
   RequestOp,
   SortTarget,
   TxnRequest,
-} from '../src/types.ts';
+} from '../src/api/types.ts';
+import type { Command } from '../src/commands/commands.ts';
 
 type ModelKv = {
   readonly key: string;

@@ -1,7 +1,7 @@
 import { compareBytes, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { Event, KeyValue } from '../src/types.ts';
-import type { HistoryQuery, HistorySlice, HistorySource } from '../src/watch-hub.ts';
+import type { Event, KeyValue } from '../src/api/types.ts';
+import type { HistoryQuery, HistorySlice, HistorySource } from '../src/watch/watch-hub.ts';
 
 /** A put, or a delete when there is no value. */
 export type Change = { readonly key: string | Uint8Array; readonly value?: string };

@@ -1,9 +1,9 @@
 /** A watch hub over the plainest store, and what its watchers took as text. */
 import assert from 'node:assert/strict';
 import { ManualClock, utf8, utf8Text } from '@muster/base';
-import type { WatchHandle, WatchRequest, WatchResponse } from '../src/api.ts';
-import { WatchHub } from '../src/watch-hub.ts';
-import type { WatchLimits } from '../src/watch-limits.ts';
+import type { WatchHandle, WatchRequest, WatchResponse } from '../src/api/etcd-api.ts';
+import { WatchHub } from '../src/watch/watch-hub.ts';
+import type { WatchLimits } from '../src/watch/watch-limits.ts';
 import { type Change, WatchHistory } from './watch-history.ts';
 
 export const SMALL: Partial<WatchLimits> = {

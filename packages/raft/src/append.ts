@@ -1,7 +1,7 @@
 /** Replication: what a leader sends and how a follower takes it (Raft section 5.3). */
 import { assert, mark } from '@muster/base';
-import { entryBytes, type Message } from './messages.ts';
 import type { Progress } from './progress.ts';
+import { entryBytes, type Message } from './protocol/messages.ts';
 import type { RaftState } from './state.ts';
 
 type Append = Message & { readonly type: 'append' };

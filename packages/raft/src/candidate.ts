@@ -2,7 +2,7 @@
 import { mark } from '@muster/base';
 import { acceptAppend, acceptHeartbeat, acceptSnapshot } from './append.ts';
 import { startLeading } from './leader.ts';
-import { type Message, NONE } from './messages.ts';
+import { type Message, NONE } from './protocol/messages.ts';
 import { jointVoteResult, type VoteResult } from './quorum.ts';
 import type { RaftState } from './state.ts';
 import { knownCommit, learnCommit } from './vote.ts';

@@ -7,8 +7,8 @@ import {
   DEFAULT_MAX_PENDING_READS,
   DEFAULT_MAX_UNCOMMITTED_BYTES,
 } from './limits.ts';
-import type { LogReader } from './log-reader.ts';
-import type { ConfState, HardState, NodeId, SnapshotMeta } from './messages.ts';
+import type { LogReader } from './log/log-reader.ts';
+import type { ConfState, HardState, NodeId, SnapshotMeta } from './protocol/messages.ts';
 
 /** A node's initial state and limits. Sizes are measured by `entryBytes`, times in ticks. */
 export type RaftConfig = {

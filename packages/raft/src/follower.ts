@@ -2,8 +2,8 @@
 import { mark } from '@muster/base';
 import { acceptAppend, acceptHeartbeat, acceptSnapshot, checkCommitted } from './append.ts';
 import { campaign } from './candidate.ts';
-import { isVoter } from './membership.ts';
-import { type Message, NONE, type NodeId } from './messages.ts';
+import { isVoter } from './protocol/membership.ts';
+import { type Message, NONE, type NodeId } from './protocol/messages.ts';
 import type { RaftState } from './state.ts';
 
 export function stepFollower(s: RaftState, m: Message): void {

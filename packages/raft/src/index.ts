@@ -1,8 +1,10 @@
-export { ConfChangeError, decodeConfChange, encodeConfChange } from './conf-change-codec.ts';
 export { ConfigError, type RaftConfig, validateConfig } from './config.ts';
 export { type DiskView, GroupInvariants, type NodeView } from './invariants.ts';
 export { COPY_TERM_STEP } from './limits.ts';
-export type { LogReader } from './log-reader.ts';
+export type { LogReader } from './log/log-reader.ts';
+export { MemoryLog } from './log/memory-log.ts';
+export type { ProgressState } from './progress.ts';
+export { ConfChangeError, decodeConfChange, encodeConfChange } from './protocol/conf-change-codec.ts';
 export {
   type ConfChange,
   type ConfChangeStep,
@@ -12,8 +14,7 @@ export {
   isVoter,
   memberIds,
   nextConfState,
-} from './membership.ts';
-export { MemoryLog } from './memory-log.ts';
+} from './protocol/membership.ts';
 export {
   type ConfState,
   ENTRY_OVERHEAD_BYTES,
@@ -26,8 +27,7 @@ export {
   type NodeId,
   type ProposalRefusal,
   type SnapshotMeta,
-} from './messages.ts';
-export type { ProgressState } from './progress.ts';
+} from './protocol/messages.ts';
 export { majority } from './quorum.ts';
 export { type ConfChangeResult, type ProposeResult, RaftNode } from './raft-node.ts';
 export type { ReadState, Ready, RefusedProposal, Role, SoftState } from './ready.ts';

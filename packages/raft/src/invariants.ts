@@ -1,7 +1,7 @@
 /** Checks the safety rules of the Raft paper (figure 3), which must hold for a whole group at every moment. */
 import { AssertionFailed, equalBytes } from '@muster/base';
-import { isJoint, isVoter } from './membership.ts';
-import type { ConfState, Entry, NodeId } from './messages.ts';
+import { isJoint, isVoter } from './protocol/membership.ts';
+import type { ConfState, Entry, NodeId } from './protocol/messages.ts';
 import type { RaftStatus } from './status.ts';
 
 /** A running node as the checker sees it; `RaftNode` is one. */

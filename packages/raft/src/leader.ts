@@ -1,10 +1,17 @@
 /** What a leader does: replicate, commit, keep its quorum, answer reads (Raft sections 5.3, 5.4, thesis 6.2, 6.4). */
 import { mark } from '@muster/base';
 import { nextProbe, sendSnapshot } from './append.ts';
-import { decodeConfChange } from './conf-change-codec.ts';
-import { nextConfState } from './membership.ts';
-import { type Entry, entryBytes, type Message, NONE, type NodeId, type ProposalRefusal } from './messages.ts';
 import type { Progress } from './progress.ts';
+import { decodeConfChange } from './protocol/conf-change-codec.ts';
+import { nextConfState } from './protocol/membership.ts';
+import {
+  type Entry,
+  entryBytes,
+  type Message,
+  NONE,
+  type NodeId,
+  type ProposalRefusal,
+} from './protocol/messages.ts';
 import { jointValue } from './quorum.ts';
 import type { ReadRequest } from './read-only.ts';
 import type { RaftState } from './state.ts';

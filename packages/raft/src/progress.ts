@@ -1,6 +1,6 @@
 import { mark } from '@muster/base';
 import type { Inflights } from './inflights.ts';
-import type { NodeId } from './messages.ts';
+import type { NodeId } from './protocol/messages.ts';
 
 /**
  * probe: the match point is unknown, so one append is sent at a time, paced by heartbeats. replicate: appends are

@@ -1,5 +1,5 @@
 /** Majority arithmetic. A joint decision needs a majority of both sets; an empty set has no say (thesis 4.3). */
-import type { NodeId } from './messages.ts';
+import type { NodeId } from './protocol/messages.ts';
 
 export type VoteResult = 'won' | 'lost' | 'pending';
 

@@ -1,11 +1,11 @@
 import { assert } from '@muster/base';
 import { campaign, countOwnVote } from './candidate.ts';
-import { encodeConfChange } from './conf-change-codec.ts';
 import { type RaftConfig, validateConfig } from './config.ts';
 import { maybeStand } from './follower.ts';
 import { maybeCommit, type ProposedEntry, peerUnreachable, propose, snapshotSent } from './leader.ts';
-import { type ConfChange, isJoint, isMember, nextConfState } from './membership.ts';
-import { type ConfState, type Entry, type Message, NONE, type NodeId } from './messages.ts';
+import { encodeConfChange } from './protocol/conf-change-codec.ts';
+import { type ConfChange, isJoint, isMember, nextConfState } from './protocol/membership.ts';
+import { type ConfState, type Entry, type Message, NONE, type NodeId } from './protocol/messages.ts';
 import type { Ready, Role } from './ready.ts';
 import { ReadyBuilder } from './ready-builder.ts';
 import { afterConfChange, maybeLeaveJoint } from './reconfigure.ts';

@@ -1,6 +1,6 @@
 import { mark } from '@muster/base';
 import { MAX_READ_ROUNDS } from './limits.ts';
-import type { NodeId } from './messages.ts';
+import type { NodeId } from './protocol/messages.ts';
 
 export type ReadRequest = { readonly from: NodeId; readonly context: number };
 type Round = { readonly id: number; readonly index: number; readonly requests: readonly ReadRequest[] };

@@ -2,7 +2,7 @@
 import { mark } from '@muster/base';
 import { flushAppends, wantsAppend } from './append.ts';
 import { canStartRead, startReadRound } from './leader.ts';
-import type { HardState } from './messages.ts';
+import type { HardState } from './protocol/messages.ts';
 import type { Ready, SoftState } from './ready.ts';
 import type { RaftState } from './state.ts';
 

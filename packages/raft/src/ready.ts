@@ -1,4 +1,11 @@
-import type { Entry, HardState, Message, NodeId, ProposalRefusal, SnapshotMeta } from './messages.ts';
+import type {
+  Entry,
+  HardState,
+  Message,
+  NodeId,
+  ProposalRefusal,
+  SnapshotMeta,
+} from './protocol/messages.ts';
 
 /** The answer to `readIndex(context)`: once the caller has applied `index`, a local read is linearizable. */
 export type ReadState = { readonly context: number; readonly index: number };

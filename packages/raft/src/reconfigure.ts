@@ -2,10 +2,10 @@
 
 import { mark } from '@muster/base';
 import { flushAppends } from './append.ts';
-import { encodeConfChange } from './conf-change-codec.ts';
 import { confirmReads, maybeCommit, propose } from './leader.ts';
-import { isJoint, isVoter } from './membership.ts';
-import { NONE, type NodeId } from './messages.ts';
+import { encodeConfChange } from './protocol/conf-change-codec.ts';
+import { isJoint, isVoter } from './protocol/membership.ts';
+import { NONE, type NodeId } from './protocol/messages.ts';
 import type { RaftState } from './state.ts';
 import { abortTransfer, orderElection } from './transfer.ts';
 

@@ -2,10 +2,10 @@ import type { Prng } from '@muster/base';
 import type { ResolvedConfig } from './config.ts';
 import { Inflights } from './inflights.ts';
 import { COPY_TERM_STEP, GONE_RETRY_JITTER_TICKS, GONE_RETRY_TICKS } from './limits.ts';
-import { RaftLog } from './log.ts';
-import { isVoter, memberIds } from './membership.ts';
-import { type ConfState, type HardState, type Message, NONE, type NodeId } from './messages.ts';
+import { RaftLog } from './log/log.ts';
 import { Progress } from './progress.ts';
+import { isVoter, memberIds } from './protocol/membership.ts';
+import { type ConfState, type HardState, type Message, NONE, type NodeId } from './protocol/messages.ts';
 import { ReadOnly } from './read-only.ts';
 import type { ReadState, RefusedProposal, Role } from './ready.ts';
 

@@ -1,6 +1,6 @@
-import type { ConfState, NodeId } from './messages.ts';
-import { NONE } from './messages.ts';
 import type { ProgressState } from './progress.ts';
+import type { ConfState, NodeId } from './protocol/messages.ts';
+import { NONE } from './protocol/messages.ts';
 import type { Role } from './ready.ts';
 import type { RaftState } from './state.ts';
 

@@ -3,7 +3,7 @@ import { assertNever, mark } from '@muster/base';
 import { campaign, stepCandidate } from './candidate.ts';
 import { hurryAfterLeader, stepFollower } from './follower.ts';
 import { refuseProposal, stepLeader, tickLeader } from './leader.ts';
-import { type Message, NONE, type NodeId } from './messages.ts';
+import { type Message, NONE, type NodeId } from './protocol/messages.ts';
 import { maybeLeaveJoint } from './reconfigure.ts';
 import type { RaftState } from './state.ts';
 import { answerVote, deferVote, inLease, knownCommit, learnCommit, type VoteRequest } from './vote.ts';

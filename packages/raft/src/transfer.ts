@@ -1,7 +1,7 @@
 /** Leadership transfer (thesis section 3.10): bring the target up to date, then tell it to campaign at once. */
 import { mark } from '@muster/base';
-import { NONE, type NodeId } from './messages.ts';
 import type { Progress } from './progress.ts';
+import { NONE, type NodeId } from './protocol/messages.ts';
 import type { RaftState } from './state.ts';
 
 export type TransferResult =

@@ -1,7 +1,7 @@
 /** The rules for granting votes (Raft sections 5.2 and 5.4.1, PreVote: thesis section 9.6). */
 import { mark } from '@muster/base';
 import { DEFERRED_PRE_VOTE_TICKS } from './limits.ts';
-import { type Message, NONE } from './messages.ts';
+import { type Message, NONE } from './protocol/messages.ts';
 import type { RaftState } from './state.ts';
 
 export type VoteRequest = Message & { readonly type: 'vote' | 'preVote' };

@@ -5,7 +5,7 @@ import { expectMarks } from '@muster/base';
 import { fc } from '../../../test/support/fast-check.ts';
 import { type ConfState, EMPTY_CONF_STATE, type Entry, MemoryLog, nextConfState } from '../src/index.ts';
 import { Inflights } from '../src/inflights.ts';
-import { RaftLog } from '../src/log.ts';
+import { RaftLog } from '../src/log/log.ts';
 import { jointValue, jointVoteResult, majorityValue, voteResult } from '../src/quorum.ts';
 import { entry } from './lone.ts';
 

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectMarks, utf8 } from '@muster/base';
 import { ERRORS } from '@muster/contract';
-import type { Command } from '../../../packages/kv/src/commands.ts';
-import { DELETE_BYTES_MAX } from '../../../packages/kv/src/delete-limit.ts';
-import type { StateMachineOptions } from '../../../packages/kv/src/state-machine.ts';
-import type { RequestOp } from '../../../packages/kv/src/types.ts';
+import type { RequestOp } from '../../../packages/kv/src/api/types.ts';
+import type { Command } from '../../../packages/kv/src/commands/commands.ts';
+import type { StateMachineOptions } from '../../../packages/kv/src/state-machine/state-machine.ts';
+import { DELETE_BYTES_MAX } from '../../../packages/kv/src/txn/delete-limit.ts';
 import {
   deleteRequest,
   Harness,

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { expectMarks, utf8, utf8Text } from '@muster/base';
 import type { EngineView } from '@muster/kv';
-import { engineSuite } from '../../../kv/src/engine-suite.ts';
+import { engineSuite } from '../../../kv/src/testing/engine-suite.ts';
 import { called } from '../fs/fs.ts';
 import { openSnapshotStore } from '../snapshot/snapshot-store.ts';
 import { openEngine } from './engine.ts';

@@ -4,11 +4,11 @@
  */
 import { assertNever, hex, IntegerMap, mark, type Steps, utf8TextOrUndefined } from '@muster/base';
 import { idToHex, KvError } from '@muster/contract';
-import type { Command } from '../commands.ts';
-import type { LeaseTable } from '../lease-table.ts';
-import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../types.ts';
+import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../api/types.ts';
+import type { Command } from '../commands/commands.ts';
+import type { LeaseTable } from '../lease/lease-table.ts';
 import type { AuthStore } from './auth-store.ts';
-import { EVERY_RIGHT, type KeyRights } from './key-rights.ts';
+import { EVERY_RIGHT, type KeyRights } from './key-permissions.ts';
 
 /** The check of a lease reads this many keys in a row before it skips ahead, since a seek costs as much as several. */
 const LEASE_BATCH = 8;

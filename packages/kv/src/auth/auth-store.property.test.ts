@@ -3,11 +3,11 @@ import { test } from 'node:test';
 import { utf8 } from '@muster/base';
 import { fc } from '../../../../test/support/fast-check.ts';
 import { AuthModel } from '../../test/auth-model.ts';
-import type { PermissionType } from '../auth-api.ts';
-import type { Command } from '../commands.ts';
-import { MemoryEngine } from '../memory-engine.ts';
-import { StateMachine } from '../state-machine.ts';
-import type { RequestOp, TxnRequest } from '../types.ts';
+import type { PermissionType } from '../api/auth-api.ts';
+import type { RequestOp, TxnRequest } from '../api/types.ts';
+import type { Command } from '../commands/commands.ts';
+import { StateMachine } from '../state-machine/state-machine.ts';
+import { MemoryEngine } from '../storage/memory-engine.ts';
 
 const OPTIONS = { minLeaseTtlSeconds: 1 };
 const name = fc.constantFrom('root', 'ann', 'bob', '');

@@ -1,8 +1,7 @@
 import { assert, compareBytes, EMPTY_BYTES, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { Permission } from '../auth-api.ts';
-import type { Engine } from '../engine.ts';
-import type { AuthCommand, AuthCommandType } from './auth-commands.ts';
+import type { Permission } from '../api/auth-api.ts';
+import type { AuthCommand, AuthCommandType } from '../commands/auth-commands.ts';
 import {
   AUTH_META_KEY,
   type AuthRole,
@@ -16,8 +15,9 @@ import {
   encodeAuthUser,
   roleKey,
   userKey,
-} from './auth-records.ts';
-import { EVERY_RIGHT, GrantedRights, isPermissionRange, type KeyRights } from './key-rights.ts';
+} from '../storage/auth-records.ts';
+import type { Engine } from '../storage/engine.ts';
+import { EVERY_RIGHT, GrantedRights, isPermissionRange, type KeyRights } from './key-permissions.ts';
 
 /** The user and the role that can do everything. The role need not be added for the user to hold it. */
 export const ROOT = 'root';

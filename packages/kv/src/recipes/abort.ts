@@ -1,5 +1,5 @@
 import { KvError } from '@muster/contract';
-import type { CallOptions } from '../api.ts';
+import type { CallOptions } from '../api/etcd-api.ts';
 
 /** Returns the signal's reason if it is a `KvError`, such as a deadline, and CANCELED otherwise. */
 export function reasonOf(signal: AbortSignal): KvError {

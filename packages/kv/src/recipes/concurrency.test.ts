@@ -3,8 +3,8 @@ import { describe, test } from 'node:test';
 import { expectMarks, ManualClock, utf8, utf8Text } from '@muster/base';
 import { KvError } from '@muster/contract';
 import { StoreApi } from '../../../gateway/test/store-api.ts';
-import type { ConcurrencyApi, LeaderKey } from '../api.ts';
-import type { TxnRequest, TxnResult } from '../types.ts';
+import type { ConcurrencyApi, LeaderKey } from '../api/etcd-api.ts';
+import type { TxnRequest, TxnResult } from '../api/types.ts';
 import { createConcurrency } from './concurrency.ts';
 
 type Made = { readonly api: StoreApi; readonly recipes: ConcurrencyApi };

@@ -1,10 +1,17 @@
 import { type Clock, mark } from '@muster/base';
 import { KvError } from '@muster/contract';
-import type { CallOptions, ConcurrencyApi, EtcdApi, LeaderKey, ResponseHeader, WithHeader } from '../api.ts';
-import type { KeyValue } from '../types.ts';
+import type {
+  CallOptions,
+  ConcurrencyApi,
+  EtcdApi,
+  LeaderKey,
+  ResponseHeader,
+  WithHeader,
+} from '../api/etcd-api.ts';
+import type { KeyValue } from '../api/types.ts';
 import { onAbort, throwIfAborted } from './abort.ts';
-import { Leaders } from './leaders.ts';
-import { createdAt, firstUnder, type Place, prefixOf, Queue, type QueueRequest } from './queue.ts';
+import { Leaders } from './leader-observer.ts';
+import { createdAt, firstUnder, type Place, prefixOf, Queue, type QueueRequest } from './wait-queue.ts';
 
 /**
  * etcd's lock and election services over any store (docs/internals/etcd-behaviour.md#211-lock-and-election). They throw

@@ -1,0 +1,322 @@
+import type { Origin } from '../auth/auth-checks.ts';
+import type { AuthApi } from './auth-api.ts';
+import type {
+  Alarm,
+  AlarmType,
+  DeleteRangeRequest,
+  DeleteRangeResult,
+  Event,
+  KeyValue,
+  MemberInfo,
+  PutRequest,
+  PutResult,
+  RangeRequest,
+  RangeResult,
+  TxnRequest,
+  TxnResult,
+} from './types.ts';
+
+/**
+ * The one interface between handlers and stores. A local member and a remote cluster implement it; the gateway and the
+ * gRPC server serve it. Calls reject only with a `KvError` from `contract/errors.ts`.
+ */
+export interface EtcdApi extends CoreApi, AuthApi, AdminApi {
+  /**
+   * Revokes a lease only if no key is attached to it, and fails with CONFLICT otherwise. A separate check followed by a
+   * revoke could delete a key attached in between. This is Muster's extension: against etcd it is UNIMPLEMENTED.
+   */
+  leaseRevokeUnused(request: { readonly id: bigint }, options?: CallOptions): Promise<WithHeader<unknown>>;
+}
+
+/** Data, leases, watches, and the status of the member and its cluster. */
+export interface CoreApi {
+  range(request: RangeRequest, options?: CallOptions): Promise<WithHeader<RangeResult>>;
+  put(request: PutRequest, options?: CallOptions): Promise<WithHeader<PutResult>>;
+  deleteRange(request: DeleteRangeRequest, options?: CallOptions): Promise<WithHeader<DeleteRangeResult>>;
+  txn(request: TxnRequest, options?: CallOptions): Promise<WithHeader<TxnResult>>;
+  /** `physical` waits until the removal is done and committed. */
+  compact(request: CompactRequest, options?: CallOptions): Promise<WithHeader<unknown>>;
+
+  leaseGrant(request: LeaseGrantRequest, options?: CallOptions): Promise<WithHeader<LeaseGrantResult>>;
+  leaseRevoke(request: { readonly id: bigint }, options?: CallOptions): Promise<WithHeader<unknown>>;
+  /** An unknown or expired lease answers `ttlSeconds: 0`, not an error. */
+  leaseKeepAlive(
+    request: { readonly id: bigint },
+    options?: CallOptions,
+  ): Promise<WithHeader<{ readonly id: bigint; readonly ttlSeconds: number }>>;
+  /** An unknown lease answers `ttlSeconds: -1`, not an error. */
+  leaseTimeToLive(
+    request: { readonly id: bigint; readonly keys?: boolean },
+    options?: CallOptions,
+  ): Promise<WithHeader<LeaseTimeToLiveResult>>;
+  leaseLeases(options?: CallOptions): Promise<WithHeader<{ readonly leases: readonly bigint[] }>>;
+
+  /**
+   * Starts one watch. The sink gets `created` first, in a later event-loop turn, never from inside this call. Nothing
+   * is queued for a full sink: the watch remembers its position and catches up from history after `resume`.
+   */
+  watch(request: WatchRequest, sink: WatchSink, options?: CallOptions): WatchHandle;
+
+  memberList(
+    request?: { readonly linearizable?: boolean },
+    options?: CallOptions,
+  ): Promise<WithHeader<{ readonly members: readonly MemberInfo[] }>>;
+  /** Describes the responding member. Works on a learner and without a leader. */
+  status(options?: CallOptions): Promise<WithHeader<StatusResult>>;
+  alarm(
+    request: AlarmRequest,
+    options?: CallOptions,
+  ): Promise<WithHeader<{ readonly alarms: readonly Alarm[] }>>;
+  hash(options?: CallOptions): Promise<WithHeader<{ readonly hash: number }>>;
+  /** `revision` 0 is the current one. */
+  hashKv(request: { readonly revision: number }, options?: CallOptions): Promise<WithHeader<HashKvResult>>;
+  /** Hands leadership to a voter; resolves when it leads. */
+  moveLeader(request: { readonly targetId: bigint }, options?: CallOptions): Promise<WithHeader<unknown>>;
+}
+
+/** Membership changes and maintenance. With authentication on, all of these require the root role. */
+export interface AdminApi {
+  /** Adds a voter or learner. Its id is derived from its peer URLs, the cluster's token and the time. */
+  memberAdd(
+    request: { readonly peerUrls: readonly string[]; readonly isLearner?: boolean },
+    options?: CallOptions,
+  ): Promise<WithHeader<{ readonly member: MemberInfo; readonly members: readonly MemberInfo[] }>>;
+  memberRemove(request: { readonly id: bigint }, options?: CallOptions): Promise<WithHeader<MembersResult>>;
+  /** Replaces the peer URLs. */
+  memberUpdate(
+    request: { readonly id: bigint; readonly peerUrls: readonly string[] },
+    options?: CallOptions,
+  ): Promise<WithHeader<MembersResult>>;
+  /** A learner that has caught up becomes a voter. */
+  memberPromote(request: { readonly id: bigint }, options?: CallOptions): Promise<WithHeader<MembersResult>>;
+  /** Returns the responding member's unused storage to the file system. */
+  defragment(options?: CallOptions): Promise<WithHeader<unknown>>;
+  /**
+   * Streams a consistent backup of the responding member in etcd's file format, followed by its checksum. Errors are
+   * thrown from `next()`. The iterator may be abandoned with `return()`.
+   */
+  snapshot(options?: CallOptions): AsyncIterable<SnapshotChunk>;
+  downgrade(
+    request: { readonly action: 'validate' | 'enable' | 'cancel' | number; readonly version: string },
+    options?: CallOptions,
+  ): Promise<WithHeader<{ readonly version: string }>>;
+}
+
+export type MembersResult = { readonly members: readonly MemberInfo[] };
+
+/** The last chunk holds the 32-byte SHA-256 of all the others, and has `remainingBytes` 0. */
+export type SnapshotChunk = {
+  readonly blob: Uint8Array;
+  /** Bytes of the file that follow this chunk, the checksum not counted. */
+  readonly remainingBytes: number;
+  /** The storage version, such as `3.6.0`. */
+  readonly version: string;
+};
+
+/** The client that waits for a response. Long work is scheduled fairly between connections. */
+export type Caller = {
+  readonly connection: object;
+  /** The client's address; absent for the server's own work. */
+  readonly address?: string | undefined;
+  /** True once the client has gone, which stops work on the response. */
+  readonly over: boolean;
+  /** Reports the bytes that the call holds now, such as those read so far. A client that exceeds the memory budget is aborted. */
+  hold?(bytes: number): void;
+};
+
+export type CallOptions = {
+  /** Milliseconds the caller is willing to wait; the member's own request timeout bounds it. */
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal;
+  readonly caller?: Caller;
+  /**
+   * Called if a transaction was applied although its call fails or has failed. It is not called if this member received
+   * the result in a snapshot, or stopped before applying it.
+   */
+  readonly tookPlace?: (result: TxnResult) => void;
+  /** Credential as it came with the request; checked where authentication is on. */
+  readonly token?: string;
+  /**
+   * Shared by the calls of one long request, such as a wait for a lock. A member notes here whose `token` it is. Once a
+   * call has succeeded and `isProven` is set, later ones run as that user even if the token has ended, as a watch does.
+   */
+  readonly login?: { user?: Exclude<Origin, string>; isProven: boolean };
+  /** The common name of the verified client certificate. As in etcd, it is the user of gRPC calls without a token. */
+  readonly certificateName?: string;
+  /** The client's address, if known. It is used to limit password guesses and to log changes to users. */
+  readonly source?: string;
+  /**
+   * The call or watch outlasts an election, but fails with NO_LEADER once its member has been without a leader for three
+   * election timeouts. `true` stands for etcd's `hasleader` metadata. `lasting` differs only in `connectEtcd`, where calls
+   * do not send that metadata, and watches also end if no member can be reached.
+   */
+  readonly requireLeader?: boolean | 'lasting';
+  /** The epoch (`epochOf`) of the request's revisions. Any other store refuses with FOREIGN_EPOCH. */
+  readonly epoch?: string;
+  /** Skips authentication and permission checks for the server's own work. It is never taken from a request. */
+  readonly internal?: boolean;
+};
+
+/** etcd's response header. `revision` is absent only where etcd leaves it out (member list). */
+export type ResponseHeader = {
+  readonly clusterId: bigint;
+  readonly memberId: bigint;
+  readonly revision?: number;
+  readonly raftTerm: number;
+  /**
+   * Identifies the store that `revision` belongs to; see `epochOf`. This is Muster's extension: it is not sent to etcd
+   * clients, and it is absent in responses from etcd.
+   */
+  readonly epoch?: string | undefined;
+};
+
+export type WithHeader<T> = T & { readonly header: ResponseHeader };
+
+export type CompactRequest = { readonly revision: number; readonly physical?: boolean };
+
+/** `id` 0n lets the server choose; `ttlSeconds` below the minimum is raised to it. */
+export type LeaseGrantRequest = { readonly id: bigint; readonly ttlSeconds: number };
+export type LeaseGrantResult = { readonly id: bigint; readonly ttlSeconds: number };
+export type LeaseTimeToLiveResult = {
+  readonly id: bigint;
+  /** Remaining whole seconds, floored; -1 for an unknown lease. */
+  readonly ttlSeconds: number;
+  readonly grantedTtlSeconds: number;
+  readonly keys: readonly Uint8Array[];
+};
+
+export type WatchFilter = 'noput' | 'nodelete';
+
+export type WatchRequest = {
+  /** Empty is taken as `\0`. */
+  readonly key: Uint8Array;
+  readonly rangeEnd?: Uint8Array;
+  /** 0 or absent: after the current revision. */
+  readonly startRevision?: number;
+  readonly filters?: readonly WatchFilter[];
+  readonly prevKv?: boolean;
+  /** Periodic `progress` messages while synced and idle. */
+  readonly progressNotify?: boolean;
+};
+
+/**
+ * Events for one watcher. `events` holds whole revisions only, ascending, at least one event. Watches over the same
+ * range with the same options get the *same object*, so an encoder may keep its bytes in a `WeakMap` by batch.
+ */
+export type WatchBatch = {
+  /** As in etcd: a live batch's own revision, or for a historical batch the store's revision at the time. */
+  readonly headerRevision: number;
+  /** The last revision that `events` hold. */
+  readonly lastRevision: number;
+  readonly events: readonly Event[];
+};
+
+export type WatchResponse =
+  | { readonly type: 'created'; readonly header: ResponseHeader }
+  | { readonly type: 'events'; readonly header: ResponseHeader; readonly batch: WatchBatch }
+  /** Everything the watcher asked for up to `header.revision` has been delivered before this. */
+  | { readonly type: 'progress'; readonly header: ResponseHeader }
+  /**
+   * The last message. `compactRevision` > 0 if the history was compacted; otherwise `reason` has etcd's text. A refused
+   * watch gets only this message, which etcd sends with both `created` and `canceled` set.
+   */
+  | {
+      readonly type: 'canceled';
+      readonly header: ResponseHeader;
+      readonly compactRevision: number;
+      readonly reason: string;
+    };
+
+/**
+ * Receives a watch's responses synchronously and in order; it must not throw. Returning `false` accepts the response
+ * but signals backpressure: nothing more comes until `handle.resume()`. Returning `'later'` declines the events, which
+ * are delivered again after `resume()`.
+ */
+export type WatchSink = (response: WatchResponse) => boolean | 'later';
+
+export interface WatchHandle {
+  /** Nothing is delivered afterwards, not even `canceled`. Idempotent. */
+  cancel(): void;
+  /** The sink has room again. */
+  resume(): void;
+  /** True when every event up to the store's current revision has been delivered. */
+  readonly synced: boolean;
+  /** The first revision not yet delivered: where a resume would start. */
+  readonly nextRevision: number;
+  /** Requests a `progress` response, which is sent asynchronously once the watch is synced. */
+  requestProgress(): void;
+}
+
+export type StatusResult = {
+  readonly version: string;
+  /** Bytes; never 0. */
+  readonly dbSize: number;
+  readonly dbSizeInUse: number;
+  /** 0n when there is none. */
+  readonly leader: bigint;
+  readonly raftIndex: number;
+  readonly raftTerm: number;
+  readonly raftAppliedIndex: number;
+  readonly errors: readonly string[];
+  readonly isLearner: boolean;
+  readonly dbSizeQuota: number;
+  /** The storage version, such as `3.6.0`, if the server reports it. */
+  readonly storageVersion?: string;
+  readonly downgrade?: { readonly enabled: boolean; readonly targetVersion: string };
+};
+
+export type AlarmRequest = {
+  readonly action: 'get' | 'activate' | 'deactivate';
+  /** Ignored by `get`. The other actions match it exactly: 0n is not a wildcard. */
+  readonly memberId: bigint;
+  readonly alarm: AlarmType;
+};
+
+export type HashKvResult = {
+  readonly hash: number;
+  /** -1 when never compacted. */
+  readonly compactRevision: number;
+  readonly hashRevision: number;
+};
+
+/**
+ * etcd's lock and election services. On a local member they are recipes over `EtcdApi`; on a remote cluster its own
+ * services are called. Keys are ordinary keys: `name/<lease in hex>`, the queue is ordered by create revision.
+ */
+export interface ConcurrencyApi {
+  /** Resolves when the lock is held. `lease` 0n means a new, unrenewed 60 s lease. Aborting removes the key. */
+  lock(
+    request: { readonly name: Uint8Array; readonly lease: bigint },
+    options?: CallOptions,
+  ): Promise<WithHeader<{ readonly key: Uint8Array }>>;
+  unlock(request: { readonly key: Uint8Array }, options?: CallOptions): Promise<WithHeader<unknown>>;
+  campaign(
+    request: { readonly name: Uint8Array; readonly lease: bigint; readonly value: Uint8Array },
+    options?: CallOptions,
+  ): Promise<WithHeader<{ readonly leader: LeaderKey }>>;
+  proclaim(
+    request: { readonly leader: LeaderKey | undefined; readonly value: Uint8Array },
+    options?: CallOptions,
+  ): Promise<WithHeader<unknown>>;
+  leader(
+    request: { readonly name: Uint8Array },
+    options?: CallOptions,
+  ): Promise<WithHeader<{ readonly kv: KeyValue }>>;
+  /** Yields the leader, once there is one, then each change of leader or value, until the signal aborts. */
+  observe(
+    request: { readonly name: Uint8Array },
+    options?: CallOptions,
+  ): AsyncIterable<WithHeader<{ readonly kv: KeyValue }>>;
+  resign(
+    request: { readonly leader: LeaderKey | undefined },
+    options?: CallOptions,
+  ): Promise<WithHeader<unknown>>;
+}
+
+export type LeaderKey = {
+  readonly name: Uint8Array;
+  readonly key: Uint8Array;
+  /** Create revision of the key. */
+  readonly rev: number;
+  readonly lease: bigint;
+};

@@ -1,0 +1,209 @@
+import { assertNever, mark, type Steps } from '@muster/base';
+import type { Alarm, DeleteRangeResult, Event, MemberInfo, PutResult, TxnResult } from '../api/types.ts';
+import type { AuthResult, AuthStore } from '../auth/auth-store.ts';
+import { isAuthCommand } from '../commands/auth-commands.ts';
+import type { Command } from '../commands/commands.ts';
+import { tellAudience } from '../mvcc/change-listener.ts';
+import { type MvccStore, RevisionWriter } from '../mvcc/mvcc-store.ts';
+import type { LateRead } from '../txn/deferred-reads.ts';
+import { DeleteLimit } from '../txn/delete-limit.ts';
+import { checkKept, keptBy } from '../txn/ignore-value-quota.ts';
+import { checkCompact, checkPut } from '../txn/preconditions.ts';
+import {
+  executeDeleteRange,
+  executePut,
+  executeTxn,
+  isLongTxn,
+  limitTxn,
+  planTxn,
+} from '../txn/write-txn.ts';
+import type { ClusterTable } from './cluster-table.ts';
+
+/** The result of a command, tagged with the command's type. */
+export type ApplyResult =
+  | { readonly type: 'put'; readonly put: PutResult }
+  /** The response is incomplete until `StateMachine.readLate` has run `lateReads`. */
+  | {
+      readonly type: 'deleteRange';
+      readonly deleteRange: DeleteRangeResult;
+      readonly lateReads: readonly LateRead[];
+    }
+  | { readonly type: 'txn'; readonly txn: TxnResult; readonly lateReads: readonly LateRead[] }
+  | { readonly type: 'compact' }
+  | { readonly type: 'leaseGrant'; readonly id: bigint; readonly ttlSeconds: number }
+  | { readonly type: 'leaseRevoke' }
+  | { readonly type: 'leaseCheckpoint' }
+  /** The affected alarm. The list is empty if there was none to deactivate. */
+  | { readonly type: 'alarm'; readonly alarms: readonly Alarm[] }
+  | { readonly type: 'memberAttributes' }
+  | { readonly type: 'members'; readonly members: readonly MemberInfo[] }
+  | AuthResult
+  | { readonly type: 'storeEpoch' }
+  | { readonly type: 'noop' };
+
+export type Applied = { readonly result: ApplyResult; readonly events: readonly Event[] };
+
+const NO_EVENTS: readonly Event[] = [];
+
+/**
+ * Runs one command that has passed the alarm checks. It either completes or throws a `KvError` with nothing changed. A
+ * long command takes several steps, and the first of them changes nothing.
+ */
+export class Applier {
+  readonly #store: MvccStore;
+  readonly #cluster: ClusterTable;
+  readonly #auth: AuthStore;
+  readonly #minLeaseTtlSeconds: number;
+  readonly #onCompact: (revision: number) => void;
+  readonly #onEpoch: (epoch: bigint, instead: bigint) => void;
+
+  constructor(options: {
+    readonly store: MvccStore;
+    readonly cluster: ClusterTable;
+    readonly auth: AuthStore;
+    readonly minLeaseTtlSeconds: number;
+    readonly onCompact: (revision: number) => void;
+    readonly onEpoch: (epoch: bigint, instead: bigint) => void;
+  }) {
+    this.#store = options.store;
+    this.#cluster = options.cluster;
+    this.#auth = options.auth;
+    this.#minLeaseTtlSeconds = options.minLeaseTtlSeconds;
+    this.#onCompact = options.onCompact;
+    this.#onEpoch = options.onEpoch;
+  }
+
+  /** `index` is the command's place in the log. `deleteBytesMax` is the limit of its user, if there is one. */
+  *run(command: Command, index: number, deleteBytesMax: number | undefined): Steps<Applied> {
+    this.#store.meter.beginStep();
+    if (isAuthCommand(command)) return { result: this.#auth.apply(command, index), events: NO_EVENTS };
+    switch (command.type) {
+      case 'put':
+      case 'deleteRange':
+      case 'txn':
+        return yield* this.#write(command, deleteBytesMax);
+      case 'compact':
+        checkCompact(this.#store, command.revision);
+        this.#onCompact(command.revision);
+        return { result: { type: 'compact' }, events: NO_EVENTS };
+      case 'leaseGrant':
+        return { result: this.#grant(command), events: NO_EVENTS };
+      case 'leaseRevokeUnused':
+        this.#store.leases.checkExists(command.id);
+        this.#store.leases.checkUnused(command.id);
+        return { result: { type: 'leaseRevoke' }, events: yield* this.#revoke(command.id) };
+      case 'leaseRevoke':
+        this.#store.leases.checkExists(command.id, command.incarnation);
+        return { result: { type: 'leaseRevoke' }, events: yield* this.#revoke(command.id) };
+      case 'leaseCheckpoint':
+        for (const checkpoint of command.checkpoints) this.#store.leases.checkpoint(checkpoint);
+        return { result: { type: 'leaseCheckpoint' }, events: NO_EVENTS };
+      case 'alarm':
+        return { result: this.#alarm(command), events: NO_EVENTS };
+      case 'memberAttributes':
+        this.#cluster.setAttributes(command.id, command.name, command.clientUrls);
+        return { result: { type: 'memberAttributes' }, events: NO_EVENTS };
+      case 'memberAdd':
+      case 'memberRemove':
+      case 'memberPromote':
+      case 'memberUpdate':
+        this.#cluster.change(command);
+        return { result: { type: 'members', members: this.#cluster.members() }, events: NO_EVENTS };
+      case 'storeEpoch':
+        this.#onEpoch(command.epoch, command.instead ?? 0n);
+        return { result: { type: 'storeEpoch' }, events: NO_EVENTS };
+      case 'noop':
+        return { result: { type: 'noop' }, events: NO_EVENTS };
+      default:
+        return assertNever(command, 'command');
+    }
+  }
+
+  *#write(
+    command: Extract<Command, { readonly type: 'put' | 'deleteRange' | 'txn' }>,
+    deleteBytesMax: number | undefined,
+  ): Steps<Applied> {
+    const store = this.#store;
+    const limit = deleteBytesMax === undefined ? undefined : new DeleteLimit(store, deleteBytesMax);
+    const writer = new RevisionWriter(store);
+    let result: ApplyResult;
+    if (command.type === 'put') {
+      checkPut(store, command.put, () => store.liveHead(command.put.key) !== undefined);
+      checkKept(store, keptBy(store, command.put), command.putTotalMax);
+      if (limit) yield* limit.put(command.put);
+      result = { type: 'put', put: executePut(store, writer, command.put) };
+    } else if (command.type === 'deleteRange') {
+      const lateReads: LateRead[] = [];
+      if (limit) yield* limit.deleteRange(command.deleteRange);
+      const deleteRange = yield* executeDeleteRange(
+        store,
+        writer,
+        command.deleteRange,
+        lateReads,
+        limit?.vacant,
+      );
+      result = { type: 'deleteRange', deleteRange, lateReads };
+    } else {
+      result = yield* runTxn(store, writer, command, limit);
+    }
+    if (writer.lacksEvents && store.wantPrevValues) yield* tellAudience(store, writer);
+    writer.finish();
+    return { result, events: writer.events };
+  }
+
+  #grant({ id, ttlSeconds, incarnation }: Extract<Command, { readonly type: 'leaseGrant' }>): ApplyResult {
+    const { leases } = this.#store;
+    leases.checkGrant(id, ttlSeconds);
+    this.#store.counters.leasesGranted++;
+    const granted = leases.grant(id, Math.max(ttlSeconds, this.#minLeaseTtlSeconds), incarnation);
+    return { type: 'leaseGrant', id, ttlSeconds: granted.ttlSeconds };
+  }
+
+  /** Deletes the lease's keys in ascending order, in one revision. Without keys the revision does not advance. */
+  *#revoke(id: bigint): Steps<readonly Event[]> {
+    const store = this.#store;
+    const writer = new RevisionWriter(store);
+    let from: Uint8Array | undefined;
+    do {
+      const { keys, next } = store.leases.keyBatch(id, store.readStepWeight, from);
+      if (next !== undefined || writer.shouldPauseToDelete(keys.length)) yield* writer.pause();
+      for (const key of keys) {
+        if (writer.shouldPause()) yield* writer.pause();
+        const head = store.liveHead(key);
+        if (head !== undefined) writer.delete(key, head, false);
+        mark('kv: revoke-deletes-a-key');
+      }
+      from = next;
+    } while (from !== undefined);
+    if (writer.lacksEvents && store.wantPrevValues) yield* tellAudience(store, writer);
+    writer.finish();
+    store.leases.remove(id);
+    store.counters.leasesRevoked++;
+    return writer.events;
+  }
+
+  #alarm({ action, memberId, alarm }: Extract<Command, { readonly type: 'alarm' }>): ApplyResult {
+    // Newer etcd ignores an alarm of type NONE, which would block nothing but stay listed.
+    if (alarm === 'none') return { type: 'alarm', alarms: [] };
+    const which: Alarm = { memberId, alarm };
+    if (action === 'activate') this.#cluster.activate(which);
+    else if (!this.#cluster.deactivate(which)) return { type: 'alarm', alarms: [] };
+    return { type: 'alarm', alarms: [which] };
+  }
+}
+
+/** Plans and runs a transaction; the answer carries the revision that it ends at. */
+function* runTxn(
+  store: MvccStore,
+  writer: RevisionWriter,
+  { txn, putTotalMax }: Extract<Command, { readonly type: 'txn' }>,
+  limit: DeleteLimit | undefined,
+): Steps<Extract<ApplyResult, { readonly type: 'txn' }>> {
+  store.counters.txns++;
+  const planned = yield* planTxn(store, txn, putTotalMax);
+  if (limit) yield* limitTxn(store, planned, limit);
+  if (isLongTxn(store, planned)) yield* writer.pause();
+  const lateReads: LateRead[] = [];
+  const result = yield* executeTxn(store, writer, planned, lateReads, limit?.vacant);
+  return { type: 'txn', txn: { ...result, revision: writer.visibleRevision }, lateReads };
+}

@@ -1,0 +1,43 @@
+/** A put with `ignoreValue` stores the key's value once more, so the request does not show what it adds to the store. */
+import type { Steps } from '@muster/base';
+import { KvError } from '@muster/contract';
+import type { PutRequest, RequestOp } from '../api/types.ts';
+import type { Command } from '../commands/commands.ts';
+import type { MvccStore } from '../mvcc/mvcc-store.ts';
+
+/** Whether any put of the command has `ignoreValue`. */
+export function keepsValues(command: Command | RequestOp): boolean {
+  if (command.type === 'put') return command.put.ignoreValue === true;
+  if (command.type !== 'txn') return false;
+  return command.txn.success.some(keepsValues) || command.txn.failure.some(keepsValues);
+}
+
+/** Returns the present size of the values that the command keeps. Of two branches, the larger counts. */
+export function* keptBytesOf(store: MvccStore, command: Command | RequestOp): Steps<number> {
+  if (store.meter.spend()) yield;
+  if (command.type === 'put') return keptBy(store, command.put);
+  if (command.type !== 'txn') return 0;
+  let larger = 0;
+  for (const branch of [command.txn.success, command.txn.failure]) {
+    let bytes = 0;
+    for (const op of branch) bytes += yield* keptBytesOf(store, op);
+    larger = Math.max(larger, bytes);
+  }
+  return larger;
+}
+
+/** Returns the present size of the value that a put keeps, or 0. */
+export function keptBy(store: MvccStore, { key, ignoreValue }: PutRequest): number {
+  const head = ignoreValue ? store.liveHead(key) : undefined;
+  return head === undefined ? 0 : store.valueOf(head).value.length;
+}
+
+/**
+ * Throws `NO_SPACE` if the kept values no longer fit into the room that the proposer saw below its quota. The log entry
+ * carries that room as a limit for `MvccStore.putTotal`, so whatever was put in between counts, through any member, and
+ * all members decide alike.
+ */
+export function checkKept(store: MvccStore, keptBytes: number, putTotalMax: number | undefined): void {
+  if (keptBytes > 0 && putTotalMax !== undefined && store.putTotal + keptBytes > putTotalMax)
+    throw new KvError('NO_SPACE');
+}
