@@ -8,8 +8,6 @@ export {
   checkRoot,
   checkTxn,
   checkUser,
-  type Identity,
-  type Origin,
 } from './auth/auth-checks.ts';
 export { type AuthStore, ROOT } from './auth/auth-store.ts';
 export type { AuthCommand } from './commands/auth-commands.ts';
@@ -31,7 +29,7 @@ export {
   MAX_LEASE_TTL_SECONDS,
 } from './lease/lease-table.ts';
 export { BackendDamaged } from './mvcc/etcd-proto.ts';
-export type { EventsOptions } from './mvcc/history.ts';
+export type { EventsOptions, HistorySlice } from './mvcc/history.ts';
 export { hashKvOfView, storeHashOfView } from './mvcc/store-hash.ts';
 export { createConcurrency } from './recipes/concurrency.ts';
 export type { ApplyResult } from './state-machine/applier.ts';
@@ -66,7 +64,6 @@ export {
 export { fragmentEvents } from './watch/watch-filter.ts';
 export {
   type HistoryQuery,
-  type HistorySlice,
   type HistorySource,
   WatchHub,
   type WatchHubOptions,

@@ -1,7 +1,8 @@
 import { compareBytes, utf8 } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { Event, KeyValue } from '../src/api/types.ts';
-import type { HistoryQuery, HistorySlice, HistorySource } from '../src/watch/watch-hub.ts';
+import type { HistorySlice } from '../src/mvcc/history.ts';
+import type { HistoryQuery, HistorySource } from '../src/watch/watch-hub.ts';
 
 /** A put, or a delete when there is no value. */
 export type Change = { readonly key: string | Uint8Array; readonly value?: string };

@@ -1,5 +1,14 @@
 import type { CallOptions, WithHeader } from './etcd-api.ts';
 
+/** A user, and the auth revision at which the user was identified. */
+export type Identity = { readonly username: string; readonly authRevision: number };
+
+/**
+ * Where a command comes from: the servers themselves, who may do anything; a request that named no user, as all do
+ * while authentication is off; or a user.
+ */
+export type Origin = 'internal' | 'anonymous' | Identity;
+
 export type PermissionType = 'read' | 'write' | 'readwrite';
 
 /** A permission on the keys in [key, rangeEnd), with `rangeEnd` as in a range request. */

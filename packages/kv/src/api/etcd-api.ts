@@ -1,5 +1,4 @@
-import type { Origin } from '../auth/auth-checks.ts';
-import type { AuthApi } from './auth-api.ts';
+import type { AuthApi, Origin } from './auth-api.ts';
 import type {
   Alarm,
   AlarmType,

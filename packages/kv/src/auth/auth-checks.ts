@@ -2,8 +2,10 @@
  * Permission checks (docs/internals/etcd-behaviour.md#214-auth), run when a request arrives and again when it is
  * applied.
  */
+
 import { assertNever, hex, IntegerMap, mark, type Steps, utf8TextOrUndefined } from '@muster/base';
 import { idToHex, KvError } from '@muster/contract';
+import type { Identity, Origin } from '../api/auth-api.ts';
 import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../api/types.ts';
 import type { Command } from '../commands/commands.ts';
 import type { LeaseTable } from '../lease/lease-table.ts';
@@ -13,15 +15,6 @@ import { EVERY_RIGHT, type KeyRights } from './key-permissions.ts';
 /** The check of a lease reads this many keys in a row before it skips ahead, since a seek costs as much as several. */
 const LEASE_BATCH = 8;
 const LOWEST_KEY = new Uint8Array(1);
-
-/** A user, and the auth revision at which the user was identified. */
-export type Identity = { readonly username: string; readonly authRevision: number };
-
-/**
- * Where a command comes from: the servers themselves, who may do anything; a request that named no user, as all do
- * while authentication is off; or a user.
- */
-export type Origin = 'internal' | 'anonymous' | Identity;
 
 /** Returns `undefined` if nothing is restricted. Throws `USER_EMPTY`, `AUTH_OLD_REVISION` or `PERMISSION_DENIED`. */
 function rightsOf(auth: AuthStore, origin: Origin): KeyRights | undefined {

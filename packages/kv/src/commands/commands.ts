@@ -3,8 +3,8 @@
  * where it comes from, then the request id, the user if there is one, and the command's own fields. Decoded keys and values are views into the given bytes.
  */
 import { assertNever, ByteReader, ByteWriter } from '@muster/base';
+import type { Identity, Origin } from '../api/auth-api.ts';
 import type { AlarmType, DeleteRangeRequest, PutRequest, TxnRequest } from '../api/types.ts';
-import type { Identity, Origin } from '../auth/auth-checks.ts';
 import type { LeaseCheckpoint } from '../lease/lease-table.ts';
 import {
   AUTH_COMMANDS,

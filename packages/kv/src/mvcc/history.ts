@@ -5,8 +5,7 @@ import { keyRange, rangeContains } from '../intervals/key-range.ts';
 import { type Change, decodeChange } from '../storage/key-records.ts';
 import { revisionKey, revisionMain, revisionSub } from '../storage/revision.ts';
 import { weightOf } from '../storage/work-meter.ts';
-import type { HistorySlice } from '../watch/catch-up.ts';
-import { OBJECT_BYTES } from '../watch/watch-filter.ts';
+
 import type { MvccStore } from './mvcc-store.ts';
 
 export type EventsOptions = {
@@ -27,6 +26,16 @@ export type EventsOptions = {
   /** The change of revision `from` at which to begin. */
   readonly fromSub?: number;
 };
+
+export type HistorySlice = {
+  readonly events: readonly Event[];
+  readonly nextRevision: number;
+  /** If present, the events are only a part of `nextRevision`, which continues at this change. */
+  readonly nextSub?: number;
+};
+
+/** Roughly the memory of a key-value object, without its bytes. */
+export const OBJECT_BYTES = 160;
 
 const ALL_FROM = new Uint8Array(0);
 const ALL_END = new Uint8Array(1);

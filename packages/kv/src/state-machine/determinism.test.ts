@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng, runSteps, type Steps, utf8 } from '@muster/base';
+import type { Origin } from '../api/auth-api.ts';
 import type { PutRequest, RequestOp } from '../api/types.ts';
-import type { Origin } from '../auth/auth-checks.ts';
 import type { Command } from '../commands/commands.ts';
 import { decodeCommand, encodeCommand } from '../commands/commands.ts';
 import { MemoryEngine } from '../storage/memory-engine.ts';

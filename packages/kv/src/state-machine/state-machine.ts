@@ -1,5 +1,6 @@
 import { assert, mark, runSteps, type Steps } from '@muster/base';
 import { idToHex, KvError } from '@muster/contract';
+import type { Origin } from '../api/auth-api.ts';
 import type { HashKvResult } from '../api/etcd-api.ts';
 import type {
   Alarm,
@@ -10,13 +11,13 @@ import type {
   TxnRequest,
   TxnResult,
 } from '../api/types.ts';
-import { checkCommand, type Origin } from '../auth/auth-checks.ts';
+import { checkCommand } from '../auth/auth-checks.ts';
 import { AuthStore } from '../auth/auth-store.ts';
 import type { Command } from '../commands/commands.ts';
 import { LeaseTable } from '../lease/lease-table.ts';
 import type { Audience } from '../mvcc/change-listener.ts';
 import { Compactor } from '../mvcc/compaction.ts';
-import { type EventsOptions, eventsBetween } from '../mvcc/history.ts';
+import { type EventsOptions, eventsBetween, type HistorySlice } from '../mvcc/history.ts';
 import { MvccStore } from '../mvcc/mvcc-store.ts';
 import { rangeSteps, readRange } from '../mvcc/range.ts';
 import type { StoreCounters } from '../mvcc/store-counters.ts';
@@ -37,7 +38,7 @@ import { tryTxn } from '../txn/dry-run.ts';
 import { keptBytesOf } from '../txn/ignore-value-quota.ts';
 import { alarmRefusal, commandCost, isReadOnlyTxn, isSerializableTxn } from '../txn/preconditions.ts';
 import { readTxnSteps } from '../txn/read-txn.ts';
-import type { HistorySlice } from '../watch/catch-up.ts';
+
 import { Applier, type ApplyResult } from './applier.ts';
 import { ClusterTable } from './cluster-table.ts';
 import { type OpenRead, weighReads } from './command-work.ts';

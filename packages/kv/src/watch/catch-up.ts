@@ -2,6 +2,7 @@ import { mark } from '@muster/base';
 import { KvError } from '@muster/contract';
 import type { ResponseHeader, WatchResponse } from '../api/etcd-api.ts';
 import type { Event } from '../api/types.ts';
+import type { HistorySlice } from '../mvcc/history.ts';
 import type { HistoryRing } from './history-ring.ts';
 import { eventBytes, passesFilters, rangeHolds, withoutPrevKv } from './watch-filter.ts';
 import type { WatchGroup } from './watch-groups.ts';
@@ -34,13 +35,6 @@ export type HistoryQuery = {
   readonly maxWeight: number;
   /** The change of the first revision at which to begin. */
   readonly fromSub: number;
-};
-
-export type HistorySlice = {
-  readonly events: readonly Event[];
-  readonly nextRevision: number;
-  /** If present, the events are only a part of `nextRevision`, which continues at this change. */
-  readonly nextSub?: number;
 };
 
 /** The events of one group in a revision that takes several steps to read. A revision is never delivered in parts. */

@@ -1,6 +1,7 @@
 import { binaryString, compareBytes } from '@muster/base';
 import type { WatchFilter } from '../api/etcd-api.ts';
 import type { Event } from '../api/types.ts';
+import { OBJECT_BYTES } from '../mvcc/history.ts';
 
 /**
  * The keys that one watch covers, ready to be compared: `start` <= key < `end`, as bytes and as binary strings.
@@ -64,8 +65,6 @@ export function eventBytes(event: Event): number {
   const previous = prevKv === undefined ? 0 : prevKv.key.length + prevKv.value.length + OBJECT_BYTES;
   return kv.key.length + kv.value.length + OBJECT_BYTES + previous;
 }
-
-export const OBJECT_BYTES = 160;
 
 /**
  * Cuts events into parts of at most `maxBytes` by `sizeOf`, each at least one event, in order: etcd's fragments of

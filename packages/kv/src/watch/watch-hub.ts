@@ -1,9 +1,9 @@
 import { type Owner, Shares } from '@muster/admission';
 import { assert, type Clock, mark, Prng } from '@muster/base';
 import { ERRORS, type ErrorCode } from '@muster/contract';
+import type { Origin } from '../api/auth-api.ts';
 import type { ResponseHeader, WatchHandle, WatchRequest, WatchResponse, WatchSink } from '../api/etcd-api.ts';
 import type { Event, KeyValue } from '../api/types.ts';
-import type { Origin } from '../auth/auth-checks.ts';
 import type { Audience } from '../mvcc/change-listener.ts';
 import { type HistorySource, RefillCache } from './catch-up.ts';
 import { FutureWatchers } from './future-watchers.ts';
@@ -16,7 +16,7 @@ import { DEFAULT_WATCH_LIMITS, overlapVictims, THINNING_REST_MS, type WatchLimit
 import { LiveBudget, WorkQueue } from './watch-turns.ts';
 import { Watcher, type WatcherOwner } from './watcher.ts';
 
-export type { HistoryQuery, HistorySlice, HistorySource } from './catch-up.ts';
+export type { HistoryQuery, HistorySource } from './catch-up.ts';
 
 export type WatchHubOptions = {
   readonly source: HistorySource;

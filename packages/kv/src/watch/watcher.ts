@@ -1,7 +1,7 @@
 import type { Owner } from '@muster/admission';
 import { assert } from '@muster/base';
+import type { Origin } from '../api/auth-api.ts';
 import type { WatchHandle, WatchSink } from '../api/etcd-api.ts';
-import type { Origin } from '../auth/auth-checks.ts';
 import type { WatchGroup } from './watch-groups.ts';
 
 /**
