@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { SAME_SIGNAL_MS } from '@muster/base';
-import type { ConnectSpec } from './client.ts';
-import { textOf } from './range.ts';
+import type { ConnectSpec } from './client/connect.ts';
+import { textOf } from './process/raw-text.ts';
 import { type Guard, run } from './run.ts';
 
 /** 128 plus the signal's number: how a shell shows a program that a signal ended. */

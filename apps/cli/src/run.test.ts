@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { KvError } from '@muster/contract';
 import type { EtcdApi, PutRequest, SnapshotChunk, TxnRequest } from '@muster/kv';
-import type { EtcdClient } from './client.ts';
-import { judge } from './commands/check-perf.ts';
+import type { EtcdClient } from './client/connect.ts';
+import { judge } from './commands/check/perf.ts';
 import { run } from './run.ts';
 import { memoryIo } from './testing/memory-io.ts';
 

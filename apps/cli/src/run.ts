@@ -1,13 +1,13 @@
 import { KvError } from '@muster/contract';
-import type { ConnectSpec, EtcdClient } from './client.ts';
-import { Exit, errorText, Failure } from './failure.ts';
-import { FORMATS, GLOBAL_FLAGS, type Globals, withEnvironment } from './globals.ts';
-import type { Io } from './io.ts';
-import { type Call, type Command, isGroup, type Verb } from './line/command.ts';
-import type { Flags } from './line/flag.ts';
-import { parseLine } from './line/parse.ts';
+import type { ConnectSpec, EtcdClient } from './client/connect.ts';
+import { rootCommand } from './commands/root.ts';
+import type { Flags } from './flags/flag.ts';
+import { FORMATS, GLOBAL_FLAGS, type Globals, withEnvironment } from './flags/globals.ts';
+import { type Call, type Command, isGroup, type Verb } from './parser/command.ts';
+import { parseLine } from './parser/parse.ts';
 import { checkedFormat, printerFor } from './print/printer.ts';
-import { rootCommand } from './tree/root.ts';
+import { Exit, errorText, Failure } from './process/failure.ts';
+import type { Io } from './process/io.ts';
 
 const WITHOUT_TABLE = FORMATS.filter((format) => format !== 'table');
 
@@ -53,7 +53,7 @@ export async function run({
     const root = rootCommand(name);
     const parsed = parseLine(root, GLOBAL_FLAGS, argv);
     if (parsed.help || isGroup(parsed.command)) {
-      const { helpText } = await import('./line/help.ts');
+      const { helpText } = await import('./parser/help.ts');
       io.out(helpText(root, parsed.path, parsed.command, globalsOf(parsed.command)));
       return Exit.SUCCESS;
     }
@@ -111,7 +111,7 @@ async function open(
   io: Io,
   connect: Connect | undefined,
 ): Promise<EtcdClient> {
-  const { specOf } = await import('./client.ts');
+  const { specOf } = await import('./client/connect.ts');
   const spec = await specOf(globals, io);
   return dial({ ...spec, ...more }, globals, io, connect);
 }
@@ -123,7 +123,7 @@ async function dial(
   connect: Connect | undefined,
 ): Promise<EtcdClient> {
   if (connect) return connect(spec, globals, io);
-  const { connectTo } = await import('./client.ts');
+  const { connectTo } = await import('./client/connect.ts');
   return connectTo(spec, globals, io);
 }
 

@@ -1,8 +1,8 @@
-import { GLOBAL_FLAGS } from '../globals.ts';
-import { type Command, isGroup, type Run } from '../line/command.ts';
-import type { Flag, Flags } from '../line/flag.ts';
-import type { COMPLETION_FLAGS } from '../tree/other.ts';
-import { rootCommand } from '../tree/root.ts';
+import type { Flag, Flags } from '../flags/flag.ts';
+import { GLOBAL_FLAGS } from '../flags/globals.ts';
+import { type Command, isGroup, type Run } from '../parser/command.ts';
+import type { COMPLETION_FLAGS } from './root.ts';
+import { rootCommand } from './root.ts';
 
 type Shell = 'bash' | 'fish' | 'zsh';
 

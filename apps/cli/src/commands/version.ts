@@ -1,5 +1,5 @@
 import manifest from '../../package.json' with { type: 'json' };
-import type { Run } from '../line/command.ts';
+import type { Run } from '../parser/command.ts';
 
 /** The etcd API whose messages it speaks. */
 const API_VERSION = '3.7';

@@ -1,4 +1,5 @@
 /** Values written as Go writes them. */
+import { BYTES_FROM, textOf } from '../process/raw-text.ts';
 
 /** What `goJson` takes: `undefined` fields are left out, bytes become base64, `bigint`s bare numbers. */
 export type GoValue =
@@ -67,55 +68,17 @@ const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 /** Quotes like Go's %q: unprintable characters and invalid UTF-8 bytes are escaped. */
 export function goQuote(value: Uint8Array | string): string {
   const bytes = typeof value === 'string' ? Buffer.from(value) : value;
-  let text = '"';
-  for (let i = 0; i < bytes.length; ) {
-    const size = sequenceLength(bytes, i);
-    if (size === 0) {
-      text += `\\x${hex(bytes[i] as number, 2)}`;
-      i++;
-      continue;
-    }
-    text += quotedPoint(codePointAt(bytes, i, size));
-    i += size;
-  }
-  return `${text}"`;
+  return `"${Array.from(textOf(bytes), quotedLetter).join('')}"`;
 }
 
-function quotedPoint(point: number): string {
+function quotedLetter(letter: string): string {
+  const point = letter.codePointAt(0) as number;
   const short = SHORT_ESCAPES[point];
   if (short) return short;
-  const letter = String.fromCodePoint(point);
   if (PRINTABLE.test(letter)) return letter;
+  if (!letter.isWellFormed()) return `\\x${hex(point - BYTES_FROM, 2)}`;
   if (point < 0x80) return `\\x${hex(point, 2)}`;
   return point < 0x10000 ? `\\u${hex(point, 4)}` : `\\U${hex(point, 8)}`;
-}
-
-/** Bytes of the valid UTF-8 sequence here; 0 when there is none. */
-export function sequenceLength(bytes: Uint8Array, at: number): number {
-  const lead = bytes[at] as number;
-  const size =
-    lead < 0x80
-      ? 1
-      : lead >= 0xc2 && lead < 0xe0
-        ? 2
-        : lead >= 0xe0 && lead < 0xf0
-          ? 3
-          : lead >= 0xf0 && lead < 0xf5
-            ? 4
-            : 0;
-  if (size === 0 || at + size > bytes.length) return 0;
-  for (let i = 1; i < size; i++) if (((bytes[at + i] as number) & 0xc0) !== 0x80) return 0;
-  const point = codePointAt(bytes, at, size);
-  const least = [0, 0, 0x80, 0x800, 0x10000][size] as number;
-  return point < least || point > 0x10ffff || (point >= 0xd800 && point < 0xe000) ? 0 : size;
-}
-
-function codePointAt(bytes: Uint8Array, at: number, size: number): number {
-  const lead = bytes[at] as number;
-  if (size === 1) return lead;
-  let point = lead & (0xff >> (size + 1));
-  for (let i = 1; i < size; i++) point = (point << 6) | ((bytes[at + i] as number) & 0x3f);
-  return point;
 }
 
 /** `\x61\x62`, as --hex prints keys and values. */

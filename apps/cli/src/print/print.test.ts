@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KeyValue, ResponseHeader } from '@muster/kv';
-import type { Format } from '../globals.ts';
-import { bytesOf } from '../range.ts';
+import { rangeText, roleText } from '../commands/auth/views.ts';
+import type { Format } from '../flags/globals.ts';
+import { bytesOf } from '../process/raw-text.ts';
 import { memoryIo } from '../testing/memory-io.ts';
-import { rangeText, roleText } from './auth-views.ts';
 import { memberListView, statusView } from './cluster-views.ts';
 import { goJson, goQuote, humanBytes } from './go-text.ts';
 import { getView, txnView, watchView } from './kv-views.ts';

@@ -1,7 +1,7 @@
 import { printable } from '@muster/base';
-import { Exit, Failure } from '../failure.ts';
-import type { Format, Globals } from '../globals.ts';
-import type { Io } from '../io.ts';
+import type { Format, Globals } from '../flags/globals.ts';
+import { Exit, Failure } from '../process/failure.ts';
+import type { Io } from '../process/io.ts';
 import { type GoValue, goJson } from './go-text.ts';
 
 /** Pieces of output, written in order. */

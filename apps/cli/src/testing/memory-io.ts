@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import type { Io } from '../io.ts';
+import type { Io } from '../process/io.ts';
 
 type MemoryIo = Io & { readonly chunks: Buffer[]; outText(): string; errText(): string };
 

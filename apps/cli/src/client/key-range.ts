@@ -1,0 +1,31 @@
+import { prefixEnd } from '@muster/base';
+import { badArgs } from '../process/failure.ts';
+import { bytesOf } from '../process/raw-text.ts';
+
+const FROM_HERE = Uint8Array.of(0);
+
+export type KeyRange = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
+
+/** Builds a range from the arguments as etcdctl does. With --prefix or --from-key, an empty key means all keys. */
+export function rangeOf(
+  args: readonly string[],
+  flags: { readonly prefix: boolean; readonly 'from-key': boolean },
+): KeyRange {
+  if (flags.prefix && flags['from-key']) {
+    throw badArgs('`--prefix` and `--from-key` cannot be set at the same time, choose one');
+  }
+  const [first = '', end] = args;
+  if (end !== undefined && (flags.prefix || flags['from-key'])) {
+    throw badArgs('too many arguments, only accept one argument when `--prefix` or `--from-key` is set');
+  }
+  if (flags.prefix) return prefixRange(first);
+  const key = bytesOf(first);
+  if (flags['from-key']) return { key: key.length === 0 ? FROM_HERE : key, rangeEnd: FROM_HERE };
+  return end === undefined ? { key } : { key, rangeEnd: bytesOf(end) };
+}
+
+/** The empty prefix selects all keys. */
+export function prefixRange(prefix: string): Required<KeyRange> {
+  const key = bytesOf(prefix);
+  return { key: key.length === 0 ? FROM_HERE : key, rangeEnd: prefixEnd(key) };
+}

@@ -1,0 +1,121 @@
+import type { EtcdClient } from '../../client/connect.ts';
+import { formatDuration } from '../../flags/duration.ts';
+import type { Call, Run } from '../../parser/command.ts';
+import {
+  type EndpointHash,
+  type EndpointHealth,
+  type EndpointStatus,
+  hashKvView,
+  healthView,
+  statusView,
+} from '../../print/cluster-views.ts';
+import { Exit, errorText, Failure } from '../../process/failure.ts';
+import { bytesOf } from '../../process/raw-text.ts';
+import type { CLUSTER_FLAGS, HASHKV_FLAGS } from './definitions.ts';
+
+/** Returns --endpoints, or with --cluster the client URLs of all members. */
+export async function endpointsOf(
+  call: Pick<Call, 'connect' | 'signal' | 'globals'> & { readonly flags: { readonly cluster: boolean } },
+): Promise<readonly string[]> {
+  if (!call.flags.cluster) return call.globals.endpoints;
+  const { api, options, mayUse } = await call.connect();
+  const { members } = await api
+    .memberList({ linearizable: false }, options(call.signal))
+    .catch((error: unknown) => {
+      throw new Failure(`failed to fetch endpoints from etcd cluster member list: ${errorText(error)}`);
+    });
+  return members.flatMap(({ name, clientUrls }) => {
+    const usable = clientUrls.filter(mayUse);
+    if (usable.length > 0 || clientUrls.length === 0) return usable;
+    const remedy = `to use it in clear text, add ${clientUrls[0]} to --endpoints`;
+    throw new Failure(`all --endpoints have TLS, but the member ${name} advertises no https URL: ${remedy}`);
+  });
+}
+
+export const endpointStatus: Run<typeof CLUSTER_FLAGS> = async (call) => {
+  const list: EndpointStatus[] = [];
+  const failed = await eachEndpoint(call, 'get the status of endpoint ', async (endpoint, client) => {
+    list.push({ endpoint, status: await client.api.status(client.options(call.signal)) });
+  });
+  await call.printer.print(statusView(list));
+  if (failed !== undefined) throw new Failure('', Exit.ERROR);
+};
+
+export const endpointHashKv: Run<typeof HASHKV_FLAGS> = async (call) => {
+  const list: EndpointHash[] = [];
+  const failed = await eachEndpoint(call, 'get the hash of endpoint ', async (endpoint, client) => {
+    const request = { revision: call.flags.rev };
+    list.push({ endpoint, hash: await client.api.hashKv(request, client.options(call.signal)) });
+  });
+  await call.printer.print(hashKvView(list));
+  if (failed !== undefined) throw new Failure(failed);
+};
+
+/** Runs `act` on each endpoint in turn. Prints failures, continues, and returns the last error. */
+async function eachEndpoint(
+  call: Call<typeof CLUSTER_FLAGS>,
+  doing: string,
+  act: (endpoint: string, client: EtcdClient) => Promise<void>,
+): Promise<string | undefined> {
+  let failed: string | undefined;
+  for (const endpoint of await endpointsOf(call)) {
+    try {
+      await act(endpoint, await call.connect([endpoint]));
+    } catch (error) {
+      if (error instanceof Failure) throw error;
+      failed = errorText(error);
+      call.io.err(`Failed to ${doing}${endpoint} (${failed})\n`);
+    }
+  }
+  return failed;
+}
+
+/** Checks all endpoints in parallel. A healthy one answers a linearizable read and has no active alarm. */
+export const endpointHealth: Run<typeof CLUSTER_FLAGS> = async (call) => {
+  const endpoints = await endpointsOf(call);
+  const list = await Promise.all(endpoints.map((endpoint) => healthOf(endpoint, call)));
+  if (call.printer.format === 'simple') {
+    for (const one of list) call.io.err(healthLine(one));
+  } else {
+    await call.printer.print(healthView(list));
+  }
+  if (list.some((one) => !one.health)) throw new Failure('unhealthy cluster');
+};
+
+function healthLine({ endpoint, health, took, error }: EndpointHealth): string {
+  return health
+    ? `${endpoint} is healthy: successfully committed proposal: took = ${took}\n`
+    : `${endpoint} is unhealthy: failed to commit proposal: ${error}\n`;
+}
+
+const HEALTH_KEY = bytesOf('health');
+
+async function healthOf(endpoint: string, call: Call<typeof CLUSTER_FLAGS>): Promise<EndpointHealth> {
+  const client = await call.connect([endpoint]);
+  const startedAt = process.hrtime.bigint();
+  const took = () => formatDuration(Number(process.hrtime.bigint() - startedAt));
+  try {
+    await client.api.range({ key: HEALTH_KEY }, client.options(call.signal));
+  } catch (error) {
+    // As in etcdctl, "permission denied" counts as a healthy response.
+    const text = errorText(error);
+    if (!/permission denied/.test(text)) return { endpoint, health: false, took: took(), error: text };
+  }
+  const tookText = took();
+  const alarms = await activeAlarms(client, call.signal);
+  if (alarms.length > 0) {
+    return { endpoint, health: false, took: tookText, error: `Active Alarm(s): ${alarms.join(' ')} ` };
+  }
+  return { endpoint, health: true, took: tookText, error: '' };
+}
+
+/** Returns none if the call fails, for example for lack of permission. */
+async function activeAlarms(client: EtcdClient, signal: AbortSignal): Promise<readonly string[]> {
+  try {
+    const request = { action: 'get', memberId: 0n, alarm: 'none' } as const;
+    const { alarms } = await client.api.alarm(request, client.options(signal));
+    return alarms.map((one) => one.alarm.toUpperCase());
+  } catch {
+    return [];
+  }
+}

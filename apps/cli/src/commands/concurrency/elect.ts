@@ -1,0 +1,49 @@
+import { acquire, type Won } from '../../client/mutex.ts';
+import type { Call, Run } from '../../parser/command.ts';
+import { getView } from '../../print/kv-views.ts';
+import { badArgs, Failure } from '../../process/failure.ts';
+import { aborted } from '../../process/pause.ts';
+import { bytesOf } from '../../process/raw-text.ts';
+import type { ELECT_FLAGS } from './definitions.ts';
+
+const ELECTION_TTL_SECONDS = 60;
+const PLAIN = { valueOnly: false, countOnly: false };
+
+export const elect: Run<typeof ELECT_FLAGS> = async (call) => {
+  const [name, proposal] = call.args;
+  if (name === undefined || call.args.length > 2) {
+    throw badArgs('elect takes one election name argument and an optional proposal argument');
+  }
+  if (proposal === undefined) return observe(call, name);
+  if (call.flags.listen) throw badArgs('proposal given but -l is set');
+  await campaign(call, name, proposal);
+};
+
+async function observe(call: Call<typeof ELECT_FLAGS>, name: string): Promise<void> {
+  const { concurrency } = await call.connect();
+  const request = { name: bytesOf(name) };
+  for await (const leader of concurrency.observe(request, { signal: call.signal })) {
+    await printLeader(call, leader);
+  }
+  if (!call.signal.aborted) throw new Failure('election observation ended');
+}
+
+/** Leads until the command is stopped, then resigns. */
+async function campaign(call: Call<typeof ELECT_FLAGS>, name: string, proposal: string): Promise<void> {
+  const client = await call.connect();
+  const wanted = { name: bytesOf(name), value: bytesOf(proposal), ttlSeconds: ELECTION_TTL_SECONDS };
+  const { session, won } = await acquire(client, wanted, call.signal);
+  try {
+    await printLeader(call, won);
+    await aborted(session.ended);
+    if (session.lost) throw new Failure('elect: session expired');
+  } finally {
+    // Revoking the lease deletes the leader's key.
+    await session.close();
+  }
+}
+
+function printLeader(call: Call<typeof ELECT_FLAGS>, { header, kv }: Won): Promise<void> {
+  const result = { header, revision: header.revision ?? 0, kvs: [kv], more: false, count: 1 };
+  return call.printer.print(getView(result, PLAIN));
+}

@@ -1,0 +1,212 @@
+import { hostname, userInfo } from 'node:os';
+import { prefixEnd, printable } from '@muster/base';
+import { type ConfigVersion, configKey, isConfigName } from '@muster/contract';
+import type { Call, Run } from '../../parser/command.ts';
+import { rowText } from '../../print/printer.ts';
+import { badArgs, Exit, Failure } from '../../process/failure.ts';
+import { readAll } from '../../process/io.ts';
+import { bytesOf, textOf } from '../../process/raw-text.ts';
+import type { WRITE_CONFIG_FLAGS } from './definitions.ts';
+import { differences } from './diff.ts';
+import { type Config, readConfig, writeConfig } from './versions.ts';
+
+type None = Record<never, never>;
+type WriteCall = Call<typeof WRITE_CONFIG_FLAGS>;
+
+/** The most names, and the most changed paths, listed on one line. */
+const LISTED_MAX = 20;
+const CHANGES_SHOWN = 3;
+
+export const configSet: Run<typeof WRITE_CONFIG_FLAGS> = async (call) => {
+  const [name, given, ...others] = call.args;
+  if (others.length > 0)
+    throw badArgs(`config set needs a name and JSON in one argument, got ${others.length} more`);
+  const checked = nameIn(name, 'set');
+  const text = given ?? textOf(await readAll(call.io.stdin)).trim();
+  const wrong = whyNotJson(text);
+  if (wrong) throw new Failure(`the value for ${checked} is not JSON: ${wrong}`, Exit.INVALID_INPUT);
+  const written = await writeConfig(call, checked, () => ({ text, by: author(call), note: call.flags.note }));
+  await say(call, checked, written);
+};
+
+export const configRollback: Run<typeof WRITE_CONFIG_FLAGS> = async (call) => {
+  const [name, version] = atMost(call, 2, 'rollback');
+  let passedOver: readonly number[] = [];
+  const written = await writeConfig(call, name, async (config) => {
+    const earlier = version === undefined ? await earlierThan(call, config) : undefined;
+    const to = earlier?.version ?? (await versionOf(call, config, version as string));
+    passedOver = earlier?.passedOver ?? [];
+    const wrong = whyNotJson(to.text);
+    if (wrong) throw new Failure(`version ${to.number} of ${name} is not JSON: ${wrong}`, Exit.INVALID_INPUT);
+    const note = call.flags.note || `as version ${to.number}`;
+    return { text: to.text, by: author(call), note, restores: to.number };
+  });
+  await say(call, name, written, passedOver);
+};
+
+async function say(
+  call: WriteCall,
+  name: string,
+  written: ConfigVersion | undefined,
+  passedOver: readonly number[] = [],
+): Promise<void> {
+  const { number, restores } = written ?? {};
+  const again = restores === undefined ? '' : `, which is version ${restores} again`;
+  const notJson = passedOver.map((one) => `; version ${one} is not JSON`).join('');
+  await call.printer.print({
+    simple: () => [
+      written ? `${name} is at version ${number}${again}${notJson}\n` : `${name} is unchanged\n`,
+    ],
+    json: () => ({ name, changed: written !== undefined, version: number, restores }),
+  });
+}
+
+function whyNotJson(text: string): string | undefined {
+  try {
+    JSON.parse(text);
+    return undefined;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+export const configGet: Run<None> = async (call) => {
+  const [name, version] = atMost(call, 2, 'get');
+  const config = await readConfig(call, name);
+  const text = version === undefined ? config.text : (await versionOf(call, config, version)).text;
+  if (text === undefined) throw await missing(call, name);
+  await call.printer.print({
+    simple: () => [text.endsWith('\n') ? text : `${text}\n`],
+    json: () => ({ name, version: Number(version ?? config.versions.at(-1)?.number), text }),
+  });
+};
+
+export const configHistory: Run<None> = async (call) => {
+  const [name] = atMost(call, 1, 'history');
+  const { versions } = await readConfig(call, name);
+  if (versions.length === 0) throw await missing(call, name);
+  const newestFirst = versions.map((version, i) => ({ version, former: versions[i - 1] })).reverse();
+  const rows = newestFirst.map(({ version, former }) => {
+    const { number, at = 'unknown', by = 'unknown', note = '' } = version;
+    return [String(number), at, by, changesIn(former, version), note];
+  });
+  await call.printer.print({
+    named: true,
+    simple: () => rows.map(rowText),
+    json: () => newestFirst.map(({ version: { number, ...said } }) => ({ version: number, ...said })),
+    table: () => ({ head: ['VERSION', 'WHEN', 'WHO', 'CHANGED', 'NOTE'], rows }),
+  });
+};
+
+function changesIn(former: ConfigVersion | undefined, { text }: ConfigVersion): string {
+  if (!former) return '';
+  const paths = differences(former.text, text).map(({ path }) => path || 'all');
+  const more = paths.length - CHANGES_SHOWN;
+  return `${paths.slice(0, CHANGES_SHOWN).join(' ')}${more > 0 ? ` and ${more} more` : ''}`;
+}
+
+export const configDiff: Run<None> = async (call) => {
+  const [name, from, to] = atMost(call, 3, 'diff');
+  const config = await readConfig(call, name);
+  const before = from === undefined ? await formerOf(call, config) : await versionOf(call, config, from);
+  const after = to === undefined ? config.text : (await versionOf(call, config, to)).text;
+  const found = differences(before.text, after);
+  const line = (sign: string, path: string, json: string | undefined) =>
+    json === undefined ? [] : [`${sign} ${printable(path === '' ? json : `${path}: ${json}`)}\n`];
+  await call.printer.print({
+    simple: () =>
+      found.flatMap((one) => [...line('-', one.path, one.before), ...line('+', one.path, one.after)]),
+    json: () => found.map(({ path, before, after }) => ({ path, before, after })),
+  });
+};
+
+/** Returns the version before the last change, or the last version if the key was deleted. */
+async function formerOf(call: Call<None>, { name, text, versions }: Config): Promise<ConfigVersion> {
+  const former = versions.at(text === undefined ? -1 : -2);
+  if (former) return former;
+  if (versions.length === 0) throw await missing(call, name);
+  throw new Failure(`${name} has only one version: there is none before it`);
+}
+
+/**
+ * Finds the target of `rollback`: the newest valid version before the current one. A rollback counts as the version
+ * that it restored, so that repeated rollbacks go further back.
+ */
+async function earlierThan(
+  call: Call<None>,
+  { name, text, versions }: Config,
+): Promise<{ readonly version: ConfigVersion; readonly passedOver: readonly number[] }> {
+  if (versions.length === 0) throw await missing(call, name);
+  let at = versions.length - 1;
+  // Others may write the history. Going only backwards ends even if it has a loop.
+  for (
+    let version = versions[at];
+    version?.restores !== undefined && version.restores < version.number;
+    version = versions[at]
+  )
+    at = versions.findIndex(({ number }) => number === version?.restores);
+  // If the key was deleted, the last version itself is a candidate.
+  const before = versions.slice(0, text === undefined ? at + 1 : Math.max(at, 0)).reverse();
+  const passedOver: number[] = [];
+  for (const version of before) {
+    if (version.text === text) continue;
+    if (whyNotJson(version.text) === undefined) return { version, passedOver };
+    passedOver.push(version.number);
+  }
+  const current = versions[at]?.number ?? 'the current one';
+  throw new Failure(`${name} has no version before ${current} that can be restored: see config history`);
+}
+
+async function versionOf(
+  call: Call<None>,
+  { name, versions }: Config,
+  wanted: string,
+): Promise<ConfigVersion> {
+  const found = versions.find(({ number }) => String(number) === wanted);
+  if (found) return found;
+  const [oldest, newest] = [versions[0], versions.at(-1)];
+  if (!oldest || !newest) throw await missing(call, name);
+  throw new Failure(
+    `${name} has no version ${wanted}: expected one from ${oldest.number} to ${newest.number}`,
+  );
+}
+
+async function missing(call: Call<None>, name: string): Promise<Failure> {
+  const { api, options } = await call.connect();
+  const key = bytesOf(configKey(''));
+  const range = { key, rangeEnd: prefixEnd(key), keysOnly: true, limit: 1000 };
+  const { kvs } = await api.range(range, options(call.signal)).catch(() => ({ kvs: [] }));
+  const names = kvs.map((kv) => textOf(kv.key).slice(key.length)).filter(isConfigName);
+  const there = names.slice(0, LISTED_MAX).map(printable).join(', ');
+  return new Failure(`${configKey(name)} does not exist${there === '' ? '' : `; found ${there}`}`);
+}
+
+function atMost(
+  call: Call<None>,
+  most: number,
+  action: string,
+): [name: string, ...rest: (string | undefined)[]] {
+  const [name, ...others] = call.args;
+  if (others.length >= most)
+    throw badArgs(`config ${action} takes ${most} arguments at most, got ${call.args.length}`);
+  return [nameIn(name, action), ...others];
+}
+
+function nameIn(name: string | undefined, action: string): string {
+  if (isConfigName(name)) return name;
+  throw badArgs(
+    `config ${action} needs a name such as orders, without @ or spaces${name ? `, got ${name}` : ''}`,
+  );
+}
+
+function author({ flags, globals }: WriteCall): string {
+  if (flags.by !== '') return flags.by;
+  const [user] = globals.user.split(':');
+  if (user) return user;
+  try {
+    return `${userInfo().username}@${hostname()}`;
+  } catch {
+    // In a container the uid may have no user name.
+    return `user ${process.getuid?.()}@${hostname()}`;
+  }
+}

@@ -1,0 +1,98 @@
+import type { EtcdClient } from '../../client/connect.ts';
+import { prefixRange } from '../../client/key-range.ts';
+import { watchMessages } from '../../client/watch-iterator.ts';
+import type { Call, Run } from '../../parser/command.ts';
+import { canceledWatchText } from '../../print/kv-views.ts';
+import { badArgs, explainedForCopy, Failure, onlyArg } from '../../process/failure.ts';
+import { bytesOf } from '../../process/raw-text.ts';
+import type { MIRROR_FLAGS } from './definitions.ts';
+import { connectDestination } from './destination.ts';
+import { byKey, byRevision, operationOf } from './replay.ts';
+import { withRetries } from './retries.ts';
+
+const PAGE_KEYS = 1_000;
+const REPORT_MS = 30_000;
+
+type MirrorCall = Call<typeof MIRROR_FLAGS>;
+type Mirror = {
+  readonly source: EtcdClient;
+  readonly target: EtcdClient;
+  readonly signal: AbortSignal;
+  readonly opsMax: number;
+  rename(key: Uint8Array): Uint8Array;
+  count: number;
+};
+
+/** Copies what is there, then every change, until it is stopped. */
+export const makeMirror: Run<typeof MIRROR_FLAGS> = async (call) => {
+  const { args, flags } = call;
+  const destination = onlyArg(args, 'make-mirror takes one destination argument');
+  if (flags['dest-prefix'] !== '' && flags['no-dest-prefix']) {
+    throw badArgs('`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one');
+  }
+  if (flags['max-txn-ops'] < 1) throw badArgs('--max-txn-ops: expected at least 1');
+  const mirror: Mirror = {
+    source: withRetries(await call.connect(), 'source', call.io.err),
+    target: withRetries(await connectDestination(call, destination), 'destination', call.io.err),
+    signal: call.signal,
+    opsMax: flags['max-txn-ops'],
+    rename: renamer(flags),
+    count: 0,
+  };
+  const reports = setInterval(() => call.io.out(`${mirror.count}\n`), REPORT_MS);
+  try {
+    const from = flags.rev > 0 ? flags.rev - 1 : await copyAll(mirror, call);
+    await follow(mirror, flags.prefix, from + 1);
+  } catch (error) {
+    throw explainedForCopy(error);
+  } finally {
+    clearInterval(reports);
+    call.io.out(`${mirror.count}\n`);
+  }
+};
+
+function renamer(flags: MirrorCall['flags']): (key: Uint8Array) => Uint8Array {
+  if (flags['dest-prefix'] === '' && !flags['no-dest-prefix']) return (key) => key;
+  const from = bytesOf(flags.prefix).length;
+  const to = bytesOf(flags['dest-prefix']);
+  return (key) => Buffer.concat([to, key.subarray(from)]);
+}
+
+/** Copies all keys page by page at one revision, and returns that revision. */
+async function copyAll(mirror: Mirror, { flags }: MirrorCall): Promise<number> {
+  const { source, target, signal } = mirror;
+  const range = prefixRange(flags.prefix);
+  let { key } = range;
+  let revision = 0;
+  for (;;) {
+    const page = await source.api.range(
+      { key, rangeEnd: range.rangeEnd, limit: PAGE_KEYS, ...(revision > 0 && { revision }) },
+      source.options(signal),
+    );
+    revision ||= page.header.revision ?? 0;
+    for (const kv of page.kvs) {
+      await target.api.put({ key: mirror.rename(kv.key), value: kv.value }, target.options(signal));
+      mirror.count++;
+    }
+    const last = page.kvs.at(-1);
+    if (!page.more || !last) return revision;
+    key = Buffer.concat([last.key, Uint8Array.of(0)]);
+  }
+}
+
+async function follow(mirror: Mirror, prefix: string, startRevision: number): Promise<void> {
+  const { source, target, signal } = mirror;
+  for await (const message of watchMessages(source.api, { ...prefixRange(prefix), startRevision }, signal)) {
+    if (message.type === 'canceled') throw new Failure(`watch was canceled (${canceledWatchText(message)})`);
+    if (message.type !== 'events') continue;
+    for (const revision of byRevision(message.batch.events)) {
+      const events = byKey(revision.events).map(({ last }) => last);
+      for (let i = 0; i < events.length; i += mirror.opsMax) {
+        const part = events.slice(i, i + mirror.opsMax);
+        const success = part.map((event) => operationOf(event, mirror.rename(event.kv.key)));
+        await target.api.txn({ compare: [], success, failure: [] }, target.options(signal));
+        mirror.count += part.length;
+      }
+    }
+  }
+}

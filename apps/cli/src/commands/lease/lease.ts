@@ -1,0 +1,72 @@
+import { ERRORS, KvError } from '@muster/contract';
+import { mayPass, renewals } from '../../client/session.ts';
+import { decimalOf, leaseIdOf } from '../../flags/numbers.ts';
+import type { Run } from '../../parser/command.ts';
+import {
+  grantView,
+  keepAliveView,
+  leasesView,
+  leaseText,
+  revokeView,
+  timeToLiveView,
+} from '../../print/lease-views.ts';
+import { badArgs, Exit, errorText, Failure, onlyArg } from '../../process/failure.ts';
+import type { KEEP_ALIVE_FLAGS, TIME_TO_LIVE_FLAGS } from './definitions.ts';
+
+const BAD_ID = 'bad lease ID arg';
+
+export const leaseGrant: Run = async (call) => {
+  const text = onlyArg(call.args, 'lease grant command needs TTL argument');
+  const ttlSeconds = decimalOf(text, (reason) => badArgs(`bad TTL (${reason})`));
+  const { api, options } = await call.connect();
+  const granted = api.leaseGrant({ id: 0n, ttlSeconds }, options(call.signal));
+  await call.printer.print(grantView(await granted.catch(explained('grant'))));
+};
+
+export const leaseRevoke: Run = async (call) => {
+  const text = onlyArg(call.args, 'lease revoke command needs 1 argument');
+  const id = leaseIdOf(text, BAD_ID);
+  const { api, options } = await call.connect();
+  const revoked = api.leaseRevoke({ id }, options(call.signal));
+  await call.printer.print(revokeView(id, await revoked.catch(explained('revoke'))));
+};
+
+function explained(what: string): (error: unknown) => never {
+  return (error) => {
+    const untouched =
+      error instanceof KvError && (error.code === 'AUTH_FAILED' || error.code === 'AUTH_NO_PASSWORD_USER');
+    throw untouched ? error : new Failure(`failed to ${what} lease (${errorText(error)})`);
+  };
+}
+
+export const leaseTimeToLive: Run<typeof TIME_TO_LIVE_FLAGS> = async (call) => {
+  const text = onlyArg(call.args, 'lease timetolive command needs lease ID as argument');
+  const id = leaseIdOf(text, BAD_ID);
+  const { keys } = call.flags;
+  const { api, options } = await call.connect();
+  await call.printer.print(
+    timeToLiveView(await api.leaseTimeToLive({ id, keys }, options(call.signal)), keys),
+  );
+};
+
+export const leaseList: Run = async (call) => {
+  const { api, options } = await call.connect();
+  await call.printer.print(leasesView(await api.leaseLeases(options(call.signal))));
+};
+
+/** Renews three times per TTL until the lease is gone or the command is stopped. */
+export const leaseKeepAlive: Run<typeof KEEP_ALIVE_FLAGS> = async (call) => {
+  const text = onlyArg(call.args, 'lease keep-alive command needs lease ID as argument');
+  const id = leaseIdOf(text, BAD_ID);
+  const { api, options } = await call.connect();
+  const first = await api.leaseKeepAlive({ id }, options(call.signal));
+  if (first.ttlSeconds > 0) {
+    await call.printer.print(keepAliveView(first));
+    if (call.flags.once) return;
+    for await (const kept of renewals(api, first, call.signal, mayPass))
+      await call.printer.print(keepAliveView(kept));
+  }
+  if (call.flags.once) throw new Failure(ERRORS.LEASE_NOT_FOUND.text, Exit.BAD_CONNECTION);
+  if (call.signal.aborted) return;
+  if (call.printer.format === 'simple') call.io.out(`lease ${leaseText(id)} expired or revoked.\n`);
+};

@@ -1,0 +1,101 @@
+import { bool, int, string, strings } from '../../flags/flag.ts';
+import { type Group, verb } from '../../parser/command.ts';
+
+const NAMESPACE = string('Namespace of the service', 'default');
+export const SERVICE_FLAGS = { namespace: NAMESPACE };
+export const DRAIN_FLAGS = {
+  namespace: NAMESPACE,
+  undo: bool('stop draining the instance'),
+};
+
+export const REGISTER_FLAGS = {
+  namespace: NAMESPACE,
+  address: string('Host name or IP address at which the instance is reached'),
+  id: string('Id of the instance (default: a random one)'),
+  meta: strings('Metadata as name=value; may be repeated'),
+  port: int('Port at which the instance is reached'),
+  ttl: string('How long the registration outlives this command when it is killed', '15s'),
+};
+
+export const EXPLAIN_FLAGS = {
+  namespace: NAMESPACE,
+  zone: string('Zone of the caller, as in connect({ zone })'),
+};
+
+const FORMATS = ['simple', 'json', 'table'] as const;
+
+export const SERVICE: Group = {
+  name: 'service',
+  summary: 'Services registered with Muster',
+  children: [
+    verb({
+      name: 'deregister',
+      summary: 'Removes an instance, no matter who registered it',
+      usage: '<service> <instance>',
+      flags: SERVICE_FLAGS,
+      load: async () => (await import('./register.ts')).serviceDeregister,
+    }),
+    verb({
+      name: 'drain',
+      summary: 'Marks an instance as draining, so that clients stop calling it',
+      usage: '<service> <instance>',
+      flags: DRAIN_FLAGS,
+      formats: FORMATS,
+      load: async () => (await import('./register.ts')).serviceDrain,
+    }),
+    verb({
+      name: 'explain',
+      summary: 'Says which instances get calls by name, which do not, and why',
+      usage: '<service> [options]',
+      description:
+        'This shows what a client knows before its first call. A running program also knows which instances ' +
+        'fail or are slow for it, and where its last call went. Call explain() on its service view to see that.',
+      flags: EXPLAIN_FLAGS,
+      formats: FORMATS,
+      load: async () => (await import('./explain.ts')).serviceExplain,
+    }),
+    verb({
+      name: 'list',
+      summary: 'Lists the services and how many instances they have',
+      usage: '',
+      flags: SERVICE_FLAGS,
+      formats: FORMATS,
+      load: async () => (await import('./service.ts')).serviceList,
+    }),
+    verb({
+      name: 'pick',
+      summary: 'Prints the address of an instance that can be called, chosen by weight',
+      usage: '<service>',
+      flags: SERVICE_FLAGS,
+      formats: ['simple', 'json'],
+      load: async () => (await import('./service.ts')).servicePick,
+    }),
+    verb({
+      name: 'register',
+      summary: 'Registers an instance until this command is stopped',
+      usage: '<service> --address <host> --port <port> [options]',
+      description:
+        'Prints the id of the instance once it is registered. Ctrl-C deregisters it; when this command is killed, ' +
+        'the instance expires after --ttl.',
+      flags: REGISTER_FLAGS,
+      formats: ['simple'],
+      load: async () => (await import('./register.ts')).serviceRegister,
+    }),
+    verb({
+      name: 'show',
+      summary: 'Lists the instances of a service',
+      usage: '<service>',
+      flags: SERVICE_FLAGS,
+      formats: FORMATS,
+      load: async () => (await import('./service.ts')).serviceShow,
+    }),
+    verb({
+      name: 'watch',
+      summary: 'Prints each change of the instances of a service',
+      usage: '<service>',
+      flags: SERVICE_FLAGS,
+      formats: ['simple', 'json'],
+      load: async () => (await import('./service.ts')).serviceWatch,
+    }),
+  ],
+};

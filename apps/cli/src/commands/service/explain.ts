@@ -1,0 +1,40 @@
+import { shownInstance } from '@muster/contract';
+import { Balancer } from '@muster/sdk/balancer';
+import type { Call, Run } from '../../parser/command.ts';
+import { rowText } from '../../print/printer.ts';
+import { Failure } from '../../process/failure.ts';
+import type { EXPLAIN_FLAGS } from './definitions.ts';
+import type { InstanceDocument } from './documents.ts';
+import { jsonOf, onlyService, read } from './service.ts';
+
+/** Uses a fresh instance of the SDK's balancer, so that the wording matches `explain()`. */
+export const serviceExplain: Run<typeof EXPLAIN_FLAGS> = async (call: Call<typeof EXPLAIN_FLAGS>) => {
+  const service = onlyService(call.args, 'explain');
+  const { namespace, zone } = call.flags;
+  const documents = (await read(call, service)).instances;
+  if (documents.length === 0)
+    throw new Failure(`no instances of service ${service} in namespace ${namespace}`);
+  const balancer = new Balancer({
+    clock: { nowMs: () => performance.now() },
+    prng: { float: Math.random },
+    zone: zone === '' ? undefined : zone,
+  });
+  const { instances } = balancer.explain(documents.map((one) => shownInstance(one, one.kv)));
+  const rows = instances.map(({ instance, called, why }) => [instance.id, called ? 'yes' : 'no', why]);
+  if (call.io.outIsTerminal)
+    call.io.err(
+      "As the registry sees it. A program's own explain() also knows which instances fail or are slow for it.\n",
+    );
+  await call.printer.print({
+    named: true,
+    simple: () => rows.map(rowText),
+    json: () => ({
+      instances: instances.map(({ called, why }, i) => ({
+        instance: jsonOf(documents[i] as InstanceDocument),
+        called,
+        why,
+      })),
+    }),
+    table: () => ({ head: ['INSTANCE', 'CALLED', 'WHY'], rows }),
+  });
+};

@@ -1,0 +1,55 @@
+import type { ConnectSpec, EtcdClient } from '../client/connect.ts';
+import type { Flags, FlagValues } from '../flags/flag.ts';
+import type { Format, Globals } from '../flags/globals.ts';
+import type { Printer } from '../print/printer.ts';
+import type { Io } from '../process/io.ts';
+
+/** What a running command is given. */
+export type Call<F extends Flags = Flags> = {
+  readonly flags: FlagValues<F>;
+  readonly args: readonly string[];
+  /** How many of `args` stood before `--`; undefined without one. */
+  readonly dashAt: number | undefined;
+  readonly globals: Globals;
+  readonly io: Io;
+  /** Aborts at SIGINT and SIGTERM. */
+  readonly signal: AbortSignal;
+  readonly printer: Printer;
+  /** Connects to the endpoints of the flags, or to those given. Closed when the command ends. */
+  connect(endpoints?: readonly string[]): Promise<EtcdClient>;
+  /** Connects to another cluster; closed with the rest. */
+  dial(spec: ConnectSpec): Promise<EtcdClient>;
+};
+
+export type Run<F extends Flags = Record<never, never>> = (call: Call<F>) => Promise<void>;
+
+/** A verb; `load` brings its code in when it runs. */
+export type Verb<F extends Flags = Flags> = {
+  readonly name: string;
+  readonly summary: string;
+  /** Arguments as the usage line shows them. */
+  readonly usage: string;
+  readonly description?: string;
+  readonly flags: F;
+  /** The supported output formats. The default is all except `table`. */
+  readonly formats?: readonly Format[];
+  load(): Promise<Run<F>>;
+};
+
+/** Verbs under one name. */
+export type Group = {
+  readonly name: string;
+  readonly summary: string;
+  readonly children: readonly Command[];
+};
+
+export type Command = Verb | Group;
+
+export function isGroup(command: Command): command is Group {
+  return 'children' in command;
+}
+
+/** Type-checks a verb's code against its flags, then erases their type. */
+export function verb<F extends Flags>(definition: Verb<F>): Verb {
+  return definition as unknown as Verb;
+}
